@@ -35,15 +35,16 @@ std::string comparison_table(std::span<const ComparedPoint> points) {
   for (const ComparedPoint& point : points) {
     if (point.fault != fault) {
       fault = point.fault;
-      text += fmt::format("{}{:<28}", text.empty() ? "" : "\n", fault);
+      text += fmt::format("{}{:<31}", text.empty() ? "" : "\n", fault);
       for (const ComparedPhase& phase : point.phases) text += fmt::format("{:>12}", phase.name);
       text += '\n';
     }
-    const std::array names{point.plane, fmt::format("{} brokers", point.brokers),
-                           fmt::format("{} partitions", point.partitions)};
+    const std::array names{fmt::format("{}, {} brokers", point.plane, point.brokers),
+                           fmt::format("{} partitions", point.partitions),
+                           fmt::format("{} topic{}", point.topics, point.topics == 1 ? "" : "s")};
     for (std::size_t line = 0; line < spreads.size(); ++line) {
       const auto& [spread, member] = spreads[line];
-      text += fmt::format("  {:<20}{:<6}", names[line], spread);
+      text += fmt::format("  {:<23}{:<6}", names[line], spread);
       for (const ComparedPhase& phase : point.phases) text += fmt::format("{:>12}", show_seconds(phase.*member));
       text += '\n';
     }
@@ -55,12 +56,12 @@ std::string comparison_table(std::span<const ComparedPoint> points) {
 }
 
 std::string comparison_csv(std::span<const ComparedPoint> points) {
-  std::string text = "plane,fault,brokers,partitions,runs,false_elections,phase,median_s,p99_s,worst_s\n";
+  std::string text = "plane,fault,brokers,partitions,topics,runs,false_elections,phase,median_s,p99_s,worst_s\n";
   for (const ComparedPoint& point : points) {
     for (const ComparedPhase& phase : point.phases) {
-      text +=
-          fmt::format("{},{},{},{},{},{},{},{:.6f},{:.6f},{:.6f}\n", point.plane, point.fault, point.brokers, point.partitions,
-                      point.runs, point.false_elections, phase.name, phase.median_s, phase.p99_s, phase.worst_s);
+      text += fmt::format("{},{},{},{},{},{},{},{},{:.6f},{:.6f},{:.6f}\n", point.plane, point.fault, point.brokers,
+                          point.partitions, point.topics, point.runs, point.false_elections, phase.name, phase.median_s,
+                          phase.p99_s, phase.worst_s);
     }
   }
   return text;

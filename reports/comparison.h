@@ -25,6 +25,7 @@ struct ComparedPoint {
   std::string fault;
   std::int64_t brokers = 0;
   std::int64_t partitions = 0;
+  std::int64_t topics = 0;
   std::uint64_t runs = 0;
   std::uint64_t false_elections = 0;  // runs in which a controller was replaced that lived
   std::vector<ComparedPhase> phases;

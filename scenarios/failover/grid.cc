@@ -35,14 +35,38 @@ constexpr std::array grid_faults{
 };
 
 // Kafka makes at most 10,000 partitions by one request.
-constexpr std::int64_t topic_partitions_max = 5'000;
+constexpr std::int64_t topic_partitions_max = 10'000;
+constexpr std::int64_t topic_partitions_usual = 5'000;
+
+std::int64_t divide_up(std::int64_t count, std::int64_t by) { return (count + by - 1) / by; }
 
 }  // namespace
 
 std::span<const ControlPlaneInfo> control_planes() { return grid_planes; }
 std::span<const ComparedFault> compared_faults() { return grid_faults; }
 
-std::string GridPoint::name() const { return fmt::format("{}-{}-{}-{}", plane.name, fault.name, brokers, partitions); }
+std::expected<void, std::string> GridPoint::check() const {
+  const std::int64_t fewest = divide_up(partitions, topic_partitions_max);
+  const std::int64_t most = std::max<std::int64_t>(1, partitions - brokers + 1);
+  if (!topics || (*topics >= fewest && *topics <= most)) return {};
+  return std::unexpected(fmt::format(
+      "{} partitions on {} brokers make {} to {} topics, not {}: a topic has at most {}, and the first has one for each broker",
+      partitions, brokers, fewest, most, *topics, topic_partitions_max));
+}
+
+std::vector<std::int64_t> GridPoint::topic_sizes() const {
+  std::vector<std::int64_t> sizes;
+  for (std::int64_t left = partitions; left > 0; left -= sizes.back()) {
+    const std::int64_t share = topics ? divide_up(left, *topics - std::ssize(sizes)) : topic_partitions_usual;
+    sizes.push_back(std::min(left, sizes.empty() ? std::max(share, brokers) : share));
+  }
+  return sizes;
+}
+
+std::string GridPoint::name() const {
+  return fmt::format("{}-{}-{}-{}{}", plane.name, fault.name, brokers, partitions,
+                     topics ? fmt::format("-in-{}", *topics) : "");
+}
 
 std::string GridPoint::fault_text() const {
   const std::string_view victim = plane.selectors[static_cast<std::size_t>(fault.victim)];
@@ -70,7 +94,7 @@ brokers     = {}
 {}
 {})",
       plane.name, brokers, partitions, fault.help, brokers, plane.cluster, hardware, upkeep_text());
-  for (std::int64_t made = 0; made < partitions; made += topic_partitions_max) {
+  for (std::size_t number = 0; const std::int64_t size : topic_sizes()) {
     text += fmt::format(
         R"(
 [[topic]]
@@ -78,7 +102,7 @@ name        = "topic-{}"
 partitions  = {}
 replication = {}
 )",
-        made / topic_partitions_max, std::min(topic_partitions_max, partitions - made), std::min<std::int64_t>(3, brokers));
+        number++, size, std::min<std::int64_t>(3, brokers));
   }
   return text + fmt::format(
                     R"toml(

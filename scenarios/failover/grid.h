@@ -3,9 +3,12 @@
 
 #include <array>
 #include <cstdint>
+#include <expected>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace squall::scenarios {
 
@@ -45,8 +48,13 @@ struct GridPoint {
   std::int64_t brokers = 3;
   std::int64_t partitions = 1;
   std::string hardware = R"(hardware    = "nvme-10g")";  // lines of its [cluster]
+  std::optional<std::int64_t> topics = std::nullopt;     // that share the partitions; nothing: one for each 5,000
 
-  [[nodiscard]] std::string name() const;      // such as `kraft-controller-crash-3-1000`
+  // Fails if the partitions cannot be shared by so many topics, and says by how many they can. The others need it to succeed.
+  [[nodiscard]] std::expected<void, std::string> check() const;
+  // The partitions of each topic. The first is the one that is written to, so each broker is to lead a part of it.
+  [[nodiscard]] std::vector<std::int64_t> topic_sizes() const;
+  [[nodiscard]] std::string name() const;      // such as `kraft-controller-crash-3-1000`, and `-in-10` with topics
   [[nodiscard]] std::string scenario() const;  // the text of its file
 
  private:

@@ -9,8 +9,8 @@ namespace {
 using testing::HasSubstr;
 
 const std::vector<ComparedPoint> points{
-    {"kraft", "short-pause", 3, 100, 4, 1, {{"detect", 0, 2, 2}, {"total", 0.0125, 2, 2.5}}},
-    {"kraft", "broker-loss", 3, 100, 4, 0, {{"detect", 9, 10, 10}, {"total", 9, 10, 10}}},
+    {"kraft", "short-pause", 3, 100, 1, 4, 1, {{"detect", 0, 2, 2}, {"total", 0.0125, 2, 2.5}}},
+    {"kraft", "broker-loss", 3, 100, 20, 4, 0, {{"detect", 9, 10, 10}, {"total", 9, 10, 10}}},
 };
 
 TEST(Comparison, PercentilesAreTimesThatWereMeasured) {
@@ -25,22 +25,22 @@ TEST(Comparison, PercentilesAreTimesThatWereMeasured) {
 }
 
 TEST(Comparison, TheTableHasAPartForEachFault) {
-  EXPECT_EQ(comparison_table(points), R"(short-pause                       detect       total
-  kraft               median           -     12.5 ms
-  3 brokers           99 %        2.00 s      2.00 s
-  100 partitions      worst       2.00 s      2.50 s
+  EXPECT_EQ(comparison_table(points), R"(short-pause                          detect       total
+  kraft, 3 brokers       median           -     12.5 ms
+  100 partitions         99 %        2.00 s      2.00 s
+  1 topic                worst       2.00 s      2.50 s
   in 1 of 4 runs a controller was replaced that lived
 
-broker-loss                       detect       total
-  kraft               median      9.00 s      9.00 s
-  3 brokers           99 %       10.00 s     10.00 s
-  100 partitions      worst      10.00 s     10.00 s
+broker-loss                          detect       total
+  kraft, 3 brokers       median      9.00 s      9.00 s
+  100 partitions         99 %       10.00 s     10.00 s
+  20 topics              worst      10.00 s     10.00 s
 )");
 }
 
 TEST(Comparison, ThePageHoldsTheCsvFile) {
   const std::string csv = comparison_csv(points);
-  EXPECT_THAT(csv, HasSubstr("\nkraft,short-pause,3,100,4,1,total,0.012500,2.000000,2.500000\n"));
+  EXPECT_THAT(csv, HasSubstr("\nkraft,short-pause,3,100,1,4,1,total,0.012500,2.000000,2.500000\n"));
   EXPECT_THAT(comparison_page(points), HasSubstr(csv));
 }
 

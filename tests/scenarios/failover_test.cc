@@ -160,6 +160,19 @@ TEST(FailoverPhases, OfAnEnsembleEndWithItsNextLeaderAndReplaceNoController) {
   EXPECT_FALSE(run.watch.measured().controller_replaced);
 }
 
+TEST(FailoverGrid, TopicsShareThePartitionsAndTheFirstHasOneForEachBroker) {
+  using Sizes = std::vector<std::int64_t>;
+  const auto point = [](std::int64_t partitions, std::optional<std::int64_t> topics) {
+    return GridPoint{control_planes()[0], compared_faults()[0], 3, partitions, "", topics};
+  };
+  EXPECT_EQ(point(12'000, std::nullopt).topic_sizes(), (Sizes{5'000, 5'000, 2'000}));
+  EXPECT_EQ(point(100, 3).topic_sizes(), (Sizes{34, 33, 33}));
+  EXPECT_EQ(point(6, 4).topic_sizes(), (Sizes{3, 1, 1, 1}));
+  EXPECT_TRUE(point(6, 4).check());
+  EXPECT_FALSE(point(6, 5).check());
+  EXPECT_FALSE(point(10'001, 1).check());
+}
+
 TEST(FailoverGrid, EveryPointIsAScenario) {
   for (const ControlPlaneInfo& plane : control_planes()) {
     for (const ComparedFault& fault : compared_faults()) {

@@ -65,6 +65,14 @@ class CompareTest(unittest.TestCase):
         self.assertEqual([point["brokers"] for point in one], [2, 3])
         self.assertEqual(one, other)
 
+    def test_a_new_znode_controller_reads_longer_with_more_topics(self):
+        run = self.compare("--planes", "zookeeper", "--faults", "controller-crash", "--partitions", "60", "--topics", "58,1", "--seeds", "1..1",
+                           "--profile", "kafka-jvm", "--json")
+        self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
+        one, many = json.loads(run.stdout)["points"]
+        self.assertEqual((one["topics"], many["topics"]), (1, 58))
+        self.assertGreater(many["phases"]["load"]["median_s"], 1.4 * one["phases"]["load"]["median_s"], "a read for each topic")
+
     def test_numbers_go_into_files(self):
         run = self.compare(*SMALL, "--planes", "kraft", "--faults", "controller-crash", "--csv", "out.csv", "--page", "out.html")
         self.assertIn("controller-crash", run.stdout)
@@ -105,9 +113,10 @@ class CompareTest(unittest.TestCase):
     def test_bad_usage_is_one_line(self):
         (self.folder / "bad.toml").write_text('costs.requst = "1us"\n')
         for arguments, words in ((("--faults", "broker-los"), '--faults: there is no "broker-los"; did you mean "broker-loss"?'),
+                                 (("--topics", "2"), "--topics: 1 partitions on 3 brokers make 1 to 1 topics, not 2"),
                                  (("--partitions", "many"), "--partitions: "), (("--seeds", "9..1"), "--seeds: "), (("--csv", "no/such/folder"), "cannot be written"),
                                  (("--profile", "sqall"), '--profile: there is no profile and no file "sqall"; did you mean "squall"?'),
-                                 (("--profile", "bad.toml"), "--profile: cluster.costs.requst: no such key")):
+                                 (("--profile", "bad.toml"), "--profile: bad.toml: cluster.costs.requst: no such key")):
             run = self.compare("--planes", "kraft", "--faults", "controller-crash", "--partitions", "1", "--seeds", "1..1", *arguments)
             self.assertEqual(run.returncode, 2, arguments)
             self.assertIn(words, run.stderr)

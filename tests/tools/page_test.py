@@ -166,6 +166,9 @@ class ComparisonPageTest(unittest.TestCase):
             self.assertIn("a controller was replaced that lived", faults[0].text)
             for one in faults:
                 self.assertTrue(one.find_elements(By.CSS_SELECTOR, "svg .mark"))
+            bars = window.find_elements(By.CSS_SELECTOR, ".overview rect")
+            longest = max(bars, key=lambda bar: float(bar.get_attribute("width")))
+            self.assertIn("zookeeper, 30 partitions, detect", longest.get_attribute("textContent"), "a session of 18 s")
             decades = [label.text for label in faults[1].find_elements(By.CSS_SELECTOR, "svg .axis")]
             self.assertTrue({"1 ms", "10 ms", "100 ms", "1 s", "10 s"} <= set(decades), decades)
             self.assertEqual([entry for entry in window.get_log("browser") if entry["level"] == "SEVERE"], [])

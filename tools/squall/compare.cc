@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <fstream>
 #include <map>
+#include <optional>
 #include <span>
 #include <sstream>
 #include <thread>
@@ -21,6 +22,7 @@
 #include "tools/squall/child_runs.h"
 #include "tools/squall/commands.h"
 #include "tools/squall/compare_run.h"
+#include "tools/squall/whole_file.h"
 
 namespace squall::tools {
 namespace {
@@ -62,6 +64,9 @@ std::expected<std::vector<std::int64_t>, std::string> counts_of(const std::vecto
     if (*count < 1) return std::unexpected(std::string{"must be at least 1"});
     counts.push_back(*count);
   }
+  // Plots join them in this order.
+  std::ranges::sort(counts);
+  counts.erase(std::unique(counts.begin(), counts.end()), counts.end());
   return counts;
 }
 
@@ -92,6 +97,10 @@ std::expected<Grid, std::string> grid_of(const CompareArguments& arguments) {
   if (!faults) return std::unexpected("--faults: " + faults.error());
   const auto partitions = counts_of(arguments.partitions);
   if (!partitions) return std::unexpected("--partitions: " + partitions.error());
+  const auto asked_topics = counts_of(arguments.topics);
+  if (!asked_topics) return std::unexpected("--topics: " + asked_topics.error());
+  std::vector<std::optional<std::int64_t>> topics{asked_topics->begin(), asked_topics->end()};
+  if (topics.empty()) topics.emplace_back();
   const auto seeds = scenarios::parse_seed_range(arguments.seeds);
   if (!seeds) return std::unexpected(fmt::format("--seeds: \"{}\" is not a range such as 1..200", arguments.seeds));
   const auto hardware = hardware_of(arguments.profile);
@@ -100,9 +109,14 @@ std::expected<Grid, std::string> grid_of(const CompareArguments& arguments) {
   for (const auto& fault : *faults) {
     for (const std::int64_t brokers : arguments.brokers) {
       for (const std::int64_t count : *partitions) {
-        for (const auto& plane : *planes) grid.points.push_back({plane, fault, brokers, count, *hardware});
+        for (const auto& among : topics) {
+          for (const auto& plane : *planes) grid.points.push_back({plane, fault, brokers, count, *hardware, among});
+        }
       }
     }
+  }
+  for (const GridPoint& point : grid.points) {
+    if (auto checked = point.check(); !checked) return std::unexpected("--topics: " + checked.error());
   }
   if (auto checked = check_profile(grid, arguments.profile); !checked) return std::unexpected(checked.error());
   return grid;
@@ -171,6 +185,7 @@ class Comparison {
                            .fault = std::string{point.fault.name},
                            .brokers = point.brokers,
                            .partitions = point.partitions,
+                           .topics = std::ssize(point.topic_sizes()),
                            .runs = failovers.size(),
                            .false_elections = 0,
                            .phases = {}};
@@ -209,7 +224,8 @@ void print_compared_json(const Comparison& comparison, const std::vector<Compare
   json.key("points").begin_array();
   for (const ComparedPoint& point : points) {
     json.begin_object().member("plane", point.plane).member("fault", point.fault).member("brokers", point.brokers);
-    json.member("partitions", point.partitions).member("runs", point.runs).member("false_elections", point.false_elections);
+    json.member("partitions", point.partitions).member("topics", point.topics);
+    json.member("runs", point.runs).member("false_elections", point.false_elections);
     json.key("phases").begin_object();
     for (const reports::ComparedPhase& phase : point.phases) {
       json.key(phase.name).begin_object();
@@ -227,18 +243,12 @@ void print_compared_json(const Comparison& comparison, const std::vector<Compare
   fmt::print("{}\n", json.end_array().end_object().text());
 }
 
-bool write_file(const std::filesystem::path& path, const std::string& text) {
-  std::ofstream file{path, std::ios::binary};
-  file << text;
-  return static_cast<bool>(file.flush());
-}
-
 int write_scenarios(const Grid& grid, const CompareArguments& arguments) {
   std::error_code error;
   std::filesystem::create_directories(arguments.write, error);
   for (const GridPoint& point : grid.points) {
     const std::filesystem::path path = std::filesystem::path{arguments.write} / (point.name() + ".toml");
-    if (!write_file(path, point.scenario())) {
+    if (!write_whole(path.string(), point.scenario())) {
       return complain(path.string() + " cannot be written", arguments.json, exit_usage);
     }
   }
@@ -253,7 +263,7 @@ int compare_command(const CompareArguments& arguments) {
   if (!arguments.write.empty()) return write_scenarios(*grid, arguments);
   // Said now, and not after all the runs.
   for (const std::string& path : {arguments.csv, arguments.page}) {
-    if (!path.empty() && !std::ofstream{path, std::ios::app}) {
+    if (!path.empty() && !can_be_written(path)) {
       return complain(path + " cannot be written", arguments.json, exit_usage);
     }
   }
@@ -265,7 +275,7 @@ int compare_command(const CompareArguments& arguments) {
   const std::vector<ComparedPoint> points = comparison.points();
   for (const auto& [path, text] :
        {std::pair{arguments.csv, &reports::comparison_csv}, {arguments.page, &reports::comparison_page}}) {
-    if (!path.empty() && !write_file(path, text(points)))
+    if (!path.empty() && !write_whole(path, text(points)))
       return complain(path + " cannot be written", arguments.json, exit_usage);
   }
   if (arguments.json) {

@@ -11,6 +11,7 @@ struct CompareArguments {
   std::vector<std::string> planes;  // none: all
   std::vector<std::string> faults;  // none: all
   std::vector<std::string> partitions{"100", "1k"};
+  std::vector<std::string> topics;  // none: one for each 5,000 partitions
   std::vector<std::int64_t> brokers{3};
   std::string seeds = "1..3";
   std::uint64_t jobs = 0;            // processes at a time; 0: one a core

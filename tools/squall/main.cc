@@ -70,6 +70,8 @@ void add_compare_options(CLI::App& command, squall::tools::CompareArguments& com
   command.add_option("--planes", compare.planes, "control planes, such as kraft (default: all)")->delimiter(',');
   command.add_option("--faults", compare.faults, "such as controller-crash,broker-loss (default: all)")->delimiter(',');
   command.add_option("--partitions", compare.partitions, "how many, such as 1k,10k")->delimiter(',')->capture_default_str();
+  command.add_option("--topics", compare.topics, "how many share them, such as 1,100 (default: one for each 5k)")
+      ->delimiter(',');
   command.add_option("--brokers", compare.brokers, "how many, such as 3,12")
       ->delimiter(',')
       ->check(CLI::Range(2, 64))

@@ -1,6 +1,7 @@
 // Who is the controller: the one whose session owns /controller.
 #include <utility>
 
+#include "base/reached.h"
 #include "zookeeper/controller/controller.h"
 #include "zookeeper/controller/znodes.h"
 
@@ -32,6 +33,7 @@ void Controller::begin(FindController) {
     seen_controller_ = no_node;
     if (found != nullptr) seen_controller_ = decode_controller(found->data.value_or(ByteBuffer{})).value_or(no_node);
     if (term_ && !ours) {
+      reached<"znode controller: /controller is no longer its own">();
       resign();
     } else if (!term_ && ours) {
       // A term that has ended, though the znode is still there: somebody has touched the epoch. Others may try.
@@ -86,6 +88,7 @@ void Controller::confirm(ControllerEpoch epoch) {
     ask(GetDataRequest{.path = std::string{controller_epoch_path}}, [this, epoch](ErrorCode, ZnodeResponse& answer) {
       const auto* const stands = std::get_if<GetDataResponse>(&answer);
       if (stands == nullptr || decode_controller_epoch(stands->data.value_or(ByteBuffer{})) != epoch) return;
+      reached<"znode controller: elected, though the answer was lost">();
       begin_term(epoch, stands->stat.version);
     });
   });
@@ -105,6 +108,7 @@ void Controller::resign() {
 
 void Controller::forget() {
   if (term_) reach(Phase::resigned);
+  if (takeover_ends_) reached<"znode controller: deposed before all brokers have heard of it">();
   term_.reset();
   seen_controller_ = no_node;
   balance_at_ = end_of_time;

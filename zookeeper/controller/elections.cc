@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/reached.h"
+
 namespace squall::zookeeper {
 namespace {
 
@@ -60,6 +62,7 @@ std::optional<LeaderAndIsr> replace(const Cluster& cluster, PartitionRef ref, co
   LeaderAndIsr next = now;
   std::erase_if(next.in_sync, is_back);
   if (next.in_sync.empty()) {
+    reached<"znode controller: all in sync came back while nobody controlled">();
     next.in_sync = {*std::ranges::max_element(now.in_sync, {}, [&](NodeId node) {
       const auto broker = cluster.brokers.find(node);
       return broker == cluster.brokers.end() ? Zxid{-1} : broker->second.epoch;

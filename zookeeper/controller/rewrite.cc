@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/reached.h"
 #include "zookeeper/controller/controller.h"
 #include "zookeeper/controller/znodes.h"
 
@@ -67,7 +68,10 @@ void Controller::write_states(const std::shared_ptr<const Rewrite>& change) {
   };
   const auto written = [this, change, wanted, again](std::size_t i, ErrorCode error, const MultiResult& result) {
     auto& [ref, state] = (*wanted)[i];
-    if (error == ErrorCode::bad_version) return again->push_back(ref);
+    if (error == ErrorCode::bad_version) {
+      reached<"znode controller: a state has changed between reading and writing">();
+      return again->push_back(ref);
+    }
     Partition* const partition = cluster_.find(ref);
     const auto* const set_data = std::get_if<StatResponse>(&result);
     if (set_data == nullptr || partition == nullptr) {

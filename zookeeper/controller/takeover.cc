@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/reached.h"
 #include "zookeeper/controller/controller.h"
 #include "zookeeper/controller/moves.h"
 #include "zookeeper/controller/znodes.h"
@@ -40,7 +41,7 @@ std::shared_ptr<Controller::FoundBrokers> Controller::read_brokers() {
     };
     const auto read = [found, ids](std::size_t i, ErrorCode, ZnodeResponse& response) {
       const auto* const znode = std::get_if<GetDataResponse>(&response);
-      if (znode == nullptr) return;  // it went just now
+      if (znode == nullptr) return reached<"znode controller: a broker goes while the list of brokers is read">();
       auto registration = decode_broker(znode->data.value_or(ByteBuffer{}));
       if (!registration) return;
       found->emplace(ids[i],
@@ -84,7 +85,10 @@ void Controller::read_states(std::vector<PartitionRef> partitions) {
     partition->written = znode->stat.modified_zxid;
     if (partition->state == state) return;
     // It may be what we wrote ourselves, and nobody was told because the answer was lost.
-    if (partition->state) batch_.tell((*refs)[i], partition->assignment.replicas, false);
+    if (partition->state) {
+      reached<"znode controller: a state is not what it was known to be">();
+      batch_.tell((*refs)[i], partition->assignment.replicas, false);
+    }
     partition->state = std::move(state);
   };
   work_.ask({.count = refs->size(), .request = path, .answer = read});

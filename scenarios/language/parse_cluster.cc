@@ -61,11 +61,23 @@ void read_fixed_duration(Section& section, std::string_view key, Duration& into,
   }
 }
 
+// The fewest that there are. No draw decides whether there are any: that would be another kind of cluster.
+std::int64_t read_node_count(Section& section, std::string_view key, std::int64_t least, std::int64_t most,
+                             std::optional<Value>& drawn) {
+  const auto count = section.value(key, Unit::count, {least, most});
+  if (!count) return least;
+  if (count->is_fixed()) return count->least();
+  if (count->least() < 1) section.fail(key, fmt::format("must draw from 1 to {}, as \"choice(3, 5)\" does", most));
+  drawn = count;
+  return count->least();
+}
+
 void parse_nodes(Section& section, ClusterSpec& into) {
-  into.ensemble = section.integer("ensemble", {0, 9}).value_or(0);
-  const std::int64_t least = into.ensemble > 0 ? 0 : 1;
-  into.brokers = section.integer("brokers", {least, 64}).value_or(least);
-  into.controllers = section.integer("controllers", {0, 9}).value_or(0);
+  into.ensemble = read_node_count(section, "ensemble", 0, 9, into.drawn_ensemble);
+  into.brokers = read_node_count(section, "brokers", into.ensemble > 0 ? 0 : 1, 64, into.drawn_brokers);
+  into.controllers = read_node_count(section, "controllers", 0, 9, into.drawn_controllers);
+  const std::int64_t brokers_max = into.drawn_brokers ? into.drawn_brokers->greatest() : into.brokers;
+  const std::int64_t controllers_max = into.drawn_controllers ? into.drawn_controllers->greatest() : into.controllers;
   into.combined = section.flag("combined").value_or(false);
   into.racks = section.integer("racks", {1, 64}).value_or(0);
   const bool none = !section.has("controllers") || (section.raw().at("controllers").value<std::int64_t>() == 0);
@@ -73,10 +85,10 @@ void parse_nodes(Section& section, ClusterSpec& into) {
     section.fail("controllers", "needs `brokers`: an ensemble alone has none to control");
   } else if (into.combined && none) {
     section.fail("combined", "needs `controllers`: so many of the brokers are controllers too");
-  } else if (into.brokers > 1 && none && into.ensemble == 0) {
+  } else if (brokers_max > 1 && none && into.ensemble == 0) {
     section.fail("brokers", "needs `controllers` for more than one broker, such as controllers = 3");
   }
-  if (into.combined && into.controllers > into.brokers) {
+  if (into.combined && controllers_max > into.brokers) {
     section.fail("controllers", fmt::format("must be at most {}: controllers that are combined are brokers", into.brokers));
   }
   if (into.racks > into.brokers) {

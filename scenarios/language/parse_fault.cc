@@ -180,6 +180,8 @@ SwarmSpec parse_swarm(Section section) {
   section.require("between", "the pause before each fault, such as \"exponential(3s)\"");
   section.read("count", Unit::count, swarm.count, {0, 10'000});
   section.read("between", Unit::duration, swarm.between, {0, INT64_MAX});
+  section.read("kinds", Unit::count, swarm.kinds_on, {1, INT64_MAX});
+  section.read("for", Unit::duration, swarm.lasts, {0, INT64_MAX});
   const toml::node* node = section.node("faults");
   const toml::array* array = node == nullptr ? nullptr : node->as_array();
   if (array == nullptr || array->empty()) {

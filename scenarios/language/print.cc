@@ -63,9 +63,13 @@ class Lines {
 std::string cluster_text(const ClusterSpec& cluster) {
   const ClusterSpec defaults;
   Lines lines;
-  lines.add("ensemble", cluster.ensemble, defaults.ensemble);
-  lines.add("brokers", cluster.brokers, cluster.ensemble > 0 ? 0 : defaults.brokers);
-  lines.add("controllers", cluster.controllers, defaults.controllers);
+  const auto nodes = [&](std::string_view key, std::int64_t count, const std::optional<Value>& drawn, std::int64_t fallback) {
+    lines.add(key, drawn);
+    if (!drawn) lines.add(key, count, fallback);
+  };
+  nodes("ensemble", cluster.ensemble, cluster.drawn_ensemble, defaults.ensemble);
+  nodes("brokers", cluster.brokers, cluster.drawn_brokers, cluster.ensemble > 0 ? 0 : defaults.brokers);
+  nodes("controllers", cluster.controllers, cluster.drawn_controllers, defaults.controllers);
   if (cluster.combined) lines.add("combined", "true");
   if (cluster.dynamic_voters) lines.add("voters", "\"dynamic\"");
   lines.add("initial_voters", cluster.initial_voters, defaults.initial_voters);
@@ -169,6 +173,8 @@ std::string swarm_text(const SwarmSpec& swarm) {
   Lines lines;
   lines.add("count", value_text(swarm.count));
   lines.add("between", value_text(swarm.between));
+  lines.add("kinds", swarm.kinds_on);
+  lines.add("for", swarm.lasts);
   std::vector<std::string> names;
   for (const FaultKind kind : swarm.kinds) names.push_back(json_quoted(fault_info(kind).name));
   lines.add("faults", fmt::format("[{}]", fmt::join(names, ", ")));

@@ -30,6 +30,10 @@ struct ClusterSpec {
   std::int64_t initial_voters = 0;  // of the controllers, the first ones; 0: all. The others can be added
   std::int64_t racks = 0;           // over which nodes are spread; 0: they have none
   std::int64_t ensemble = 0;        // servers of a ZooKeeper ensemble, nodes of their own
+  // Where one of these is there, its number above is the least that it draws: what a scenario can rely on.
+  std::optional<Value> drawn_brokers;
+  std::optional<Value> drawn_controllers;
+  std::optional<Value> drawn_ensemble;
   std::string hardware = "nvme-10g";
   ConfigEntries costs;                         // prices that differ from those of `hardware`; fixed times
   ConfigEntries config;                        // of every node
@@ -169,6 +173,7 @@ struct FaultSpec {
   std::optional<Value> every;                     // fires again this long after each firing
   std::optional<Value> times;                     // at most so often; absent: once, or with `every` without end
   Value chance = Value::fixed(probability_certain, Unit::probability);  // of being in the run at all
+  bool of_swarm = false;  // drawn by [swarm]: it might have come at any other time
 
   FaultKind kind{};
   std::optional<Selector> node;  // `node`
@@ -187,6 +192,10 @@ struct SwarmSpec {
   Value count = Value::fixed(0, Unit::count);
   Value between = Value::fixed(0, Unit::duration);  // the pause before each next one
   std::vector<FaultKind> kinds;
+  // So many of the kinds are on in a run, and the others never come: kinds that hide each other's bugs are kept apart, and one
+  // kind comes many times in a row (swarm testing). Nothing: all.
+  std::optional<Value> kinds_on;
+  std::optional<Value> lasts;  // in place of the default `for` of each
 };
 
 // How often an event is to happen between the begin of the workloads and the heal.

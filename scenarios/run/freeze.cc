@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <utility>
+
 #include "base/random.h"
 #include "scenarios/language/settings.h"
 
@@ -21,6 +24,11 @@ void fix(std::optional<Value>& value, const Random& parent, std::string_view nam
 
 void fix(ConfigEntries& entries, const Random& parent) {
   for (auto& [key, value] : entries) fix(value, parent, key);
+}
+
+void fix_node_count(std::int64_t& count, std::optional<Value>& drawn, const Random& parent, std::string_view name) {
+  fix(drawn, parent, name);
+  if (drawn) count = std::exchange(drawn, std::nullopt)->least();
 }
 
 // Members of the protocol that was drawn have neither the settings of the others nor their assignors, nor may a scenario give
@@ -58,6 +66,7 @@ FaultSpec default_fault(FaultKind kind, std::string name, Duration at, bool clus
   fault.name = std::move(name);
   fault.at = Value::fixed(at.count(), Unit::duration);
   fault.kind = kind;
+  fault.of_swarm = true;
   for (const ParameterInfo& parameter : fault_info(kind).parameters) {
     if (parameter.kind == ParameterKind::value || parameter.kind == ParameterKind::flag) {
       fault.values.emplace_back(parameter.name, fallback_of(parameter));
@@ -69,16 +78,27 @@ FaultSpec default_fault(FaultKind kind, std::string name, Duration at, bool clus
   return fault;
 }
 
+std::vector<FaultKind> kinds_that_are_on(const SwarmSpec& swarm, Random stream) {
+  std::vector<FaultKind> kinds = swarm.kinds;
+  const std::int64_t wanted = swarm.kinds_on ? std::max<std::int64_t>(1, swarm.kinds_on->draw(stream)) : std::ssize(kinds);
+  while (std::ssize(kinds) > wanted) kinds.erase(kinds.begin() + static_cast<std::ptrdiff_t>(stream.below(kinds.size())));
+  return kinds;
+}
+
 void draw_swarm(const SwarmSpec& swarm, Duration duration, Random stream, const ClusterSpec& cluster,
                 std::vector<FaultSpec>& into) {
   const bool is_cluster = cluster.brokers > 1 || cluster.dedicated_controllers() || cluster.ensemble > 0;
+  const std::vector<FaultKind> kinds = kinds_that_are_on(swarm, stream.fork("kinds"));
   const std::int64_t count = swarm.count.draw(stream);
   Duration at{};
   for (std::int64_t one = 0; one < count; ++one) {
     at += swarm.between.draw_duration(stream);
-    const FaultKind kind = swarm.kinds[stream.below(swarm.kinds.size())];
+    const FaultKind kind = kinds[stream.below(kinds.size())];
     if (at >= duration) return;
     into.push_back(default_fault(kind, fmt::format("swarm#{} {}", one + 1, fault_info(kind).name), at, is_cluster));
+    for (auto& [parameter, value] : into.back().values) {
+      if (parameter == "for" && swarm.lasts) value = *swarm.lasts;
+    }
   }
 }
 
@@ -88,6 +108,9 @@ Scenario freeze(const Scenario& scenario, std::uint64_t seed) {
   const Random root = Random{seed}.fork("plan");
   Scenario fixed = scenario;
   const Random cluster = root.fork("cluster");
+  fix_node_count(fixed.cluster.brokers, fixed.cluster.drawn_brokers, cluster, "brokers");
+  fix_node_count(fixed.cluster.controllers, fixed.cluster.drawn_controllers, cluster, "controllers");
+  fix_node_count(fixed.cluster.ensemble, fixed.cluster.drawn_ensemble, cluster, "ensemble");
   fix(fixed.cluster.config, cluster.fork("config"));
   fix(fixed.cluster.broker_config, cluster.fork("broker_config"));
   fix(fixed.cluster.controller_config, cluster.fork("controller_config"));

@@ -2,6 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <set>
+
 #include "scenarios/checks/check_set.h"
 #include "scenarios/run/cluster_view.h"
 #include "scenarios/run/node_config.h"
@@ -12,12 +14,12 @@ namespace {
 
 using testing::ElementsAre;
 
-Plan plan_of(std::string_view cluster, std::string_view more = "") {
+Plan plan_of(std::string_view cluster, std::string_view more = "", std::uint64_t seed = 1) {
   const std::string text =
       "title = \"t\"\n[cluster]\n" + std::string{cluster} + "[[topic]]\nname = \"orders\"\n" + std::string{more};
   const auto scenario = parse_scenario(text, "x.toml", "x");
   EXPECT_TRUE(scenario.has_value()) << scenario.error().to_string();
-  return make_plan(*scenario, 1);
+  return make_plan(*scenario, seed);
 }
 
 std::string describe(const Plan& plan) {
@@ -101,6 +103,35 @@ TEST(NodeConfig, ARolesOwnSettingsWinOverThoseOfAllNodes) {
   EXPECT_EQ(controller.at("request.timeout.ms"), "1");
   EXPECT_EQ(controller.at("num.partitions"), "4");
   EXPECT_EQ(plan.broker_value("request.timeout.ms"), "3");
+}
+
+TEST(ClusterPlan, TheSeedDrawsHowManyNodesThereAre) {
+  std::set<std::size_t> servers;
+  std::set<std::int64_t> ensembles;
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    const Plan plan =
+        plan_of("brokers = \"uniform(2, 3)\"\ncontrollers = \"choice(1, 5)\"\nensemble = \"choice(3, 5)\"\n", "", seed);
+    servers.insert(plan.servers.size());
+    ensembles.insert(plan.ensemble);
+  }
+  EXPECT_THAT(servers, ElementsAre(3, 4, 7, 8));
+  EXPECT_THAT(ensembles, ElementsAre(3, 5));
+}
+
+TEST(ClusterPlan, TheSeedDrawsWhichKindsOfASwarmAreOn) {
+  constexpr std::string_view swarm =
+      "[swarm]\ncount = 40\nbetween = \"100ms\"\nkinds = 2\nfor = \"7s\"\nfaults = [\"pause\", \"loss\", \"crash\"]\n";
+  std::set<std::set<FaultKind>> pairs;
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    std::set<FaultKind> kinds;
+    for (const FaultSpec& fault : plan_of("", swarm, seed).faults) {
+      kinds.insert(fault.kind);
+      EXPECT_EQ(fault.value("for").to_string(), "7s");
+    }
+    EXPECT_EQ(kinds.size(), 2U);
+    pairs.insert(kinds);
+  }
+  EXPECT_EQ(pairs.size(), 3U);
 }
 
 TEST(ClusterPlan, ASwarmStrikesEveryServerOfACluster) {

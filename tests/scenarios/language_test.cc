@@ -173,6 +173,10 @@ TEST(Language, RefusesClustersThatCannotBe) {
       {"controller_config = { \"controller.quorum.voters\" = \"1@a:1\" }\n", "controller.quorum.voters: is set"},
       {"config = { \"log.dirs\" = \"/tmp\" }\n", "cluster.config.log.dirs: is set"},
       {"config = { listeners = \"PLAINTEXT://:9092\" }\n", "cluster.config.listeners: is set"},
+      {"brokers = \"uniform(1, 3)\"\n", "cluster.brokers: needs `controllers`"},
+      {"controllers = \"choice(0, 3)\"\n", "cluster.controllers: must draw from 1 to 9"},
+      {"brokers = \"choice(3, 5)\"\ncontrollers = \"choice(3, 5)\"\ncombined = true\n",
+       "cluster.controllers: must be at most 3"},
       {"combined = 1\n", "cluster.combined"},
   };
   for (const auto& [lines, error] : rows) EXPECT_THAT(error_of(with("[cluster]\n" + lines)), HasSubstr(error)) << lines;

@@ -96,7 +96,7 @@ void Network::forget(ListenerState& listener) {
   simulation_.scheduler().wake(listener.acceptor);
   for (Stream* stream : listener.backlog) {
     schedule_end(*stream, 1, PipeEnd::reset);
-    stream->sides[1].gone = true;
+    stream->leave(1);
     if (stream->sides[0].gone) release(*stream);
   }
   std::erase_if(listeners_, [&](const auto& each) { return each.get() == &listener; });
@@ -298,7 +298,7 @@ void Network::close_side(Stream& stream, std::size_t side) {
       shut_writing(stream, side);
     }
   }
-  stream.sides[side].gone = true;
+  stream.leave(side);
 }
 
 void Network::release(Stream& stream) {

@@ -244,7 +244,7 @@ void Network::process_gone(NodeWorld& world, bool silently) {
       if (own.handle != nullptr) own.handle->detach();
       own.handle = nullptr;
       if (!silently) schedule_end(stream, side, PipeEnd::reset);
-      own.gone = true;
+      stream.leave(side);
       if (silently) {  // what had not left the machine never will
         stream.pipes[side].segments.clear();
         stream.pipes[side].staged = stream.pipes[side].delivered;

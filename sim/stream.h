@@ -93,6 +93,11 @@ struct Stream {
   std::unique_ptr<ConnectionObserver> observer;  // null: nobody
   std::array<Pipe, 2> pipes;
   std::array<StreamSide, 2> sides;
+
+  void leave(std::size_t side) {
+    sides[side].gone = true;
+    if (observer) observer->gone(side);
+  }
 };
 
 }  // namespace squall::sim

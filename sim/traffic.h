@@ -19,6 +19,8 @@ class ConnectionObserver {
   virtual void written(std::size_t side, ByteView bytes, Instant at) = 0;
   // The other side took so many more of what this one had written out of its own.
   virtual void taken(std::size_t side, std::size_t count, Instant at) = 0;
+  // The side has closed it, or its process is dead.
+  virtual void gone(std::size_t side) = 0;
 };
 
 class TrafficObserver {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <utility>
 
 #include "base/fifo.h"
@@ -12,7 +13,11 @@ namespace squall::scenarios {
 // Cuts the two directions of a connection into messages.
 class MessageLog::Conversation final : public sim::ConnectionObserver {
  public:
-  Conversation(MessageLog& log, std::uint32_t client, std::uint32_t server) : log_{log}, nodes_{client, server} {}
+  Conversation(MessageLog& log, std::uint32_t client, std::uint32_t server)
+      : log_{log}, nodes_{client, server}, place_{log.conversations_.insert(log.conversations_.end(), this)} {}
+  ~Conversation() override { log_.conversations_.erase(place_); }
+  Conversation(const Conversation&) = delete;
+  Conversation& operator=(const Conversation&) = delete;
 
   void written(std::size_t side, ByteView bytes, Instant at) override {
     Direction& direction = directions_[side];
@@ -39,13 +44,31 @@ class MessageLog::Conversation final : public sim::ConnectionObserver {
     }
   }
 
+  void gone(std::size_t side) override { abandoned_ = abandoned_ || side == 0; }
+
+  [[nodiscard]] std::optional<OpenRequest> open_request() const {
+    using enum OpenRequest::Stage;
+    const bool is_answered = !directions_[1].under_way.empty();
+    if (abandoned_ || (!is_answered && asked_.empty())) return std::nullopt;
+    const Asked& request = is_answered ? directions_[1].under_way.front().request : asked_.front();
+    const auto stage = is_answered ? answered : request.end <= directions_[0].taken ? unanswered : unread;
+    return OpenRequest{request.sent, nodes_[0], nodes_[1], request.api, stage};
+  }
+
  private:
   // What a message is shows in its first bytes: its size and, of a request, key, version and correlation id; of an answer, the
   // correlation id.
   static constexpr std::size_t head_bytes(std::size_t side) { return side == 0 ? 12 : 8; }
+  struct Asked {
+    std::uint32_t correlation = 0;
+    std::string_view api = "?";
+    Instant sent;
+    std::uint64_t end = 0;  // in its direction
+  };
   struct UnderWay {
     std::uint64_t number = 0;  // of the message
     std::uint64_t end = 0;     // where it ends in its direction
+    Asked request;             // that it is, or answers
   };
   struct Direction {
     std::array<std::uint8_t, 12> head{};
@@ -54,10 +77,6 @@ class MessageLog::Conversation final : public sim::ConnectionObserver {
     std::uint64_t end = 0;     // of the last message that was begun
     std::uint64_t taken = 0;   // bytes
     Fifo<UnderWay> under_way;  // seldom more than one
-  };
-  struct Asked {
-    std::uint32_t correlation = 0;
-    std::string_view api;
   };
 
   // Of a head that comes in pieces; what is left of the bytes.
@@ -80,34 +99,37 @@ class MessageLog::Conversation final : public sim::ConnectionObserver {
     direction.left = std::max<std::uint64_t>(whole, head_bytes(side));
     direction.end += direction.left;
     const bool is_answer = side == 1;
-    direction.under_way.push_back({log_.count_, direction.end});
+    const Asked request = is_answer ? take_answer(load_be<std::uint32_t>(head + 4), at) : take_request(head, at);
+    direction.under_way.push_back({log_.count_, direction.end, request});
     log_.add({.sent = at,
               .from = nodes_[side],
               .to = nodes_[1 - side],
-              .api = is_answer ? answered(load_be<std::uint32_t>(head + 4)) : asked(head),
+              .api = request.api,
               .is_answer = is_answer,
               .bytes = static_cast<std::uint32_t>(whole)});
   }
 
-  std::string_view asked(const std::uint8_t* head) {
+  Asked take_request(const std::uint8_t* head, Instant at) {
     const protocol::ApiInfo* api = protocol::api_info(load_be<std::int16_t>(head + 4));
-    asked_.push_back({load_be<std::uint32_t>(head + 8), api == nullptr ? "?" : api->name});
-    return asked_.back().api;
+    asked_.push_back({load_be<std::uint32_t>(head + 8), api == nullptr ? "?" : api->name, at, directions_[0].end});
+    return asked_.back();
   }
 
   // Those that were asked before it got no answer: a Produce with acks=0.
-  std::string_view answered(std::uint32_t correlation) {
+  Asked take_answer(std::uint32_t correlation, Instant at) {
     const auto question = std::ranges::find(asked_, correlation, &Asked::correlation);
-    if (question == asked_.end()) return "?";
-    const std::string_view api = question->api;
+    if (question == asked_.end()) return {.sent = at};
+    const Asked request = *question;
     for (auto left = question - asked_.begin(); left >= 0; --left) asked_.pop_front();
-    return api;
+    return request;
   }
 
   MessageLog& log_;
   std::array<std::uint32_t, 2> nodes_;   // by side
   std::array<Direction, 2> directions_;  // by the writer's side
   Fifo<Asked> asked_;
+  bool abandoned_ = false;  // by who asks
+  std::list<const Conversation*>::iterator place_;
 };
 
 std::unique_ptr<sim::ConnectionObserver> MessageLog::connected(std::uint32_t from, std::uint32_t to) {
@@ -119,6 +141,14 @@ std::vector<Message> MessageLog::messages() const {
   std::vector<Message> list;
   for (std::uint64_t number = count_ - std::min<std::uint64_t>(count_, kept_); number < count_; ++number) {
     list.push_back(messages_[number & mask_]);
+  }
+  return list;
+}
+
+std::vector<OpenRequest> MessageLog::open_requests() const {
+  std::vector<OpenRequest> list;
+  for (const Conversation* conversation : conversations_) {
+    if (const auto request = conversation->open_request()) list.push_back(*request);
   }
   return list;
 }

@@ -4,6 +4,7 @@
 
 #include <bit>
 #include <cstdint>
+#include <list>
 #include <memory>
 #include <string_view>
 #include <vector>
@@ -22,6 +23,16 @@ struct Message {
   std::uint32_t bytes = 0;
 };
 
+// The oldest request on an open connection whose answer its sender has not read.
+struct OpenRequest {
+  enum class Stage : std::uint8_t { unread, unanswered, answered };
+  Instant sent;
+  std::uint32_t from = 0;
+  std::uint32_t to = 0;
+  std::string_view api;
+  Stage stage{};
+};
+
 class MessageLog final : public sim::TrafficObserver {
  public:
   // Keeps the last so many, at least one.
@@ -34,6 +45,8 @@ class MessageLog final : public sim::TrafficObserver {
 
   // In the order in which they were sent.
   [[nodiscard]] std::vector<Message> messages() const;
+  // In the order in which the connections were made, however long ago they were sent. A Produce with acks=0 is among them.
+  [[nodiscard]] std::vector<OpenRequest> open_requests() const;
 
  private:
   class Conversation;
@@ -47,6 +60,7 @@ class MessageLog final : public sim::TrafficObserver {
   std::uint32_t foreign_from_ = UINT32_MAX;
   std::vector<Message> messages_;  // a ring: number n is at n & mask_
   std::uint64_t count_ = 0;        // of all messages
+  std::list<const Conversation*> conversations_;
 };
 
 }  // namespace squall::scenarios

@@ -3,8 +3,12 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
+#include <tuple>
+
 #include "broker/broker.h"
 #include "scenarios/run/context.h"
+#include "scenarios/run/message_log.h"
 #include "zookeeper/node.h"
 
 namespace squall::scenarios {
@@ -51,9 +55,40 @@ std::string replica_text(const broker::Broker::ReplicaStanding& replica, const C
   return text;
 }
 
+std::string_view stage_text(OpenRequest::Stage stage) {
+  switch (stage) {
+    case OpenRequest::Stage::unread: return "has not been read";
+    case OpenRequest::Stage::unanswered: return "was read, and is not answered";
+    case OpenRequest::Stage::answered: return "is answered, and the answer has not been read";
+  }
+  return "";
+}
+
+bool wants_no_answer(const RunContext& run, const OpenRequest& request) {
+  return request.api == "Produce" && std::ranges::any_of(run.clients, [&](const auto& client) {
+           return client->node->index() == request.from && run.plan.workloads[client->workload].acks == "0";
+         });
+}
+
+void add_waits(RunContext& run, std::vector<OpenRequest> requests, std::vector<NodeState>& states) {
+  constexpr Duration usual = std::chrono::seconds{1};  // a Fetch waits for half of it when all is well
+  constexpr std::size_t told_max = 20;
+  std::erase_if(requests, [&](const OpenRequest& one) { return run.now() - one.sent < usual || wants_no_answer(run, one); });
+  std::ranges::sort(requests, {}, [](const OpenRequest& one) { return std::tie(one.sent, one.from, one.to, one.api); });
+  for (std::size_t at = 0; at < std::min(told_max, requests.size()); ++at) {
+    const OpenRequest& one = requests[at];
+    states.push_back({run.simulation.node(one.from).name(),
+                      fmt::format("waits for {}: its {} of {} ago {}", run.simulation.node(one.to).name(), one.api,
+                                  show(run.now() - one.sent), stage_text(one.stage)),
+                      {}});
+  }
+  if (requests.size() > told_max)
+    states.push_back({"others", fmt::format("wait for {} more answers", requests.size() - told_max), {}});
+}
+
 }  // namespace
 
-std::vector<NodeState> node_states(const RunContext& run) {
+std::vector<NodeState> node_states(RunContext& run, const MessageLog& messages) {
   std::vector<NodeState> states;
   for (const ServerNode& server : run.servers) {
     NodeState state{server.node->name(), std::string{process_state(*server.node, server.serving)}, {}};
@@ -64,6 +99,7 @@ std::vector<NodeState> node_states(const RunContext& run) {
     states.push_back(std::move(state));
   }
   for (const EnsembleNode& one : run.ensemble) states.push_back({one.node->name(), ensemble_text(one), {}});
+  add_waits(run, messages.open_requests(), states);
   return states;
 }
 

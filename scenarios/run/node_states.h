@@ -6,6 +6,7 @@
 
 namespace squall::scenarios {
 
+class MessageLog;
 struct RunContext;
 
 struct NodeState {
@@ -14,6 +15,7 @@ struct NodeState {
   std::vector<std::string> replicas;  // one each
 };
 
-[[nodiscard]] std::vector<NodeState> node_states(const RunContext& run);
+// Each server; then who waits for whom: the requests that have been open for longest, each under the name of its sender.
+[[nodiscard]] std::vector<NodeState> node_states(RunContext& run, const MessageLog& messages);
 
 }  // namespace squall::scenarios

@@ -505,7 +505,7 @@ class Runner {
     judge(result);
     if (result.verdict != Verdict::held) {
       result.last_messages = messages_.messages();
-      if (!options_.ends_process) result.states = node_states(run_);
+      if (!options_.ends_process) result.states = node_states(run_, messages_);
     }
     return result;
   }

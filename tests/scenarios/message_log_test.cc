@@ -44,6 +44,27 @@ TEST(MessageLog, CutsMessagesFromAStreamHoweverItComes) {
   }
 }
 
+TEST(MessageLog, ARequestIsOpenUntilItsAnswerIsReadOrItsSenderIsGone) {
+  using enum OpenRequest::Stage;
+  MessageLog log{1};
+  const auto connection = log.connected(1, 2);
+  connection->written(there, request(fetch, 1), ms(1));
+  EXPECT_EQ(log.open_requests().at(0).stage, unread);
+  connection->taken(there, request(fetch, 1).size(), ms(2));
+  EXPECT_EQ(log.open_requests().at(0).stage, unanswered);
+  connection->written(back, answer(1), ms(3));
+  EXPECT_EQ(log.open_requests().at(0).stage, answered);
+  EXPECT_EQ(log.open_requests().at(0).sent, ms(1));
+  connection->taken(back, answer(1).size(), ms(4));
+  EXPECT_TRUE(log.open_requests().empty());
+
+  connection->written(there, request(produce, 2), ms(5));
+  connection->gone(back);
+  EXPECT_EQ(log.open_requests().at(0).api, "Produce") << "nobody has told its sender";
+  connection->gone(there);
+  EXPECT_TRUE(log.open_requests().empty());
+}
+
 TEST(MessageLog, NamesAnAnswerByItsRequestThoughOneBeforeItGotNone) {
   MessageLog log{10};
   const auto connection = log.connected(1, 2);

@@ -19,11 +19,23 @@ FaultScheduler::FaultScheduler(RunContext& run, std::function<void(const Firing&
   }
 }
 
-void FaultScheduler::reseed() {
-  for (Armed& armed : armed_) armed.random = run_.simulation.fork_random("fault " + armed.spec->name);
+void FaultScheduler::branch() {
+  std::vector<std::size_t> swarm;
+  for (std::size_t index = 0; index < armed_.size(); ++index) {
+    Armed& armed = armed_[index];
+    armed.random = run_.simulation.fork_random("fault " + armed.spec->name);
+    if (armed.spec->of_swarm) swarm.push_back(index);
+  }
+  if (!started_ || swarm.empty()) return;
+  Random random = run_.simulation.fork_random(fmt::format("fault of a branch at {}", run_.simulation.steps()));
+  const std::size_t index = swarm[random.below(swarm.size())];
+  // From within a request, 16 us, to within an election, half a second: each doubling as often.
+  const Duration delay = std::chrono::microseconds{16 << random.below(16)};
+  run_.simulation.after(delay, [this, index] { fire(index); });
 }
 
 void FaultScheduler::start() {
+  started_ = true;
   for (std::size_t index = 0; index < armed_.size(); ++index) {
     Armed& armed = armed_[index];
     if (armed.spec->trigger == TriggerKind::on_event) {

@@ -21,8 +21,9 @@ class FaultScheduler final : private Roles {
 
   // Faults at times are scheduled from `run.begun` on; events count from this call.
   void start();
-  // What faults that are still to fire draw comes from the simulation's seed as it is now.
-  void reseed();
+  // The run has branched off. What faults that are still to fire draw comes from the simulation's seed as it is now; and
+  // between `start` and `heal` one of the swarm's fires once more, soon: while the state that was worth a branch still lasts.
+  void branch();
   // A product event: may fire faults (not inside this call).
   void event(const sim::ProductEvent& event) {
     if (!over_ && awaits_events_) count(event);
@@ -103,6 +104,7 @@ class FaultScheduler final : private Roles {
   std::vector<Armed> armed_;
   std::function<void(const Firing&)> on_fire_;
   Firing firing_;  // the one under way
+  bool started_ = false;
   bool over_ = false;
   bool awaits_events_ = false;
   std::vector<sim::Node*> slowed_;  // whose processor or clocks were changed

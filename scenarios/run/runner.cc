@@ -67,7 +67,7 @@ class Runner {
         groups_{run_},
         ensemble_{run_},
         faults_{run_, options.on_fault},
-        branching_{run_.simulation, options, [this] { faults_.reseed(); }} {
+        branching_{run_.simulation, options, [this] { faults_.branch(); }} {
     if (run_.plan.migration) migration_.emplace(run_);
     run_.simulation.network().observe_traffic(&messages_);
     run_.simulation.ledger().tell_files_apart(kind_of_file);

@@ -99,8 +99,20 @@ std::vector<Edit> for_each_time(const Scenario& scenario, const std::function<st
 
 }  // namespace
 
-std::vector<Edit> write_draws_down(const Scenario&, const Failure& failure) {
-  return {[seed = failure.seed](Scenario& scenario) { scenario = freeze(scenario, seed); }};
+std::vector<Edit> write_draws_down(const Scenario& scenario, const Failure& failure) {
+  std::vector<Edit> edits{[seed = failure.seed](Scenario& one) { one = freeze(one, seed); }};
+  if (!scenario.swarm) return edits;
+  // Where a run has branched off, more has fired than its seed draws.
+  edits.push_back([seed = failure.seed, firings = failure.firings](Scenario& one) {
+    one = freeze(one, seed);
+    const std::vector<FaultSpec> drawn = one.faults;
+    std::erase_if(one.faults, [](const FaultSpec& fault) { return fault.of_swarm; });
+    for (const Firing& firing : firings) {
+      if (firing.fault < drawn.size() && drawn[firing.fault].of_swarm)
+        one.faults.push_back(as_fired(drawn[firing.fault], firing));
+    }
+  });
+  return edits;
 }
 
 std::vector<Edit> write_firings_down(const Scenario& scenario, const Failure& failure) {

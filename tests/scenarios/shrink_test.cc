@@ -209,17 +209,27 @@ crash = {}
 [expect]
 groups_settle_after_heal = "< 40s"
 [run]
-heal = "30s"
+heal = "45s"
 )toml");
   Pretended trials{[](const Scenario& one) { return has(one, FaultKind::crash); }};
   const Scenario alone = shrink(scenario, Pretended::failure_of(scenario, 5), trials, nullptr).scenario;
-  EXPECT_EQ(alone.run.heal, seconds{30});
+  EXPECT_EQ(alone.run.heal, seconds{45});
   EXPECT_FALSE(alone.expect.groups_settle_after_heal) << "there is no group";
   Pretended with_group{[](const Scenario& one) {
     return has(one, FaultKind::crash) && std::ranges::count(one.workloads, "billing", &WorkloadSpec::group) > 0;
   }};
   const Scenario group = shrink(scenario, Pretended::failure_of(scenario, 5), with_group, nullptr).scenario;
   EXPECT_TRUE(group.expect.groups_settle_after_heal);
+}
+
+TEST(Shrink, WritesDownTheFaultThatABranchAdded) {
+  const Scenario scenario = read_scenario("title = \"t\"\n[swarm]\ncount = 1\nbetween = \"1s\"\nfaults = [\"crash\"]\n");
+  Failure failure = Pretended::failure_of(scenario, 5);
+  failure.firings = {{0, seconds{1}, seconds{1}, {"broker-1"}, {}, {}}, {0, seconds{4}, seconds{1}, {"broker-1"}, {}, {}}};
+  Pretended trials{[](const Scenario& one) { return one.faults.size() == 2; }};
+  const Scenario shrunk = shrink(scenario, failure, trials, nullptr).scenario;
+  EXPECT_FALSE(shrunk.swarm);
+  EXPECT_EQ(shrunk.faults.size(), 2U);
 }
 
 TEST(Shrink, LeavesHowMembersComeAndGoWhereRebalancesAreCounted) {

@@ -18,10 +18,10 @@ namespace squall::tools {
 namespace {
 
 constexpr std::uint64_t rare = 50;  // reached by fewer than one run in so many
-constexpr std::uint64_t ways = 4;   // in which a run goes on from there
+// In so many ways a run goes on from a place that is just rare; in twice as many from one that half as many runs reach.
+constexpr std::uint64_t ways_min = 4;
 constexpr std::uint64_t depth_max = 3;
-constexpr std::uint64_t branches_max =
-    12;  // of one run, so that one that comes to many such places does not hold up the others
+constexpr std::uint64_t branches_max = 32;  // of one run, so that it does not hold up the others
 
 }  // namespace
 
@@ -44,27 +44,28 @@ void Explorer::begin_run() {
   left_ = branches_max;
 }
 
-bool Explorer::is_rare(const std::vector<const ReachedPoint*>& points) {
+std::uint64_t Explorer::ways_from(const std::vector<const ReachedPoint*>& points) {
   const std::vector<ReachedPoint*>& all = reached_points();
-  bool any = false;
+  std::uint64_t ways = 0;
   for (const ReachedPoint* point : points) {
     const auto index = static_cast<std::size_t>(std::ranges::find(all, point) - all.begin());
-    if (++shared_->reached[index] * rare <= shared_->runs) any = true;
+    ways = std::max(ways, ways_min * (shared_->runs / (++shared_->reached[index] * rare)));
   }
-  return any;
+  return depth_ == depth_max ? 0 : std::min(ways, left_);
 }
 
 std::optional<std::uint64_t> Explorer::at(const std::vector<const ReachedPoint*>& points,
                                           const std::function<void(std::uint64_t, int)>& ended) {
-  if (!is_rare(points) || depth_ == depth_max) return std::nullopt;
-  for (std::uint64_t seed = 1; seed <= std::min(ways, left_); ++seed) {
+  const std::uint64_t ways = ways_from(points);
+  for (std::uint64_t seed = 1; seed <= ways; ++seed) {
     std::fflush(nullptr);  // or the branch would write again what this process holds
     const pid_t branch = ::fork();
     if (branch < 0) break;
     if (branch == 0) {
       end_with_parent();
       ++depth_;
-      begin_run();
+      ++shared_->runs;
+      left_ = branches_max >> depth_;
       return seed;
     }
     int status = 0;
@@ -72,7 +73,7 @@ std::optional<std::uint64_t> Explorer::at(const std::vector<const ReachedPoint*>
     }
     ended(seed, status);
   }
-  left_ -= std::min(ways, left_);
+  left_ -= ways;
   return std::nullopt;
 }
 

@@ -32,7 +32,8 @@ class Explorer {
 
  private:
   struct Shared;
-  [[nodiscard]] bool is_rare(const std::vector<const ReachedPoint*>& points);
+  // Counts them as reached. 0 if none of them is rare.
+  [[nodiscard]] std::uint64_t ways_from(const std::vector<const ReachedPoint*>& points);
 
   Shared* shared_;
   std::uint64_t depth_ = 0;  // how often the run of this process has branched off

@@ -365,7 +365,10 @@ void Broker::stop() {
   if (state.lifecycle_channel) state.lifecycle_channel->stop();
   if (state.replication_channel) state.replication_channel->stop();
   state.directories.wait();
-  if (state.control_plane) broker::stop(*state.control_plane, grace);
+  if (state.control_plane) {
+    state.world.cancel(state.control_plane->announcer);  // a channel that stops does not end a connect that nobody answers
+    broker::stop(*state.control_plane, grace);
+  }
   state.controller_server->stop(runtime::deadline_in(state.world, grace));
   state.logs->shutdown(broker_epoch(state));
   if (state.metadata_logs) state.metadata_logs->shutdown(broker_epoch(state));

@@ -38,6 +38,7 @@ struct ControlPlane {
   std::unique_ptr<MigrationDriver> migration;  // null: this is no controller of a cluster that comes from ZooKeeper mode
   // ZooKeeper mode: then all of the above but the schema is null, unless the broker is on its way to a quorum.
   std::unique_ptr<ZnodePlane> znodes;
+  runtime::FiberId announcer;  // of `announce_controller`
 
   [[nodiscard]] bool is_active_controller() const;
   // The newest published image; never null.

@@ -50,7 +50,7 @@ std::string voters_text(const raft::Quorum& quorum) {
 }  // namespace
 
 void announce_controller(const std::shared_ptr<BrokerState>& state) {
-  state->world.spawn("announce-controller", [state] {
+  state->control_plane->announcer = state->world.spawn("announce-controller", [state] {
     protocol::ControllerRegistrationRequest request;
     request.controller_id = state->config.node_id.value();
     request.incarnation_id = state->incarnation;

@@ -169,7 +169,9 @@ void Cluster::take_over(const protocol::MetadataResponse& response) {
     if (const auto wanted = wanted_.find(*topic.name); wanted != wanted_.end()) wanted->second = code;
     if (code == ErrorCode::none) {
       better |= take_over_topic(topic);
-      complete &= std::ranges::none_of(topic.partitions, [](const auto& partition) { return partition.leader_id < 0; });
+      // By what is known now: a node that is behind names a leader that is not taken over.
+      complete &=
+          std::ranges::none_of(topics_[*topic.name].partitions, [](const PartitionInfo& one) { return one.leader == no_node; });
     } else if (code == ErrorCode::unknown_topic_or_partition) {
       better |= topics_.erase(*topic.name) > 0;
     }

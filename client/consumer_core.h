@@ -46,6 +46,7 @@ class Consumer::Core {
     std::optional<Offset> position;
     LeaderEpoch position_epoch = no_epoch;  // of the batch before the position
     LeaderEpoch leader_epoch = no_epoch;    // under which the position was valid
+    Uuid topic_id;                          // of which both are epochs; zero: not known
     bool needs_reset = false;
     bool needs_validation = false;
     LeaderNews news;

@@ -12,6 +12,9 @@ namespace squall::client {
 
 using protocol::ErrorCode;
 
+// So often a leader is asked again that is behind a position's epoch: with the usual back-off for a minute.
+constexpr std::uint32_t stale_leader_attempts_max = 64;
+
 void Consumer::Core::wake(const Partition& partition) {
   const auto found = fetchers_.find(partition.leader);
   if (found == fetchers_.end()) {
@@ -47,6 +50,7 @@ void Consumer::Core::follow_metadata() {
       keeper_work_.notify_all();
     }
     if (partition->leader == no_node) continue;
+    if (partition->topic_id.is_zero()) partition->topic_id = cluster_.find_topic(name.topic)->id;
     if (info->leader_epoch != partition->leader_epoch) {
       partition->needs_validation |= partition->position_epoch != no_epoch && partition->leader_epoch != no_epoch;
       partition->leader_epoch = info->leader_epoch;
@@ -173,6 +177,17 @@ void Consumer::Core::validate(Fetcher& fetcher, const PartitionPointer& partitio
   }
   const auto& end = response->topics[0].partitions[0];
   if (const auto code = static_cast<ErrorCode>(end.error_code); code != ErrorCode::none) return take_refusal(*partition, code);
+  // Another member of the group may have read from a successor of this leader, of whom neither it nor we have heard yet.
+  const bool is_behind = end.end_offset < 0 && partition->position_epoch > partition->leader_epoch;
+  const TopicInfo* const known = cluster_.find_topic(partition->name.topic);
+  const bool made_anew = known != nullptr && known->id != partition->topic_id;
+  if (is_behind && !made_anew && partition->attempts < stale_leader_attempts_max) {
+    reached<"client: a position is of a newer epoch than its leader">();
+    cluster_.invalidate();
+    keeper_work_.notify_all();
+    return back_off(*partition);
+  }
+  if (made_anew) partition->topic_id = known->id;
   partition->needs_validation = false;
   partition->attempts = 0;
   const bool whole = end.end_offset >= partition->position->value() && end.leader_epoch >= partition->position_epoch.value();

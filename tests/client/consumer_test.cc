@@ -390,7 +390,41 @@ TEST_F(ConsumerTest, APositionFromAnEpochThatTheLogDoesNotKnowMeansNothing) {
     Consumer consumer{world, options(), earliest()};
     consumer.assign(only_first);
     ASSERT_TRUE(consumer.seek(first, Offset{3}, LeaderEpoch{7}));
+    EXPECT_TRUE(consumer.poll(world.now() + 10s)->empty()) << "at first the leader is doubted";
+    world.sleep_until(world.now() + 120s);
     EXPECT_EQ(take(world, consumer, 5), numbers(0, 5));
+  });
+}
+
+TEST_F(ConsumerTest, GoesOnLookingForALeaderWhenANodeThatIsBehindNamesAFormerOne) {
+  append(0, 0, 5);
+  run([&](runtime::World& world) {
+    Consumer consumer{world, options(), earliest()};
+    const auto tell = [&](NodeId leader, int epoch) {
+      cluster.partition("orders", 0).leader = leader;
+      cluster.partition("orders", 0).epoch = LeaderEpoch{epoch};
+    };
+    tell(no_node, 2);
+    consumer.assign(only_first);
+    EXPECT_TRUE(consumer.poll(world.now() + 3s)->empty());
+    tell(NodeId{0}, 1);
+    EXPECT_TRUE(consumer.poll(world.now() + 3s)->empty());
+    tell(NodeId{1}, 3);
+    EXPECT_EQ(consumer.poll(world.now() + 3s)->size(), 5U);
+  });
+}
+
+TEST_F(ConsumerTest, ADeposedLeaderDoesNotVoidAPositionFromItsSuccessor) {
+  append(0, 0, 5);
+  run([&](runtime::World& world) {
+    Consumer consumer{world, options(), earliest()};
+    consumer.assign(only_first);
+    ASSERT_TRUE(consumer.seek(first, Offset{7}, LeaderEpoch{1}));
+    EXPECT_TRUE(consumer.poll(world.now() + 5s)->empty());
+    cluster.partition("orders", 0).leader = NodeId{1};
+    cluster.partition("orders", 0).epoch = LeaderEpoch{1};
+    append(0, 5, 5);
+    EXPECT_EQ(take(world, consumer, 3), numbers(7, 10));
   });
 }
 

@@ -43,8 +43,9 @@ Scenario scenario_of(std::string_view more, std::string_view duration = "3s") {
   return scenario.value_or(Scenario{});
 }
 
-RunResult run(const Scenario& scenario, std::uint64_t seed = 1) {
+RunResult run(const Scenario& scenario, std::uint64_t seed = 1, const std::vector<Branch>& branches = {}) {
   RunOptions options;
+  options.branches = branches;
   options.seed = seed;
   auto result = run_scenario(scenario, options);
   EXPECT_TRUE(result.has_value()) << (result ? "" : result.error().to_string());
@@ -278,6 +279,28 @@ TEST(Runner, ABranchIsTheSameRunWhetherItIsExploredOrReplayed) {
   EXPECT_EQ(again.id, branched.id);
 }
 
+TEST(Runner, ABranchOfASwarmHasOneFaultMore) {
+  const Scenario scenario = scenario_of("[swarm]\ncount = 1\nbetween = \"100ms\"\nfor = \"10ms\"\nfaults = [\"pause\"]\n");
+  const RunResult plain = run(scenario);
+  EXPECT_EQ(plain.faults.size(), 1U);
+  EXPECT_EQ(run(scenario, 1, {{plain.events / 2, 1}}).faults.size(), 2U);
+}
+
+TEST(Runner, ARunThatIsStuckSaysWhoWaitsForWhom) {
+  const Scenario scenario = scenario_of(
+      "[[workload]]\nproduce = \"orders\"\nrate = \"20/s\"\nacks = \"0\"\n[[fault]]\nat = \"1s\"\npause = { for = \"9s\" }\n",
+      "9s");
+  RunOptions options;
+  options.until = seconds{4};
+  const RunResult result = run_scenario(scenario, options).value();
+  std::string told;
+  for (const NodeState& state : result.states) told += state.node + " " + state.process + "\n";
+  EXPECT_THAT(told, HasSubstr("broker-1 frozen"));
+  EXPECT_THAT(told, testing::ContainsRegex("client-1 waits for broker-1: its Produce of [0-9.]+s ago"));
+  EXPECT_THAT(told, HasSubstr("client-3 waits for broker-1: its Fetch"));
+  EXPECT_THAT(told, testing::Not(HasSubstr("client-4"))) << "with acks=0 nobody waits";
+}
+
 TEST(Runner, WhoStopsARunSeesHowThingsStand) {
   const Scenario scenario = scenario_of("[cluster]\nbrokers = 3\ncontrollers = 3\n");
   RunOptions options;
@@ -378,8 +401,9 @@ struct OnceFailed {
   std::string_view bug;
   std::string_view scenario;  // with its folder, where another folder has one of that name
   std::uint64_t seed;
+  std::vector<Branch> branches = {};
 };
-constexpr OnceFailed once_failed[] = {
+const OnceFailed once_failed[] = {
     {"the heal left a broker's wall clock 80 minutes behind, and it refused every record as too far ahead", "clock_jumps", 49},
     {"a partition whose directory failed at the start was made anew in another one, from offset 0", "swarm", 73},
     {"order was demanded of what was under way when the last replica lost its records and producers", "last_replica_standing",
@@ -406,17 +430,22 @@ constexpr OnceFailed once_failed[] = {
     {"who lost power and came back led for a moment in its old epoch, and took that to begin where its log ended",
      "power_cuts_in_turn", 589},
     {"a consumer found it leading then, with less than it had read", "reassignment_under_faults", 549},
+    {"a controller that stopped was still connecting to one without power", "dense/dedicated_controllers", 215, {{12211, 1}}},
+    {"a consumer stopped looking for a leader when a node that was behind named a former one",
+     "dense/group",
+     294,
+     {{3399, 21}, {3998, 13}, {4025, 2}}},
 };
 
 TEST(ShippedScenarios, HoldWithTheSeedsThatOnceFailed) {
   const auto files = shipped();
-  for (const auto& [bug, name, seed] : once_failed) {
+  for (const auto& [bug, name, seed, branches] : once_failed) {
     const std::string end = "/" + std::string{name} + ".toml";
     const auto path = std::ranges::find_if(files, [&](const auto& file) { return file.string().ends_with(end); });
     ASSERT_NE(path, files.end()) << name;
     const auto scenario = load(*path);
     ASSERT_TRUE(scenario.has_value());
-    const RunResult result = run(*scenario, seed);
+    const RunResult result = run(*scenario, seed, branches);
     EXPECT_EQ(result.verdict, Verdict::held) << bug << "\n" << name << " --seed " << seed << "\n" << what_broke(result);
   }
 }

@@ -44,8 +44,8 @@ MetadataLogResult<std::optional<ElectionState>> read_election(runtime::World& wo
     for (const Voter& voter : options.static_voters.voters()) configured.push_back(voter.key.id);
     if (ids_of(configured) != ids_of(file->voters)) {
       return std::unexpected(fmt::format(
-          "{}: the voters are {}, but controller.quorum.voters names {}; set it to what it was, or remove {} if it is "
-          "left from a start by mistake or from a quorum that is gone",
+          "{}: the voters are {}, but controller.quorum.voters names {}; set it to what it was. A broker that is no controller "
+          "may remove {} instead, if it is left from a start by mistake or from a quorum that is gone",
           path, ids_of(file->voters), ids_of(configured), options.dir));
     }
   }

@@ -129,6 +129,7 @@ void ChildRuns::limit_run() const {
   ::getrlimit(RLIMIT_CPU, &limit);
   limit.rlim_cur = static_cast<rlim_t>(used.ru_utime.tv_sec + used.ru_stime.tv_sec + limit_.count());
   ::setrlimit(RLIMIT_CPU, &limit);
+  std::signal(SIGXCPU, SIG_DFL);  // whoever started the sweep may ignore it
 }
 
 EndedRun ChildRuns::reap(Child& child) {

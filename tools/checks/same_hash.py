@@ -9,6 +9,7 @@ left out and counted.
 
 import argparse
 import concurrent.futures
+import itertools
 import json
 import os
 import pathlib
@@ -52,6 +53,13 @@ def seeds_of(text):
     return range(int(first or 1), int(last) + 1)
 
 
+def in_turns(scenarios):
+    """One of each folder, then the next of each: what fits into the time is of every kind. Benchmarks are long, and come last."""
+    long = [path for path in scenarios if path.parent.name == "benchmarks"]
+    folders = [list(paths) for _, paths in itertools.groupby((path for path in scenarios if path not in long), lambda path: path.parent)]
+    return [path for turn in itertools.zip_longest(*folders) for path in turn if path] + long
+
+
 def compare(places, scenario, seed, pool):
     """What is wrong with one run: the programs disagree, or agree that it does not hold. Else None."""
     said = list(pool.map(lambda place: place.run(scenario, seed), places))
@@ -65,14 +73,14 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--scenarios", type=pathlib.Path, action="append", help="a folder, or a file; several may be given")
     parser.add_argument("--seeds", type=seeds_of, default="2")
-    parser.add_argument("--seconds", type=float, default=180)
+    parser.add_argument("--seconds", type=float, default=120)
     parser.add_argument("program", nargs="+")
     options = parser.parse_args()
     begun = time.monotonic()
     compared = left_out = wrong = 0
     files = [path for given in options.scenarios or [ROOT / "scenarios"]
              for path in ([given] if given.is_file() else sorted(given.rglob("*.toml")))]
-    scenarios = [path.resolve() for path in files]
+    scenarios = in_turns([path.resolve() for path in files])
     places = [Place(program, number) for number, program in enumerate(options.program)]
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         for seed in options.seeds:

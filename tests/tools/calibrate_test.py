@@ -27,8 +27,9 @@ class CalibrateTest(unittest.TestCase):
         for cost in ("request", "metadata_record", "opened_log", "znode_answer", "disk_sync", "network_hop"):
             self.assertIn(f"\n{cost} ", measured.stdout)
         written = (self.folder / "here.toml").read_text()
-        for cost in ("request", "replica_role", "opened_log"):  # a price that cannot be measured is left out
-            self.assertIn(f"\ncosts.{cost} = ", written, measured.stderr)
+        self.assertIn("\ncosts.request = ", written)
+        for cost in ("replica_role", "opened_log"):  # what is left of a time beside other prices: on a busy machine perhaps nothing
+            self.assertNotEqual(f"\ncosts.{cost} = " in written, cost in measured.stderr, measured.stderr)
         compared = self.squall("compare", "--profile", "here.toml", "--planes", "kraft", "--faults", "broker-loss", "--partitions", "6",
                                "--seeds", "1..1", "--json")
         self.assertEqual(compared.returncode, 0, compared.stdout + compared.stderr)

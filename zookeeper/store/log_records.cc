@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 
 #include "base/crc32c.h"
@@ -80,6 +81,7 @@ std::expected<LogScan, std::string> scan_log(ByteView bytes) {
   while (scan.end < bytes.size()) {
     const auto found = record_at(bytes.subspan(scan.end), scan.salt);
     if (!found || (!scan.records.empty() && found->zxid <= scan.records.back().entry.zxid)) break;
+    scan.durable = std::min(found->durable, scan.end);
     scan.end += found->size;
     scan.records.push_back(
         {.entry = {.zxid = found->zxid,

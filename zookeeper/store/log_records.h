@@ -32,6 +32,7 @@ struct LogScan {
   std::uint32_t salt = 0;
   std::vector<LogRecord> records;  // whole ones, with rising zxids
   std::uint64_t end = 0;           // of the last of them; what lies behind is torn. 0: not even the head is there
+  std::uint64_t durable = 0;       // up to this byte, at most `end`, a record vouches for the disk
 };
 // Or what is broken that should not be.
 [[nodiscard]] std::expected<LogScan, std::string> scan_log(ByteView bytes);

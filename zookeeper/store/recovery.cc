@@ -35,6 +35,15 @@ std::optional<Epoch> epoch_in(std::string_view text, std::string_view key) {
   return Epoch{epoch};
 }
 
+// After a failed sync the page cache shows bytes that the disk has not, and takes them for clean: no later sync saves them.
+NodeResult<void> write_again(runtime::World& world, const std::string& path, ByteView bytes, const LogScan& scan) {
+  const auto file = world.open(path, runtime::OpenMode::read_write);
+  if (!file) return disk_error(path, "open", file.error());
+  const auto written = runtime::pwrite_all(**file, bytes.subspan(scan.durable, scan.end - scan.durable), scan.durable);
+  if (!written) return disk_error(path, "write", written.error());
+  return {};
+}
+
 }  // namespace
 
 NodeResult<std::unique_ptr<Store>> Store::open(runtime::World& world, std::string directory, ServerRestored& restored) {
@@ -133,6 +142,9 @@ NodeResult<void> Store::recover_log(ServerRestored& restored) {
     auto scan = scan_log(**bytes);
     if (!scan) return broken_file(path, scan.error());
     if (scan->end < (*bytes)->size()) reached<"ensemble store: a torn end is cut off">();
+    if (*log == logs_.back()) {  // each of the others was flushed before the next was begun
+      if (auto written = write_again(world_, path, **bytes, *scan); !written) return written;
+    }
     salt = scan->salt;
     end = scan->end;
     for (LogRecord& record : scan->records) {
@@ -143,6 +155,8 @@ NodeResult<void> Store::recover_log(ServerRestored& restored) {
   last_ = std::max(previous, state);
   // A log that was being begun, or one that a leader's snapshot has overtaken.
   if (end == 0 || previous < state) return begin_log(last_);
+  // Nor need the names that the last run made be durable.
+  if (auto synced = sync_directory(); !synced) return synced;
   return open_log(logs_.back(), salt, end);
 }
 

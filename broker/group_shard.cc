@@ -129,7 +129,8 @@ GroupOutcome GroupShard::ask(const GroupAsker& asker, const GroupRequest& reques
                        .request = entry.id,
                        .version = asker.version,
                        .client_id = asker.client_id,
-                       .client_host = asker.client_host};
+                       .client_host = asker.client_host,
+                       .connection = asker.connection};
   carry_out(std::visit([&](const auto* one) { return coordinator_->step(call, *one); }, request));
   Instant patience = end_of_time;
   while (!asking.outcome) {

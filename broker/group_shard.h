@@ -40,6 +40,7 @@ struct GroupAsker {
   std::int16_t version = 0;
   std::string_view client_id;
   std::string_view client_host;
+  std::int64_t connection = 0;
 };
 
 class GroupShard {

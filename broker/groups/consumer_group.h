@@ -44,6 +44,7 @@ struct ConsumerMember {
   // ---- of this coordinator ----
   Instant session_ends = end_of_time;
   Instant revocation_ends = end_of_time;
+  std::int64_t connection = 0;  // of its last heartbeat
   // Of a member that speaks the classic protocol.
   Instant join_ends = end_of_time;
   Instant sync_ends = end_of_time;

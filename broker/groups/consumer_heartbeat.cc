@@ -1,5 +1,7 @@
 // ConsumerGroupHeartbeat (KIP-848): one request by which a member joins, tells what it has, hears what it is to have, and
 // leaves.
+#include <utility>
+
 #include "broker/groups/group_coordinator.h"
 
 namespace squall::broker {
@@ -105,7 +107,9 @@ GroupCoordinator::Verdict GroupCoordinator::follow_heartbeat(const GroupCall& ca
   response.heartbeat_interval_ms = static_cast<std::int32_t>(to_ms(config_.consumer_heartbeat_interval));
   // Who states everything has lost an answer, or fears so.
   const bool states_all = request.rebalance_timeout_ms >= 0 && request.subscribed_topic_names && request.topic_partitions;
-  if (request.member_epoch == 0 || states_all || member.assigned != had) {
+  // A heartbeat that was given up may come after later ones, by the old connection. Its member never misses that answer.
+  const bool by_another_way = std::exchange(member.connection, call.connection) != call.connection;
+  if (request.member_epoch == 0 || states_all || by_another_way || member.assigned != had) {
     list_partitions(member.assigned, response.assignment.emplace().topic_partitions);
   }
   reply(call.request, group.written, std::move(response));

@@ -77,6 +77,7 @@ struct GroupCall {
   std::int16_t version = 0;
   std::string_view client_id;
   std::string_view client_host;
+  std::int64_t connection = 0;  // that the request came by; from 1
 };
 
 // ---- requests that name several groups, taken apart ----

@@ -16,8 +16,10 @@ namespace squall::broker {
 template <class Request>
 auto ask_coordinator(RequestContext& context, const Request& request) {
   context.slot.release();
-  const GroupAsker asker{
-      .version = context.version, .client_id = context.client_id, .client_host = context.connection.peer_host};
+  const GroupAsker asker{.version = context.version,
+                         .client_id = context.client_id,
+                         .client_host = context.connection.peer_host,
+                         .connection = context.connection.id};
   return context.broker.groups->ask(asker, request);
 }
 

@@ -15,6 +15,19 @@ TEST_F(ConsumerProtocol, TheFirstMemberGetsEverythingAtOnce) {
   EXPECT_EQ(described_consumers().group_state, "Stable");
 }
 
+TEST_F(ConsumerProtocol, WhatAHeartbeatThatWasGivenUpIsToldIsToldAgain) {
+  connection = 2;
+  const PartitionSet all = given(heed(joining("a")));
+  (void)heed(joining("b"));
+  const PartitionSet kept = given(heed(beat("a", 1, all)));
+  (void)heed(beat("a", 1, kept));
+  connection = 1;
+  EXPECT_EQ(given(heed(beat("b", 2))), without(all, kept)) << "but nobody reads this";
+  connection = 2;
+  EXPECT_TRUE(heed(beat("b", 2)).assignment);
+  EXPECT_FALSE(heed(beat("b", 2)).assignment);
+}
+
 TEST_F(ConsumerProtocol, APartitionIsGivenWhenItsOldOwnerHasLetItGo) {
   const PartitionSet all = given(heed(joining("a")));
   const Response newcomer = heed(joining("b"));

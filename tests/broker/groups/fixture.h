@@ -107,9 +107,15 @@ struct GroupFixture : testing::Test {
     core->check_invariants();
   }
 
+  std::int64_t connection = 0;  // by which requests come
   template <class Request>
   GroupRequestId ask(const Request& request, std::int16_t version = 9) {
-    const GroupCall call{.at = at, .request = ++last, .version = version, .client_id = "client", .client_host = "10.0.0.1"};
+    const GroupCall call{.at = at,
+                         .request = ++last,
+                         .version = version,
+                         .client_id = "client",
+                         .client_host = "10.0.0.1",
+                         .connection = connection};
     take(core->step(call, request));
     return last;
   }

@@ -6,6 +6,7 @@
 #include "broker/broker_state.h"
 #include "broker/replication_shell.h"
 #include "broker/znodes/znode_plane.h"
+#include "client/connection.h"
 #include "log/log_manager.h"
 #include "runtime/cost.h"
 #include "runtime/deadline.h"
@@ -33,6 +34,9 @@ ErrorCode ZnodePlane::admit(const Request& request) {
   if (request.broker_epoch != -1 && request.broker_epoch < session_.broker_epoch().value())
     return ErrorCode::stale_broker_epoch;
   if (!is_sound(*image_, request)) return ErrorCode::invalid_request;
+  // Another controls: what the one before was asked, it may never answer, and high watermarks wait for that.
+  const bool is_news = request.controller_epoch > controller_epoch_.value();
+  if (is_news && connection_ && connected_to_.value() != request.controller_id) connection_->close();
   controller_epoch_ = zookeeper::ControllerEpoch{request.controller_epoch};
   led_by_quorum_ = request.is_kraft_controller;
   return ErrorCode::none;

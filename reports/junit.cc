@@ -23,6 +23,12 @@ std::string xml_escaped(std::string_view text) {
   return out;
 }
 
+// With the branches that its id names behind it: servers take test cases of one name for one.
+std::string seed_text(const RunKey& key) {
+  const std::size_t at = key.id.rfind('@');
+  return at == std::string::npos ? fmt::format("{}", key.seed) : key.id.substr(at + 1, key.id.rfind('#') - at - 1);
+}
+
 }  // namespace
 
 std::string junit_report(std::span<const RunRow> runs, const std::function<std::string(const RunRow&)>& how_to_replay) {
@@ -46,7 +52,7 @@ std::string junit_report(std::span<const RunRow> runs, const std::function<std::
       broken += fmt::format(
           "  <testcase classname=\"scenarios\" name=\"{} seed {}\" time=\"{:.3f}\">\n"
           "    <failure type=\"{}\" message=\"{}\">{}</failure>\n  </testcase>\n",
-          xml_escaped(scenario), run.key.seed, run.wall_s, xml_escaped(run.check), xml_escaped(run.what),
+          xml_escaped(scenario), xml_escaped(seed_text(run.key)), run.wall_s, xml_escaped(run.check), xml_escaped(run.what),
           xml_escaped(how_to_replay(run)));
     }
     if (held > 0) {

@@ -46,12 +46,18 @@ std::span<const ControlPlaneInfo> control_planes() { return grid_planes; }
 std::span<const ComparedFault> compared_faults() { return grid_faults; }
 
 std::expected<void, std::string> GridPoint::check() const {
+  if (partitions < brokers) {
+    return std::unexpected(
+        fmt::format("--partitions: {} are fewer than the {} brokers, so that a fault may strike one that leads nothing",
+                    partitions, brokers));
+  }
   const std::int64_t fewest = divide_up(partitions, topic_partitions_max);
-  const std::int64_t most = std::max<std::int64_t>(1, partitions - brokers + 1);
+  const std::int64_t most = partitions - brokers + 1;
   if (!topics || (*topics >= fewest && *topics <= most)) return {};
-  return std::unexpected(fmt::format(
-      "{} partitions on {} brokers make {} to {} topics, not {}: a topic has at most {}, and the first has one for each broker",
-      partitions, brokers, fewest, most, *topics, topic_partitions_max));
+  return std::unexpected(
+      fmt::format("--topics: {} partitions on {} brokers make {} to {} topics, not {}: a topic has at most {}, and the first "
+                  "has one for each broker",
+                  partitions, brokers, fewest, most, *topics, topic_partitions_max));
 }
 
 std::vector<std::int64_t> GridPoint::topic_sizes() const {

@@ -50,7 +50,7 @@ struct GridPoint {
   std::string hardware = R"(hardware    = "nvme-10g")";  // lines of its [cluster]
   std::optional<std::int64_t> topics = std::nullopt;     // that share the partitions; nothing: one for each 5,000
 
-  // Fails if the partitions cannot be shared by so many topics, and says by how many they can. The others need it to succeed.
+  // Fails, naming the option, if so many brokers and topics cannot share the partitions. The others need it to succeed.
   [[nodiscard]] std::expected<void, std::string> check() const;
   // The partitions of each topic. The first is the one that is written to, so each broker is to lead a part of it.
   [[nodiscard]] std::vector<std::int64_t> topic_sizes() const;

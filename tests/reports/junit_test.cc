@@ -10,7 +10,7 @@ TEST(JUnit, HasACaseForEachScenarioAndOneForEachRunThatDidNotHold) {
       {{"a@1#0", "a", 1}, "held", 0.5, 10, {}, {}},
       {{"a@2#0", "a", 2}, "held", 0.25, 10, {}, {}},
       {{"b@1#0", "b", 1}, "held", 1, 10, {}, {}},
-      {{"b@2#0", "b", 2}, "failed", 1, 10, "order_kept", "\"two\" < one & more\x01"},
+      {{"b@2/70:1#0", "b", 2}, "failed", 1, 10, "order_kept", "\"two\" < one & more\x01"},
       {{"c@1#0", "c", 1}, "did-nothing", 1, 10, "gate", "nothing"},
   };
   EXPECT_EQ(junit_report(runs, [](const RunRow& run) { return "replay " + run.key.id; }),
@@ -18,8 +18,8 @@ TEST(JUnit, HasACaseForEachScenarioAndOneForEachRunThatDidNotHold) {
 <testsuite name="squall" tests="4" failures="2" time="3.750">
   <testcase classname="scenarios" name="a" time="0.750"/>
   <testcase classname="scenarios" name="b" time="2.000"/>
-  <testcase classname="scenarios" name="b seed 2" time="1.000">
-    <failure type="order_kept" message="&quot;two&quot; &lt; one &amp; more?">replay b@2#0</failure>
+  <testcase classname="scenarios" name="b seed 2/70:1" time="1.000">
+    <failure type="order_kept" message="&quot;two&quot; &lt; one &amp; more?">replay b@2/70:1#0</failure>
   </testcase>
   <testcase classname="scenarios" name="c seed 1" time="1.000">
     <failure type="gate" message="nothing">replay c@1#0</failure>

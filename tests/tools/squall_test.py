@@ -107,6 +107,7 @@ class SquallTest(unittest.TestCase):
         self.assertEqual(failed.returncode, 1, failed.stdout)
         identity = failed.stdout.split("\nid ")[1].split()[0]
         self.assertIn(f"shrink '{identity}'", failed.stdout)
+        self.assertIn("names the scenario itself", self.squall("shrink", identity, "--out", "./frozen.toml").stderr)
         shrunk = self.squall("shrink", identity, "--seconds", "30", "--out", "small.toml")
         self.assertEqual((shrunk.returncode, shrunk.stdout), (0, ""), shrunk.stderr)
         text = pathlib.Path(self.folder.name, "small.toml").read_text()

@@ -116,7 +116,7 @@ std::expected<Grid, std::string> grid_of(const CompareArguments& arguments) {
     }
   }
   for (const GridPoint& point : grid.points) {
-    if (auto checked = point.check(); !checked) return std::unexpected("--topics: " + checked.error());
+    if (auto checked = point.check(); !checked) return std::unexpected(checked.error());
   }
   if (auto checked = check_profile(grid, arguments.profile); !checked) return std::unexpected(checked.error());
   return grid;
@@ -261,6 +261,8 @@ int compare_command(const CompareArguments& arguments) {
   auto grid = grid_of(arguments);
   if (!grid) return complain(grid.error(), arguments.json, exit_usage);
   if (!arguments.write.empty()) return write_scenarios(*grid, arguments);
+  if (is_same_file(arguments.csv, arguments.page))
+    return complain("--csv and --page name the same file", arguments.json, exit_usage);
   // Said now, and not after all the runs.
   for (const std::string& path : {arguments.csv, arguments.page}) {
     if (!path.empty() && !can_be_written(path)) {

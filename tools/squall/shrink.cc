@@ -119,6 +119,9 @@ int shrink_command(const ShrinkArguments& arguments) {
   if (!arguments.out.empty() && !can_be_written(arguments.out)) {
     return complain(arguments.out + " cannot be written", arguments.json, exit_usage);
   }
+  if (is_same_file(scenario->file, arguments.out)) {
+    return complain("--out names the scenario itself, which the id needs; name another file", arguments.json, exit_usage);
+  }
   keep_freed_memory();
   const auto begun = steady_clock::now();
   ProcessTrials trials{std::chrono::duration<double>{arguments.seconds}};

@@ -8,7 +8,6 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
-#include <filesystem>
 #include <fstream>
 #include <optional>
 #include <thread>
@@ -254,8 +253,11 @@ int sweep_command(const SweepArguments& arguments) {
   }
   auto results = reports::Database::open(arguments.results, program_digest(), arguments.label);
   if (!results) return complain(results.error(), arguments.json, exit_usage);
-  std::error_code ignored;  // one of them may not be asked for
-  if (std::filesystem::equivalent(arguments.results, arguments.junit, ignored)) {
+  for (const SweepScenario& one : settings->scenarios) {
+    if (is_same_file(one.scenario.file, arguments.junit))
+      return complain("--junit names one of the scenarios", arguments.json, exit_usage);
+  }
+  if (is_same_file(arguments.results, arguments.junit)) {
     return complain("--results and --junit name the same file", arguments.json, exit_usage);
   }
   std::signal(SIGINT, [](int signal) { interrupted = signal; });

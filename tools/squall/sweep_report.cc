@@ -42,9 +42,10 @@ void print_text(const SweepOutcome& outcome, const SweepArguments& arguments) {
   const auto part = [](std::uint64_t count, std::string_view what) {
     return count == 0 ? std::string{} : fmt::format(", {} {}", count, what);
   };
-  fmt::print("{}: {} of {} runs of {} scenarios{}{}{}{}{}\n", outcome.good() ? "held" : "FAILED", runs - broken.size(), runs,
-             outcome.scenarios, part(outcome.branches, "branched off"), part(outcome.known, "known from before"),
-             part(outcome.verified, "made twice"), part(outcome.left, "not run"), outcome.interrupted ? ", interrupted" : "");
+  fmt::print("{}: {} of {} runs of {} scenarios{}{}{}{}{}\n", outcome.good() ? "held" : "FAILED",
+             outcome.good() ? runs : broken.size(), runs, outcome.scenarios, part(outcome.branches, "branched off"),
+             part(outcome.known, "known from before"), part(outcome.verified, "made twice"), part(outcome.left, "not run"),
+             outcome.interrupted ? ", interrupted" : "");
   double virtual_s = 0;
   for (const RunRow& run : outcome.runs) virtual_s += run.virtual_s;
   fmt::print("{:.1f} s, {:.1f} runs/s, {:.1f} virtual hours; {} of {} marked places reached\n", outcome.wall.count(),

@@ -25,6 +25,13 @@ bool can_be_written(const std::string& path) {
   return true;
 }
 
+bool is_same_file(const std::string& one, const std::string& other) {
+  std::error_code ignored;
+  const auto whole = [&](const std::string& path) { return fs::weakly_canonical(fs::absolute(path, ignored), ignored); };
+  return !one.empty() && !other.empty() &&
+         (fs::equivalent(one, other, ignored) || (!whole(one).empty() && whole(one) == whole(other)));
+}
+
 bool write_whole(const std::string& path, const std::string& text) {
   const std::string part = part_of(path);
   std::ofstream file{part, std::ios::binary};

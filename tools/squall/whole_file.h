@@ -8,6 +8,8 @@ namespace squall::tools {
 
 // To be asked before the work that the file is for. Leaves nothing there.
 [[nodiscard]] bool can_be_written(const std::string& path);
+// However they are spelt, and whether it is there yet or not. False if one is empty.
+[[nodiscard]] bool is_same_file(const std::string& one, const std::string& other);
 // False if it cannot be written; then what was there before still is.
 [[nodiscard]] bool write_whole(const std::string& path, const std::string& text);
 

@@ -175,7 +175,10 @@ class AdminClient {
     const std::int32_t total = topic.partitions + 1;
     run_.checks.metadata().uncertain(topic.name);
     const auto outcome = admin_.create_partitions(topic.name, total, deadline());
-    if (!outcome || !outcome->done()) return failed();  // the next listing says how many there are
+    if (!outcome || !outcome->done()) {
+      may_grow_late_.insert(topic.name);
+      return failed();  // the next listing says how many there are
+    }
     topic.partitions = total;
     if (!may_come_late(topic.name, TopicChange::remove)) run_.checks.metadata().created(topic.name, total);
     succeeded();
@@ -344,6 +347,10 @@ class AdminClient {
       std::optional<std::int32_t> partitions;
       if (found != listed->end()) partitions = static_cast<std::int32_t>(found->partitions.size());
       run_.checks.metadata().listed(name, partitions, run_.now());
+      // What got no answer may come after this listing, too: a link that was cut for long sends again seconds after the heal.
+      if (may_come_late(name, partitions ? TopicChange::remove : TopicChange::create) || may_grow_late_.contains(name)) {
+        run_.checks.metadata().uncertain(name);
+      }
       return partitions;
     };
     for (Owned& topic : topics_) topic.partitions = compare(topic.name).value_or(topic.partitions);
@@ -378,6 +385,7 @@ class AdminClient {
   std::string prefix_;
   std::int16_t replication_;  // of its own topics
   std::vector<Owned> topics_;
+  std::set<std::string> may_grow_late_;
   std::vector<std::string> gone_;
   std::vector<std::string> unknown_;
   std::set<std::pair<std::string, TopicChange>> unanswered_;

@@ -36,6 +36,7 @@ class ConsumerClient {
   void run() {
     if (partitions_.empty()) return;
     while (!run_.stopping && run_.now() < run_.begun + plan_.start) world_.sleep_until(world_.now() + poll_for);
+    begun_ = true;
     consumer_.assign(partitions_);
     for (const auto& partition : partitions_) move(partition, plan_.from_earliest);
     while (!run_.stopping && !(plan_.stop && run_.now() >= run_.begun + *plan_.stop)) {
@@ -110,7 +111,8 @@ class ConsumerClient {
     for (const auto& partition : partitions_) {
       const PartitionHistory* const history = run_.checks.history().find(partition.topic, partition.partition.value());
       const auto position = consumer_.position(partition);
-      if (position) records += std::max<std::int64_t>(0, history->end() - position->value());
+      // Who still looks for where to begin has not caught up.
+      if (position || begun_) records += std::max<std::int64_t>(0, history->end() - position.value_or(Offset{0}).value());
     }
     return records;
   }
@@ -123,6 +125,7 @@ class ConsumerClient {
   std::vector<client::TopicPartition> partitions_;
   client::Consumer consumer_;
   Reader reader_;
+  bool begun_ = false;
 };
 
 }  // namespace

@@ -79,6 +79,11 @@ void Recovers::out_of_time(Instant at) {
   violated(at, fmt::format("{} after the heal {}{}", after, stuck(*partitions_.begin()), others));
 }
 
+void Recovers::does_not_serve(NodeId broker, Instant at) {
+  count();
+  violated(at, fmt::format("{} after the heal broker {} does not serve yet", show(at - healed_at_.value_or(at)), broker));
+}
+
 void Recovers::lags(std::string_view node, Offset end, Offset others, Instant at) {
   count();
   violated(at, fmt::format("{} has followed the metadata up to {}, others up to {}", node, end, others));

@@ -33,6 +33,8 @@ class Recovers final : public Check {
   [[nodiscard]] Duration took() const { return took_; }
   // The bound has passed: what is still stuck is a finding.
   void out_of_time(Instant at);
+  // The bound has passed, and the process of this broker has not come to serve.
+  void does_not_serve(NodeId broker, Instant at);
   // `node` did not follow the metadata up to where others have it.
   void lags(std::string_view node, Offset end, Offset others, Instant at);
 

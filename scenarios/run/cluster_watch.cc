@@ -145,11 +145,15 @@ void ClusterWatch::sample() {
   if (!healed_) return;
   const Image newest = newest_image(run_, [](const ServerNode& one) { return one.node->state() == sim::NodeState::running; });
   const bool before = checks_.recovers->recovered();
-  checks_.recovers->look(newest, run_.now());
+  // Until a broker that has started again is admitted, the metadata speaks of its former life: unfenced, and in every ISR.
+  const auto starting =
+      std::ranges::find_if(run_.servers, [](const ServerNode& one) { return one.plan->is_broker && !one.serving; });
+  if (starting == run_.servers.end()) checks_.recovers->look(newest, run_.now());
   if (!before && checks_.recovers->recovered()) {
     run_.timeline.add(run_.now(), EntryKind::phase, "every partition has had its full ISR since the heal");
   }
   if (run_.now() < recover_by_ || checks_.recovers->recovered() || std::exchange(told_, true)) return;
+  if (starting != run_.servers.end()) return checks_.recovers->does_not_serve(starting->plan->id, run_.now());
   checks_.recovers->out_of_time(run_.now());
 }
 

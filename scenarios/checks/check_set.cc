@@ -158,6 +158,7 @@ std::vector<CheckInfo> all_checks() {
   std::vector<CheckInfo> list;
   const CheckSet set{AvailabilityBounds{}};
   for (const auto& check : set.checks()) list.push_back({check->name(), check->property()});
+  list.push_back({"core_recovers", "A cluster works again while a server that it can do without is cut off."});
   list.push_back({"time_moves", "The cluster never spins without virtual time moving on."});
   list.push_back({"nothing_asserts", "No assert of the product fails."});
   list.push_back({"run_did_something", "The run did and compared enough to prove anything."});

@@ -274,6 +274,7 @@ void parse_expect(Section section, ExpectSpec& into) {
 void parse_run(Section section, RunSpec& into) {
   read_fixed_duration(section, "duration", into.duration, {1'000'000, INT64_MAX});
   read_fixed_duration(section, "heal", into.heal, {1'000'000, INT64_MAX});
+  section.read("core", Unit::probability, into.core);
   parse_seeds(section, into);
   section.finish();
 }

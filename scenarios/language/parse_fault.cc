@@ -72,6 +72,7 @@ void parse_trigger(Section& section, FaultSpec& into) {
   if (into.every && into.every->greatest() < 1'000'000) section.fail("every", "must be at least 1ms");
   section.read("times", Unit::count, into.times, {0, INT64_MAX});
   section.read("chance", Unit::probability, into.chance);
+  into.spare_last_copy = section.flag("spare_last_copy").value_or(false);
 }
 
 std::optional<Selector> parse_selector(Section& section, const ParameterInfo& info) {
@@ -148,7 +149,8 @@ void finish_fault(Section& section) {
   for (const std::string_view name : fault_names()) any_action = any_action || section.raw().contains(name);
   for (const std::string_view name : fault_names()) section.know(name);
   bool unknown = false;
-  constexpr std::array<std::string_view, 8> others{"name", "at", "on", "after", "delay", "every", "times", "chance"};
+  constexpr std::array<std::string_view, 9> others{"name",  "at",    "on",     "after",          "delay",
+                                                   "every", "times", "chance", "spare_last_copy"};
   for (const auto& [key, node] : section.raw()) {
     unknown = unknown || (fault_named(key.str()) == nullptr && std::ranges::find(others, key.str()) == others.end());
   }
@@ -182,6 +184,7 @@ SwarmSpec parse_swarm(Section section) {
   section.read("between", Unit::duration, swarm.between, {0, INT64_MAX});
   section.read("kinds", Unit::count, swarm.kinds_on, {1, INT64_MAX});
   section.read("for", Unit::duration, swarm.lasts, {0, INT64_MAX});
+  swarm.spare_last_copy = section.flag("spare_last_copy").value_or(true);
   const toml::node* node = section.node("faults");
   const toml::array* array = node == nullptr ? nullptr : node->as_array();
   if (array == nullptr || array->empty()) {

@@ -148,6 +148,7 @@ void add_trigger(const FaultSpec& fault, Lines& lines) {
   lines.add("every", fault.every);
   lines.add("times", fault.times);
   lines.add("chance", fault.chance, defaults.chance);
+  if (fault.spare_last_copy) lines.add("spare_last_copy", "true");
 }
 
 std::string fault_text(const FaultSpec& fault, std::size_t number) {
@@ -175,6 +176,7 @@ std::string swarm_text(const SwarmSpec& swarm) {
   lines.add("between", value_text(swarm.between));
   lines.add("kinds", swarm.kinds_on);
   lines.add("for", swarm.lasts);
+  if (!swarm.spare_last_copy) lines.add("spare_last_copy", "false");
   std::vector<std::string> names;
   for (const FaultKind kind : swarm.kinds) names.push_back(json_quoted(fault_info(kind).name));
   lines.add("faults", fmt::format("[{}]", fmt::join(names, ", ")));
@@ -226,6 +228,7 @@ std::string run_text(const RunSpec& run) {
   if (run.duration != defaults.duration)
     lines.add("duration", json_quoted(write_quantity(run.duration.count(), Unit::duration)));
   if (run.heal != defaults.heal) lines.add("heal", json_quoted(write_quantity(run.heal.count(), Unit::duration)));
+  lines.add("core", run.core, defaults.core);
   if (run.first_seed != run.last_seed) {
     lines.add("seeds", fmt::format("\"{}..{}\"", run.first_seed, run.last_seed));
   } else if (run.first_seed != defaults.first_seed) {

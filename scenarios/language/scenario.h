@@ -173,7 +173,8 @@ struct FaultSpec {
   std::optional<Value> every;                     // fires again this long after each firing
   std::optional<Value> times;                     // at most so often; absent: once, or with `every` without end
   Value chance = Value::fixed(probability_certain, Unit::probability);  // of being in the run at all
-  bool of_swarm = false;  // drawn by [swarm]: it might have come at any other time
+  bool spare_last_copy = false;  // it does not strike where the atlas knows of no other good copy
+  bool of_swarm = false;         // drawn by [swarm]: it might have come at any other time
 
   FaultKind kind{};
   std::optional<Selector> node;  // `node`
@@ -196,6 +197,7 @@ struct SwarmSpec {
   // kind comes many times in a row (swarm testing). Nothing: all.
   std::optional<Value> kinds_on;
   std::optional<Value> lasts;  // in place of the default `for` of each
+  bool spare_last_copy = true;
 };
 
 // How often an event is to happen between the begin of the workloads and the heal.
@@ -234,7 +236,8 @@ struct MigrationSpec {
 
 struct RunSpec {
   Duration duration{60'000'000'000};
-  Duration heal{30'000'000'000};  // how long the liveness phase after `duration` may take
+  Duration heal{30'000'000'000};                    // how long the liveness phase after `duration` may take
+  Value core = Value::fixed(0, Unit::probability);  // of a run in which a core must work first: run/liveness_core.h
   std::uint64_t first_seed = 1;
   std::uint64_t last_seed = 1;
 };

@@ -116,6 +116,23 @@ void Atlas::look(Instant now) {
   });
 }
 
+bool Atlas::has_last_copy(Harm harm, const ServerPlan& server, Instant now) {
+  if (harm == Harm::none) return false;
+  const std::int64_t lost = std::ssize(lost_controllers_) + (lost_controllers_.contains(server.id) ? 0 : 1);
+  if (harm == Harm::stored && server.is_controller && 2 * lost >= plan_.controller_count()) return true;
+  for (PartitionId id = 0; id < checks_.history().size(); ++id) {
+    const PartitionView* const partition = seen(id);
+    if (partition == nullptr || std::ranges::count(partition->replicas, server.id) == 0) continue;
+    if (harm == Harm::unsynced && policy_of(checks_.history().partition(id).topic()).messages == 1) continue;
+    PartitionView sound = *partition;
+    for (std::vector<NodeId>* nodes : {&sound.in_sync, &sound.eligible}) {
+      std::erase_if(*nodes, [this](NodeId replica) { return damaged_servers_.contains(replica); });
+    }
+    if (!another_is_clean(id, sound, server.id, now)) return true;
+  }
+  return false;
+}
+
 void Atlas::struck(Harm harm, NodeId server, Instant now) {
   if (harm == Harm::none) return;
   const auto plan = std::ranges::find(plan_.servers, server, &ServerPlan::id);

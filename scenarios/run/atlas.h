@@ -60,6 +60,8 @@ class Atlas {
   void leads(PartitionId partition, NodeId leader, Instant now);
   // Takes note of who is in sync again. Called often.
   void look(Instant now);
+  // Whether a fault of this harm would take the last clean copy of acknowledged records with it, or a majority's metadata.
+  [[nodiscard]] bool has_last_copy(Harm harm, const ServerPlan& server, Instant now);
   // A server goes down now by a fault of this harm. What that may cost is excused until it is `recovered`.
   void struck(Harm harm, NodeId server, Instant now);
   // A controller that lost its disk votes again, under its new one.

@@ -123,7 +123,7 @@ void sweep_one(RunContext& run, runtime::World& world, client::Consumer& consume
 
 using Partitions = std::span<const PartitionId>;
 
-void probe(RunContext& run, runtime::World& world, Partitions share, Instant deadline) {
+void probe(RunContext& run, runtime::World& world, Partitions share, Instant deadline, const OnProbed& tell) {
   const ClientId id = run.next_client++;
   client::ProducerOptions producing;
   producing.idempotence = false;
@@ -145,12 +145,7 @@ void probe(RunContext& run, runtime::World& world, Partitions share, Instant dea
       worked = works(run, world, producer, consumer, partition, id, std::min(deadline, world.now() + try_for));
       if (!worked) world.sleep_until(world.now() + rest);
     }
-    const PartitionHistory& history = run.checks.history().partition(partition);
-    if (worked) {
-      run.checks.availability().works(history, run.now());
-    } else {
-      run.checks.availability().never_worked(history, run.now());
-    }
+    tell(run.checks.history().partition(partition), worked);
   }
   consumer.close();
   producer.close(world.now() + try_for);
@@ -182,10 +177,9 @@ void sweep(RunContext& run, runtime::World& world, Partitions share, Instant dea
 }
 
 // One client after the other for a few partitions; where there are thousands, several clients have their share each.
-void share_out(RunContext& run, runtime::World& world, std::string_view name, const std::function<void(Partitions)>& body) {
+void share_out(Partitions all, runtime::World& world, std::string_view name, const std::function<void(Partitions)>& body) {
   constexpr std::size_t least = 256;
   constexpr std::size_t clients_max = 64;
-  const Partitions all{run.partitions};
   const std::size_t clients = std::clamp<std::size_t>(all.size() / least, 1, clients_max);
   if (clients == 1) return body(all);
   std::vector<runtime::Task<void>> tasks;
@@ -198,6 +192,14 @@ void share_out(RunContext& run, runtime::World& world, std::string_view name, co
 }
 
 }  // namespace
+
+void await_brokers(const RunContext& run, runtime::World& world, Instant deadline) {
+  const auto leaves_one_out = [&](const TopicPlan& topic) { return topic.replication < run.plan.broker_count(); };
+  if (std::ranges::none_of(run.plan.topics, leaves_one_out)) return;  // such a topic is refused until all are there
+  const auto is_missing = [](const ServerNode& one) { return one.plan->is_broker && !one.serving; };
+  while (std::ranges::any_of(run.servers, is_missing) && world.now() < deadline) world.sleep_until(world.now() + rest);
+  world.sleep_until(world.now() + rest);  // until the others have heard of the last
+}
 
 bool create_declared_topics(RunContext& run, runtime::World& world, Instant deadline, std::string& why) {
   client::Admin admin{world, run.cluster_options("control", try_for)};
@@ -212,12 +214,13 @@ bool create_declared_topics(RunContext& run, runtime::World& world, Instant dead
   return true;
 }
 
-void probe_partitions(RunContext& run, runtime::World& world, Instant deadline) {
-  share_out(run, world, "probe", [&](Partitions share) { probe(run, world, share, deadline); });
+void probe_partitions(RunContext& run, runtime::World& world, std::span<const PartitionId> partitions, Instant deadline,
+                      const OnProbed& tell) {
+  share_out(partitions, world, "probe", [&](Partitions share) { probe(run, world, share, deadline, tell); });
 }
 
 void sweep_partitions(RunContext& run, runtime::World& world, Instant deadline) {
-  share_out(run, world, "sweep", [&](Partitions share) { sweep(run, world, share, deadline); });
+  share_out(run.partitions, world, "sweep", [&](Partitions share) { sweep(run, world, share, deadline); });
   client::Admin admin{world, run.cluster_options("sweep", try_for)};
   if (const auto listed = admin.list_topics(deadline)) {
     for (const TopicPlan& topic : run.plan.topics) {

@@ -18,6 +18,12 @@ std::string ways_text(sim::Ways ways, const sim::Node& from) {
   return ways == sim::Ways::one ? fmt::format("(only from {})", from.name()) : "both ways";
 }
 
+// An ensemble flushes what it acknowledges; but any of its servers may be the only one of the next majority that has it.
+bool holds_last_copy(RunContext& run, const sim::Node& node, Harm harm) {
+  if (const ServerNode* server = server_at(run, node)) return run.atlas.has_last_copy(harm, *server->plan, run.now());
+  return harm == Harm::stored && ensemble_at(run, node) != nullptr;
+}
+
 }  // namespace
 
 std::uint64_t FaultScheduler::drawn(const FaultSpec& spec, std::string_view parameter, Random& random) {
@@ -54,6 +60,10 @@ std::vector<FaultScheduler::Strike> FaultScheduler::strike(const FaultSpec& spec
 }
 
 void FaultScheduler::strike_node(const FaultSpec& spec, sim::Node& node, Random& random, std::vector<Strike>& into) {
+  if (spec.spare_last_copy && holds_last_copy(run_, node, fault_info(spec.kind).harm)) {
+    run_.timeline.add(run_.now(), EntryKind::fault, fmt::format("{} has the last good copy, and is spared", node.name()));
+    return;
+  }
   switch (spec.kind) {
     case FaultKind::pause:
     case FaultKind::zombie_producer:

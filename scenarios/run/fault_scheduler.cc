@@ -135,8 +135,9 @@ void FaultScheduler::heal() {
       server.node->request_stop();  // as an operator would, once the disk is well; the supervisor starts it again
     }
   }
-  for (const EnsembleNode& server : run_.ensemble) {
+  for (EnsembleNode& server : run_.ensemble) {
     revive(*server.node);
+    server.wanted = true;  // it may still be stopping
     start_again(run_, *server.node);
   }
   for (const auto& client : run_.clients) {

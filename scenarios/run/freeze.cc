@@ -26,6 +26,11 @@ void fix(ConfigEntries& entries, const Random& parent) {
   for (auto& [key, value] : entries) fix(value, parent, key);
 }
 
+bool comes_true(const Value& probability, Random stream) {
+  const std::int64_t chance = probability.draw(stream);
+  return stream.chance(static_cast<std::uint64_t>(chance), probability_certain);
+}
+
 void fix_node_count(std::int64_t& count, std::optional<Value>& drawn, const Random& parent, std::string_view name) {
   fix(drawn, parent, name);
   if (drawn) count = std::exchange(drawn, std::nullopt)->least();
@@ -96,6 +101,7 @@ void draw_swarm(const SwarmSpec& swarm, Duration duration, Random stream, const 
     const FaultKind kind = kinds[stream.below(kinds.size())];
     if (at >= duration) return;
     into.push_back(default_fault(kind, fmt::format("swarm#{} {}", one + 1, fault_info(kind).name), at, is_cluster));
+    into.back().spare_last_copy = swarm.spare_last_copy && fault_info(kind).harm != Harm::none;
     for (auto& [parameter, value] : into.back().values) {
       if (parameter == "for" && swarm.lasts) value = *swarm.lasts;
     }
@@ -132,11 +138,10 @@ Scenario freeze(const Scenario& scenario, std::uint64_t seed) {
     fix(fixed.migration->at, stream, "at");
     fix(fixed.migration->back_at, stream, "back_at");
   }
+  fixed.run.core = Value::fixed(comes_true(fixed.run.core, root.fork("core")) ? probability_certain : 0, Unit::probability);
   fixed.faults.clear();
   for (const FaultSpec& fault : scenario.faults) {
-    Random stream = root.fork("chance " + fault.name);
-    const std::int64_t chance = fault.chance.draw(stream);
-    if (!stream.chance(static_cast<std::uint64_t>(chance), probability_certain)) continue;
+    if (!comes_true(fault.chance, root.fork("chance " + fault.name))) continue;
     fixed.faults.push_back(fault);
     fixed.faults.back().chance = FaultSpec{}.chance;
   }

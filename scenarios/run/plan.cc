@@ -189,6 +189,7 @@ Plan make_plan(const Scenario& written, std::uint64_t seed) {
   const ClusterSpec& cluster = scenario.cluster;
   Plan plan;
   plan.servers = lay_out(cluster);
+  plan.core_first = scenario.run.core.least() > 0;
   plan.ensemble = cluster.ensemble;
   plan.ensemble_config = texts(cluster.ensemble_config);
   plan.dynamic_voters = cluster.dynamic_voters && plan.is_cluster();

@@ -17,6 +17,7 @@
 #include "scenarios/run/fault_scheduler.h"
 #include "scenarios/run/gauges.h"
 #include "scenarios/run/group_watch.h"
+#include "scenarios/run/liveness_core.h"
 #include "scenarios/run/migration_operator.h"
 #include "scenarios/run/struck.h"
 #include "scenarios/run/workloads.h"
@@ -82,6 +83,7 @@ class Runner {
     if (!run_.ensemble.empty()) messages_.leave_out_from(run_.ensemble.front().node->index());
     if (auto up = set_up(); !up) return std::unexpected(up.error());
     if (!stopped_) safety();
+    if (!stopped_ && run_.plan.core_first) liveness_of_core();
     if (!stopped_) liveness();
     if (!stopped_) end_workloads();
     if (!stopped_) sweep();
@@ -206,6 +208,7 @@ class Runner {
     bool made = false;
     std::string why = "no server answered";
     control("set-up", set_up_limit(run_.plan), [&](runtime::World& world, Instant deadline) {
+      await_brokers(run_, world, deadline);
       made = (run_.ensemble.empty() || create_znodes(run_, world, deadline, why)) &&
              (!run_.plan.has_brokers() || create_declared_topics(run_, world, deadline, why));
     });
@@ -282,6 +285,32 @@ class Runner {
     gate(run_.scenario.expect.unavailable_min, result.longest_gap, "the longest time without an acknowledgement");
   }
 
+  void try_ensemble(std::string_view phase) {
+    if (run_.ensemble.empty()) return;
+    control(phase, run_.scenario.run.heal,
+            [this](runtime::World& world, Instant deadline) { probe_ensemble(run_, world, deadline); });
+  }
+
+  void liveness_of_core() {
+    constexpr std::string_view phase = "the core alone";
+    faults_.heal();
+    std::optional<LivenessCore> core = LivenessCore::cut_out(run_);
+    if (!core) return;
+    try_ensemble(phase);
+    if (stopped_ || !run_.plan.has_brokers()) return;
+    const Instant limit = run_.now() + run_.scenario.run.heal;
+    while (const auto lacking = core->lacks()) {
+      if (run_.now() >= limit) core->fail(*lacking);
+      run_phase(phase, run_.now() + progress_step, nullptr);
+      if (stopped_) return;
+    }
+    control(phase, run_.scenario.run.heal, [this, core](runtime::World& world, Instant deadline) {
+      probe_partitions(run_, world, core->writable(), deadline, [&](const PartitionHistory& partition, bool worked) {
+        if (!worked) core->fail(fmt::format("{}/{} takes no write", partition.topic(), partition.partition()));
+      });
+    });
+  }
+
   void liveness() {
     run_.timeline.add(run_.now(), EntryKind::phase, "everything is healed");
     faults_.heal();
@@ -291,10 +320,7 @@ class Runner {
     if (run_.plan.has_brokers()) watch_.healed();
     groups_.healed();
     run_.checks.availability().healed(run_.now());
-    if (!run_.ensemble.empty()) {
-      control("after the heal", run_.scenario.run.heal,
-              [this](runtime::World& world, Instant deadline) { probe_ensemble(run_, world, deadline); });
-    }
+    try_ensemble("after the heal");
     if (stopped_ || !run_.plan.has_brokers()) return;
     // What destroys stored bytes may destroy the only copy of the metadata log.
     const bool topics_at_risk = std::ranges::any_of(run_.plan.faults, [](const auto& one) {
@@ -305,7 +331,10 @@ class Runner {
       std::string why;
       // Topics that are gone are made again, as an operator would.
       if (topics_at_risk && !create_declared_topics(run_, world, deadline, why)) return;
-      probe_partitions(run_, world, deadline);
+      probe_partitions(run_, world, run_.partitions, deadline, [this](const PartitionHistory& partition, bool worked) {
+        StaysAvailable& availability = run_.checks.availability();
+        worked ? availability.works(partition, run_.now()) : availability.never_worked(partition, run_.now());
+      });
     });
     if (!stopped_) run_.timeline.add(run_.now(), EntryKind::phase, "every partition has taken a write and shown it");
     run_phase("recovering", watch_.recover_by() + progress_step, [this] { return watch_.recovered(); });
@@ -370,7 +399,9 @@ class Runner {
 
   void drain_groups() {
     groups_.ended();
-    run_phase("groups catch up", run_.now() + stop_limit, [this] { return groups_.drained(); });
+    // Nothing is demanded where a fault was allowed to cost records; but a run is not to end before it has read any.
+    const auto has_read = [this] { return run_.checks.tally().records_read > 0 || run_.checks.tally().records_acked == 0; };
+    run_phase("groups catch up", run_.now() + stop_limit, [&] { return groups_.drained() && has_read(); });
     if (!stopped_) groups_.judge_end();
   }
 

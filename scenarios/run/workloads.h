@@ -21,8 +21,12 @@ void run_znodes(RunContext& run, ClientNode& client, runtime::World& world);
 // ---- the run's own client ----
 // Creates the declared topics, trying until they are there. False when `deadline` came first; `why` says what failed last.
 [[nodiscard]] bool create_declared_topics(RunContext& run, runtime::World& world, Instant deadline, std::string& why);
-// Writes to and reads from each declared partition until it works, or `deadline`.
-void probe_partitions(RunContext& run, runtime::World& world, Instant deadline);
+using OnProbed = std::function<void(const PartitionHistory&, bool worked)>;
+// Writes to and reads from each partition until it works, or `deadline`.
+void probe_partitions(RunContext& run, runtime::World& world, std::span<const PartitionId> partitions, Instant deadline,
+                      const OnProbed& tell);
+// Until all serve: a topic that is made sooner lies on those that happened to be first.
+void await_brokers(const RunContext& run, runtime::World& world, Instant deadline);
 // Reads everything from log start to log end, and compares the topics with what must be there.
 void sweep_partitions(RunContext& run, runtime::World& world, Instant deadline);
 

@@ -40,6 +40,7 @@ FaultSpec as_fired(const FaultSpec& fault, const Firing& firing) {
   one.delay = FaultSpec{}.delay;
   one.every.reset();
   one.times.reset();
+  one.spare_last_copy = false;
   if (Value* lasts = parameter_of(one, "for")) *lasts = lasting(firing.lasts.count());
   if (const auto node = selector_of(firing.node)) one.node = node;
   if (const auto from = selector_of(firing.from)) one.from = from;
@@ -135,6 +136,7 @@ std::vector<Edit> write_firings_down(const Scenario& scenario, const Failure& fa
 std::vector<Edit> end_sooner(const Scenario& scenario, const Failure& failure) {
   const std::int64_t now = scenario.run.duration.count();
   std::vector<Edit> edits;
+  if (scenario.run.core != RunSpec{}.core) edits.push_back([](Scenario& one) { one.run.core = RunSpec{}.core; });
   const auto offer = [&](std::int64_t duration) {
     duration = (duration + second - 1) / second * second;
     if (duration > 0 && duration < now) edits.push_back(end_at(duration));

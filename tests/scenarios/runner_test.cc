@@ -301,6 +301,43 @@ TEST(Runner, ARunThatIsStuckSaysWhoWaitsForWhom) {
   EXPECT_THAT(told, testing::Not(HasSubstr("client-4"))) << "with acks=0 nobody waits";
 }
 
+TEST(Runner, ASwarmSparesTheLastCopyUnlessItIsAskedNotTo) {
+  const std::string swarm = "[swarm]\ncount = 1\nbetween = \"1s\"\nfaults = [\"power_cut\"]\n";
+  EXPECT_EQ(run(scenario_of(swarm)).faults.size(), 0U);
+  EXPECT_EQ(run(scenario_of(swarm + "spare_last_copy = false\n")).faults.size(), 1U);
+  EXPECT_EQ(run(scenario_of(swarm + "[cluster]\nconfig = { \"log.flush.interval.messages\" = 1 }\n")).faults.size(), 1U)
+      << "what is flushed outlives it";
+}
+
+// Three replicas on three brokers, for three seconds.
+Scenario replicated(std::string_view more, std::string_view of_run = "") {
+  constexpr std::string_view cluster =
+      "title = \"t\"\n[cluster]\nbrokers = 3\ncontrollers = 1\n[[topic]]\nname = \"orders\"\nreplication = 3\n"
+      "[[workload]]\nproduce = \"orders\"\nrate = \"20/s\"\n[run]\nduration = \"3s\"\n";
+  return parse_scenario(std::string{cluster}.append(of_run).append(more), "x.toml", "x").value();
+}
+
+TEST(Runner, OfThreeReplicasTwoMayLoseTheirPowerAndTheLastIsSpared) {
+  const RunResult result =
+      run(replicated("[[fault]]\nat = \"1s\"\nspare_last_copy = true\npower_cut = { node = \"all.brokers\" }\n"));
+  EXPECT_EQ(result.verdict, Verdict::held) << what_broke(result);
+  EXPECT_EQ(result.faults.size(), 2U);
+}
+
+TEST(Runner, ACoreMustWorkWithoutTheServerOutsideOfIt) {
+  const RunResult result = run(replicated("", "core = \"100%\"\n"));
+  EXPECT_EQ(result.verdict, Verdict::held) << what_broke(result);
+  EXPECT_GT(result.virtual_time, seconds{10}) << "a session of 9 s had to end";
+  EXPECT_THAT(what_broke(run(replicated("", "core = \"100%\"\nheal = \"5s\"\n"))),
+              HasSubstr("core_recovers: the cluster does not work without broker-"));
+}
+
+TEST(Runner, TheIsrOfABrokersFormerLifeIsNoRecovery) {
+  const Scenario scenario = replicated(
+      "[[fault]]\nat = \"2s\"\ncrash = { node = \"broker.2\", for = \"100ms\" }\n[expect]\nfull_isr_after_heal = \"< 2s\"\n");
+  EXPECT_THAT(what_broke(run(scenario)), HasSubstr("after the heal broker 2 does not serve yet"));
+}
+
 TEST(Runner, WhoStopsARunSeesHowThingsStand) {
   const Scenario scenario = scenario_of("[cluster]\nbrokers = 3\ncontrollers = 3\n");
   RunOptions options;
@@ -430,7 +467,15 @@ const OnceFailed once_failed[] = {
     {"who lost power and came back led for a moment in its old epoch, and took that to begin where its log ended",
      "power_cuts_in_turn", 589},
     {"a consumer found it leading then, with less than it had read", "reassignment_under_faults", 549},
-    {"a controller that stopped was still connecting to one without power", "dense/dedicated_controllers", 215, {{12211, 1}}},
+    {"a server of an ensemble that was still stopping at the heal was never started again", "dense/ensemble", 1849},
+    {"a consumer that had no position yet counted as caught up", "dense/one_node", 10035},
+    {"a leader waited for a znode controller that had been replaced, and took no write for a minute", "dense/zookeeper_mode",
+     10183},
+    {"a server of an ensemble trusted its page cache after a failed sync, and never started after the next power cut",
+     "zookeeper_mode/swarm", 1006},
+    {"a controller that stopped was still connecting to one that it could not reach", "stopped_while_registering", 1},
+    {"a creation that was never answered came after the last listing", "dense/dedicated_controllers", 1017},
+    {"partitions were given in the answer to a heartbeat that its member had given up long ago", "dense/group", 2250},
     {"a consumer stopped looking for a leader when a node that was behind named a former one",
      "dense/group",
      294,

@@ -73,6 +73,11 @@ class CompareTest(unittest.TestCase):
         self.assertEqual((one["topics"], many["topics"]), (1, 58))
         self.assertGreater(many["phases"]["load"]["median_s"], 1.4 * one["phases"]["load"]["median_s"], "a read for each topic")
 
+    def test_whichever_of_many_brokers_dies_has_led_something(self):
+        for seed in (1, 2, 5):  # with these the topic was made before all brokers had started
+            run = self.compare("--faults", "broker-loss", "--brokers", "12", "--partitions", "12", "--seeds", f"{seed}..{seed}", "--json")
+            self.assertEqual([point["phases"]["detect"]["worst_s"] > 5 for point in json.loads(run.stdout)["points"]], [True, True], seed)
+
     def test_numbers_go_into_files(self):
         run = self.compare(*SMALL, "--planes", "kraft", "--faults", "controller-crash", "--csv", "out.csv", "--page", "out.html")
         self.assertIn("controller-crash", run.stdout)
@@ -113,11 +118,12 @@ class CompareTest(unittest.TestCase):
     def test_bad_usage_is_one_line(self):
         (self.folder / "bad.toml").write_text('costs.requst = "1us"\n')
         for arguments, words in ((("--faults", "broker-los"), '--faults: there is no "broker-los"; did you mean "broker-loss"?'),
-                                 (("--topics", "2"), "--topics: 1 partitions on 3 brokers make 1 to 1 topics, not 2"),
+                                 (("--topics", "2"), "--topics: 3 partitions on 3 brokers make 1 to 1 topics, not 2"),
+                                 (("--brokers", "4"), "--partitions: 3 are fewer than the 4 brokers"), (("--csv", "x", "--page", "./x"), "the same file"),
                                  (("--partitions", "many"), "--partitions: "), (("--seeds", "9..1"), "--seeds: "), (("--csv", "no/such/folder"), "cannot be written"),
                                  (("--profile", "sqall"), '--profile: there is no profile and no file "sqall"; did you mean "squall"?'),
                                  (("--profile", "bad.toml"), "--profile: bad.toml: cluster.costs.requst: no such key")):
-            run = self.compare("--planes", "kraft", "--faults", "controller-crash", "--partitions", "1", "--seeds", "1..1", *arguments)
+            run = self.compare("--planes", "kraft", "--faults", "controller-crash", "--partitions", "3", "--seeds", "1..1", *arguments)
             self.assertEqual(run.returncode, 2, arguments)
             self.assertIn(words, run.stderr)
             self.assertEqual(len(run.stderr.splitlines()), 1)

@@ -15,6 +15,7 @@
 #include "scenarios/run/cluster_watch.h"
 #include "scenarios/run/ensemble_watch.h"
 #include "scenarios/run/fault_scheduler.h"
+#include "scenarios/run/gates.h"
 #include "scenarios/run/gauges.h"
 #include "scenarios/run/group_watch.h"
 #include "scenarios/run/liveness_core.h"
@@ -270,19 +271,6 @@ class Runner {
       unfelt_.push_back(fmt::format("{} happened {} times before the heal, and at least {} is expected",
                                     runtime::to_string(expected.event), happened, expected.least));
     }
-  }
-
-  // What the faults were to bring about, and did not.
-  void judge_effects(RunResult& result) const {
-    result.gates.insert(result.gates.end(), unfelt_.begin(), unfelt_.end());
-    const auto gate = [&](const std::optional<Value>& wanted, Duration had, std::string_view what) {
-      if (!wanted || had >= Duration{wanted->least()}) return;
-      result.gates.push_back(fmt::format("{} was {}, and more than {} is expected", what,
-                                         show_quantity(had.count(), Unit::duration),
-                                         show_quantity(wanted->least(), Unit::duration)));
-    };
-    gate(run_.scenario.expect.produce_latency_min, result.latencies.longest, "the longest time to an acknowledgement");
-    gate(run_.scenario.expect.unavailable_min, result.longest_gap, "the longest time without an acknowledgement");
   }
 
   void try_ensemble(std::string_view phase) {
@@ -551,21 +539,8 @@ class Runner {
       result.verdict = Verdict::interrupted;
       return;
     }
-    const ExpectSpec& expect = run_.scenario.expect;
-    const auto has = [&](WorkloadKind kind) {
-      return std::ranges::any_of(run_.plan.workloads, [&](const auto& one) { return one.kind == kind; });
-    };
-    result.gates = closed_gates({.acked_min = has(WorkloadKind::produce) ? expect.acked_min : 0,
-                                 .read_min = has(WorkloadKind::consume) ? expect.read_min : 0,
-                                 .faults_min = expect.faults_min >= 0     ? expect.faults_min
-                                               : run_.plan.faults.empty() ? 0
-                                                                          : 1,
-                                 .operations_min = has(WorkloadKind::admin) || has(WorkloadKind::znodes)
-                                                       ? std::max<std::int64_t>(1, expect.operations_min)
-                                                       : expect.operations_min},
-                                result.tally, result.faults_that_hit);
-    if (run_.plan.workloads.empty()) result.gates.emplace_back("it has no workload");
-    judge_effects(result);
+    result.gates = gates_closed_by(result, run_.scenario.expect, run_.plan);
+    result.gates.insert(result.gates.end(), unfelt_.begin(), unfelt_.end());
     if (!result.gates.empty()) result.verdict = Verdict::did_nothing;
   }
 

@@ -238,6 +238,13 @@ void check_migration(const Scenario& scenario, ErrorSink& errors) {
   }
 }
 
+void check_core(const Scenario& scenario, ErrorSink& errors) {
+  if (scenario.run.core.greatest() == 0 || (!scenario.expect.unavailable_max && !scenario.expect.produce_latency_max)) return;
+  errors.report({}, "run.core",
+                "cuts a server off, which `unavailable_max` and `produce_latency_max` would take for a failure; leave out one "
+                "or the other");
+}
+
 void name_faults(Scenario& scenario) {
   for (std::size_t at = 0; at < scenario.faults.size(); ++at) {
     FaultSpec& fault = scenario.faults[at];
@@ -264,6 +271,7 @@ void check_references(Scenario& scenario, ErrorSink& errors) {
   check_chains(scenario, errors);
   check_voter_changes(scenario, errors);
   check_migration(scenario, errors);
+  check_core(scenario, errors);
   for (const FaultSpec& fault : scenario.faults) {
     if (fault.trigger == TriggerKind::after_fault && std::ranges::find(names, fault.after) == names.end()) {
       errors.report(fault.place, fmt::format("fault \"{}\".after", fault.name),

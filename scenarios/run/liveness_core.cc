@@ -26,11 +26,9 @@ std::optional<LivenessCore> LivenessCore::cut_out(RunContext& run) {
   }
   Random random = run.simulation.fork_random("outside the core");
   const auto [outsider, id] = spare[random.below(spare.size())];
-  const std::size_t injected = run.simulation.ledger().injected();
   for (std::size_t index = 0; index < run.simulation.node_count(); ++index) {
     if (index != outsider->index()) run.simulation.network().partition(*outsider, run.simulation.node(index));
   }
-  run.simulation.ledger().name_after(injected, fault_info(FaultKind::partition).name);
   run.timeline.add(run.now(), EntryKind::phase, fmt::format("the core is healed, and {} cut off from it", outsider->name()));
   return LivenessCore{run, *outsider, id};
 }

@@ -17,7 +17,8 @@ class LivenessCore {
   [[nodiscard]] static std::optional<LivenessCore> cut_out(RunContext& run);
 
   // What the core still lacks, in words; nothing when all its brokers serve, it has the controller, and each declared
-  // partition has had a leader and an ISR of just its replicas in the core. One that only the outsider may lead is let off.
+  // partition has had a leader and an ISR of just its replicas in the core. One that has nobody in sync or eligible there is
+  // let off.
   [[nodiscard]] std::optional<std::string> lacks();
   // Of the partitions that have come so far, those with min.insync.replicas in the core.
   [[nodiscard]] const std::vector<PartitionId>& writable() const { return writable_; }

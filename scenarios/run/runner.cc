@@ -282,6 +282,7 @@ class Runner {
   void liveness_of_core() {
     constexpr std::string_view phase = "the core alone";
     faults_.heal();
+    own_faults_ = run_.simulation.ledger().injected();
     std::optional<LivenessCore> core = LivenessCore::cut_out(run_);
     if (!core) return;
     try_ensemble(phase);
@@ -292,11 +293,12 @@ class Runner {
       run_phase(phase, run_.now() + progress_step, nullptr);
       if (stopped_) return;
     }
-    control(phase, run_.scenario.run.heal, [this, core](runtime::World& world, Instant deadline) {
+    const bool ended = control(phase, run_.scenario.run.heal, [this, core](runtime::World& world, Instant deadline) {
       probe_partitions(run_, world, core->writable(), deadline, [&](const PartitionHistory& partition, bool worked) {
         if (!worked) core->fail(fmt::format("{}/{} takes no write", partition.topic(), partition.partition()));
       });
     });
+    if (!ended && !stopped_) core->fail("a write hangs");
   }
 
   void liveness() {
@@ -495,8 +497,10 @@ class Runner {
     result.findings = checks.findings();
     result.tally = checks.tally();
     result.faults = run_.simulation.ledger().entries();
+    if (own_faults_) result.faults.resize(*own_faults_);
     name_struck(result.faults, run_.plan);
-    result.faults_that_hit = run_.simulation.ledger().effective();
+    result.faults_that_hit = static_cast<std::size_t>(
+        std::ranges::count_if(result.faults, [](const sim::FaultEntry& one) { return one.effects > 0; }));
     result.timeline = run_.timeline.entries();
     result.traced = run_.timeline.traced();
     for (const auto& [name, count] : run_.timeline.counts()) {
@@ -553,6 +557,7 @@ class Runner {
   bool begun_ = false;
   bool faulted_ = false;
   std::vector<std::string> unfelt_;
+  std::optional<std::size_t> own_faults_;  // of the ledger so many are the scenario's; the others cut a core out
   bool control_stop_ = false;
   runtime::FiberId control_main_;
   MessageLog messages_{messages_kept};  // before the simulation, which it outlives

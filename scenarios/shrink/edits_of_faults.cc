@@ -40,9 +40,11 @@ FaultSpec as_fired(const FaultSpec& fault, const Firing& firing) {
   one.delay = FaultSpec{}.delay;
   one.every.reset();
   one.times.reset();
-  one.spare_last_copy = false;
   if (Value* lasts = parameter_of(one, "for")) *lasts = lasting(firing.lasts.count());
-  if (const auto node = selector_of(firing.node)) one.node = node;
+  if (const auto node = selector_of(firing.node)) {
+    one.node = node;
+    one.spare_last_copy = false;
+  }
   if (const auto from = selector_of(firing.from)) one.from = from;
   if (const auto to = selector_of(firing.to)) one.to = to;
   return one;

@@ -156,6 +156,11 @@ TEST(Language, RefusesWhatIsNoToml) {
               AllOf(StartsWith("x.toml:9:"), HasSubstr("write each one as a table of its own: [[fault]]")));
 }
 
+TEST(Language, RefusesBoundsThatTheCutOfACoreWouldMiss) {
+  EXPECT_THAT(error_of(with("[expect]\nunavailable_max = \"< 2s\"\n[run]\ncore = \"10%\"\n")),
+              HasSubstr("run.core: cuts a server off"));
+}
+
 TEST(Language, RefusesClustersThatCannotBe) {
   const std::pair<std::string, std::string_view> rows[] = {
       {"brokers = 3\n", "x.toml:7:11: cluster.brokers: needs `controllers` for more than one broker"},

@@ -328,6 +328,7 @@ TEST(Runner, ACoreMustWorkWithoutTheServerOutsideOfIt) {
   const RunResult result = run(replicated("", "core = \"100%\"\n"));
   EXPECT_EQ(result.verdict, Verdict::held) << what_broke(result);
   EXPECT_GT(result.virtual_time, seconds{10}) << "a session of 9 s had to end";
+  EXPECT_EQ(result.faults_that_hit, 0U) << "its cut opens no gate";
   EXPECT_THAT(what_broke(run(replicated("", "core = \"100%\"\nheal = \"5s\"\n"))),
               HasSubstr("core_recovers: the cluster does not work without broker-"));
 }

@@ -136,6 +136,7 @@ TEST(Shrink, WritesNothingDownThatTakesMoreLinesThanWhatMadeItFire) {
   const Scenario scenario = read_scenario(R"toml(title = "it takes five crashes"
 [cluster]
 brokers = 3
+controllers = 1
 [[fault]]
 every = "uniform(1s, 2s)"
 crash = {}

@@ -107,7 +107,7 @@ GroupCoordinator::Verdict GroupCoordinator::follow_heartbeat(const GroupCall& ca
   response.heartbeat_interval_ms = static_cast<std::int32_t>(to_ms(config_.consumer_heartbeat_interval));
   // Who states everything has lost an answer, or fears so.
   const bool states_all = request.rebalance_timeout_ms >= 0 && request.subscribed_topic_names && request.topic_partitions;
-  // A heartbeat that was given up may come after later ones, by the old connection. Its member never misses that answer.
+  // A heartbeat that was given up may come after later ones, by the old connection. Nobody reads its answer, or asks again.
   const bool by_another_way = std::exchange(member.connection, call.connection) != call.connection;
   if (request.member_epoch == 0 || states_all || by_another_way || member.assigned != had) {
     list_partitions(member.assigned, response.assignment.emplace().topic_partitions);

@@ -3,6 +3,7 @@ foreach page : ['comparison', 'page']
   pages += custom_target(page + '_template', input: ['embed.py', page + '.html'], output: page + '_template.cc', capture: true,
     command: [python, '-B', '@INPUT0@', '@INPUT1@'], depend_files: files('shared.css', 'shared.js'))
 endforeach
-reports_lib = static_library('squall_reports', files('comparison.cc', 'database.cc', 'junit.cc', 'page.cc', 'schema.cc', 'statement.cc'), pages,
+subdir('run_page')
+reports_lib = static_library('squall_reports', files('comparison.cc', 'database.cc', 'junit.cc', 'page.cc', 'schema.cc', 'statement.cc'), pages, run_page_sources,
   implicit_include_directories: false, include_directories: root, dependencies: [base, sqlite])
 reports = declare_dependency(link_with: reports_lib, include_directories: root, dependencies: [base])

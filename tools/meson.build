@@ -5,8 +5,9 @@ squall_broker = executable('squall-broker', files('squall_broker.cc', 'squall_br
 allocator = get_option('b_sanitize') == 'none' and not get_option('poison') ? ['-Wl,--push-state,--no-as-needed', '-lmimalloc', '-Wl,--pop-state'] : []
 # What tools/profiled needs to lay the code out anew (docs/adr/0016-laid-out-by-bolt.md).
 relocations = get_option('b_sanitize') == 'none' ? ['-Wl,--emit-relocs', '-Wl,-z,now'] : []
+subdir('squall')
 squall = executable('squall',
   files('squall/assert_report.cc', 'squall/calibrate.cc', 'squall/calibrate_brokers.cc', 'squall/calibrate_machine.cc',
-    'squall/calibrate_znodes.cc', 'squall/calibration.cc', 'squall/child_runs.cc', 'squall/compare.cc', 'squall/compare_run.cc', 'squall/explorer.cc', 'squall/fault_ledger.cc', 'squall/freed_memory.cc', 'squall/library.cc', 'squall/list.cc', 'squall/main.cc', 'squall/report.cc', 'squall/run.cc',
-    'squall/shrink.cc', 'squall/step_back.cc', 'squall/sweep.cc', 'squall/sweep_jobs.cc', 'squall/sweep_report.cc', 'squall/sweep_results.cc', 'squall/trial.cc', 'squall/trials.cc', 'squall/verify.cc', 'squall/whole_file.cc'),
-  implicit_include_directories: false, include_directories: root, dependencies: [scenarios, reports, runtime_linux, cli11, fmt], link_args: allocator + relocations, install: true)
+    'squall/calibrate_znodes.cc', 'squall/calibration.cc', 'squall/compare.cc', 'squall/compare_run.cc', 'squall/freed_memory.cc', 'squall/library.cc', 'squall/list.cc', 'squall/main.cc', 'squall/run.cc',
+    'squall/shrink.cc', 'squall/step_back.cc', 'squall/trial.cc', 'squall/trials.cc', 'squall/verify.cc', 'squall/whole_file.cc'), sweep_sources,
+  implicit_include_directories: false, include_directories: root, dependencies: [scenarios, reports, runtime_linux, cli11, fmt, nlohmann_json], link_args: allocator + relocations, install: true)

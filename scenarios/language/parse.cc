@@ -69,6 +69,7 @@ std::expected<Scenario, LanguageError> parse_scenario(std::string_view text, std
   ErrorSink errors{file};
   Scenario scenario;
   scenario.file = file;
+  scenario.text = text;
   scenario.name = std::move(name);
   scenario.digest = fmt::format("{:08x}", XXH3_64bits(text.data(), text.size()) >> 32);
   try {

@@ -246,6 +246,7 @@ struct Scenario {
   std::string file;    // as it was named to the parser
   std::string name;    // `broker/gc_pause`: what ids call it
   std::string digest;  // 8 hexadecimal digits of its text
+  std::string text;    // self-contained: parsing it anywhere gives this scenario and this digest
   std::string title;
   ClusterSpec cluster;
   std::vector<TopicSpec> topics;

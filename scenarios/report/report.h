@@ -13,6 +13,8 @@ struct ReportOptions {
   double wall_seconds = 0;
   bool verbose = false;            // everything of the timeline, every check
   std::string command = "squall";  // how this program was called, for the replay line
+  bool brief = false;              // one screen: faults, impact and verdict
+  std::string replay_target{};     // argument of the printed replay and shrink commands; empty: the run id
 };
 
 // Verdict, timeline, counts; for a failure what broke, when, the id, the replay command and the last events before it.

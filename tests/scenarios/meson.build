@@ -3,3 +3,4 @@ test('scenarios', executable('scenarios_test',
     'serve_check_test.cc', 'shrink_test.cc', 'struck_test.cc', 'timeline_test.cc', 'value_test.cc', 'znode_checks_test.cc', 'zookeeper_mode_test.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [scenarios, gtest, gmock]),
   env: {'SQUALL_SCENARIOS': meson.project_source_root() / 'scenarios'}, suite: 'unit', timeout: 900)
+subdir('language')

@@ -62,6 +62,8 @@ void add_sweep_options(CLI::App& command, squall::tools::SweepArguments& sweep) 
   command.add_option("--label", sweep.label, "what the report calls this program: a commit, a version");
   command.add_flag("--timelines", sweep.timelines, "keep the timeline of every run there, not only of those that fail");
   command.add_flag("--faults", sweep.faults, "tell what each kind of fault struck, and how often that changed something");
+  command.add_option("--vary", sweep.vary, "KEY=a,b,c: run with each value and compare the impact; may be repeated")
+      ->allow_extra_args(false);
   command.add_option("--junit", sweep.junit, "an XML file for CI servers");
   command.add_flag("--json", sweep.json, "one JSON object on standard output");
 }

@@ -22,6 +22,7 @@ struct SweepArguments {
   bool timelines = false;              // of every run
   bool faults = false;                 // tells what each kind of fault struck
   std::string junit;                   // a file
+  std::vector<std::string> vary;       // each "KEY=a,b,c"
   bool json = false;
   std::string command = "squall";
 };

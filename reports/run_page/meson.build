@@ -1,0 +1,1 @@
+run_page_sources = []

@@ -1,0 +1,15 @@
+language_sources = files(
+  'document.cc',
+  'error.cc',
+  'parse.cc',
+  'parse_cluster.cc',
+  'parse_fault.cc',
+  'parse_workload.cc',
+  'print.cc',
+  'quantity.cc',
+  'references.cc',
+  'selector.cc',
+  'settings.cc',
+  'value.cc',
+  'vocabulary.cc',
+)

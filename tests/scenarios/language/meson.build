@@ -1,0 +1,1 @@
+# Scenario files as input: values, limits, properties files and overrides.

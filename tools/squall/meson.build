@@ -1,0 +1,10 @@
+sweep_sources = files(
+  'child_runs.cc',
+  'explorer.cc',
+  'fault_ledger.cc',
+  'report.cc',
+  'sweep.cc',
+  'sweep_jobs.cc',
+  'sweep_report.cc',
+  'sweep_results.cc',
+)

@@ -1,5 +1,6 @@
+subdir('version')
 squall_broker = executable('squall-broker', files('squall_broker.cc', 'squall_broker_zookeeper.cc'),
-  implicit_include_directories: false, include_directories: root, dependencies: [broker, zookeeper_node, runtime_linux, cli11], install: true)
+  implicit_include_directories: false, include_directories: root, dependencies: [broker, zookeeper_node, runtime_linux, cli11], link_with: build_stamp, install: true)
 # Not linked for any symbol of its own: it takes the place of malloc (docs/adr/0013-mimalloc-under-the-simulator.md). Sanitizers bring theirs,
 # and the option 'poison' needs glibc's.
 allocator = get_option('b_sanitize') == 'none' and not get_option('poison') ? ['-Wl,--push-state,--no-as-needed', '-lmimalloc', '-Wl,--pop-state'] : []
@@ -10,4 +11,5 @@ squall = executable('squall',
   files('squall/assert_report.cc', 'squall/calibrate.cc', 'squall/calibrate_brokers.cc', 'squall/calibrate_machine.cc',
     'squall/calibrate_znodes.cc', 'squall/calibration.cc', 'squall/compare.cc', 'squall/compare_run.cc', 'squall/freed_memory.cc', 'squall/library.cc', 'squall/list.cc', 'squall/main.cc', 'squall/run.cc',
     'squall/shrink.cc', 'squall/step_back.cc', 'squall/trial.cc', 'squall/trials.cc', 'squall/verify.cc', 'squall/whole_file.cc'), sweep_sources,
-  implicit_include_directories: false, include_directories: root, dependencies: [scenarios, reports, runtime_linux, cli11, fmt, nlohmann_json], link_args: allocator + relocations, install: true)
+  files('squall/bundle.cc'),
+  implicit_include_directories: false, include_directories: root, dependencies: [scenarios, reports, runtime_linux, cli11, fmt, nlohmann_json], link_with: build_stamp, link_args: allocator + relocations, install: true)

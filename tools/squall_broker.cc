@@ -18,12 +18,14 @@
 #include <string>
 #include <vector>
 
+#include "base/text.h"
 #include "broker/broker.h"
 #include "broker/config.h"
 #include "broker/format.h"
 #include "runtime/linux/linux_world.h"
 #include "runtime/task.h"
 #include "tools/squall_broker_zookeeper.h"
+#include "tools/version/version.h"
 
 namespace {
 
@@ -32,8 +34,6 @@ using squall::broker::Broker;
 using squall::broker::BrokerConfig;
 using squall::broker::ConfigSource;
 using squall::broker::StartError;
-
-constexpr std::string_view version = "0.1.0";
 
 struct Arguments {
   std::string config_file;
@@ -48,7 +48,7 @@ struct Arguments {
 };
 
 int complain(ExitCode code, std::string_view what) {
-  fmt::print(stderr, "squall-broker: {}\n", what);
+  fmt::print(stderr, "squall-broker: {}\n", squall::printable(what));
   return static_cast<int>(code);
 }
 
@@ -167,7 +167,7 @@ int format(const BrokerConfig& config, const squall::broker::FormatOptions& opti
       code = complain(formatted.error().code, formatted.error().message);
       return;
     }
-    for (const std::string& line : *formatted) fmt::print("{}\n", line);
+    for (const std::string& line : *formatted) fmt::print("{}\n", squall::printable(line));
     if (formatted->empty()) fmt::print("everything is formatted already\n");
   });
   return code;
@@ -227,7 +227,8 @@ int run(const Arguments& arguments) {
   if (!source) return complain(ExitCode::bad_usage, source.error());
   auto parsed = squall::broker::parse_broker_config(*source);
   if (!parsed) return complain(ExitCode::bad_usage, parsed.error());
-  for (const std::string& warning : parsed->warnings) fmt::print(stderr, "squall-broker: warning: {}\n", warning);
+  for (const std::string& warning : parsed->warnings)
+    fmt::print(stderr, "squall-broker: warning: {}\n", squall::printable(warning));
   advertise(parsed->config);
   if (arguments.format) return format(parsed->config, *arguments.format);
   return serve(std::move(parsed->config), arguments);
@@ -245,7 +246,7 @@ int main(int argc, char** argv) {
       ->check(CLI::Range(0, 65535));
   app.add_option("--events", arguments.events, "least level of events that are logged")
       ->check(CLI::IsMember({"debug", "info", "warn", "off"}));
-  app.add_flag("--version", arguments.show_version, "print the version and end");
+  app.add_flag("--version", arguments.show_version, "print the version and commit, and exit");
   app.add_flag("--help-config", arguments.show_config_help, "list all keys of server.properties and end");
   app.add_flag("--print-config-reference", arguments.show_config_reference, "print docs/configuration.md and end");
   app.require_subcommand(0, 1);
@@ -265,7 +266,8 @@ int main(int argc, char** argv) {
     return 0;
   }
   if (arguments.show_version) {
-    fmt::print("squall-broker {} (Kafka protocol 4.2)\n", version);
+    const auto build = squall::tools::this_build();
+    fmt::print("squall-broker {} (Kafka protocol 4.2) ({})\n", build.version, build.revision());
     return 0;
   }
   if (arguments.show_config_help) {

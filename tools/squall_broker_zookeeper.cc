@@ -10,6 +10,7 @@
 #include <sstream>
 #include <vector>
 
+#include "base/text.h"
 #include "broker/properties.h"
 #include "runtime/events.h"
 #include "runtime/task.h"
@@ -23,7 +24,7 @@ using zookeeper::NodeConfig;
 using zookeeper::NodeError;
 
 int complain(ExitCode code, std::string_view what) {
-  fmt::print(stderr, "squall-broker: {}\n", what);
+  fmt::print(stderr, "squall-broker: {}\n", printable(what));
   return static_cast<int>(code);
 }
 
@@ -51,7 +52,7 @@ std::expected<NodeConfig, std::string> read_config(const std::string& file) {
   auto parsed = zookeeper::parse_node_config(lines);
   if (!parsed) return std::unexpected(at_line(file, parsed.error().line, parsed.error().message));
   for (const auto& warning : parsed->warnings) {
-    fmt::print(stderr, "squall-broker: warning: {}\n", at_line(file, warning.line, warning.message));
+    fmt::print(stderr, "squall-broker: warning: {}\n", printable(at_line(file, warning.line, warning.message)));
   }
   if (parsed->config.peers.empty()) return std::move(parsed->config);
   const std::string id_file = parsed->config.data_dir + "/myid";

@@ -14,6 +14,7 @@
 #include "tools/squall/commands.h"
 #include "tools/squall/compare.h"
 #include "tools/squall/sweep.h"
+#include "tools/version/version.h"
 
 namespace {
 
@@ -113,7 +114,9 @@ int cannot_be_written() {
 int main(int argc, char** argv) {
   CLI::App app{"A Kafka-compatible cluster on virtual time: faults, checks and replays from one seed."};
   app.require_subcommand(1);
-  app.footer("Exit codes: 0 all held; 1 a check failed; 2 bad usage or scenario; 3 the harness itself is at fault.");
+  app.set_version_flag("--version", "squall " + squall::tools::this_build().to_string(),
+                       "print the version and commit, and exit");
+  app.footer("Exit codes: 0 passed; 1 a check failed; 2 bad usage or scenario; 3 the harness itself is at fault.");
 
   RunArguments run;
   run.command = argv[0];
@@ -177,7 +180,7 @@ int main(int argc, char** argv) {
                                                : squall::tools::list_command(what, list_json);
     return std::fflush(stdout) == 0 && std::ferror(stdout) == 0 ? code : cannot_be_written();
   } catch (const CLI::ParseError& error) {
-    if (error.get_exit_code() == 0) return app.exit(error);  // --help
+    if (error.get_exit_code() == 0) return app.exit(error);  // --help, --version
     return squall::tools::complain(std::string{error.what()} + "; see `squall --help`", asks_for_json(argc, argv),
                                    squall::tools::exit_usage);
   } catch (const std::exception& error) {

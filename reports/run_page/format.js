@@ -1,0 +1,69 @@
+// Formatting and small building blocks that the sections of the run page share.
+/* global make */
+/* exported plain, counted, duration, clock, byteSize, groupBy, section, dataTable */
+
+// Shows control characters and bidirectional overrides in a user's text as escapes.
+function plain(text) {
+  return String(text).replace(/[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu,
+    found => found === "\n" ? "\\n" : `\\u${found.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
+function integer(value) {
+  return value.toLocaleString("en");
+}
+
+function counted(count, noun) {
+  return `${integer(count)} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+function duration(seconds) {
+  if (seconds >= 100) return `${integer(Math.round(seconds))} s`;
+  return seconds === 0 || seconds >= 1 ? `${Number(seconds.toPrecision(3))} s` : `${Number((seconds * 1000).toPrecision(3))} ms`;
+}
+
+function clock(seconds) {
+  return `${seconds.toFixed(3)} s`;
+}
+
+function byteSize(bytes) {
+  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(bytes, 1)) / 10));
+  return `${Number((bytes / 1024 ** power).toFixed(1))} ${units[power]}`;
+}
+
+// Returns arrays of the items that share a key, in order of first appearance.
+function groupBy(items, keyOf) {
+  const groups = new Map();
+  for (const item of items) {
+    const key = keyOf(item);
+    if (!groups.has(key)) groups.set(key, []);
+    groups.get(key).push(item);
+  }
+  return [...groups.values()];
+}
+
+function section(id, heading, ...children) {
+  return make("section", {id}, make("h2", {}, heading), ...children);
+}
+
+// A column is [heading, key or function of the row, number format]. A column without a format holds text.
+// Long tables are built in batches, because a run may have 100,000 partitions.
+function dataTable(rows, columns, classOf = () => "") {
+  const batch = 200;
+  const cell = (row, [, key, format]) => {
+    const value = typeof key === "function" ? key(row) : row[key];
+    return format ? make("td", {class: "number"}, value === null ? "n/a" : format(value)) : make("td", {}, plain(value));
+  };
+  const body = make("tbody");
+  const more = make("button");
+  const appendBatch = () => {
+    const next = rows.slice(body.rows.length, body.rows.length + batch);
+    body.append(...next.map(row => make("tr", {class: classOf(row)}, ...columns.map(column => cell(row, column)))));
+    more.hidden = body.rows.length === rows.length;
+    more.textContent = `Show more (${integer(rows.length - body.rows.length)} left)`;
+  };
+  more.addEventListener("click", appendBatch);
+  appendBatch();
+  const headings = columns.map(([heading, , format]) => make("th", format ? {class: "number"} : {}, heading));
+  return make("div", {class: "scroll"}, make("table", {}, make("thead", {}, make("tr", {}, ...headings)), body), more);
+}

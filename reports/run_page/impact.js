@@ -1,0 +1,78 @@
+// The impact on clients: headline figures and tables.
+/* global make, plain, integer, duration, clock, byteSize, section, dataTable */
+/* exported impactFigures, impactSection */
+
+function impactFigures(impact) {
+  const figure = (name, value, detail, tone = "") =>
+    make("div", {class: "card"}, name, make("strong", {class: tone}, value), make("span", {class: "soft"}, detail));
+  const lowerBound = count => `${impact.complete ? "" : "\u2265 "}${integer(count)}`;
+  const latency = (name, one) => one.count ? figure(name, duration(one.p99_s), `max ${duration(one.max_s)}`) : figure(name, "n/a", "no samples");
+  return make("div", {id: "figures"},
+    figure("Records lost", lowerBound(impact.records_lost), `of ${integer(impact.records_acked)} acked`, impact.records_lost ? "bad" : ""),
+    figure("Duplicates in the log", lowerBound(impact.records_duplicated), `${integer(impact.records_redelivered)} redelivered`,
+      impact.records_duplicated ? "warning" : ""),
+    figure("Longest write outage", duration(impact.outage_s), `reads: ${duration(impact.read_outage_s)}`, impact.outages.some(one => one.kind === "write") ? "warning" : ""),
+    latency("Produce latency p99", impact.produce_latency),
+    latency("End-to-end p99", impact.end_to_end_latency),
+    figure("Max consumer lag", duration(impact.lag_s), `${integer(impact.lag_records)} records`));
+}
+
+// An empty table is left out.
+function impactPanel(id, heading, rows, columns, wide = false) {
+  return rows.length ? make("div", {id, class: wide ? "card wide" : "card"}, make("h3", {}, heading), dataTable(rows, columns)) : "";
+}
+
+function recordPanels(impact) {
+  const offsets = row => row.first_offset < 0 ? "unknown (acks=0)" : `${row.first_offset}..${row.last_offset}`;
+  const range = [["Partition", "partition"], ["Offsets", offsets], ["Records", "records", integer], ["Time", "at_s", clock]];
+  const totals = [
+    ["Acknowledged", impact.records_acked],
+    ["Acknowledged, then lost", impact.records_lost],
+    ["Extra copies in the log", impact.records_duplicated],
+    ["Processed again by a group", impact.records_redelivered],
+    ["Removed by retention before being read", impact.records_expired],
+    ["Failed in the producer", impact.records_failed],
+  ];
+  return [
+    impactPanel("losses", "Lost records", impact.losses, [...range, ["Cause", "cause_text"]], true),
+    impactPanel("expired", "Records removed by retention before being read", impact.expired, [...range, ["Consumer", "consumer"]], true),
+    impactPanel("records", "Records", totals, [["Outcome", 0], ["Count", 1, integer]]),
+  ];
+}
+
+function latencyPanel(impact) {
+  const rowsOf = (acks, produce, endToEnd) => [{acks, kind: "produce", ...produce}, {acks, kind: "end-to-end", ...endToEnd}];
+  const rows = impact.latency_by_acks.flatMap(one => rowsOf(one.acks, one.produce, one.end_to_end));
+  if (impact.latency_by_acks.length > 1) rows.push(...rowsOf("combined", impact.produce_latency, impact.end_to_end_latency));
+  const statistics = ["p50", "p99", "max"].map(name => [name, row => row.count ? row[`${name}_s`] : null, duration]);
+  return impactPanel("latency", "Latency", rows, [["Kind", "kind"], ["acks", "acks"], ["Samples", "count", integer], ...statistics]);
+}
+
+function loadPanels(impact) {
+  const records = ["Records", "records", integer];
+  const bytes = ["Size", "bytes", byteSize];
+  const lag = [["Max lag", "lag_records", integer], ["Max lag time", "lag_s", duration]];
+  const worstFirst = [...impact.partitions].sort((a, b) => b.records_lost - a.records_lost || b.outage_s - a.outage_s || b.lag_records - a.lag_records);
+  return [
+    impactPanel("brokers", "Brokers", impact.brokers, [["Broker", "broker"], records, bytes, ...lag]),
+    impactPanel("partitions", "Partitions", worstFirst, [["Partition", "partition"], records, bytes, ["Lost", "records_lost", integer],
+      ["Duplicated", "records_duplicated", integer], ["Write outage", "outage_s", duration], ["Read outage", "read_outage_s", duration], ...lag], true),
+    impactPanel("consumers", "Consumers", impact.consumers, [["Group or workload", "consumer"], records,
+      ["Redelivered", "records_redelivered", integer], ["Expired", "records_expired", integer], ...lag], true),
+    impactPanel("members", "Members", impact.members, [["Group or workload", "consumer"], ["Member", "member"], records, ...lag], true),
+  ];
+}
+
+function impactSection(impact) {
+  const outages = impact.outages.map(one => ({...one, seconds: one.end_s - one.begin_s})).sort((a, b) => b.seconds - a.seconds);
+  return section("impact", "Impact", ...impact.notes.map(note => make("p", {}, `Note: ${plain(note)}`)), make("div", {class: "panels"},
+    ...recordPanels(impact),
+    latencyPanel(impact),
+    impactPanel("outages", "Outages", outages,
+      [["Partition", "partition"], ["Kind", "kind"], ["From", "begin_s", clock], ["To", "end_s", clock], ["Duration", "seconds", duration]]),
+    impactPanel("errors", "Client errors", impact.errors, [["Error", "name"], ["Client", "client"], ["Count", "count", integer]]),
+    impactPanel("rebalances", "Rebalances", impact.rebalances,
+      [["Group", "group"], ["Reason", "reason"], ["Count", "count", integer], ["First", "first_s", clock]]),
+    ...loadPanels(impact),
+    impactPanel("waived", "Waived checks", impact.waived, [["Checks", row => row.checks.join(", ")], ["Subject", "subject"], ["Reason", "reason"]], true)));
+}

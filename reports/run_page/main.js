@@ -1,0 +1,82 @@
+// Assembles the run page: verdict, explanations and replay instructions, around the sections of the other files.
+/* global make, plain, integer, counted, duration, clock, section, dataTable */
+/* global faultIntervals, timelineSection, chartsSection, impactFigures, impactSection */
+
+function verdictCard(run) {
+  const {impact} = run;
+  const verdict = {
+    "held": "Passed",
+    "failed": `Failed ${run.findings[0]?.check}`,
+    "did-nothing": "Inconclusive",
+    "interrupted": `Stopped at ${clock(run.virtual_s)}`,
+  }[run.verdict];
+  const losses = [];
+  if (impact.records_lost) losses.push(`${impact.complete ? "" : "at least "}${counted(impact.records_lost, "acknowledged record")} lost`);
+  if (impact.records_expired) losses.push(`${counted(impact.records_expired, "record")} expired unread`);
+  const passed = run.verdict === "held";
+  const tone = run.verdict === "failed" ? "bad" : passed && !losses.length ? "good" : "warning";
+  const details = [
+    ...run.findings.map(finding => `${finding.check} at ${clock(finding.at_s)}: ${finding.what}`),
+    ...run.gates.map(gate => `Minimum activity not met: ${gate}`),
+    `Impact: ${impact.summary}.`,
+  ];
+  if (passed && impact.records_lost) details.push("Kafka permits this loss with these settings and faults. To fail the run on it, set lost_max = 0 under [expect].");
+  if (!impact.complete) details.push("The run stopped before the final read, so the counts of lost and duplicated records are lower bounds.");
+  if (run.replay) details.push(`Replay: ${run.replay.message}.`);
+  return make("div", {id: "verdict", class: `card ${tone}`},
+    make("strong", {}, losses.length ? `${verdict}, with ${losses.join(" and ")}` : verdict), ...details.map(text => make("p", {}, plain(text))));
+}
+
+function explanationsSection(explanations) {
+  if (!explanations.length) return "";
+  const columns = [["Time", "at_s", clock], ["Step", "kind"], ["Node", "node"], ["Event", "text"]];
+  return section("explanations", "What happened", ...explanations.map((one, index) =>
+    make("details", {class: "card chain", ...(index < 2 && {open: ""})},
+      make("summary", {}, make("strong", {}, plain(one.subject)), `: ${plain(one.summary)}`),
+      dataTable(one.steps, columns, step => `step-${step.kind}`))));
+}
+
+function checksSection(checks) {
+  const exercised = checks.filter(check => check.compared > 0).length;
+  const failed = checks.filter(check => check.violations > 0).length;
+  return section("checks", "Checks", make("details", {class: "card"},
+    make("summary", {}, `${exercised} of ${checks.length} checks were exercised, ${failed} failed`),
+    dataTable(checks, [["Check", "name"], ["Comparisons", "compared", integer], ["Violations", "violations", integer]], check => check.violations ? "bad" : "")));
+}
+
+// The download is the embedded text itself: a round trip through JavaScript numbers would round 64-bit seeds.
+function replaySection(run, seed, bundleText) {
+  const {build, scenario} = JSON.parse(bundleText);
+  const words = run.scenario.split("/").pop().replace(/\.toml$/, "").slice(0, 60).match(/\w+/g) ?? ["run"];
+  const file = `${words.join("-")}-${seed}.bundle.json`;
+  const href = URL.createObjectURL(new Blob([bundleText], {type: "application/json"}));
+  const commands = run.verdict === "failed" ? ["replay", "shrink"] : ["replay"];
+  return section("replay", "Replay", make("div", {class: "card"},
+    make("p", {}, make("a", {href, download: file}, "Download the bundle"), " to repeat this run on any machine:"),
+    make("pre", {class: "code", id: "commands"}, commands.map(command => `squall ${command} ${file}`).join("\n")),
+    make("p", {class: "soft"}, `Run id ${plain(run.id)}, trace hash ${run.trace}`),
+    make("p", {class: "soft"}, `squall ${build.version}, commit ${build.commit || "unknown"}${build.dirty ? " with uncommitted changes" : ""}`),
+    make("details", {}, make("summary", {}, "Scenario"), make("pre", {class: "code"}, scenario.replace(/[^\r\n\t]+/g, plain)))));
+}
+
+function showRun() {
+  const run = JSON.parse(document.getElementById("run-data").textContent);
+  const [, seed] = /@(\d+)[^@]*$/.exec(run.id);  // run.seed is rounded above 2^53
+  const title = plain(run.title || run.scenario);
+  const faults = faultIntervals(run);
+  document.title = `${title} - Squall`;
+  document.querySelector("main").append(
+    make("h1", {}, title),
+    make("p", {class: "soft"}, `Squall simulation of ${plain(run.scenario)}, seed ${seed}: ${duration(run.virtual_s)} of virtual time in ${duration(run.wall_s)}. `,
+      make("a", {href: "#replay"}, "Replay this run")),
+    verdictCard(run),
+    impactFigures(run.impact),
+    explanationsSection(run.explanations),
+    timelineSection(run, faults),
+    chartsSection(run, faults),
+    impactSection(run.impact),
+    checksSection(run.checks),
+    replaySection(run, seed, document.getElementById("bundle-data").textContent));
+}
+
+showRun();

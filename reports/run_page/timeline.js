@@ -1,0 +1,91 @@
+// The timeline: lanes of faults, outages and losses on one time axis.
+// An interval is {begin, end, text}, in virtual seconds.
+/* global make, plain, counted, duration, clock, groupBy, section, dataTable */
+/* exported faultIntervals, timelineSection */
+
+// The timeline has an entry "name: description" per target of a fault. This merges the entries of one injection.
+function faultIntervals(run) {
+  const healed = run.timeline.find(entry => entry.kind === "phase" && entry.text.includes("healed"))?.at_s;  // ends every fault
+  const entries = run.timeline.filter(entry => entry.kind === "fault").map(entry => {
+    const [, name, text] = /^(.*?): (.*)$/s.exec(entry.text) ?? ["", entry.node || "fault", entry.text];
+    return {name, text, begin: entry.at_s, end: Math.min(healed >= entry.at_s ? healed : run.virtual_s, entry.at_s + (entry.lasts_s ?? 0))};
+  });
+  return groupBy(entries, entry => `${entry.begin} ${entry.name}`).map(targets => ({
+    ...targets[0],
+    end: Math.max(...targets.map(target => target.end)),
+    text: targets[0].text + (targets.length > 1 ? `, and ${targets.length - 1} more` : ""),
+  }));
+}
+
+// Places a caption in the widest of three spaces: before, over or after the intervals. The bounds are percentages.
+function laneCaption(text, from, to) {
+  const spaces = [[100 - to, `left:${to}%`], [to - from, `left:${from}%`], [from, `right:${100 - from}%`]];
+  const [width, position] = spaces.sort((a, b) => b[0] - a[0])[0];
+  return make("span", {class: "caption", style: `${position};max-width:${width}%`}, plain(text));
+}
+
+function laneElement({label, kind, intervals, caption}, percent) {
+  const track = make("div", {class: "track"});
+  let from = 100;
+  let to = 0;
+  for (const {begin, end, text} of intervals) {
+    const title = `${clock(begin)}${end > begin ? ` to ${clock(end)}` : ""}: ${plain(text)}`;
+    track.append(make("div", {class: `interval is-${kind}`, title, style: `left:${percent(begin)}%;width:${percent(end - begin)}%`}));
+    from = Math.min(from, percent(begin));
+    to = Math.max(to, percent(end));
+  }
+  track.append(laneCaption(caption, from, to));
+  return make("div", {class: `lane lane-${kind}`}, make("span", {title: plain(label)}, plain(label)), track);
+}
+
+function faultLanes(faults) {
+  return groupBy(faults, fault => fault.name).map(intervals => ({
+    label: intervals[0].name, kind: "fault", intervals,
+    caption: intervals.length === 1 ? intervals[0].text : `${intervals.length} times, first: ${intervals[0].text}`,
+  }));
+}
+
+function outageLanes(outages) {
+  return groupBy(outages, outage => `${outage.partition} ${outage.kind}`).map(group => {
+    const {partition, kind} = group[0];
+    const intervals = group.map(one => ({begin: one.begin_s, end: one.end_s, text: `no ${kind}s for ${duration(one.end_s - one.begin_s)}`}));
+    const longest = intervals.reduce((max, one) => Math.max(max, one.end - one.begin), 0);
+    const caption = group.length === 1 ? intervals[0].text : `${group.length} outages, longest ${duration(longest)}`;
+    return {label: `${partition} ${kind}s`, kind, intervals, caption, longest};
+  });
+}
+
+function markerLanes(run) {
+  const lane = (label, items, textOf, caption) => ({
+    label, kind: "loss", caption, intervals: items.map(item => ({begin: item.at_s, end: item.at_s, text: textOf(item)})),
+  });
+  const records = item => `${counted(item.records, "record")} of ${item.partition}`;
+  return [
+    lane("data loss", run.impact.losses, records, `${counted(run.impact.records_lost, "record")} lost`),
+    lane("retention", run.impact.expired, records, `${counted(run.impact.records_expired, "record")} expired unread`),
+    lane("violation", run.findings, finding => finding.what, run.findings[0]?.check),
+  ].filter(one => one.intervals.length);
+}
+
+function timelineSection(run, faults) {
+  const outageLanesMax = 24;
+  const end = Math.max(run.virtual_s, 0.001);
+  const percent = seconds => 100 * seconds / end;
+  const decade = 10 ** Math.floor(Math.log10(end / 10));
+  const step = [1, 2, 5, 10].map(factor => factor * decade).find(one => end / one <= 12);
+  const ticks = Array.from({length: Math.floor(end / step) + 1},
+    (_, index) => make("span", {class: "tick", style: `left:${percent(index * step)}%`}, duration(index * step)));
+  const outages = outageLanes(run.impact.outages).sort((a, b) => b.longest - a.longest);
+  const shown = outages.slice(0, outageLanesMax).sort((a, b) => b.kind.localeCompare(a.kind) || a.label.localeCompare(b.label, "en", {numeric: true}));
+  const lanes = [...faultLanes(faults), ...shown, ...markerLanes(run)];
+  const legend = Object.entries({fault: "fault", write: "write outage", read: "read outage", loss: "loss or violation"})
+    .map(([kind, name]) => make("span", {}, make("i", {class: `is-${kind}`}), name));
+  const picture = make("div", {class: "card", style: `--tick:${percent(step)}%`},
+    ...lanes.map(lane => laneElement(lane, percent)),
+    make("div", {class: "lane ticks"}, make("span", {class: "soft"}, "virtual time"), make("div", {class: "track"}, ...ticks)),
+    make("p", {class: "key soft"}, ...legend),
+    shown.length < outages.length ? make("p", {class: "soft"}, `The ${shown.length} worst of ${outages.length} outage rows are shown. See also the Outages table.`) : "");
+  return section("timeline", "Timeline", lanes.length ? picture : make("p", {class: "soft"}, "No faults and no outages."),
+    make("details", {class: "card chain"}, make("summary", {}, "Event log"),
+      dataTable(run.timeline, [["Time", "at_s", clock], ["Kind", "kind"], ["Node", "node"], ["Event", "text"]], entry => `step-${entry.kind}`)));
+}

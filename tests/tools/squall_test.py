@@ -147,7 +147,7 @@ class SquallTest(unittest.TestCase):
         self.assertIn("@4#", run.stdout)
         held = self.squall("run", "quiet.toml", "--seeds", "1..3")
         self.assertEqual(held.returncode, 0)
-        self.assertIn("held with every seed from 1 to 3", held.stdout)
+        self.assertIn("passed with every seed from 1 to 3", held.stdout)
 
     def test_bad_usage_exits_with_2_and_one_clear_line(self):
         pathlib.Path(self.folder.name, "bad.toml").write_text(QUIET.replace("rate", "rat"))

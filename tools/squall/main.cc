@@ -29,6 +29,13 @@ std::string check_seed(const std::string& text) {
   return fmt::format("\"{}\" is not a seed, which is a whole number from 0 to {}", text, UINT64_MAX);
 }
 
+// Rejects an unset shell variable, and a missing name that would consume the next option.
+CLI::Validator output_file() {
+  return {
+      [](const std::string& path) -> std::string { return path.empty() || path.starts_with("--") ? "needs a file name" : ""; },
+      "FILE"};
+}
+
 // The flag as it was typed: what cannot be parsed has set no variable.
 bool asks_for_json(int argc, char** argv) {
   return std::any_of(argv + 1, argv + argc, [](const char* one) { return std::string_view{one} == "--json"; });
@@ -43,22 +50,27 @@ void add_run_options(CLI::App& command, RunArguments& arguments, CLI::Option* se
   for (CLI::Option* one : about_one_run) {
     if (seeds != nullptr) one->excludes(seeds);
   }
+  const std::string which = seeds != nullptr ? " (with --seeds: for the seed that fails)" : "";
+  command.add_option("--bundle", arguments.bundle, "write a file that replays this run on any machine" + which)
+      ->check(output_file());
+  command.add_option("--page", arguments.page, "write an HTML report of this run" + which)->check(output_file());
   command.add_flag("--verify", arguments.verify, "run twice and compare every event");
   command.add_flag("--json", arguments.json, "one JSON object on standard output");
   command.add_flag("--verbose,-v", arguments.verbose, "every product event as it happens, every check, what faults struck");
+  command.add_flag("--brief", arguments.brief, "print one screen: faults, impact and verdict")->excludes("--verbose");
 }
 
 void add_sweep_options(CLI::App& command, squall::tools::SweepArguments& sweep) {
   command.add_option("scenarios", sweep.scenarios, "folders, files or names; without any, all shipped scenarios");
   command.add_option("--seeds", sweep.seeds, "a range A..B, in place of each scenario's own");
-  command.add_option("--jobs,-j", sweep.jobs, "runs at a time (default: one a core)")->check(CLI::Range(1, 4096));
+  command.add_option("--jobs,-j", sweep.jobs, "runs at a time (default: one per core)")->check(CLI::Range(1, 4096));
   command.add_option("--shard", sweep.shard, "part i/n of the runs; auto/n takes i from Slurm or Kubernetes");
   command.add_option("--budget", sweep.budget, "begin no run after this time, such as 10m");
   command.add_option("--failures", sweep.failures, "begin no run after so many have failed; 0: go on (default: 1)")
       ->check(CLI::Range(0, 1'000'000'000));
   command.add_option("--verify", sweep.verify, "run so many twice and compare every event, such as 5%");
   command.add_option("--results", sweep.results, "an SQLite file; what is in it already is not run again");
-  command.add_flag("--explore", sweep.explore, "branch runs off where they reach what few runs reach");
+  command.add_flag("--explore", sweep.explore, "fork a run when it hits a rare coverage probe");
   command.add_option("--reach", sweep.reach, "fail if fewer of the marked places in the code were reached, such as 80%");
   command.add_option("--label", sweep.label, "what the report calls this program: a commit, a version");
   command.add_flag("--timelines", sweep.timelines, "keep the timeline of every run there, not only of those that fail");
@@ -80,7 +92,7 @@ void add_compare_options(CLI::App& command, squall::tools::CompareArguments& com
       ->check(CLI::Range(2, 64))
       ->capture_default_str();
   command.add_option("--seeds", compare.seeds, "a range A..B of runs for each")->capture_default_str();
-  command.add_option("--jobs,-j", compare.jobs, "runs at a time (default: one a core)")->check(CLI::Range(1, 4096));
+  command.add_option("--jobs,-j", compare.jobs, "runs at a time (default: one per core)")->check(CLI::Range(1, 4096));
   command
       .add_option("--profile", compare.profile,
                   "what hardware costs: see `squall list profiles`; or what `squall calibrate` wrote")
@@ -98,7 +110,9 @@ void add_calibrate_options(CLI::App& command, squall::tools::CalibrateArguments&
 }
 
 void add_shrink_options(CLI::App& command, squall::tools::ShrinkArguments& arguments) {
-  command.add_option("id", arguments.id, "such as broker/gc_pause@17#1a2b3c4d")->required();
+  command.add_option("id", arguments.id, "a bundle file, or a run id such as broker/gc_pause@17#1a2b3c4d")->required();
+  command.add_option("--bundle", arguments.bundle, "write a file that replays the shrunk run on any machine")
+      ->check(output_file());
   command.add_option("--out,-o", arguments.out, "the file to write (default: standard output)");
   command.add_option("--seconds", arguments.seconds, "how long to try")->check(CLI::Range(1.0, 1e6))->capture_default_str();
   command.add_flag("--json", arguments.json, "one JSON object on standard output");
@@ -120,7 +134,7 @@ int main(int argc, char** argv) {
 
   RunArguments run;
   run.command = argv[0];
-  CLI::App* run_app = app.add_subcommand("run", "run a scenario: verdict and timeline");
+  CLI::App* run_app = app.add_subcommand("run", "run a scenario: verdict, impact and timeline");
   run_app->add_option("scenario", run.scenario, "a file, or the name of a shipped scenario")->required();
   auto* seed = run_app->add_option("--seed", run.seed, "the seed (default: the scenario's first)")->check(check_seed);
   auto* seeds = run_app->add_option("--seeds", run.seeds, "a range A..B: stops at the first that fails")->excludes(seed);
@@ -129,8 +143,8 @@ int main(int argc, char** argv) {
   RunArguments replay;
   replay.command = argv[0];
   std::string id;
-  CLI::App* replay_app = app.add_subcommand("replay", "the same run again, from the id that it printed");
-  replay_app->add_option("id", id, "such as broker/gc_pause@17#1a2b3c4d")->required();
+  CLI::App* replay_app = app.add_subcommand("replay", "repeat a run from its id or its bundle");
+  replay_app->add_option("id", id, "a bundle file, or a run id such as broker/gc_pause@17#1a2b3c4d")->required();
   CLI::Option* back =
       replay_app->add_option("--back", replay.back, "stop 2s before it fails, or at the last isr-shrunk before that");
   add_run_options(*replay_app, replay, nullptr);
@@ -158,7 +172,7 @@ int main(int argc, char** argv) {
 
   squall::tools::ShrinkArguments shrink;
   shrink.command = argv[0];
-  CLI::App* shrink_app = app.add_subcommand("shrink", "the smallest scenario that fails like the run of an id");
+  CLI::App* shrink_app = app.add_subcommand("shrink", "find the smallest scenario that fails like a given run");
   add_shrink_options(*shrink_app, shrink);
 
   std::string what;

@@ -3,15 +3,18 @@
 
 #include <chrono>
 #include <cstdio>
-#include <fstream>
+#include <cstdlib>
 
+#include "base/text.h"
 #include "runtime/events.h"
 #include "scenarios/report/json.h"
-#include "scenarios/report/report.h"
 #include "scenarios/run/runner.h"
 #include "tools/squall/assert_report.h"
 #include "tools/squall/commands.h"
 #include "tools/squall/library.h"
+#include "tools/squall/output_paths.h"
+#include "tools/squall/replay_source.h"
+#include "tools/squall/run_output.h"
 #include "tools/squall/step_back.h"
 #include "tools/squall/verify.h"
 
@@ -56,11 +59,6 @@ class ProgressLine {
   bool shown_;
   bool dirty_ = false;
   std::chrono::steady_clock::time_point last_;
-};
-
-struct Timed {
-  RunResult result;
-  double wall_seconds = 0;
 };
 
 class Session {
@@ -116,14 +114,14 @@ class Session {
   };
 
   // One run, watched by `watch`. It may branch off only if `explores`.
-  std::expected<Timed, std::string> run_once(RunOptions options, bool explores,
-                                             const std::function<void(sim::Simulation&)>& watch) {
+  std::expected<TimedRun, std::string> run_once(RunOptions options, bool explores,
+                                                const std::function<void(sim::Simulation&)>& watch) {
     Stopwatch stopwatch;
     options.ready = watch;
     options.on_assert = [&](std::function<RunResult(const std::string&)> end) {
       watch_asserts([this, &stopwatch, end = std::move(end)](const std::string& what) {
         progress_.clear();
-        (void)report({end(what), stopwatch.seconds()}, false);
+        std::_Exit(report({end(what), stopwatch.seconds()}, false));
       });
     };
     if (explores && arguments_.on_reached) {
@@ -134,8 +132,8 @@ class Session {
     if (arguments_.verbose && !arguments_.json) {
       options.on_event = [](const sim::ProductEvent& event) {
         // Without a throw, which would end the run: the end tells that it could not be written.
-        const std::string line =
-            fmt::format("{:>14}  {}  {}\n", scenarios::show_time(event.at), event.node_name, sim::to_string(event));
+        const std::string line = fmt::format("{:>14}  {}  {}\n", scenarios::show_time(event.at), printable(event.node_name),
+                                             printable(sim::to_string(event)));
         (void)std::fwrite(line.data(), 1, line.size(), stdout);
       };
     }
@@ -144,7 +142,7 @@ class Session {
     watch_asserts(nullptr);
     progress_.clear();
     if (!result) return std::unexpected(result.error().to_string());
-    return Timed{std::move(*result), wall};
+    return TimedRun{std::move(*result), wall};
   }
 
   int run_seed(std::uint64_t seed, bool many) {
@@ -168,33 +166,23 @@ class Session {
     return report(*first, many);
   }
 
-  int report(const Timed& run, bool many) {
-    const scenarios::ReportOptions options{run.wall_seconds, arguments_.verbose, arguments_.command};
-    if (!arguments_.trace.empty()) {
-      std::ofstream file{arguments_.trace, std::ios::binary};
-      file << scenarios::trace_report(run.result);
-      if (!file.flush()) return complain(arguments_.trace + " cannot be written", arguments_.json, exit_usage);
-    }
-    const bool good = run.result.verdict == Verdict::held || run.result.verdict == Verdict::interrupted;
-    const bool missed = run.result.verdict != Verdict::interrupted && break_on_ && !run.result.broke_on_event;
-    const std::string no_event = fmt::format("--break-on: there was no {} in {}", arguments_.break_on, run.result.id);
-    if (arguments_.json) {
-      fmt::print("{}", scenarios::json_report(scenario_, run.result, options));
-    } else if (!many || !good) {
-      fmt::print("{}", scenarios::text_report(scenario_, run.result, options));
-      if (arguments_.verify && good) fmt::print("verified: a second run gave the same trace\n");
-    }
+  int report(const TimedRun& run, bool many) {
+    const int code = output_run(arguments_, scenario_, run, many);
     if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) return exit_usage;  // the caller tells
-    if (missed) complain(no_event, false, exit_usage);
-    if (!good) return exit_failed;
-    return missed ? exit_usage : exit_held;
+    const bool missed = run.result.verdict != Verdict::interrupted && break_on_ && !run.result.broke_on_event;
+    if (!missed) return code;
+    return complain(fmt::format("--break-on: there was no {} in {}", arguments_.break_on, run.result.id), false,
+                    code == exit_held ? exit_usage : code);
   }
 
   void summary(SeedRange seeds, std::chrono::steady_clock::time_point begun) const {
     const std::chrono::duration<double> wall = std::chrono::steady_clock::now() - begun;
     if (arguments_.json) return;
-    fmt::print("{}: held with every seed from {} to {} ({} records acknowledged, {:.1f} s)\n", scenario_.name, seeds.first,
-               seeds.last, acked_, wall.count());
+    fmt::print("{}: passed with every seed from {} to {} ({} records acknowledged, {:.1f} s)\n", printable(scenario_.name),
+               seeds.first, seeds.last, acked_, wall.count());
+    for (const std::string& path : {arguments_.bundle, arguments_.page}) {
+      if (!path.empty()) fmt::print("{} was not written, because no seed failed; choose one with --seed\n", printable(path));
+    }
   }
 
   const RunArguments& arguments_;
@@ -218,22 +206,25 @@ int complain(const std::string& what, bool json, int code, const std::string& id
   if (json) {
     scenarios::JsonWriter object;
     object.begin_object().member("verdict", "error");
-    if (!id.empty()) object.member("id", id);
-    object.member("error", what).member("exit_code", code).end_object();
+    if (!id.empty()) object.member("id", valid_utf8(id));
+    object.member("error", valid_utf8(what)).member("exit_code", code).end_object();
     fmt::print("{}\n", object.text());
   } else {
-    fmt::print(stderr, "{}\n", what);
+    fmt::print(stderr, "{}\n", printable(what));
   }
   return code;
 }
 
 int run_command(const RunArguments& arguments) {
-  const auto scenario = arguments.loaded != nullptr ? *arguments.loaded
-                        : arguments.id.empty()      ? load_scenario(arguments.scenario)
-                                                    : load_replayed(arguments.id);
+  const auto scenario = arguments.loaded != nullptr ? *arguments.loaded : load_scenario(arguments.scenario);
   if (!scenario) return complain(scenario.error(), arguments.json, exit_usage);
   const auto seeds = seeds_of(arguments, *scenario);
   if (!seeds) return complain(seeds.error(), arguments.json, exit_usage);
+  const NamedPath input =
+      arguments.replayed != nullptr ? arguments.replayed->input() : NamedPath{"the scenario", scenario->file};
+  const auto writable =
+      check_output_paths(input, {{"--trace", arguments.trace}, {"--bundle", arguments.bundle}, {"--page", arguments.page}});
+  if (!writable) return complain(writable.error(), arguments.json, exit_usage);
   Session session{arguments, *scenario};
   if (!arguments.back.empty()) {
     RunOptions start;
@@ -261,12 +252,14 @@ int run_command(const RunArguments& arguments) {
   return session.run_all(*seeds);
 }
 
-int replay_command(const std::string& id, RunArguments arguments) {
-  arguments.id = id;
-  if (const auto parsed = scenarios::RunId::parse(id)) {
-    arguments.seed = parsed->seed;
-    arguments.branches = parsed->branches;
-  }
+int replay_command(const std::string& id_or_file, RunArguments arguments) {
+  const auto source = load_replay_source(id_or_file);
+  if (!source) return complain(source.error(), arguments.json, exit_usage);
+  warn_of_different_build(*source);
+  arguments.replayed = &*source;
+  arguments.loaded = &source->scenario;
+  arguments.seed = source->id.seed;
+  arguments.branches = source->id.branches;
   return run_command(arguments);
 }
 

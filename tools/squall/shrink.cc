@@ -3,15 +3,19 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <nlohmann/json.hpp>
+
 #include <chrono>
 #include <cstdio>
 
+#include "base/text.h"
 #include "scenarios/language/print.h"
 #include "scenarios/report/json.h"
 #include "scenarios/run/runner.h"
+#include "tools/squall/child_runs.h"
 #include "tools/squall/commands.h"
 #include "tools/squall/freed_memory.h"
-#include "tools/squall/library.h"
+#include "tools/squall/replay_source.h"
 #include "tools/squall/trials.h"
 #include "tools/squall/whole_file.h"
 
@@ -36,6 +40,7 @@ Measure measure(const Scenario& scenario, const Failure& failure) {
 }
 
 struct Outcome {
+  std::string id;  // of the original run
   Measure before;
   Measure after;
   Shrunk shrunk;
@@ -51,14 +56,15 @@ struct Outcome {
 // The scenario as it is written out: it says where it comes from, and has one seed.
 Scenario finished(const Shrunk& shrunk, const std::string& id) {
   Scenario scenario = shrunk.scenario;
-  scenario.title = fmt::format("{} fails, as in {}", shrunk.failure.check, id);
+  scenario.title = fmt::format("{} fails, as in {}", shrunk.failure.check, printable(id));
   scenario.run.first_seed = scenario.run.last_seed = shrunk.failure.seed;
   return scenario;
 }
 
 void show_text(const Outcome& outcome, const ShrinkArguments& arguments) {
   const Failure& failure = outcome.shrunk.failure;
-  fmt::print(stderr, "{} still fails, at {}: {}\n", failure.check, scenarios::show_time(Instant{failure.at}), failure.what);
+  fmt::print(stderr, "{} still fails, at {}: {}\n", failure.check, scenarios::show_time(Instant{failure.at}),
+             printable(failure.what));
   const auto row = [](std::string_view what, auto before, auto after) {
     fmt::print(stderr, "  {:<16}{:>8} -> {}\n", what, before, after);
   };
@@ -70,14 +76,19 @@ void show_text(const Outcome& outcome, const ShrinkArguments& arguments) {
   fmt::print(stderr, "{} runs in {:.0f} s{}\n", outcome.runs, outcome.wall.count(),
              outcome.shrunk.complete ? "; nothing more can be left out" : "; with more --seconds it may become smaller");
   if (!outcome.smaller()) fmt::print(stderr, "it is no smaller than it was\n");
-  fmt::print(stderr, "run: {} run {}\n", arguments.command,
-             arguments.out.empty() ? "FILE (what is on standard output)" : arguments.out);
+  if (arguments.out.empty()) {
+    fmt::print(stderr, "run: {} run FILE (what is on standard output)\n", shell_quoted(arguments.command));
+  } else {
+    fmt::print(stderr, "run: {}\n", pasteable_command(arguments.command, "run", arguments.out));
+  }
+  if (!arguments.bundle.empty())
+    fmt::print(stderr, "replay: {}\n", pasteable_command(arguments.command, "replay", arguments.bundle));
 }
 
 void show_json(const Outcome& outcome, const ShrinkArguments& arguments) {
   const Failure& failure = outcome.shrunk.failure;
   scenarios::JsonWriter json;
-  json.begin_object().member("verdict", outcome.smaller() ? "shrunk" : "no-smaller").member("id", arguments.id);
+  json.begin_object().member("verdict", outcome.smaller() ? "shrunk" : "no-smaller").member("id", valid_utf8(outcome.id));
   json.member("check", failure.check).member("what", failure.what).member("seed", failure.seed);
   for (const auto& [name, one] : {std::pair{"before", &outcome.before}, std::pair{"after", &outcome.after}}) {
     json.key(name).begin_object().member("lines", one->size.lines);
@@ -86,7 +97,9 @@ void show_json(const Outcome& outcome, const ShrinkArguments& arguments) {
   }
   json.member("complete", outcome.shrunk.complete).member("runs", outcome.runs);
   json.key("wall_s").seconds(std::chrono::duration_cast<Duration>(outcome.wall).count());
-  json.member("scenario", outcome.text).end_object();
+  json.member("scenario", outcome.text);
+  if (!arguments.bundle.empty()) json.member("bundle", valid_utf8(arguments.bundle));
+  json.end_object();
   fmt::print("{}\n", json.text());
 }
 
@@ -94,8 +107,35 @@ void show_json(const Outcome& outcome, const ShrinkArguments& arguments) {
 void show_step(std::string_view step, const Shrunk& shrunk, std::size_t runs) {
   if (isatty(STDERR_FILENO) != 1) return;
   fmt::print(stderr, "\r\x1b[K{} runs: fails at {} with {} faults; next: {}", runs,
-             scenarios::show_time(Instant{shrunk.failure.at}), shrunk.failure.firings.size(), step);
+             scenarios::show_time(Instant{shrunk.failure.at}), shrunk.failure.firings.size(), printable(step));
   std::fflush(stderr);
+}
+
+// Runs in a child process, because the run may end in an assert. Empty if the child died.
+std::string trace_of_shrunk(const Scenario& scenario, std::uint64_t seed) {
+  ChildRuns child{run_limit, 1, [&](const ChildJob& job) {
+                    RunArguments run;
+                    run.loaded = &scenario;
+                    run.seed = job.seed;
+                    run.json = true;
+                    return run_command(run);
+                  }};
+  std::fflush(stdout);
+  if (!child.start({0, seed})) return {};
+  std::vector<EndedRun> ended;
+  while (ended.empty()) ended = child.wait(std::chrono::seconds{1});
+  const auto report = nlohmann::json::parse(ended.front().output, nullptr, /*allow_exceptions=*/false);
+  return report.is_object() ? report.value("trace", "") : "";
+}
+
+int write_shrunk_bundle(const Outcome& outcome, const ShrinkArguments& arguments) {
+  const std::string name = arguments.out.empty() ? "shrunk" : arguments.out;
+  const auto scenario = scenarios::parse_scenario(outcome.text, name, name);
+  if (!scenario) return complain("internal error: " + scenario.error().to_string(), arguments.json, exit_harness);
+  const scenarios::RunId id{name, outcome.shrunk.failure.seed, scenario->digest};
+  if (write_whole(arguments.bundle, bundle_text(*scenario, id.to_string(), trace_of_shrunk(*scenario, id.seed))))
+    return exit_held;
+  return complain(arguments.bundle + " cannot be written", arguments.json, exit_usage);
 }
 
 int write_out(const Outcome& outcome, const ShrinkArguments& arguments) {
@@ -106,6 +146,9 @@ int write_out(const Outcome& outcome, const ShrinkArguments& arguments) {
   } else if (!arguments.json) {
     fmt::print("{}", outcome.text);
   }
+  if (!arguments.bundle.empty()) {
+    if (const int code = write_shrunk_bundle(outcome, arguments); code != exit_held) return code;
+  }
   arguments.json ? show_json(outcome, arguments) : show_text(outcome, arguments);
   return outcome.smaller() ? exit_held : exit_failed;
 }
@@ -113,19 +156,17 @@ int write_out(const Outcome& outcome, const ShrinkArguments& arguments) {
 }  // namespace
 
 int shrink_command(const ShrinkArguments& arguments) {
-  const auto scenario = load_replayed(arguments.id);
-  if (!scenario) return complain(scenario.error(), arguments.json, exit_usage);
-  const auto run = scenarios::RunId::parse(arguments.id);
-  if (!arguments.out.empty() && !can_be_written(arguments.out)) {
-    return complain(arguments.out + " cannot be written", arguments.json, exit_usage);
-  }
-  if (is_same_file(scenario->file, arguments.out)) {
-    return complain("--out names the scenario itself, which the id needs; name another file", arguments.json, exit_usage);
-  }
+  const auto source = load_replay_source(arguments.id);
+  if (!source) return complain(source.error(), arguments.json, exit_usage);
+  const auto writable = check_output_paths(source->input(), {{"--out", arguments.out}, {"--bundle", arguments.bundle}});
+  if (!writable) return complain(writable.error(), arguments.json, exit_usage);
+  warn_of_different_build(*source);
+  const Scenario& scenario = source->scenario;
+  const scenarios::RunId& run = source->id;
   keep_freed_memory();
   const auto begun = steady_clock::now();
   ProcessTrials trials{std::chrono::duration<double>{arguments.seconds}};
-  const std::optional<Failure> failure = trials.fail(*scenario, run->seed, run->branches);
+  const std::optional<Failure> failure = trials.fail(scenario, run.seed, run.branches);
   if (!failure) {
     const std::string why = !trials.death().empty() ? trials.death() + ": that cannot be shrunk"
                             : trials.over() ? fmt::format("does not end in {} s; allow it more --seconds", arguments.seconds)
@@ -133,19 +174,19 @@ int shrink_command(const ShrinkArguments& arguments) {
     return complain(fmt::format("{} {}", arguments.id, why), arguments.json, exit_usage);
   }
   Outcome outcome;
-  outcome.before = measure(*scenario, *failure);
-  outcome.shrunk = shrink(*scenario, *failure, trials, [&](std::string_view step, const Shrunk& shrunk) {
+  outcome.id = run.to_string();
+  outcome.before = measure(scenario, *failure);
+  outcome.shrunk = shrink(scenario, *failure, trials, [&](std::string_view step, const Shrunk& shrunk) {
     if (!arguments.json) show_step(step, shrunk, trials.runs());
   });
   if (!arguments.json && isatty(STDERR_FILENO) == 1) fmt::print(stderr, "\r\x1b[K");
   // A scenario is run from its beginning, and so far only the branch has failed.
-  if (!run->branches.empty() && outcome.shrunk.scenario.digest == scenario->digest &&
-      outcome.shrunk.failure.seed == run->seed) {
+  if (!run.branches.empty() && outcome.shrunk.scenario.digest == scenario.digest && outcome.shrunk.failure.seed == run.seed) {
     return complain(
         fmt::format("{} fails where it branched off, and no scenario was found that fails without that", arguments.id),
         arguments.json, exit_failed);
   }
-  const Scenario result = finished(outcome.shrunk, arguments.id);
+  const Scenario result = finished(outcome.shrunk, outcome.id);
   outcome.text = scenarios::print_scenario(result);
   outcome.after = measure(result, outcome.shrunk.failure);
   outcome.runs = trials.runs();

@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "base/assert.h"
+#include "base/text.h"
 #include "scenarios/run/runner.h"
 #include "tools/squall/commands.h"
 
@@ -26,7 +27,7 @@ Told told;
 
 void say_failed(std::string_view check, Instant at, const std::string& what) {
   const Duration under_way = told.begun == Instant{} ? Duration{} : at - told.begun;
-  fmt::print("failed {} {} {} {}\n", check, at.time_since_epoch().count(), under_way.count(), what);
+  fmt::print("failed {} {} {} {}\n", check, at.time_since_epoch().count(), under_way.count(), printable(what));
 }
 
 void say_assert(std::string_view what, std::string_view file, int line) {

@@ -18,9 +18,10 @@ std::string part_of(const std::string& path) {
 }  // namespace
 
 bool can_be_written(const std::string& path) {
+  std::error_code ignored;
+  if (fs::is_fifo(path, ignored)) return true;  // opening and closing a pipe would end its reader's input
   const std::string part = part_of(path);
   if (!std::ofstream{part, std::ios::app}) return false;
-  std::error_code ignored;
   if (part != path) fs::remove(part, ignored);
   return true;
 }
@@ -30,6 +31,10 @@ bool is_same_file(const std::string& one, const std::string& other) {
   const auto whole = [&](const std::string& path) { return fs::weakly_canonical(fs::absolute(path, ignored), ignored); };
   return !one.empty() && !other.empty() &&
          (fs::equivalent(one, other, ignored) || (!whole(one).empty() && whole(one) == whole(other)));
+}
+
+bool would_overwrite(const std::string& output, const std::string& other) {
+  return !output.empty() && (is_same_file(output, other) || is_same_file(part_of(output), other));
 }
 
 bool write_whole(const std::string& path, const std::string& text) {

@@ -10,6 +10,8 @@ namespace squall::tools {
 [[nodiscard]] bool can_be_written(const std::string& path);
 // However they are spelt, and whether it is there yet or not. False if one is empty.
 [[nodiscard]] bool is_same_file(const std::string& one, const std::string& other);
+// Whether writing `output` would replace `other`, directly or through the temporary file. False if either is empty.
+[[nodiscard]] bool would_overwrite(const std::string& output, const std::string& other);
 // False if it cannot be written; then what was there before still is.
 [[nodiscard]] bool write_whole(const std::string& path, const std::string& text);
 

@@ -6,6 +6,10 @@
 #include <cmath>
 #include <tuple>
 
+#include "scenarios/language/limits.h"
+#include "scenarios/language/typed_text.h"
+#include "scenarios/language/vocabulary.h"
+
 namespace squall::scenarios {
 namespace {
 
@@ -19,17 +23,30 @@ std::string_view type_name(const toml::node& node) {
   return "a date";
 }
 
-std::expected<Value, std::string> number_value(std::int64_t number, Unit unit) {
-  if (unit == Unit::word) return Value::word(fmt::format("{}", number));
+std::expected<Value, std::string> number_value(std::int64_t number, Unit unit, std::span<const std::string_view> words) {
+  if (unit == Unit::word) return Value::parse(fmt::format("{}", number), unit, words);
   if (unit == Unit::rate) return std::unexpected(fmt::format("{} lacks its unit; write \"{}/s\"", number, number));
   const auto parsed = parse_quantity(fmt::format("{}", number), unit);
   if (!parsed) return std::unexpected(parsed.error());
   return Value::fixed(*parsed, unit);
 }
 
+// These limits apply besides a key's own range. They keep the simulator's integer arithmetic from overflowing.
+std::optional<std::string> exceeded_limit(std::string_view key, const Value& value) {
+  const auto above = [&](Unit unit, std::int64_t limit) {
+    return value.unit() == unit && (value.greatest() > limit || value.least() < -limit);
+  };
+  if ((key == "duration" || key == "heal") && above(Unit::duration, limits::year_ns)) return "365 days";
+  if (above(Unit::duration, limits::time_ns)) return "100 years";
+  if (above(Unit::bytes, limits::size_bytes)) return "1PB";
+  if (above(Unit::rate, limits::rate_per_second * 1'000)) return fmt::format("{}/s", limits::rate_per_second);
+  return std::nullopt;
+}
+
 }  // namespace
 
 void ErrorSink::report(Place place, std::string key, std::string message) {
+  if (reports_left_ && --*reports_left_ < 0) throw TooManyErrors{};
   if (first_ && std::tie(first_->place.line, first_->place.column) <= std::tie(place.line, place.column)) return;
   first_ = LanguageError{file_, place, std::move(key), std::move(message)};
 }
@@ -38,11 +55,18 @@ Place place_of(const toml::node& node) { return {node.source().begin.line, node.
 
 std::expected<Value, std::string> value_of(const toml::node& node, Unit unit, std::span<const std::string_view> words) {
   if (const auto* text = node.as_string()) return Value::parse(text->get(), unit, words);
-  if (const auto* number = node.as_integer()) return number_value(number->get(), unit);
+  if (const auto* number = node.as_integer()) return number_value(number->get(), unit, words);
   if (const auto* number = node.as_floating_point()) {
     // A fraction is decimal text to us: six digits hold every fraction that a scenario means.
     if (!std::isfinite(number->get())) return std::unexpected(std::string{"it is not finite"});
-    return Value::parse(fmt::format("{:.6f}", number->get()), unit, words);
+    std::string text = fmt::format("{:.6f}", number->get());
+    if (text.ends_with(".000000")) {
+      // TOML reads 1.000 as one, and its author may mean a thousand.
+      text.resize(text.size() - 7);
+      const bool three_decimals = node.source().end.column - node.source().begin.column == text.size() + 4;
+      if (three_decimals && (unit == Unit::count || unit == Unit::word)) text += ".000";
+    }
+    return Value::parse(text, unit, words);
   }
   if (const auto* truth = node.as_boolean(); truth != nullptr && unit == Unit::word) {
     return Value::parse(truth->get() ? "true" : "false", unit, words);
@@ -62,6 +86,7 @@ Place Section::place() const { return place_of(*table_); }
 
 const toml::node* Section::node(std::string_view key) {
   if (std::ranges::find(known_, key) == known_.end()) known_.push_back(key);
+  if (KnownKeys* keys = errors_->keys()) keys->try_emplace(path_of(key), KnownKey{table_, path_, std::string{key}});
   return table_->get(key);
 }
 
@@ -94,6 +119,15 @@ std::optional<Value> Section::value(std::string_view key, Unit unit, Bounds boun
       return std::nullopt;
     }
   }
+  if (const auto limit = exceeded_limit(key, *parsed)) {
+    fail(key, fmt::format("exceeds the limit of {}; lower it", *limit));
+    return std::nullopt;
+  }
+  const bool is_size = unit == Unit::bytes && (key.ends_with("size") || key.ends_with("bytes") || key == "page_cache");
+  if (is_size && is_bandwidth(at->value_or(std::string_view{}))) {
+    fail(key, "must be a size such as \"1MB\", not a bandwidth");
+    return std::nullopt;
+  }
   return std::move(*parsed);
 }
 
@@ -107,6 +141,7 @@ void Section::read(std::string_view key, Unit unit, std::optional<Value>& into, 
 
 std::optional<std::string> Section::text(std::string_view key) {
   const toml::node* at = node(key);
+  if (KnownKeys* keys = errors_->keys()) keys->at(path_of(key)).is_text = true;
   if (at == nullptr) return std::nullopt;
   if (const auto* text = at->as_string()) return text->get();
   fail(key, fmt::format("it is {}, but must be a text", type_name(*at)));
@@ -117,6 +152,7 @@ std::optional<bool> Section::flag(std::string_view key) {
   const toml::node* at = node(key);
   if (at == nullptr) return std::nullopt;
   if (const auto* truth = at->as_boolean()) return truth->get();
+  if (const auto word = value_of(*at, Unit::word, truths); word && word->is_fixed()) return word->to_string() == "true";
   fail(key, fmt::format("it is {}, but must be true or false", type_name(*at)));
   return std::nullopt;
 }

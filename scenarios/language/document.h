@@ -4,6 +4,7 @@
 
 #include <toml++/toml.h>
 
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -15,15 +16,42 @@
 
 namespace squall::scenarios {
 
+// A key that the parser looked up.
+struct KnownKey {
+  const toml::table* table = nullptr;
+  std::string table_path;
+  std::string key;
+  bool is_text = false;
+};
+using KnownKeys = std::map<std::string, KnownKey>;  // by full path
+
 // Keeps the error that stands first in the file; reading goes on with defaults, so that order of reading does not matter.
 class ErrorSink {
  public:
-  explicit ErrorSink(std::string file) : file_{std::move(file)} {}
+  explicit ErrorSink(std::string file, KnownKeys* keys = nullptr) : file_{std::move(file)}, keys_{keys} {}
   void report(Place place, std::string key, std::string message);
   [[nodiscard]] const std::optional<LanguageError>& first() const { return first_; }
+  // Sections record their keys here, unless it is null.
+  [[nodiscard]] KnownKeys* keys() const { return keys_; }
+
+  // Calls `read`, and abandons it after a few dozen errors: each one may cost a search for the nearest word.
+  template <class Function>
+  void collect(Function read) {
+    reports_left_ = 32;
+    try {
+      read();
+    } catch (const TooManyErrors&) {
+      // `first_` has the error to show.
+    }
+    reports_left_.reset();
+  }
 
  private:
+  struct TooManyErrors {};
+
   std::string file_;
+  KnownKeys* keys_;
+  std::optional<int> reports_left_;
   std::optional<LanguageError> first_;
 };
 

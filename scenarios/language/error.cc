@@ -7,6 +7,8 @@
 #include <numeric>
 #include <vector>
 
+#include "base/text.h"
+
 namespace squall::scenarios {
 namespace {
 
@@ -32,20 +34,35 @@ std::size_t edit_distance(std::string_view left, std::string_view right) {
   return previous[width - 1];
 }
 
+// Escapes the text and cuts out its middle if it is too long. The end of a message has the remedy.
+std::string abridged(std::string_view text, std::size_t size_max) {
+  std::string line = printable(text);
+  if (line.size() <= size_max) return line;
+  const auto boundary = [&](std::size_t at) {
+    while ((static_cast<unsigned char>(line[at]) & 0xC0U) == 0x80U) --at;
+    return at;
+  };
+  return line.substr(0, boundary(size_max / 4)) + "..." + line.substr(boundary(line.size() - size_max / 2));
+}
+
 }  // namespace
 
 std::string LanguageError::to_string() const {
-  std::string text = file;
+  std::string text = abridged(file, 300);
   if (place.line > 0) text += fmt::format(":{}:{}", place.line, place.column);
   text += ": ";
-  if (!key.empty()) text += key + ": ";
-  return text + message;
+  if (!key.empty()) text += abridged(key, 160) + ": ";
+  return text + abridged(message, 800);
 }
 
 std::string_view nearest_word(std::string_view wrong, std::span<const std::string_view> words) {
   std::string_view best;
   std::size_t best_distance = std::max<std::size_t>(2, wrong.size() / 3) + 1;
+  std::size_t steps = 0;
   for (const std::string_view word : words) {
+    if (std::max(word.size(), wrong.size()) - std::min(word.size(), wrong.size()) >= best_distance) continue;
+    steps += (word.size() + 1) * (wrong.size() + 1);
+    if (steps > 2'000'000) break;  // a hint is not worth a wait
     const std::size_t distance = edit_distance(wrong, word);
     if (distance < best_distance) {
       best = word;
@@ -58,6 +75,9 @@ std::string_view nearest_word(std::string_view wrong, std::span<const std::strin
 std::string suggestion(std::string_view wrong, std::span<const std::string_view> words) {
   if (const std::string_view near = nearest_word(wrong, words); !near.empty()) {
     return fmt::format("; did you mean \"{}\"?", near);
+  }
+  if (constexpr std::size_t listed_max = 100; words.size() > listed_max) {
+    return fmt::format("; valid: {} and {} more", fmt::join(words.first(listed_max), ", "), words.size() - listed_max);
   }
   return words.empty() ? std::string{} : fmt::format("; valid: {}", fmt::join(words, ", "));
 }

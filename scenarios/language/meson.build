@@ -13,3 +13,16 @@ language_sources = files(
   'value.cc',
   'vocabulary.cc',
 )
+# Input handling: typed values, limits, properties files and overrides.
+language_sources += files(
+  'kafka_settings.cc',
+  'limits.cc',
+  'override.cc',
+  'override_config.cc',
+  'override_keys.cc',
+  'parse_quantity.cc',
+  'properties.cc',
+  'properties_filter.cc',
+  'text_limits.cc',
+  'typed_text.cc',
+)

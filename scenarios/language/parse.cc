@@ -1,9 +1,14 @@
+#include "scenarios/language/parse.h"
+
 #include <fmt/format.h>
 #include <xxhash.h>
 
 #include <array>
 
+#include "scenarios/language/kafka_settings.h"
+#include "scenarios/language/limits.h"
 #include "scenarios/language/parse_internal.h"
+#include "scenarios/language/properties.h"
 #include "sim/profile.h"
 
 namespace squall::scenarios {
@@ -27,7 +32,10 @@ void parse_document(const toml::table& table, Scenario& scenario, ErrorSink& err
   Section document{table, "", errors};
   scenario.title = document.text("title").value_or("");
   if (const toml::table* cluster = document.table("cluster")) {
-    parse_cluster(Section{*cluster, "cluster", errors}, scenario.cluster);
+    Section section{*cluster, "cluster", errors};
+    section.know("properties");
+    parse_cluster(section, scenario.cluster);
+    merge_properties(section, scenario.cluster);
   }
   for_each_table(document, "topic", errors, [&](Section section) { scenario.topics.push_back(parse_topic(section)); });
   for_each_table(document, "workload", errors, [&](Section section) { scenario.workloads.push_back(parse_workload(section)); });
@@ -41,6 +49,42 @@ void parse_document(const toml::table& table, Scenario& scenario, ErrorSink& err
   document.finish();
   // Last: what is missing stands at the start of the file, and would hide every other error, a misspelt title among them.
   if (!errors.first()) document.require("title", "what this scenario shows, in one line");
+}
+
+// Returns the number of keys below `node`. An array counts as one, and each of its tables is checked separately.
+std::size_t check_key_counts(const toml::node& node, ErrorSink& errors) {
+  if (const toml::array* array = node.as_array()) {
+    for (const toml::node& element : *array) check_key_counts(element, errors);
+  }
+  if (!node.is_table()) return 1;
+  std::size_t keys = 0;
+  for (const auto& [key, child] : *node.as_table()) keys += check_key_counts(child, errors);
+  if (keys <= limits::table_keys) return std::max<std::size_t>(keys, 1);
+  errors.report(place_of(node), "", fmt::format("the table exceeds the limit of {} keys; remove some", limits::table_keys));
+  return 1;
+}
+
+void check_table_counts(const toml::table& document, ErrorSink& errors) {
+  for (const auto& [key, limit] :
+       {std::pair{"topic", limits::topics}, std::pair{"workload", limits::workloads}, std::pair{"fault", limits::faults}}) {
+    const toml::array* array = document[key].as_array();
+    if (array == nullptr || array->size() <= limit) continue;
+    errors.report(place_of((*array)[limit]), key,
+                  fmt::format("the scenario exceeds the limit of {} {}s; use fewer", limit, key));
+  }
+  check_key_counts(document, errors);
+}
+
+// Returns the remedy for a syntax error on line `number`, if the cause is a common one.
+std::string syntax_remedy(std::string_view what, std::string_view text, std::uint32_t number) {
+  if (what.contains("utf-8")) return "; save the file as UTF-8";
+  if (text.contains('\r') && !text.contains('\n')) return "; save the file with LF or CRLF line ends";
+  for (; number > 1; --number) text.remove_prefix(text.find('\n') + 1);
+  const std::string_view line = text.substr(0, text.find('\n'));
+  if (line.contains("\u201C") || line.contains("\u2018")) return "; use straight quotes";
+  if (what.contains("escape sequence")) return "; put text with backslashes in single quotes";
+  if (!line.contains('=') || what.contains("redefine") || what.contains("parsing string")) return "";
+  return "; words and values with units need quotes, as in duration = \"30s\"";
 }
 
 // What the parser of TOML says, and what a newcomer to TOML has most likely done.
@@ -65,21 +109,49 @@ std::span<const std::string_view> hardware_profile_names() {
   return names;
 }
 
+std::expected<toml::table, LanguageError> parse_toml(std::string_view text, const std::string& file) {
+  ErrorSink errors{file};
+  check_text_limits(text, errors);
+  if (errors.first()) return std::unexpected(*errors.first());
+  try {
+    toml::table document = toml::parse(text, file);
+    check_table_counts(document, errors);
+    if (errors.first()) return std::unexpected(*errors.first());
+    return document;
+  } catch (const toml::parse_error& error) {
+    const Place place{error.source().begin.line, error.source().begin.column};
+    const std::string_view what = error.description();
+    return std::unexpected(LanguageError{file, place, "", explained(what) + syntax_remedy(what, text, place.line)});
+  }
+}
+
+KnownKeys known_keys(const toml::table& document) {
+  KnownKeys keys;
+  ErrorSink ignored{"", &keys};
+  Scenario scenario;
+  parse_document(document, scenario, ignored);
+  return keys;
+}
+
 std::expected<Scenario, LanguageError> parse_scenario(std::string_view text, std::string file, std::string name) {
+  auto document = parse_toml(text, file);
+  if (!document) return std::unexpected(document.error());
   ErrorSink errors{file};
   Scenario scenario;
   scenario.file = file;
   scenario.text = text;
   scenario.name = std::move(name);
   scenario.digest = fmt::format("{:08x}", XXH3_64bits(text.data(), text.size()) >> 32);
-  try {
-    const toml::table table = toml::parse(text, file);
-    parse_document(table, scenario, errors);
-  } catch (const toml::parse_error& error) {
-    return std::unexpected(
-        LanguageError{file, {error.source().begin.line, error.source().begin.column}, "", explained(error.description())});
-  }
-  check_references(scenario, errors);
+  errors.collect([&] {
+    convert_setting_units(*document, errors);
+    parse_document(*document, scenario, errors);
+    // Checking references takes more than linear time, so a scenario past the limits skips it.
+    ErrorSink exceeded{file};
+    check_scenario_limits(scenario, exceeded);
+    const auto& limit = exceeded.first();
+    if (!limit) check_references(scenario, errors);
+    if (limit && !errors.first()) errors.report(limit->place, limit->key, limit->message);
+  });
   if (errors.first()) return std::unexpected(*errors.first());
   return scenario;
 }

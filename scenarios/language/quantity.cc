@@ -5,8 +5,8 @@
 #include <optional>
 #include <system_error>
 
-#include "base/uint128.h"
 #include "scenarios/language/scenario.h"
+#include "scenarios/language/typed_text.h"
 #include "scenarios/language/value.h"
 
 namespace squall::scenarios {
@@ -32,68 +32,6 @@ constexpr std::array<Suffix, 8> sizes{{{"", 1},
                                        {"KiB", 1'024},
                                        {"MiB", 1'048'576},
                                        {"GiB", 1'073'741'824}}};
-constexpr std::array<Suffix, 4> rates{{{"/ms", 1'000'000}, {"/s", 1'000}, {"/m", 1'000 / 60}, {"/h", 0}}};
-constexpr std::array<Suffix, 3> counts{{{"", 1}, {"k", 1'000}, {"M", 1'000'000}}};
-constexpr std::array<Suffix, 2> probabilities{{{"", 1'000'000}, {"%", 10'000}}};
-constexpr std::array<Suffix, 2> factors{{{"", 1'000}, {"x", 1'000}}};
-
-std::span<const Suffix> suffixes(Unit unit) {
-  switch (unit) {
-    case Unit::duration: return durations;
-    case Unit::bytes: return sizes;
-    case Unit::rate: return rates;
-    case Unit::probability: return probabilities;
-    case Unit::factor: return factors;
-    case Unit::count:
-    case Unit::word: break;
-  }
-  return counts;
-}
-
-struct Decimal {
-  std::int64_t digits = 0;  // the number without its point
-  std::int64_t tenths = 1;  // 10 to the number of digits after the point
-  bool negative = false;
-  std::string_view rest;
-};
-
-std::optional<Decimal> read_decimal(std::string_view text) {
-  Decimal decimal;
-  if (!text.empty() && (text.front() == '-' || text.front() == '+')) {
-    decimal.negative = text.front() == '-';
-    text.remove_prefix(1);
-  }
-  bool point = false;
-  bool any = false;
-  std::size_t at = 0;
-  for (; at < text.size(); ++at) {
-    const char c = text[at];
-    if (c == '_' && any) continue;
-    if (c == '.' && !point) {
-      point = true;
-      continue;
-    }
-    if (c < '0' || c > '9') break;
-    any = true;
-    if (decimal.digits > 900'000'000'000'000'000 / 10 || decimal.tenths > 100'000'000'000) return std::nullopt;
-    decimal.digits = decimal.digits * 10 + (c - '0');
-    if (point) decimal.tenths *= 10;
-  }
-  if (!any) return std::nullopt;
-  while (at < text.size() && text[at] == ' ') ++at;
-  decimal.rest = text.substr(at);
-  return decimal;
-}
-
-// digits * scale / tenths, or nothing when it does not fit.
-std::optional<std::int64_t> scaled(const Decimal& decimal, std::int64_t scale, std::int64_t divisor = 1) {
-  const uint128 product = static_cast<uint128>(static_cast<std::uint64_t>(decimal.digits)) * static_cast<std::uint64_t>(scale);
-  const uint128 result =
-      product / (static_cast<uint128>(static_cast<std::uint64_t>(decimal.tenths)) * static_cast<std::uint64_t>(divisor));
-  if (result > static_cast<uint128>(INT64_MAX)) return std::nullopt;
-  const auto whole = static_cast<std::int64_t>(result);
-  return decimal.negative ? -whole : whole;
-}
 
 std::string with_suffix(std::int64_t quantity, std::int64_t scale, std::string_view suffix) {
   const std::int64_t whole = quantity / scale;
@@ -158,37 +96,15 @@ std::string_view unit_example(Unit unit) {
   return "";
 }
 
-std::expected<std::int64_t, std::string> parse_quantity(std::string_view text, Unit unit) {
-  const auto wanted = [&] { return fmt::format("\"{}\" is not {}", text, unit_example(unit)); };
-  const std::optional<Decimal> decimal = read_decimal(text);
-  if (!decimal) return std::unexpected(wanted());
-  if (unit == Unit::duration && decimal->rest.empty() && decimal->digits == 0) return 0;
-  for (const Suffix& suffix : suffixes(unit)) {
-    if (suffix.text != decimal->rest) continue;
-    std::int64_t divisor = 1;
-    std::int64_t scale = suffix.scale;
-    if (unit == Unit::rate && suffix.text == "/m") scale = 1'000, divisor = 60;
-    if (unit == Unit::rate && suffix.text == "/h") scale = 1'000, divisor = 3'600;
-    const std::optional<std::int64_t> result = scaled(*decimal, scale, divisor);
-    if (!result) return std::unexpected(fmt::format("\"{}\" is too large", text));
-    if (unit == Unit::count && decimal->tenths > 1 && scale == 1) return std::unexpected(wanted());
-    if (unit == Unit::probability && (*result < 0 || *result > probability_certain)) {
-      return std::unexpected(fmt::format("\"{}\" is not between 0 and 1", text));
-    }
-    return *result;
-  }
-  if (unit == Unit::duration && decimal->rest.empty()) {
-    return std::unexpected(fmt::format("\"{}\" lacks a unit of time: ns, us, ms, s, m or h", text));
-  }
-  return std::unexpected(wanted());
-}
-
 std::optional<SeedRange> parse_seed_range(std::string_view text) {
   const auto seed = [](std::string_view part) -> std::optional<std::uint64_t> {
     std::uint64_t number = 0;
     const char* end = part.data() + part.size();
     const auto [read_to, error] = std::from_chars(part.data(), end, number);
     if (error == std::errc{} && read_to == end) return number;
+    if (part.contains(',') || plain_spelling(part).find(' ') < plain_spelling(part).find_last_of("0123456789")) {
+      return std::nullopt;  // "1,200" and "1 200" may be meant as two seeds
+    }
     const auto quantity = parse_quantity(part, Unit::count);  // "10k"
     return quantity && *quantity >= 0 ? std::optional{static_cast<std::uint64_t>(*quantity)} : std::nullopt;
   };

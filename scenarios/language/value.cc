@@ -9,6 +9,8 @@
 
 #include "base/assert.h"
 #include "scenarios/language/error.h"
+#include "scenarios/language/limits.h"
+#include "scenarios/language/typed_text.h"
 
 namespace squall::scenarios {
 namespace {
@@ -52,6 +54,16 @@ std::int64_t normal(Random& random, std::int64_t mean, std::int64_t deviation) {
 
 std::size_t wanted_arguments(Value::Shape shape) { return shape == Value::Shape::exponential ? 1 : 2; }
 
+// Case, hyphens, underscores and spaces do not distinguish the words of a list.
+std::string folded_word(std::string_view text) {
+  std::string word = ascii_lower(plain_spelling(text));
+  if (word == "-1") return "all";  // acks
+  if (word == "yes" || word == "on") return "true";
+  if (word == "no" || word == "off") return "false";
+  if (!word.starts_with('-')) std::erase_if(word, [](char c) { return c == '-' || c == '_' || c == ' '; });
+  return word;
+}
+
 }  // namespace
 
 Value Value::fixed(std::int64_t quantity, Unit unit) {
@@ -73,16 +85,16 @@ std::expected<Value, std::string> Value::parse(std::string_view text, Unit unit,
   text = trimmed(text);
   const std::size_t open = text.find('(');
   if (open != std::string_view::npos && text.ends_with(')')) {
-    const std::string_view name = text.substr(0, open);
+    const std::string name = ascii_lower(trimmed(text.substr(0, open)));
     if (unit != Unit::word || std::ranges::find(shape_words, name) != shape_words.end()) {
       return parse_call(name, text.substr(open + 1, text.size() - open - 2), unit, words);
     }
   }
   if (unit == Unit::word) {
-    if (!words.empty() && std::ranges::find(words, text) == words.end()) {
-      return std::unexpected(fmt::format("\"{}\" is not valid{}", text, suggestion(text, words)));
-    }
-    return word(std::string{text});
+    if (words.empty() || std::ranges::find(words, text) != words.end()) return word(std::string{text});
+    const auto found = std::ranges::find(words, text == "0" ? "false" : folded_word(text), folded_word);
+    if (found == words.end()) return std::unexpected(fmt::format("\"{}\" is not valid{}", text, suggestion(text, words)));
+    return word(std::string{*found});
   }
   const auto quantity = parse_quantity(text, unit);
   if (!quantity) return std::unexpected(quantity.error());
@@ -99,6 +111,10 @@ std::expected<Value, std::string> Value::parse_call(std::string_view name, std::
   value.shape_ = static_cast<Shape>(1 + (found - shape_words.begin()));
   value.unit_ = unit;
   const std::vector<std::string_view> parts = split(inside);
+  if (inside.contains('(')) return std::unexpected("distributions cannot be nested; list plain values");
+  if (parts.size() > limits::choices) {
+    return std::unexpected(fmt::format("{}() exceeds the limit of {} values; use uniform(a, b)", name, limits::choices));
+  }
   if (value.shape_ != Shape::choice && parts.size() != wanted_arguments(value.shape_)) {
     return std::unexpected(fmt::format("{} takes {} argument{}, not {}", name, wanted_arguments(value.shape_),
                                        wanted_arguments(value.shape_) == 1 ? "" : "s", parts.size()));
@@ -108,7 +124,7 @@ std::expected<Value, std::string> Value::parse_call(std::string_view name, std::
       const auto word = parse(part, Unit::word, words);
       if (!word) return std::unexpected(word.error());
       value.arguments_.push_back(static_cast<std::int64_t>(value.words_.size()));
-      value.words_.emplace_back(part);
+      value.words_.push_back(word->to_string());
       continue;
     }
     if (unit == Unit::word && !words.empty()) return std::unexpected(fmt::format("words can only be drawn by choice(...)"));
@@ -118,6 +134,15 @@ std::expected<Value, std::string> Value::parse_call(std::string_view name, std::
   }
   if ((value.shape_ == Shape::exponential || value.shape_ == Shape::normal) && value.arguments_[0] < 0) {
     return std::unexpected(fmt::format("{}({}) has a negative mean", name, inside));
+  }
+  if (value.shape_ == Shape::normal && value.arguments_[1] < 0) {
+    return std::unexpected(fmt::format("{}({}) has a negative deviation", name, inside));
+  }
+  // Sampling adds, subtracts or multiplies the arguments of these distributions.
+  const std::int64_t safe = INT64_MAX / (value.shape_ == Shape::zipf ? 2 : 64);
+  const bool overflows = std::ranges::any_of(value.arguments_, [&](std::int64_t one) { return one > safe || one < -safe; });
+  if (overflows && value.shape_ != Shape::choice && value.shape_ != Shape::uniform) {
+    return std::unexpected(fmt::format("{}({}) is too large", name, inside));
   }
   const bool ordered = value.shape_ != Shape::uniform && value.shape_ != Shape::zipf;
   if (!ordered && value.arguments_[0] > value.arguments_[1]) {

@@ -31,7 +31,7 @@ try:
     import confluent_kafka
     import confluent_kafka.admin
 except ImportError:
-    confluent_kafka = None
+    needs("python3-confluent-kafka", False, "tools/test installs it")
 
 PARTITIONS = 6
 RATE = 1500  # records a second
@@ -193,7 +193,6 @@ class Clients(ClusterTest):
         with self.assertRaises(UnknownTopicOrPartitionError):
             admin.delete_topics(["orders"])
 
-    @unittest.skipIf(confluent_kafka is None, "python3-confluent-kafka is not installed")
     def test_librdkafka_administers_through_any_broker(self):
         cluster = self.cluster()
         admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": cluster.bootstrap})

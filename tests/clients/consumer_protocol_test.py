@@ -1,6 +1,5 @@
 #!/usr/bin/python3
-"""The consumer protocol (KIP-848) as librdkafka 2 speaks it: members come, leave and are killed, and the others take over what they had.
-Skips, loudly, where confluent-kafka could not be fetched."""
+"""The consumer protocol (KIP-848) as librdkafka 2 speaks it: members come, leave and are killed, and the others take over what they had."""
 
 import os
 import pathlib
@@ -11,7 +10,7 @@ import threading
 import time
 import unittest
 
-from harness import BUILD, BrokerTest, kcat
+from harness import BUILD, BrokerTest, kcat, needs_download
 
 PACKAGES = BUILD / "confluent"
 MEMBER = pathlib.Path(__file__).with_name("confluent_member.py")
@@ -88,7 +87,5 @@ class ConsumerProtocol(BrokerTest):
 
 
 if __name__ == "__main__":
-    if not (PACKAGES / "confluent_kafka").exists():
-        print(f"SKIPPED: no confluent-kafka in {PACKAGES} (tests/clients/fetch_confluent.sh fetches it)")
-        sys.exit(77)
+    needs_download("confluent", (PACKAGES / "confluent_kafka").exists())
     unittest.main()

@@ -1,16 +1,12 @@
 #!/usr/bin/env bash
 # fetch_java.sh DIRECTORY: fetches Java's clients through Maven, an old one into DIRECTORY/3.7.1, the newest with Kafka's own tools into DIRECTORY/4.1.0.
-# Without Maven or network it says so loudly and succeeds: their test then skips.
-set -u
-if ! command -v mvn >/dev/null; then
-  echo "SKIPPED: no mvn, so Java's clients are not tested"
-  exit 0
-fi
+set -eu
 # fetch ARTIFACT VERSION: with all that it stands on.
 fetch() {
   local there=$directory/$2
   if [[ -e $there/complete ]]; then return; fi
   mkdir -p "$there"
+  rm -f "$there"/*.jar # an interrupted copy may be incomplete
   cat >"$there/pom.xml" <<POM
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion><groupId>squall</groupId><artifactId>java-clients</artifactId><version>1</version><packaging>pom</packaging>
@@ -20,10 +16,12 @@ fetch() {
   </dependencies>
 </project>
 POM
-  if mvn -B -q -f "$there/pom.xml" dependency:copy-dependencies -DoutputDirectory="$there" >"$there/mvn.log" 2>&1; then
+  if mvn -B -q -U -f "$there/pom.xml" dependency:copy-dependencies -DoutputDirectory="$there" >"$there/mvn.log" 2>&1; then
     touch "$there/complete"
   else
-    echo "SKIPPED: Maven could not fetch $1 $2 (see $there/mvn.log), so it is not tested"
+    tail -n 20 "$there/mvn.log" >&2
+    echo "Maven could not download $1 $2" >&2
+    exit 1
   fi
 }
 mkdir -p "$1"

@@ -25,8 +25,21 @@ READY = "listener-opened"
 def needs(what, there, remedy):
     """Ends the test program, with one line, if something that it stands on is missing."""
     if not there:
-        print(f"{pathlib.Path(sys.argv[0]).name}: {what} is missing: {remedy}; docs/cluster.md says how", file=sys.stderr)
+        print(f"{pathlib.Path(sys.argv[0]).name}: {what} is missing: {remedy}; see docs/testing.md", file=sys.stderr)
         sys.exit(2)
+
+
+def skip_requested(name):
+    """Whether the user ran `tools/test --skip NAME`."""
+    return name in os.environ.get("SQUALL_TEST_SKIP", "").split(",")
+
+
+def needs_download(name, there):
+    """Skips the test program if the user asked for that; otherwise fails it if the client is missing."""
+    if skip_requested(name):
+        print(f"SKIPPED on request: {name}")
+        sys.exit(77)
+    needs(name, there, f"run tests/clients/fetch_{name}.sh {BUILD / name}, or tools/test --skip {name}")
 
 
 def idempotent_program():

@@ -1,16 +1,15 @@
 #!/usr/bin/python3
-"""Java's clients, an old one and the newest, and Kafka's own tools against three nodes. Skips, loudly, where they could not be fetched."""
+"""Java's clients, an old one and the newest, and Kafka's own tools against three nodes."""
 
 import json
 import pathlib
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
 from cluster_harness import Cluster
-from harness import BUILD
+from harness import BUILD, needs_download
 
 FETCHED = BUILD / "java"
 OLD, NEW = "3.7.1", "4.1.0"
@@ -66,7 +65,5 @@ class Java(unittest.TestCase):
 
 if __name__ == "__main__":
     missing = [version for version in (OLD, NEW) if not (FETCHED / version / "complete").exists()]
-    if missing or not shutil.which("java"):
-        print(f"SKIPPED: no java, or nothing in {FETCHED} (tests/clients/fetch_java.sh fetches it)")
-        sys.exit(77)
+    needs_download("java", not missing and shutil.which("java"))
     unittest.main()

@@ -1,15 +1,14 @@
 #!/usr/bin/python3
-"""kafkajs, the third codec: topics, produce (plain, gzip, idempotent), offsets, DeleteRecords. Skips, loudly, where it could not be fetched."""
+"""kafkajs, the third codec: topics, produce (plain, gzip, idempotent), offsets, DeleteRecords."""
 
 import json
 import os
 import pathlib
 import shutil
 import subprocess
-import sys
 import unittest
 
-from harness import BUILD, BrokerTest, consume
+from harness import BUILD, BrokerTest, consume, needs_download
 
 MODULES = BUILD / "kafkajs" / "node_modules"
 
@@ -31,7 +30,5 @@ class KafkaJs(BrokerTest):
 
 
 if __name__ == "__main__":
-    if not shutil.which("node") or not (MODULES / "kafkajs").exists():
-        print(f"SKIPPED: no node, or no kafkajs in {MODULES} (tests/clients/fetch_kafkajs.sh fetches it)")
-        sys.exit(77)
+    needs_download("kafkajs", shutil.which("node") and (MODULES / "kafkajs").exists())
     unittest.main()

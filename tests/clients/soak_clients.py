@@ -8,7 +8,7 @@ import sys
 import threading
 
 from cluster_clients import Consumer, Producer, idempotent, kcat, kcat_consumer
-from harness import BUILD
+from harness import BUILD, needs_download, skip_requested
 
 HERE = pathlib.Path(__file__).resolve().parent
 MODULES = BUILD / "kafkajs" / "node_modules"
@@ -21,14 +21,15 @@ RATES = {"librdkafka": 600, "kafkajs": 200}  # records a second
 def start_producers(cluster, directory):
     """By name. They go on until they are finished."""
     producers = {"librdkafka": idempotent(cluster, TOPIC, len(PARTITIONS["librdkafka"]), RATES["librdkafka"], directory / "librdkafka")}
-    if shutil.which("node") and (MODULES / "kafkajs").exists():
+    if not skip_requested("kafkajs"):
+        needs_download("kafkajs", shutil.which("node") and (MODULES / "kafkajs").exists())
         own = PARTITIONS["kafkajs"]
         producers["kafkajs"] = Producer(
             ["node", "--no-warnings", str(HERE / "kafkajs_producer.js"), cluster.bootstrap, TOPIC, str(own.start), str(len(own)),
              str(RATES["kafkajs"])],
             directory / "kafkajs", queue=100, env={**os.environ, "NODE_PATH": str(MODULES), "KAFKAJS_NO_PARTITIONER_WARNING": "1"})
     else:
-        print(f"LEFT OUT: kafkajs: no node, or no kafkajs in {MODULES} (tests/clients/fetch_kafkajs.sh fetches it)", flush=True)
+        print("LEFT OUT: kafkajs, on request", flush=True)
     return producers
 
 

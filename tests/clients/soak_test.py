@@ -26,7 +26,8 @@ from soak_clients import ALL, TOPIC, Batches, Reading, start_consumers, start_pr
 from soak_faults import KINDS, Place
 
 needs(PROGRAM, PROGRAM.is_file(), "it is not built")
-needs("kcat", shutil.which("kcat"), "it is a package")
+for tool in ("kcat", "ip", "nft", "nsenter", "unshare", "mount"):
+    needs(tool, shutil.which(tool), "tools/test installs it")
 idempotent_program()
 sys.path = [path for path in sys.path if "pyenv" not in path]
 needs("python3-kafka", importlib.util.find_spec("kafka"), "it is a package")

@@ -1,8 +1,7 @@
 #!/usr/bin/python3
 """Compares our codec, byte for byte and both ways, with that of python3-kafka: codec_peer_test.py CODEC_PEER
 
-Every request and response of every version that both know (python3-kafka knows no flexible ones). Exit code 77 (skipped)
-where python3-kafka is not installed.
+Every request and response of every version that both know (python3-kafka knows no flexible ones).
 """
 import importlib
 import io
@@ -17,8 +16,7 @@ try:
     from kafka.protocol import types
     from kafka.protocol.api import Request, Response
 except ImportError:
-    print('SKIPPED: python3-kafka is not installed; the codec was compared with nothing', file=sys.stderr)
-    sys.exit(77)
+    sys.exit('python3-kafka is not installed; tools/test installs it')
 
 COUNT = 12
 SEED = int(os.environ.get('SQUALL_TEST_SEED', '1'))

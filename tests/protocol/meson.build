@@ -16,6 +16,5 @@ test('messages', executable('message_test', files('api_test.cc', 'framing_test.c
 
 test('codec_peer', python, args: ['-B', files('codec_peer_test.py'), executable('codec_peer', files('codec_peer.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [any_message])], suite: 'unit', timeout: 120)
-test('schema_facts', python, args: ['-B', files('schema_facts_test.py'), meson.project_source_root() / 'protocol',
-  meson.project_source_root() / '../shared/kafka/schemas', protocol_schemas], suite: 'unit')
+test('schema_facts', python, args: ['-B', files('schema_facts_test.py')], suite: 'unit')
 test('generator', python, args: ['-B', files('generator_test.py'), meson.project_source_root() / 'protocol'], suite: 'unit')

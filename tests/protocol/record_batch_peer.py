@@ -19,7 +19,10 @@ RECORDS = 50
 
 def available():
     checks = {"none": lambda: True, "gzip": codec.has_gzip, "snappy": codec.has_snappy, "lz4": codec.has_lz4, "zstd": codec.has_zstd}
-    return [name for name, has in checks.items() if has()]
+    missing = [name for name, has in checks.items() if not has()]
+    if missing:
+        sys.exit(f"python3-kafka lacks the codecs {', '.join(missing)}; tools/test installs them")
+    return list(checks)
 
 
 def agreed_records():

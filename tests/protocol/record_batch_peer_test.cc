@@ -43,9 +43,7 @@ class PeerCodec : public testing::Test {
  protected:
   void SetUp() override {
     const Ran ran = run_peer("codecs");
-    if (ran.exit_code == not_installed || ran.exit_code == 127) {
-      GTEST_SKIP() << "SKIPPED: python3-kafka is not installed, so batches are compared with no independent codec";
-    }
+    ASSERT_NE(ran.exit_code, not_installed) << "python3-kafka is not installed; tools/test installs it";
     ASSERT_EQ(ran.exit_code, 0);
     std::istringstream names{ran.output};
     for (std::string name; std::getline(names, name);) codecs.push_back(*codec_named(name));

@@ -1,14 +1,22 @@
 #!/usr/bin/python3
-"""Compares protocol/schemas with the published facts, field by field: schema_facts_test.py PROTOCOL_FOLDER FACTS_FOLDER SCHEMA...
+"""Compares protocol/schemas with Kafka's message definitions: schema_facts_test.py [FACTS_FOLDER]
 
-Exit code 77 (skipped) where the facts are absent. Names are compared as the C++ has them; versions only where a message has
+With a folder of those definitions (JSON arrays of messages), compares field by field and, if all match, writes a digest of each message to
+verified_schemas.json. Without one, checks that every message still has its verified digest.
+
+Names are compared as the C++ has them; versions only where a message has
 them (a field of no valid version must not be there).
 """
 import glob
+import hashlib
 import json
 import os
+import pathlib
 import sys
 
+HERE = pathlib.Path(__file__).resolve().parent
+PROTOCOL = HERE.parents[1] / 'protocol'
+VERIFIED = HERE / 'verified_schemas.json'
 OPEN = 1 << 15
 KINDS = {'request': 'request', 'response': 'response', 'metadata': 'record', 'coordinator-key': 'key',
          'coordinator-value': 'value', 'data': 'message', 'header': 'message'}
@@ -98,14 +106,35 @@ class Comparison:
         return int(str(default or 0), 0)
 
 
-def main(folder, facts_folder, *paths):
+def digest(message):
+    """Covers every attribute that Comparison checks."""
+    def layout(struct):
+        return [struct.versions, [[field.name, field.type, field.is_array, field.versions, field.nullable, field.tag, field.ignorable,
+                                   field.inflexible, Comparison.our_default(field), field.struct and layout(field.struct)]
+                                  for field in struct.fields]]
+    api = message.api and [sorted(message.api.listeners), message.api.unstable]
+    return hashlib.sha256(json.dumps([message.kind, message.key, message.flexible, api, layout(message)]).encode()).hexdigest()[:16]
+
+
+def check_digests(digests):
+    verified = json.loads(VERIFIED.read_text())
+    changed = sorted(name for name in {*verified, *digests} if verified.get(name) != digests.get(name))
+    if changed:
+        sys.exit(f"changed since the last comparison with Kafka's definitions: {', '.join(changed)}; run {sys.argv[0]} FACTS_FOLDER")
+    print(f'{len(digests)} messages have their verified digest')
+
+
+def main(facts_folder=None):
+    sys.path.insert(0, str(PROTOCOL))
+    import schema as model
+    paths = sorted(map(str, PROTOCOL.glob('schemas/*.schema')))
+    ours = {message.name: message for schema in model.read_all(paths) for message in schema.messages}
+    digests = {name: digest(ours[name]) for name in sorted(ours)}
+    if facts_folder is None:
+        return check_digests(digests)
     files = sorted(glob.glob(os.path.join(facts_folder, '*.json')))
     if not files:
-        print(f'SKIPPED: no facts of Kafka\'s messages in {facts_folder}; the schemas were compared with nothing', file=sys.stderr)
-        sys.exit(77)
-    sys.path.insert(0, folder)
-    import schema as model
-    ours = {message.name: message for schema in model.read_all(paths) for message in schema.messages}
+        sys.exit(f'{facts_folder} contains no JSON files')
     facts = {}
     for path in files:
         with open(path, encoding='utf-8') as file:
@@ -118,7 +147,9 @@ def main(folder, facts_folder, *paths):
         comparison.message(ours[name], facts[name])
     print('\n'.join(comparison.problems))
     print(f'{len(facts)} messages, {comparison.fields} fields compared, {len(comparison.problems)} differences')
-    sys.exit(1 if comparison.problems or comparison.fields < 2000 else 0)
+    if comparison.problems or comparison.fields < 2000:
+        sys.exit(1)
+    VERIFIED.write_text(json.dumps(digests, indent=1) + '\n')
 
 
 if __name__ == '__main__':

@@ -280,6 +280,17 @@ class Tally(unittest.TestCase):
         run = self.tally("ok compile build\n")
         self.assertEqual((run.stdout, run.returncode), ("1 passed, 0 failed\n", 0))
 
+    def test_an_unrequested_skip_is_a_failure(self):
+        for test in ({"result": "SKIP"}, {"result": "OK", "stdout": "[  SKIPPED ] 1 test"}, {"result": "OK", "stderr": "OK (skipped=1)"}):
+            run = self.tally("ok compile\n" + json.dumps({"name": "java", **test}))
+            self.assertEqual((run.stdout, run.returncode), ("1 passed, 1 failed\n", 1))
+
+    def test_requested_skips_and_reduced_coverage_are_listed(self):
+        run = self.tally('skipped lint\n{"name": "java", "result": "SKIP", "stdout": "SKIPPED on request"}\n'
+                         '{"name": "soak", "result": "OK", "stdout": "LEFT OUT: full disks"}\n')
+        self.assertEqual((run.stdout, run.returncode), ("1 passed, 0 failed\n", 0))
+        self.assertRegex(run.stderr, "(?s)SKIPPED: lint.*SKIPPED: java.*REDUCED: soak")
+
     def test_fails_if_nothing_ran(self):
         self.assertEqual(self.tally("").returncode, 1)
 

@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""A sweep as an array of a real Slurm on loopback: slurm_test.py PROGRAM. Needs Debian's slurm-wlm, and root, as slurmd does."""
+"""A sweep as an array of a real Slurm on loopback: slurm_test.py PROGRAM. Needs Debian's slurm-wlm."""
 
 import os
 import pathlib
+import pwd
 import socket
 import sqlite3
 import subprocess
@@ -17,8 +18,8 @@ PROGRAM = os.path.abspath(sys.argv.pop(1))
 JOB = pathlib.Path(__file__).resolve().parents[2] / "tools" / "schedulers" / "sweep.sbatch"
 CONFIGURATION = """ClusterName=test
 SlurmctldHost={host}(127.0.0.1)
-SlurmUser=root
-SlurmdUser=root
+SlurmUser={user}
+SlurmdUser={user}
 AuthType=auth/munge
 AuthInfo=socket={folder}/munge/socket
 CredType=cred/munge
@@ -61,8 +62,9 @@ class SlurmTest(unittest.TestCase):
         munge = self.folder / "munge"
         (munge / "key").write_bytes(os.urandom(1024))
         (munge / "key").chmod(0o400)
+        user = pwd.getpwuid(os.geteuid()).pw_name
         host = socket.gethostname().split(".")[0]
-        (self.folder / "slurm.conf").write_text(CONFIGURATION.format(host=host, folder=self.folder, ports=free_ports(2)))
+        (self.folder / "slurm.conf").write_text(CONFIGURATION.format(host=host, user=user, folder=self.folder, ports=free_ports(2)))
         self.environment = {**os.environ, "SLURM_CONF": str(self.folder / "slurm.conf"), "SQUALL": PROGRAM, "PARTS": "3"}
         self.start("munged", "--foreground", "--force", f"--key-file={munge}/key", f"--socket={munge}/socket", f"--pid-file={munge}/pid",
                    f"--log-file={munge}/log", f"--seed-file={munge}/seed")
@@ -113,7 +115,7 @@ class SlurmTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if os.geteuid() != 0:
-        print("SKIPPED: slurmd needs root")
+    if "slurm" in os.environ.get("SQUALL_TEST_SKIP", "").split(","):
+        print("SKIPPED on request: slurm")
         sys.exit(77)
     unittest.main()

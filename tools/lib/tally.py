@@ -1,14 +1,29 @@
 """Sums up test results: tally.py TESTLOG... prints 'N passed, N failed' and lists the failures on standard error.
 
-Each TESTLOG is Meson's meson-logs/testlog.json (one object a line) or a file of lines 'ok NAME' and 'failed NAME'.
-Skipped tests count as neither, but are named: a test that did not run should be seen.
+Each TESTLOG is Meson's meson-logs/testlog.json (one object a line) or a file of lines 'ok NAME', 'failed NAME' and 'skipped NAME'.
+A skipped test, or a skipped case inside a test, is a failure unless the user asked for it (tools/test --skip).
 """
 
 import json
 import pathlib
+import re
 import sys
 
 GOOD = {"OK", "EXPECTEDFAIL"}
+SKIPPED_CASE = re.compile(r"^\[  SKIPPED \]|^OK \(.*skipped=", re.M)  # GoogleTest, unittest
+REDUCED = re.compile(r"^LEFT OUT: .*|^.* left out for time$", re.M)
+
+
+def meson_result(test):
+    """The (name, outcome) of one entry of Meson's log. Prints any notice of reduced coverage."""
+    name, output = test["name"], f"{test.get('stdout', '')}\n{test.get('stderr', '')}"
+    for notice in REDUCED.findall(output):
+        print(f"REDUCED: {name}: {notice}", file=sys.stderr)
+    if test["result"] == "SKIP" and "SKIPPED on request" in output:
+        return name, "skipped"
+    if test["result"] == "SKIP" or SKIPPED_CASE.search(output):
+        return f"{name}: skipped, in whole or in part, without --skip", "failed"
+    return name, "passed" if test["result"] in GOOD else "failed"
 
 
 def results(path):
@@ -17,12 +32,10 @@ def results(path):
         if not line.strip():
             continue
         if line.startswith("{"):
-            test = json.loads(line)
-            outcome = "passed" if test["result"] in GOOD else "skipped" if test["result"] == "SKIP" else "failed"
-            yield test["name"], outcome
+            yield meson_result(json.loads(line))
         else:
             word, name = line.split(" ", 1)
-            yield name, "passed" if word == "ok" else "failed"
+            yield name, {"ok": "passed", "skipped": "skipped"}.get(word, "failed")
 
 
 def main(paths):

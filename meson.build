@@ -50,9 +50,6 @@ sqlite = dependency('sqlite3')
 nlohmann_json = dependency('nlohmann_json')
 re2 = dependency('re2')
 threads = dependency('threads')
-gtest = dependency('gtest', main: true)
-gmock = dependency('gmock')
-benchmark = dependency('benchmark')
 python = import('python').find_installation('/usr/bin/python3')
 
 root = include_directories('.')
@@ -74,4 +71,16 @@ subdir('sim')
 subdir('scenarios')
 subdir('reports')
 subdir('tools')
-subdir('tests')
+subdir('tools/packaging')
+
+gtest = dependency('gtest', main: true, required: get_option('tests'))
+gmock = dependency('gmock', required: get_option('tests'))
+benchmark = dependency('benchmark', required: get_option('tests'))
+with_tests = gtest.found() and gmock.found() and benchmark.found()
+if with_tests
+  subdir('tests')
+elif get_option('tests').auto()
+  test('test libraries are installed', python,
+    args: ['-c', 'raise SystemExit("GoogleTest, GoogleMock or Google Benchmark was not found; tools/test installs them")'])
+endif
+summary('tests', with_tests, bool_yn: true)

@@ -1,9 +1,10 @@
 # Sourced by tools/quickstart and tools/test: installs Debian packages and configures build directories.
-# Everything is idempotent, and quiet unless it fails.
+# Every function can be run again, also after an interruption.
 
 # The tools of Debian come before any others on the path: Meson and python3-kafka belong to /usr/bin/python3.
 export PATH="/usr/bin:/bin:/usr/sbin:/sbin:$PATH"
 export LC_ALL=C.UTF-8
+export NINJA_STATUS='[%f/%t] ' # parsed by show_progress
 
 top=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 
@@ -23,12 +24,16 @@ quietly() {
 
 # missing_packages GROUP...: the packages of tools/packages.txt in these groups that are not there, one a line.
 missing_packages() {
-  local package group command rest
+  local package group command rest status
   while read -r package group command rest; do
     [[ -z $package || $package == \#* ]] && continue
     [[ " $* " == *" $group "* ]] || continue
-    [[ $command != - ]] && command -v "$command" >/dev/null && continue
-    [[ $(dpkg-query -W -f='${db:Status-Status}' "$package" 2>/dev/null) == installed ]] || say "$package"
+    status=$(dpkg-query -W -f='${db:Status-Status}' "$package" 2>/dev/null) || true
+    case $status in
+      installed) ;;
+      unpacked | half-* | triggers-*) say "$package" ;; # left by an interrupted installation
+      *) [[ $command != - ]] && command -v "$command" >/dev/null || say "$package" ;;
+    esac
   done <"$top/tools/packages.txt"
 }
 
@@ -42,30 +47,71 @@ install_packages() {
     as_root=(sudo)
   fi
   say "installing ${#missing[@]} packages: ${missing[*]}"
-  quietly "$top/build-logs/apt-update.log" "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get update -q || return 1
-  quietly "$top/build-logs/apt-install.log" "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
-    apt-get install -y -q --no-install-recommends "${missing[@]}"
+  as_root+=(env DEBIAN_FRONTEND=noninteractive)
+  local install=("${as_root[@]}" apt-get install -y -q --no-install-recommends -o Acquire::Retries=3 -o DPkg::Lock::Timeout=300)
+  quietly "$top/build-logs/apt-update.log" "${as_root[@]}" apt-get update -q || return 1
+  if [[ -n $(dpkg --audit 2>/dev/null) || -n $(ls -A /var/lib/dpkg/updates) ]]; then
+    say "completing an interrupted package installation"
+    # This fails for packages whose dependencies are not unpacked yet; apt then adds those.
+    "${as_root[@]}" dpkg --configure -a >"$top/build-logs/dpkg-configure.log" 2>&1 || true
+    quietly "$top/build-logs/apt-repair.log" "${install[@]}" --fix-broken --no-remove || return 1
+  fi
+  quietly "$top/build-logs/apt-install.log" "${install[@]}" "${missing[@]}"
 }
 
-# configure DIR COMPILER OPTION...: a Meson build directory; COMPILER is gcc or clang. Does nothing if DIR is configured.
+# configure DIR COMPILER OPTION...: sets up a Meson build directory; COMPILER is gcc or clang. A working directory keeps its options.
 # Eight files are compiled as one, which takes half the time, unless an OPTION is --unity=off.
 configure() {
-  local dir=$1 compiler=$2 cache=()
+  local dir=$top/$1 log=$top/build-logs/$1-setup.log compiler=$2 cache=()
   shift 2
-  [[ -f $top/$dir/build.ninja ]] && return 0
+  if [[ -f $dir/build.ninja && ! -e $dir/.configuring ]] && quietly "$log" ninja -C "$dir" build.ninja 2>/dev/null; then
+    return 0
+  fi
   command -v ccache >/dev/null && cache=(ccache)
   case $compiler in
     gcc) local cc="${cache[*]} gcc" cxx="${cache[*]} g++" ;;
     clang) local cc="${cache[*]} clang-19" cxx="${cache[*]} clang++-19" ;;
   esac
-  # A directory left by a set-up that failed half-way holds nothing worth keeping.
-  rm -rf "${top:?}/$dir"
-  CC="${cc# }" CXX="${cxx# }" quietly "$top/build-logs/$dir-setup.log" meson setup "$top/$dir" "$top" --unity=on -Dunity_size=8 "$@"
+  # After a failed or interrupted setup only Meson's state is discarded. Object files, downloads and cluster data stay.
+  mkdir -p "$dir" && touch "$dir/.configuring" && rm -rf "$dir/meson-private" "$dir/build.ninja" &&
+    CC="${cc# }" CXX="${cxx# }" quietly "$log" meson setup "$dir" "$top" --unity=on -Dunity_size=8 "$@" && rm "$dir/.configuring"
 }
 
-# compile DIR TARGET...: builds TARGETs (all if none is named).
+# configure_with_tests DIR COMPILER OPTION...: like configure, and adds the tests to a directory that was set up without their libraries.
+# The compiler options of the programs do not change, so they are not recompiled.
+configure_with_tests() {
+  local dir=$top/$1
+  configure "$@" -Dtests=enabled || return 1
+  grep -qF '"name": "tests", "value": "enabled"' "$dir/meson-info/intro-buildoptions.json" && return 0
+  touch "$dir/.configuring" &&
+    quietly "$top/build-logs/$1-setup.log" meson setup --reconfigure "$dir" "$top" -Dtests=enabled && rm "$dir/.configuring"
+}
+
+# show_progress LABEL: reads Ninja's output. A terminal gets one line that is updated; a pipe gets a line every 10% or 30 seconds.
+show_progress() {
+  local line text percent start=$SECONDS last_time=$SECONDS last_tenth=-1
+  while IFS= read -r line; do
+    [[ $line =~ ^\[([0-9]+)/([1-9][0-9]*)\] ]] || continue
+    percent=$((100 * BASH_REMATCH[1] / BASH_REMATCH[2]))
+    printf -v text '%s: %3d%% (%d of %d steps, %d s)' "$1" "$percent" "${BASH_REMATCH[@]:1}" $((SECONDS - start))
+    if [[ -t 1 ]]; then
+      printf '\r%-60s' "$text"
+    elif ((percent / 10 != last_tenth || SECONDS - last_time >= 30)); then
+      say "$text"
+      last_time=$SECONDS
+    fi
+    last_tenth=$((percent / 10))
+  done
+  if [[ -t 1 && $last_tenth -ge 0 ]]; then say; fi
+}
+
+# compile DIR TARGET...: builds TARGETs (all if none is named) and shows the progress. The caller has set pipefail.
 compile() {
-  local dir=$1
+  local dir=$1 log=$top/build-logs/$1-compile.log
   shift
-  quietly "$top/build-logs/$dir-compile.log" ninja -C "$top/$dir" "$@"
+  mkdir -p "$top/build-logs"
+  ninja -C "$top/$dir" "$@" 2>&1 | tee "$log" | show_progress "compiling $dir/" && return 0
+  tail -n "${SQUALL_LOG_LINES:-40}" "$log" >&2
+  say "the build failed; its output is in $log" >&2
+  return 1
 }

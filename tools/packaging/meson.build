@@ -1,0 +1,30 @@
+# Everything that `meson install` adds to the two programs. squall and squall-cluster look for their files in ../share/squall
+# from their own directory, so an installation can be moved.
+source_root = meson.project_source_root()
+data_dir = 'share/squall'
+
+foreach suite : ['benchmarks', 'broker', 'compare', 'dense', 'examples', 'grey', 'groups', 'migration', 'quorum', 'replication',
+    'zookeeper', 'zookeeper_mode']
+  install_subdir(source_root / 'scenarios' / suite, install_dir: data_dir / 'scenarios')
+endforeach
+install_subdir(source_root / 'tools/schedulers', install_dir: data_dir)
+install_subdir(source_root / 'docs', install_dir: get_option('datadir') / 'doc/squall')
+install_data(source_root / 'README.md', install_dir: get_option('datadir') / 'doc/squall')
+
+install_data('../cluster', rename: 'squall-cluster', install_dir: get_option('bindir'), install_mode: 'rwxr-xr-x')
+install_data('../lib/kafka_frames.py', '../lib/node_process.py', install_dir: data_dir / 'python')
+
+# The example stays out of /etc, where a second installation would overwrite the operator's changes.
+install_data('server.properties', install_dir: data_dir)
+configure_file(input: 'squall-broker.service.in', output: 'squall-broker.service',
+  configuration: {'bindir': get_option('prefix') / get_option('bindir')}, install_dir: 'lib/systemd/system')
+
+man_pages = []
+foreach name, program : {'squall': squall, 'squall-broker': squall_broker, 'squall-cluster': files('../cluster')}
+  man_pages += custom_target(name + '.1', input: ['man_page.py', program], output: name + '.1', capture: true,
+    command: [python, '-B', '@INPUT0@', name, meson.project_version(), '@INPUT1@'],
+    install: true, install_dir: get_option('mandir') / 'man1')
+endforeach
+
+# `ninja programs` builds all that is installed, and no tests.
+alias_target('programs', squall, squall_broker, man_pages)

@@ -1,0 +1,96 @@
+"""Scenario files, replay ids, options, JSON output and results databases of earlier releases keep working."""
+
+import json
+import shutil
+import tempfile
+import unittest
+from collections import Counter
+from pathlib import Path
+
+from interfaces import key_paths, options, query, run, run_json, table_queries
+
+FIXTURES = Path(__file__).resolve().parent / "fixtures"
+
+
+class Release(unittest.TestCase):
+    fixture = None
+
+    def setUp(self):
+        self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.unpack_archive(self.fixture / "simulator.tar.xz", self.directory)
+        self.expected = json.loads((self.directory / "expected.json").read_text())
+        self.database = self.directory / "results.db"
+
+    def assert_subset(self, old, new):
+        self.assertTrue(old)
+        self.assertEqual(set(old) - set(new), set())
+
+    def test_commands_keep_their_options(self):
+        self.assert_subset(self.expected["options"], options(self.directory))
+
+    def test_commands_keep_their_exit_codes_json_keys_and_listed_names(self):
+        for command, old_code, old in self.expected["commands"]:
+            with self.subTest(command=command):
+                code, new = run_json(self.directory, *command)
+                self.assertEqual((code, new.get("verdict")), (old_code, old.get("verdict")))
+                self.assert_subset(key_paths(old), key_paths(new))
+                if command[0] == "list":
+                    for section, entries in old.items():
+                        self.assert_subset([entry["name"] for entry in entries], [entry["name"] for entry in new[section]])
+
+    def test_replay_ids_give_the_same_results(self):
+        for old_code, old in self.expected["runs"]:
+            with self.subTest(id=old["id"]):
+                code, new = run_json(self.directory, "replay", old["id"])
+                self.assertEqual(code, old_code, new.get("error"))
+                self.assert_subset(key_paths(old), key_paths(new))
+                for key in ("id", "verdict", "scenario", "title", "seed", "virtual_s"):
+                    self.assertEqual(new[key], old[key], key)
+                self.assertEqual({key: new["counts"][key] for key in old["counts"]}, old["counts"])
+                for key, name in (("findings", "check"), ("faults", "kind")):
+                    self.assertEqual(*([(entry[name], entry["at_s"]) for entry in result[key]] for result in (new, old)))
+
+    def test_every_scenario_file_loads(self):
+        paths = sorted(self.directory.glob("shipped/*/*.toml"))
+        self.assertGreater(len(paths), 200)
+        for path in paths:
+            result = run(self.directory, "run", path, "--until", "1ms")
+            self.assertEqual(result.returncode, 0, f"{path.name}: {result.stderr}")
+
+    def test_report_shows_the_stored_runs_and_leaves_the_database_unchanged(self):
+        verdicts = dict(query(self.database, "SELECT id, verdict FROM run"))
+        self.assertEqual(Counter(verdicts.values()), {"held": 2, "failed": 2, "did-nothing": 2})
+        before = self.database.read_bytes()
+        result = run(self.directory, "report", "results.db", "-o", "report.html")
+        self.assertIn("6 runs", result.stdout, result.stderr)
+        page = (self.directory / "report.html").read_text()
+        for run_id, verdict in verdicts.items():
+            self.assertTrue(verdict == "held" or run_id in page, run_id)
+            self.assertEqual(run_json(self.directory, "replay", run_id)[1]["verdict"], verdict)
+        self.assertTrue(self.database.read_bytes() == before)
+
+    def test_sweep_appends_to_the_database_and_keeps_every_row_and_column(self):
+        queries = table_queries(self.database)
+        tables = query(self.database, "SELECT name FROM sqlite_master WHERE type = 'table'")
+        old_rows = {table: query(self.database, queries[table]) for (table,) in tables}
+        result = run(self.directory, "sweep", "own/passed.toml", "--seeds", "3..3", "--results", "results.db")
+        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+        self.assertEqual(query(self.database, "SELECT COUNT(*) FROM run"), [(7,)])
+        self.assertEqual(query(self.database, "PRAGMA integrity_check"), [("ok",)])
+        for name, sql in queries.items():
+            with self.subTest(table=name):
+                rows = query(self.database, sql)
+                self.assertTrue(rows)
+                if name in old_rows:
+                    self.assert_subset(old_rows[name], rows)
+
+
+def load_tests(loader, _tests, _pattern):
+    """Runs the tests once per release."""
+    releases = [type(path.name, (Release,), {"fixture": path}) for path in sorted(FIXTURES.iterdir())]
+    assert releases
+    return unittest.TestSuite(map(loader.loadTestsFromTestCase, releases))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -125,7 +125,9 @@ bool Partition::begin_epoch(const EpochBegin& begin) {
   world_.emit(EventName::leader_elected, {{"partition", log::directory_name(name_)},
                                           {"leader", self_.value()},
                                           {"epoch", begin.epoch.value()},
-                                          {"topic_id", topic_id_.to_string()}});
+                                          {"topic_id", topic_id_.to_string()},
+                                          {"log_end", begin.start.value()},
+                                          {"unclean", core_.registration().recovery == RecoveryState::recovering ? 1 : 0}});
   return true;
 }
 

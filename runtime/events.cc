@@ -44,7 +44,7 @@ constexpr std::array every_fields{
     Fields{EventName::client_retried, {"topic", "partition", "records", "attempt", "error"}},
     Fields{EventName::listener_opened, {"host", "port"}},
     Fields{EventName::controller_elected, {"epoch"}},
-    Fields{EventName::leader_elected, {"partition", "leader", "epoch", "topic_id"}},
+    Fields{EventName::leader_elected, {"partition", "leader", "epoch", "topic_id", "log_end", "unclean"}},
     Fields{EventName::isr_shrunk, {"partition", "leader", "epoch", "in_sync"}},
     Fields{EventName::isr_expanded, {"partition", "leader", "epoch", "in_sync"}},
     Fields{EventName::checkpoint_ignored, {"partition", "dir", "file", "at", "reason"}},

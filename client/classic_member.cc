@@ -91,6 +91,7 @@ bool ClassicMember::wants_poll() const {
 void ClassicMember::expire(Instant now) {
   if (stage_ == Stage::apart || stage_ == Stage::joining) return;
   if (now >= last_poll_ + options_.max_poll_interval) {
+    poll_timed_out_ = true;
     // A static member says nothing: its session ends, or it comes back before that.
     if (!options_.instance_id && coordinator_known_) leaving_ = as_;
     lose_membership(false);

@@ -1,6 +1,7 @@
 #include "client/consumer.h"
 
 #include <algorithm>
+#include <set>
 
 #include "client/consumer_core.h"
 #include "protocol/error_code.h"
@@ -108,6 +109,17 @@ const Consumer::Core::Partition* Consumer::Core::find(const TopicPartition& part
   return found == partitions_.end() ? nullptr : found->second.get();
 }
 
+void Consumer::Core::visit_fetch_states(const FetchStateVisitor& visit) const {
+  std::set<const Partition*> blocked;
+  for (const auto& [node, fetcher] : fetchers_) {
+    if (std::ranges::none_of(fetcher->led, [](const PartitionPointer& one) { return one->buffered(); })) continue;
+    for (const PartitionPointer& one : fetcher->led) blocked.insert(one.get());
+  }
+  for (const PartitionPointer& one : rotation_) {
+    visit(one->name, {one->responses, one->buffered() || one->error || !one->position || blocked.contains(one.get())});
+  }
+}
+
 // ---- polling ----
 
 std::optional<Error> Consumer::Core::take_error() {
@@ -158,6 +170,7 @@ void Consumer::Core::pause(std::span<const TopicPartition> partitions, bool paus
 }
 
 void Consumer::Core::fail(Partition& partition, const Error& error) {
+  if (error.code == protocol::ErrorCode::none) options_.on_error(error);  // error codes were reported on arrival
   partition.drop_buffer();
   partition.error = error;
 }
@@ -290,6 +303,8 @@ std::optional<Offset> Consumer::position(const TopicPartition& partition) const 
   const auto* const found = core_->find(partition);
   return found == nullptr ? std::nullopt : found->position;
 }
+void Consumer::visit_fetch_states(const FetchStateVisitor& visit) const { core_->visit_fetch_states(visit); }
+
 void Consumer::close() { core_->close(); }
 Cluster& Consumer::cluster() { return core_->cluster(); }
 

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -38,7 +39,16 @@ struct ConsumerOptions {
   bool check_crcs = true;                                    // check.crcs
   bool fetch_sessions = true;
   Duration request_timeout = std::chrono::seconds{30};
+  // Called for each failed request, also if it is retried. Must not wait.
+  std::function<void(const Error&)> on_error = [](const Error&) {};
 };
+
+// How fetching goes for one assigned partition.
+struct FetchState {
+  std::uint64_t responses = 0;  // successful fetches since it was assigned, with or without records
+  bool awaits_poll = false;     // the next fetch waits until the application has polled buffered records
+};
+using FetchStateVisitor = std::function<void(const TopicPartition&, const FetchState&)>;
 
 // What the last fetch of a partition told. A leader knows no less than it has told before; a new one may.
 struct LeaderNews {
@@ -88,6 +98,7 @@ class Consumer {
 
   // The offset of the next record to be polled; nothing while it is not known yet.
   [[nodiscard]] std::optional<Offset> position(const TopicPartition& partition) const;
+  void visit_fetch_states(const FetchStateVisitor& visit) const;
 
   void close();
   [[nodiscard]] Cluster& cluster();

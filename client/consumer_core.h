@@ -33,6 +33,7 @@ class Consumer::Core {
   [[nodiscard]] Result<Offset> seek_to(const TopicPartition& partition, OffsetSpec where, Instant deadline);
   [[nodiscard]] Result<std::span<const ConsumedRecord>> poll(Instant deadline);
   void wake_poll();
+  void visit_fetch_states(const FetchStateVisitor& visit) const;
   void pause(std::span<const TopicPartition> partitions, bool paused);
   void close();
 
@@ -53,6 +54,7 @@ class Consumer::Core {
     std::optional<Error> error;  // for the next poll to report
     Instant not_before{};
     std::uint32_t attempts = 0;
+    std::uint64_t responses = 0;
     // What has been fetched and not been polled.
     std::shared_ptr<ResponseBody> body;
     ByteView rest;

@@ -279,11 +279,14 @@ bool Consumer::Core::fetch(Fetcher& fetcher) {
   } else {
     fetcher.session.succeeded(response.session_id);
     take_response(fetcher.asked, body, response, *version);
+    // An incremental response leaves out the partitions that have nothing new.
+    for (const Asked& one : fetcher.asked) one.partition->responses += one.partition->not_before <= world_.now() ? 1U : 0U;
   }
   return true;
 }
 
 bool Consumer::Core::take_failure(Fetcher& fetcher, const Error& error) {
+  options_.on_error(error);
   fetcher.session.lost();
   if (error.failure == Failure::unsupported) {
     for (const PartitionPointer& partition : fetcher.led) fail(*partition, error);
@@ -357,6 +360,7 @@ void Consumer::Core::take_partition(const Asked& asked, const std::shared_ptr<Re
 }
 
 void Consumer::Core::take_refusal(Partition& partition, ErrorCode code) {
+  options_.on_error(refused_with(code));
   if (code == ErrorCode::offset_out_of_range) {
     reached<"client: a consumer's position is outside of the log">();
     if (options_.reset == OffsetReset::none) {

@@ -83,7 +83,9 @@ bool ConsumerMember::wants_poll() const {
 // ---- time ----
 
 void ConsumerMember::expire(Instant now) {
-  if (has_joined() && now >= last_poll_ + options_.max_poll_interval) leave();
+  if (!has_joined() || now < last_poll_ + options_.max_poll_interval) return;
+  poll_timed_out_ = true;
+  leave();
 }
 
 Instant ConsumerMember::next_deadline() const {

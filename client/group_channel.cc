@@ -70,10 +70,12 @@ Result<std::shared_ptr<Connection>> GroupChannel::connect(ConnectionPointer& lin
 std::optional<GroupAnswer> GroupChannel::ask(const GroupRequest& request) {
   auto answer = carry_out(request);
   if (answer) {
+    if (answer->error != ErrorCode::none) options_.on_error(refused_with(answer->error));
     answer->tag = request.tag;
     return std::move(*answer);
   }
   const Error& error = answer.error();
+  options_.on_error(error);
   // What will not pass is told as an answer; all else is no answer, and the connection is not trusted any more.
   if (error.failure == Failure::unsupported) return answer_to(request, std::to_underlying(ErrorCode::unsupported_version));
   if (error.failure == Failure::refused) return answer_to(request, std::to_underlying(error.code));

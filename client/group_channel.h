@@ -5,6 +5,7 @@
 // All calls are from fibers of one node, may wait, and never try again by themselves.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -33,7 +34,8 @@ struct GroupChannelOptions {
   std::vector<std::string> topics;
   Duration session_timeout{};
   Duration rebalance_timeout{};
-  Duration request_timeout{};  // of all but JoinGroup and SyncGroup
+  Duration request_timeout{};                                        // of all but JoinGroup and SyncGroup
+  std::function<void(const Error&)> on_error = [](const Error&) {};  // of membership requests
 };
 
 class GroupChannel {

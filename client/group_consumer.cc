@@ -27,7 +27,8 @@ GroupChannelOptions channel_options(const GroupConsumerOptions& options) {
           .topics = {},
           .session_timeout = options.session_timeout,
           .rebalance_timeout = options.max_poll_interval,
-          .request_timeout = options.consumer.request_timeout};
+          .request_timeout = options.consumer.request_timeout,
+          .on_error = options.consumer.on_error};
 }
 
 // Equal names give equal streams, and members that name themselves must not have equal ids: a fiber's is never used again.
@@ -81,6 +82,7 @@ void GroupConsumer::subscribe(std::vector<std::string> topics) {
 void GroupConsumer::run_membership() {
   while (!closed_ || member_->next_deadline() != end_of_time) {
     auto request = member_->next_request(world_.now());
+    if (member_->take_poll_timeout() && listener_ != nullptr) listener_->on_poll_timeout();
     if (!request) {
       const Instant watch = member_->leads() ? cluster_.next_refresh() : end_of_time;
       if (watch <= world_.now()) {
@@ -195,6 +197,7 @@ void GroupConsumer::take_positions(std::span<const TopicPartition> partitions) {
       return;
     }
     const Error& error = found.error();
+    options_.consumer.on_error(error);
     member_->commit_answered(world_.now(), as, error.failure == Failure::refused ? error.code : ErrorCode::not_coordinator);
     work_.notify_all();
     (void)cluster_.wait_before_retry(attempts, end_of_time);
@@ -247,6 +250,7 @@ Result<void> GroupConsumer::commit(std::span<const GroupOffset> offsets, Instant
     if (listener_ != nullptr) listener_->on_commit(as, offsets, answer);
     if (answer && *answer == ErrorCode::none) return {};
     const Error error = answer ? refused_with(*answer, "OffsetCommit") : answer.error();
+    options_.consumer.on_error(error);
     member_->commit_answered(world_.now(), as, answer ? *answer : ErrorCode::not_coordinator);
     work_.notify_all();
     // The member will have heard of its new epoch by then.

@@ -59,6 +59,8 @@ class RebalanceListener {
   // still be.
   virtual void on_committing(const Membership& /*as*/, std::span<const GroupOffset>) {}
   virtual void on_commit(const Membership& /*as*/, std::span<const GroupOffset>, const Result<protocol::ErrorCode>&) {}
+  // The member leaves because the application exceeded max.poll.interval.ms. Called outside `poll`; must not wait.
+  virtual void on_poll_timeout() {}
 
  protected:
   ~RebalanceListener() = default;

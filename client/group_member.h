@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -135,6 +136,11 @@ class GroupMember {
   [[nodiscard]] virtual std::optional<protocol::ErrorCode> failure() const = 0;
   // The application has something to do: it should poll.
   [[nodiscard]] virtual bool wants_poll() const = 0;
+  // True once after the member left its group because the application exceeded max.poll.interval.ms.
+  [[nodiscard]] bool take_poll_timeout() { return std::exchange(poll_timed_out_, false); }
+
+ protected:
+  bool poll_timed_out_ = false;
 };
 
 // What of sorted `all` is not in sorted `taken`.

@@ -18,6 +18,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -49,6 +50,8 @@ struct ProducerOptions {
   Duration request_timeout = std::chrono::seconds{30};                     // request.timeout.ms
   Duration delivery_timeout = std::chrono::seconds{120};                   // delivery.timeout.ms
   Backoff retry{std::chrono::milliseconds{100}, std::chrono::seconds{1}};  // retry.backoff.ms, retry.backoff.max.ms
+  // Called for each failed attempt to connect or to deliver a batch, also if it is retried. Must not wait.
+  std::function<void(const Error&)> on_error = [](const Error&) {};
 };
 
 // A record to send. All of it is copied before `send` returns.
@@ -71,6 +74,8 @@ struct Delivery {
   // With an error: whether the record is certainly not in the log. False if it may be: a time-out, a lost connection, or a
   // lost sequence under which it may have been appended (docs/adr/0011).
   bool certainly_not_appended = false;
+  NodeId broker = no_node;  // that acknowledged it
+  bool retried = false;
 
   [[nodiscard]] bool acknowledged() const { return !error.has_value(); }
 };

@@ -140,6 +140,7 @@ void Producer::Core::retry(std::unique_ptr<Batch> batch, const Error& error) {
   if (!stopped_ && now >= batch->deadline) {
     return give_up(std::move(batch), error.failure == Failure::refused ? error : Error{.failure = Failure::timed_out});
   }
+  options_.on_error(error);
   ++batch->attempts;
   queue.not_before = runtime::later(now, options_.retry.after(batch->attempts, random_));
   if (!stopped_) {
@@ -162,6 +163,8 @@ void Producer::Core::complete(std::unique_ptr<Batch> batch, Offset base_offset, 
                                                          {"offset", base_offset.value()},
                                                          {"records", std::int64_t{batch->count()}}});
   Delivery delivery{.topic = queue.topic->name, .partition = queue.index, .offset = base_offset, .error = std::nullopt};
+  delivery.broker = batch->sent_to;
+  delivery.retried = batch->attempts > 0;
   for (const Batch::Heard& record : batch->records) {
     delivery.timestamp_ms = log_append_time_ms >= 0 ? log_append_time_ms : record.timestamp_ms;
     if (record.listener != nullptr) record.listener->on_delivery(record.tag, delivery);
@@ -173,6 +176,7 @@ void Producer::Core::complete(std::unique_ptr<Batch> batch, Offset base_offset, 
 
 void Producer::Core::give_up(std::unique_ptr<Batch> batch, const Error& error) {
   PartitionQueue& queue = *batch->queue;
+  options_.on_error(error);
   if (batch->sequenced) queue.unresolved_order = std::max(queue.unresolved_order, batch->order);
   Delivery delivery{
       .topic = queue.topic->name, .partition = queue.index, .error = error, .certainly_not_appended = !batch->maybe_appended};

@@ -49,6 +49,7 @@ struct Batch {
   std::uint64_t order = 0;       // of its first sending within the partition; 0: not sent yet
   runtime::SemaphoreUnits memory;
   std::uint32_t attempts = 0;
+  NodeId sent_to = no_node;  // at the last attempt
   bool full = false;
   bool sequenced = false;
   bool maybe_appended = false;  // an attempt of it ended without a word on whether it was

@@ -30,6 +30,7 @@ void Producer::Core::run_sender(NodeSender& sender) {
     const auto connection = cluster_.connection_to(sender.node, runtime::deadline_in(world_, options_.request_timeout));
     if (stopped_) break;
     if (!connection) {
+      options_.on_error(connection.error());
       cluster_.invalidate();
       keeper_work_.notify_all();
       wait_for_work(sender, runtime::deadline_in(world_, options_.retry.after(1, random_)));
@@ -147,6 +148,7 @@ bool Producer::Core::take_batches(NodeSender& sender, InFlight& request, std::si
       return false;
     }
     request.bytes += batch.bytes.size();
+    batch.sent_to = sender.node;
     request.batches.push_back(&batch);
     queue.in_flight.push_back(std::move(queue.waiting.front()));
     queue.waiting.pop_front();

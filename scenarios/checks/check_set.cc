@@ -5,11 +5,13 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "scenarios/language/impact_bounds.h"
 #include "scenarios/payload.h"
 
 namespace squall::scenarios {
 
 std::string describe(const PartitionHistory& partition, ClientId client, std::uint64_t sequence, std::int64_t offset) {
+  if (offset < 0) return fmt::format("record {} of client {} ({})", sequence, client + 1, partition.name());
   return fmt::format("record {} of client {} (offset {} of {})", sequence, client + 1, offset, partition.name());
 }
 
@@ -76,7 +78,8 @@ void CheckSet::acked(const AckedBatch& batch) {
     tally_.records_acked += batch.count;
     ++tally_.batches_acked;
   }
-  if (batch.base_offset < 0) return;  // acks=0, or a duplicate whose offset the broker no longer knew
+  // No offset to rely on: acks=0 or 1, or a duplicate whose offset the broker no longer knew.
+  if (batch.base_offset < 0) return availability_->on_acked(history_, batch);
   if (partition.excused(batch.sent, batch.base_offset)) {
     tally_.records_excused += batch.count;
     return;
@@ -158,6 +161,9 @@ std::vector<CheckInfo> all_checks() {
   std::vector<CheckInfo> list;
   const CheckSet set{AvailabilityBounds{}};
   for (const auto& check : set.checks()) list.push_back({check->name(), check->property()});
+  for (const ImpactBoundKey& key : impact_bound_keys) list.push_back({key.name, key.property});
+  list.push_back({"expected_events", "No server event happens more often than the scenario allows."});
+  list.push_back({"voters_agree", "Every requested change of voters completes, and all nodes agree on the voters."});
   list.push_back({"core_recovers", "A cluster works again while a server that it can do without is cut off."});
   list.push_back({"time_moves", "The cluster never spins without virtual time moving on."});
   list.push_back({"nothing_asserts", "No assert of the product fails."});

@@ -19,6 +19,12 @@ void DeliveredAtLeastOnce::begins(std::string_view group, PartitionId partition,
   seen.frontier = std::max(seen.frontier, offset);
 }
 
+void DeliveredAtLeastOnce::deleted_below(std::string_view group, PartitionId partition, std::int64_t offset) {
+  Progress& seen = progress(group, partition);
+  seen.frontier = std::max(seen.frontier, offset);
+  processed(group, partition, offset, offset);
+}
+
 void DeliveredAtLeastOnce::processed(std::string_view group, PartitionId partition, std::int64_t from, std::int64_t to) {
   Progress& seen = progress(group, partition);
   if (seen.begin < 0) seen.begin = seen.frontier = from;

@@ -21,6 +21,8 @@ class DeliveredAtLeastOnce final : public Check {
 
   // The group begins there, if it has not begun. What lies below is not its business.
   void begins(std::string_view group, PartitionId partition, std::int64_t offset);
+  // The records below `offset` were deleted on purpose: the group is not waited for there.
+  void deleted_below(std::string_view group, PartitionId partition, std::int64_t offset);
   // A member has processed [from, to).
   void processed(std::string_view group, PartitionId partition, std::int64_t from, std::int64_t to);
   void committed(const History& history, std::string_view group, PartitionId partition, std::int64_t offset, Instant at);

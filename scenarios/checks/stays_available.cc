@@ -50,11 +50,14 @@ void StaysAvailable::acknowledged(std::size_t workload, Instant at) {
 }
 
 void StaysAvailable::possible(bool is, Instant at) {
+  if (!healed_at_) suspended_ = suspended(at);
+  looked_at_ = at;
   if (is && !possible_) possible_since_ = at;
   possible_ = is;
 }
 
 void StaysAvailable::controlled(bool is, bool could, Instant at) {
+  lacked_quorum_ |= !could;
   if (uncontrolled_since_ && could) {
     const Duration lasted = at - *uncontrolled_since_;
     const bool told = bounds_.controller_failover && longest_failover_ > *bounds_.controller_failover;

@@ -68,6 +68,9 @@ class StaysAvailable final : public Check {
   [[nodiscard]] Duration longest_gap() const { return longest_gap_; }
   [[nodiscard]] Duration longest_failover() const { return longest_failover_; }
   [[nodiscard]] Duration available_after() const { return available_after_; }
+  // For how long the bounds on acknowledgements did not run, and whether that on controller failover ever did not.
+  [[nodiscard]] Duration suspended(Instant now) const { return suspended_ + (possible_ ? Duration{} : now - looked_at_); }
+  [[nodiscard]] bool lacked_quorum() const { return lacked_quorum_; }
 
  private:
   AvailabilityBounds bounds_;
@@ -75,6 +78,9 @@ class StaysAvailable final : public Check {
   std::optional<Instant> healed_at_;
   bool possible_ = true;
   Instant possible_since_{};
+  Instant looked_at_{};
+  Duration suspended_{};
+  bool lacked_quorum_ = false;
   Latencies latencies_;
   Duration longest_gap_{};
   std::optional<Instant> uncontrolled_since_;

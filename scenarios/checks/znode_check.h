@@ -19,8 +19,6 @@ class ZnodeCheck : public Check {
  public:
   using Check::Check;
   void forget_all() { destroyed_ = true; }
-
- protected:
   [[nodiscard]] bool destroyed() const { return destroyed_; }
 
  private:

@@ -1,6 +1,7 @@
 language_sources = files(
   'document.cc',
   'error.cc',
+  'impact_bounds.cc',
   'parse.cc',
   'parse_cluster.cc',
   'parse_fault.cc',

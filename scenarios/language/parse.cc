@@ -44,8 +44,12 @@ void parse_document(const toml::table& table, Scenario& scenario, ErrorSink& err
   if (const toml::table* migration = document.table("migration")) {
     scenario.migration = parse_migration(Section{*migration, "migration", errors});
   }
-  if (const toml::table* expect = document.table("expect")) parse_expect(Section{*expect, "expect", errors}, scenario.expect);
   if (const toml::table* run = document.table("run")) parse_run(Section{*run, "run", errors}, scenario.run);
+  if (const toml::table* expect = document.table("expect")) {
+    Section section{*expect, "expect", errors};
+    scenario.expect.impact = parse_impact_bounds(section, scenario);
+    parse_expect(section, scenario.expect);
+  }
   document.finish();
   // Last: what is missing stands at the start of the file, and would hide every other error, a misspelt title among them.
   if (!errors.first()) document.require("title", "what this scenario shows, in one line");

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "runtime/events.h"
 #include "scenarios/language/settings.h"
 #include "scenarios/report/json.h"
 
@@ -212,6 +213,10 @@ std::string expect_text(const ExpectSpec& expect) {
   bound("controller_failover", expect.controller_failover);
   bound("produce_latency_min", expect.produce_latency_min, '>');
   bound("unavailable_min", expect.unavailable_min, '>');
+  for (const ImpactBoundKey& key : impact_bound_keys) {
+    if (const auto& value = expect.impact.*key.member) lines.add(key.name, fmt::format("\"<= {}\"", value->to_string()));
+  }
+  lines.add("expired_min", expect.impact.expired_min, defaults.impact.expired_min);
   Lines events;
   for (const EventExpectation& one : expect.events) events.add(runtime::to_string(one.event), bounds_text(one));
   if (!events.empty()) lines.add("events", events.inline_table());

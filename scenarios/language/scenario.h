@@ -12,6 +12,7 @@
 
 #include "runtime/event_fields.h"
 #include "scenarios/language/error.h"
+#include "scenarios/language/impact_bounds.h"
 #include "scenarios/language/selector.h"
 #include "scenarios/language/value.h"
 #include "scenarios/language/vocabulary.h"
@@ -222,6 +223,7 @@ struct ExpectSpec {
   std::int64_t read_min = 1;
   std::int64_t faults_min = -1;     // that hit; -1: one, if the run has any
   std::int64_t operations_min = 0;  // admin operations that succeeded
+  ImpactBounds impact;
 };
 
 // `[migration]`: the brokers begin in ZooKeeper mode, and an operator moves them to the controllers while they serve

@@ -1,8 +1,11 @@
 #include "scenarios/report/json.h"
 
+#include <algorithm>
 #include <cmath>
 
+#include "base/text.h"
 #include "runtime/events.h"
+#include "scenarios/report/impact_report.h"
 #include "scenarios/report/report.h"
 
 namespace squall::scenarios {
@@ -160,14 +163,15 @@ std::string json_quoted(std::string_view text) {
       case '\\': out += "\\\\"; break;
       case '\n': out += "\\n"; break;
       default:
-        if (static_cast<unsigned char>(c) < 0x20) {
+        if (static_cast<unsigned char>(c) < 0x20 || c == 0x7F) {
           out += fmt::format("\\u{:04x}", static_cast<unsigned>(static_cast<unsigned char>(c)));
         } else {
           out += c;
         }
     }
   }
-  return out + '"';
+  out += '"';
+  return std::ranges::all_of(out, [](char c) { return static_cast<unsigned char>(c) < 0x80; }) ? out : valid_utf8(out);
 }
 
 std::string json_report(const Scenario& scenario, const RunResult& result, const ReportOptions& options) {
@@ -184,6 +188,7 @@ std::string json_report(const Scenario& scenario, const RunResult& result, const
   write_faults(json, result);
   write_times(json, result);
   write_groups(json, result);
+  write_impact(json, result.impact, result.explanations);
   json.key("product_events").begin_object();
   for (const auto& [name, count] : result.event_counts) json.member(name, count);
   json.end_object().key("reached").begin_object();

@@ -24,8 +24,8 @@ struct ReportOptions {
 [[nodiscard]] std::string struck_table(std::span<const StruckKind> kinds);
 
 // One line. Keys: verdict, id, scenario, title, seed, trace, virtual_s, wall_s, events, crossings, findings, gates, checks,
-// counts, faults, latency, groups, product_events, reached, histograms, series, timeline; and, unless it held, messages and
-// states.
+// counts, faults, latency, groups, impact, explanations, product_events, reached, histograms, series, timeline; and, unless it
+// held, messages and states.
 [[nodiscard]] std::string json_report(const Scenario& scenario, const RunResult& result, const ReportOptions& options);
 
 // Chrome's trace format, which Perfetto opens: a track per node, faults as spans, product events as moments.

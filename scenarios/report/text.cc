@@ -1,3 +1,5 @@
+#include "base/text.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "scenarios/impact/explain.h"
+#include "scenarios/report/impact_report.h"
 #include "scenarios/report/report.h"
 
 namespace squall::scenarios {
@@ -16,10 +20,14 @@ constexpr std::uint64_t timeline_lines = 60;
 constexpr std::uint64_t event_lines_min = 3;  // after each phase and fault, however many there are
 
 std::string headline(const RunResult& result) {
+  const Impact& impact = result.impact;
+  const std::string cost = impact.partitions.empty() ? "" : "; " + summary_of(impact);
   switch (result.verdict) {
-    case Verdict::held: return "held: every check held";
-    case Verdict::failed: return fmt::format("FAILED: {}", result.findings.front().check);
-    case Verdict::did_nothing: return "DID NOTHING: the run proves nothing";
+    case Verdict::held:
+      return impact.records_lost > 0 ? "passed, with permitted loss: " + summary_of(impact) : "passed: no violation" + cost;
+    case Verdict::failed:
+      return fmt::format("FAILED: {}{}", result.findings.front().check, impact.records_lost > 0 ? cost : "");
+    case Verdict::did_nothing: return "INCONCLUSIVE: a minimum-activity requirement is not met" + cost;
     case Verdict::interrupted: return fmt::format("interrupted at {}, as asked", show_time(Instant{result.virtual_time}));
   }
   return "";
@@ -35,7 +43,7 @@ std::string timeline_line(const TimelineEntry& entry, const RunResult& result) {
   constexpr std::string_view marks[] = {"--", "!!", "++", "  ", "**"};
   const std::string_view mark = marks[static_cast<std::size_t>(entry.kind)];
   const std::string where = entry.node.empty() ? "" : entry.node + ": ";
-  return fmt::format("  {:>12}  {} {}{}{}\n", show_time(entry.at), mark, where, entry.text, effects(entry, result));
+  return fmt::format("  {:>12}  {} {}{}{}\n", show_time(entry.at), mark, where, printable(entry.text), effects(entry, result));
 }
 
 // A phase or a fault, and the events until the next one. The run may begin with events alone.
@@ -99,6 +107,26 @@ std::string timeline(const RunResult& result, bool whole) {
   return text;
 }
 
+// One line for each fault of the scenario, however often it fired.
+std::string fault_summary(const RunResult& result) {
+  const std::vector<InjectedFault> faults = injected_faults(result.timeline);
+  std::string text = faults.empty() ? "" : "faults\n";
+  for (const InjectedFault& fault : faults) {
+    if (&*std::ranges::find(faults, fault.name, &InjectedFault::name) != &fault) continue;
+    const auto more = std::ranges::count(faults, fault.name, &InjectedFault::name) - 1;
+    text += fmt::format("  {:>12}  {}{}\n", show_time(fault.at), printable(fault.text()),
+                        more == 0 ? "" : fmt::format(", then {} more", more));
+  }
+  return text.empty() ? text : text + "\n";
+}
+
+// A command to paste. `--` keeps a name that begins with a dash from being read as an option.
+std::string command_line(std::string_view verb, const RunResult& result, const ReportOptions& options) {
+  const std::string& target = options.replay_target.empty() ? result.id : options.replay_target;
+  return fmt::format("{0}: {1} {0} {2}{3}\n", verb, shell_quoted(options.command), target.starts_with('-') ? "-- " : "",
+                     shell_quoted(target));
+}
+
 std::string share(Duration part, Duration whole) {
   const std::int64_t tenths = whole.count() == 0 ? 0 : part.count() * 1'000 / whole.count();
   return fmt::format("{}.{} %", tenths / 10, tenths % 10);
@@ -108,15 +136,15 @@ std::string share(Duration part, Duration whole) {
 std::string groups_text(const std::vector<GroupMeasures>& groups) {
   using Cell = std::string (*)(const GroupMeasures&);
   constexpr std::array<std::pair<std::string_view, Cell>, 11> rows{{
-      {"groups", [](const GroupMeasures& group) { return group.name; }},
+      {"groups, until the heal", [](const GroupMeasures& group) { return printable(group.name); }},
       {"protocol", [](const GroupMeasures& group) { return group.protocol; }},
       {"generations or epochs", [](const GroupMeasures& group) { return fmt::to_string(group.generations); }},
       {"time in rebalance", [](const GroupMeasures& group) { return share(group.rebalancing, group.watched); }},
       {"time of a partition without owner", [](const GroupMeasures& group) { return share(group.unowned, group.watched); }},
       {"a member stopped, in all", [](const GroupMeasures& group) { return show(group.stopped_mean); }},
       {"a member stopped, longest", [](const GroupMeasures& group) { return show(group.stopped_longest); }},
-      {"most behind, records", [](const GroupMeasures& group) { return fmt::to_string(group.lag_records); }},
-      {"most behind, time", [](const GroupMeasures& group) { return show(group.lag_time); }},
+      {"max lag of one partition, records", [](const GroupMeasures& group) { return fmt::to_string(group.lag_records); }},
+      {"max lag of one partition, time", [](const GroupMeasures& group) { return show(group.lag_time); }},
       {"caught up after the producers' end", [](const GroupMeasures& group) { return show(group.drain); }},
       {"records processed again", [](const GroupMeasures& group) { return fmt::to_string(group.repeated); }},
   }};
@@ -125,7 +153,7 @@ std::string groups_text(const std::vector<GroupMeasures>& groups) {
   for (const auto& [label, cell] : rows) {
     text += fmt::format("  {:<36}", label);
     for (const GroupMeasures& group : groups) {
-      const std::size_t width = std::max({column_min, group.name.size(), group.protocol.size()});
+      const std::size_t width = std::max({column_min, printable(group.name).size(), group.protocol.size()});
       text += fmt::format("  {:>{}}", cell(group), width);
     }
     text += "\n";
@@ -140,20 +168,15 @@ std::string counts_text(const RunResult& result, const ReportOptions& options) {
                       tally.records_sent, tally.records_acked, tally.records_failed, tally.records_read, tally.records_swept);
   if (tally.operations > 0) text += fmt::format("  admin          {} operations\n", tally.operations);
   text += fmt::format("  faults         {} injected, {} changed something\n", result.faults.size(), result.faults_that_hit);
-  text += fmt::format("  latency        {} mean, {} longest; longest time without an acknowledgement {}\n",
-                      show(result.latencies.mean()), show(result.latencies.longest), show(result.longest_gap));
-  if (result.latencies.excused > 0) {
-    text += fmt::format("                 not counted: {}, sent or acknowledged while too few nodes were up\n",
-                        result.latencies.excused);
+  if (options.verbose) {
+    text += fmt::format("  while enough nodes were up: max latency {}, max time between acknowledgements {}\n",
+                        show(result.latencies.longest), show(result.longest_gap));
   }
   if (result.longest_failover.count() > 0) {
     text += fmt::format("  controllers    longest time without an active one {}\n", show(result.longest_failover));
   }
   if (result.available_after_heal.count() > 0) {
     text += fmt::format("  available      {} after the heal, every partition\n", show(result.available_after_heal));
-  }
-  if (tally.records_excused > 0) {
-    text += fmt::format("  not demanded   {} records that a fault was allowed to destroy\n", tally.records_excused);
   }
   if (tally.corruption_detected > 0) text += fmt::format("  corruption     detected {} times\n", tally.corruption_detected);
   std::uint64_t compared = 0;
@@ -181,8 +204,8 @@ std::string failure(const RunResult& result) {
     const Finding& finding = result.findings[at];
     const std::vector<CheckInfo> known = all_checks();
     const auto check = std::ranges::find(known, finding.check, &CheckInfo::name);
-    text += fmt::format("broken: {}\n", check != known.end() ? check->property : finding.check);
-    text += fmt::format("  at {}: {}\n", show_time(finding.at), finding.what);
+    text += fmt::format("violated: {}\n", check != known.end() ? check->property : finding.check);
+    text += fmt::format("  at {}: {}\n", show_time(finding.at), printable(finding.what));
   }
   if (result.findings.size() > shown) text += fmt::format("  and {} more\n", result.findings.size() - shown);
   return text;
@@ -190,7 +213,7 @@ std::string failure(const RunResult& result) {
 
 std::string last_events(const RunResult& result) {
   std::string text = "last events before it\n";
-  for (const std::string& line : result.last_events) text += "  " + line + "\n";
+  for (const std::string& line : result.last_events) text += "  " + printable(line) + "\n";
   return text;
 }
 
@@ -223,17 +246,28 @@ std::string struck_table(std::span<const StruckKind> kinds) {
 }
 
 std::string text_report(const Scenario& scenario, const RunResult& result, const ReportOptions& options) {
-  std::string text = fmt::format("{}\n{}, seed {}\n\n", scenario.title, scenario.name, result.seed);
-  text += timeline(result, options.verbose);
-  text += "\n" + counts_text(result, options) + "\n";
-  if (result.verdict == Verdict::failed) text += failure(result);
-  if (result.verdict == Verdict::failed || result.verdict == Verdict::interrupted) {
-    text += last_events(result) + states(result, options.verbose);
+  // No line begins with the user's text, which could pass for a verdict.
+  std::string text =
+      fmt::format("scenario {}, seed {}\n  {}\n\n", printable(scenario.name), result.seed, printable(scenario.title));
+  if (options.brief) {
+    text += fault_summary(result);
+  } else {
+    text += timeline(result, options.verbose) + "\n" + counts_text(result, options) + "\n";
+    if (result.verdict == Verdict::failed || result.verdict == Verdict::interrupted) {
+      text += last_events(result) + states(result, options.verbose) + "\n";
+    }
   }
-  for (const std::string& gate : result.gates) text += "closed gate: " + gate + "\n";
-  text += fmt::format("{}\nid {}  trace {}\n", headline(result), result.id, result.trace);
-  if (result.verdict != Verdict::held) text += fmt::format("replay: {} replay '{}'\n", options.command, result.id);
-  if (result.verdict == Verdict::failed) text += fmt::format("shrink: {} shrink '{}'\n", options.command, result.id);
+  text += impact_text(result.impact, options.brief ? Detail::brief : options.verbose ? Detail::full : Detail::normal);
+  for (const Explanation& explanation : result.explanations) {
+    if (options.brief && explanation.steps.back().kind == "outage") break;
+    text += explanation_text(explanation);
+    if (!options.verbose) break;
+  }
+  if (result.verdict == Verdict::failed) text += failure(result);
+  for (const std::string& gate : result.gates) text += "requirement not met: " + printable(gate) + "\n";
+  text += fmt::format("{}\nid {}  trace {}\n", headline(result), printable(result.id), result.trace);
+  if (result.verdict != Verdict::held) text += command_line("replay", result, options);
+  if (result.verdict == Verdict::failed) text += command_line("shrink", result, options);
   return text;
 }
 

@@ -67,6 +67,11 @@ bool Atlas::another_is_clean(PartitionId id, const PartitionView& partition, Nod
   return std::ranges::any_of(partition.in_sync, is_clean) || std::ranges::any_of(partition.eligible, is_clean);
 }
 
+void Atlas::excuse(PartitionId id, std::int64_t floor, std::string_view reason, Instant until) {
+  if (floor != INT64_MAX) waived_[reason].insert(id);
+  checks_.history().partition(id).excuse(floor, until);
+}
+
 void Atlas::lose_metadata_with(NodeId server) {
   const auto plan = std::ranges::find(plan_.servers, server, &ServerPlan::id);
   if (plan != plan_.servers.end() && !plan->is_controller) return;
@@ -78,7 +83,7 @@ void Atlas::lose_metadata_with(NodeId server) {
   // With its metadata a topic may be gone, and be made anew.
   for (PartitionId id = 0; id < checks_.history().size(); ++id) {
     damaged_.insert(id);
-    excuse(id, 0);
+    excuse(id, 0, "the metadata was wiped or corrupted, so the topic may be gone");
   }
 }
 
@@ -88,14 +93,14 @@ void Atlas::leads(PartitionId id, NodeId leader, Instant now) {
   PartitionHistory& history = checks_.history().partition(id);
   if (partition->recovering && may_elect_uncleanly(history.topic())) {
     unclean_elections_.insert(id);
-    return excuse(id, 0);
+    return excuse(id, 0, "an unclean leader election may lose any earlier record");
   }
   const auto harmed = unclean_.find({id, leader});
   if (harmed == unclean_.end()) return;
   const std::int64_t floor = harmed->second.floor;
   const bool sole = !another_is_clean(id, *partition, leader, now);
   unclean_.erase(harmed);  // what it has is what counts from now on
-  if (sole) history.excuse(floor, now);
+  if (sole) excuse(id, floor, "the elected leader may have lost data, and no intact replica was in sync", now);
 }
 
 void Atlas::look(Instant now) {
@@ -138,6 +143,7 @@ void Atlas::struck(Harm harm, NodeId server, Instant now) {
   const auto plan = std::ranges::find(plan_.servers, server, &ServerPlan::id);
   // Who may not vote does not wait for its disk: of what it has replayed a power cut may take the end.
   const bool forgets = plan != plan_.servers.end() && (harm == Harm::stored || !plan->is_controller);
+  if (forgets) forgetful_servers_.insert(server);
   if (forgets) checks_.cluster().never_truncated->forget(plan->name);
   if (harm == Harm::stored) {
     stored_harm_ = true;
@@ -152,7 +158,9 @@ void Atlas::struck(Harm harm, NodeId server, Instant now) {
     const auto [at, fresh] = unclean_.try_emplace({id, server}, Unclean{.floor = floor, .served = {}});
     if (!fresh) at->second = {.floor = std::min(at->second.floor, floor), .served = {}};
     if (partition && !damaged_.contains(id) && another_is_clean(id, *partition, server, now)) continue;
-    excuse(id, floor);
+    excuse(id, floor,
+           gone ? "the last intact replica was wiped or corrupted"
+                : "the last in-sync replica lost power; only flushed records are guaranteed");
     if (damaged_.contains(id)) continue;
     // Whoever of them returns first may lead, and what it has is what counts from then on.
     const std::vector<NodeId> waited_for = partition ? partition->in_sync : std::vector<NodeId>{server};
@@ -169,7 +177,7 @@ void Atlas::damaged(NodeId server) {
     const auto partition = seen(id);
     if (partition && std::ranges::find(partition->replicas, server) == partition->replicas.end()) continue;
     damaged_.insert(id);
-    excuse(id, 0);
+    excuse(id, 0, "a fault corrupted the disk of a replica");
   }
 }
 

@@ -78,6 +78,10 @@ class Atlas {
   [[nodiscard]] const std::set<NodeId>& damaged_servers() const { return damaged_servers_; }
   // A fault has damaged or destroyed what is stored.
   [[nodiscard]] bool stored_harm() const { return stored_harm_; }
+  // The partitions whose loss was permitted at some time, by reason.
+  [[nodiscard]] const std::map<std::string_view, std::set<PartitionId>>& waived() const { return waived_; }
+  // Servers that may have lost metadata which they had replayed.
+  [[nodiscard]] const std::set<NodeId>& forgetful_servers() const { return forgetful_servers_; }
 
  private:
   using Replica = std::pair<PartitionId, NodeId>;
@@ -91,7 +95,8 @@ class Atlas {
   [[nodiscard]] bool may_elect_uncleanly(std::string_view topic) const;
   [[nodiscard]] bool another_is_clean(PartitionId id, const PartitionView& partition, NodeId struck, Instant now) const;
   void lose_metadata_with(NodeId server);
-  void excuse(PartitionId id, std::int64_t floor) { checks_.history().partition(id).excuse(floor, end_of_time); }
+  // `reason` is a literal.
+  void excuse(PartitionId id, std::int64_t floor, std::string_view reason, Instant until = end_of_time);
 
   const Plan& plan_;
   CheckSet& checks_;
@@ -107,6 +112,8 @@ class Atlas {
   std::map<NodeId, std::set<PartitionId>> excused_until_;  // whose return ends the excuse
   std::set<NodeId> lost_controllers_;
   std::set<NodeId> damaged_servers_;
+  std::set<NodeId> forgetful_servers_;
+  std::map<std::string_view, std::set<PartitionId>> waived_;
 };
 
 }  // namespace squall::scenarios

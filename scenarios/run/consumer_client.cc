@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "client/consumer.h"
+#include "scenarios/impact/meter.h"
 #include "scenarios/run/reader.h"
 #include "scenarios/run/workloads.h"
 
@@ -18,7 +19,7 @@ class ConsumerClient {
         plan_{run.plan.workloads[node.workload]},
         random_{world.fork_random("workload")},
         consumer_{world, run.cluster_options(node.node->name(), plan_.request_timeout), options()},
-        reader_{run, consumer_, false} {
+        reader_{run, consumer_, &node} {
     for (const TopicPlan& topic : run_.plan.topics) {
       if (topic.name != plan_.topic) continue;
       for (std::int32_t index = 0; index < topic.partitions; ++index) {
@@ -51,7 +52,9 @@ class ConsumerClient {
         recover(polled.error());
       }
       if (const Duration pause = plan_.think.draw_duration(random_); run_.sending && pause.count() > 0) {
+        reader_.set_busy(true);
         world_.sleep_until(world_.now() + pause);
+        reader_.set_busy(false);
       }
     }
     consumer_.close();
@@ -64,6 +67,7 @@ class ConsumerClient {
     options.fetch_wait_max = plan_.max_wait;
     options.fetch_bytes_min = static_cast<std::int32_t>(plan_.min_bytes);
     options.partition_bytes_max = static_cast<std::int32_t>(plan_.max_bytes);
+    options.on_error = [&run = run_](const client::Error& error) { run.impact->error("consumer", error); };
     options.poll_records_max = 100'000;
     options.request_timeout = plan_.request_timeout;
     return options;

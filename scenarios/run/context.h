@@ -34,6 +34,8 @@ class GroupConsumer;
 
 namespace squall::scenarios {
 
+class ImpactMeter;
+
 // A client node and what runs on it.
 struct ClientNode {
   sim::Node* node = nullptr;
@@ -87,7 +89,8 @@ struct RunContext {
   CheckSet checks;
   Timeline timeline;
   Atlas atlas;
-  std::vector<ServerNode> servers;  // as in the plan: brokers first
+  std::shared_ptr<ImpactMeter> impact;  // set by the runner; shared, so that this header needs no definition
+  std::vector<ServerNode> servers;      // as in the plan: brokers first
   std::vector<EnsembleNode> ensemble;
   bool znodes_decide = in_zookeeper_mode(plan);                     // a broker is the controller, and each is told on its own
   std::string cluster_id = Uuid{0x53'5155'414c, 0x4c}.to_string();  // as its nodes tell it, or are to be formatted with

@@ -10,6 +10,7 @@
 #include "client/producer.h"
 #include "protocol/error_code.h"
 #include "runtime/task.h"
+#include "scenarios/impact/meter.h"
 #include "scenarios/payload.h"
 #include "scenarios/run/reader.h"
 #include "scenarios/run/workloads.h"
@@ -97,28 +98,36 @@ void allow_retention(const RunContext& run, PartitionHistory& history, Offset lo
   if (run.plan.has_retention(history.topic())) history.allow_deletion_below(log_start.value());
 }
 
-void sweep_one(RunContext& run, runtime::World& world, client::Consumer& consumer, Reader& reader, PartitionHistory& history,
-               Offset end, Instant deadline) {
+// Returns the offset from which it read everything up to `end`; nothing if the deadline came first.
+std::optional<Offset> sweep_one(RunContext& run, runtime::World& world, client::Consumer& consumer, Reader& reader,
+                                PartitionHistory& history, Offset end, Instant deadline) {
   const client::TopicPartition partition = named(history);
+  std::optional<Offset> from = consumer.position(partition);
+  bool met_corruption = false;
   while (world.now() < deadline) {
     const auto position = consumer.position(partition);
-    if (position && *position >= end) return;
+    if (position && *position >= end) return from;
     const auto polled = consumer.poll(std::min(deadline, world.now() + try_for));
     if (polled) {
       reader.observe(*polled);
       continue;
     }
     if (polled.error().failure == client::Failure::corrupt) {
-      ++run.checks.tally().corruption_detected;
-      return;
+      if (!std::exchange(met_corruption, true)) ++run.checks.tally().corruption_detected;
+      // The records after a corrupt batch are not lost. Unless a fault permits it, the checks report the skipped ones.
+      if (!consumer.seek(partition, *consumer.position(partition) + 1)) break;
+      reader.moved(partition);
+      continue;
     }
     if (polled.error().failure == client::Failure::out_of_range) {
       static_cast<void>(consumer.seek_to(partition, client::OffsetSpec::earliest(), deadline));
       if (const auto start = consumer.position(partition)) allow_retention(run, history, *start);  // it goes on meanwhile
+      from = consumer.position(partition);
       reader.moved(partition);
     }
     world.sleep_until(world.now() + rest);
   }
+  return std::nullopt;
 }
 
 using Partitions = std::span<const PartitionId>;
@@ -159,7 +168,7 @@ void sweep(RunContext& run, runtime::World& world, Partitions share, Instant dea
   options.request_timeout = try_for;
   client::Consumer consumer{world, run.cluster_options("sweep", try_for), options};
   client::Admin admin{world, run.cluster_options("sweep", try_for)};
-  Reader reader{run, consumer, true};
+  Reader reader{run, consumer, nullptr};
   for (const PartitionId id : share) {
     PartitionHistory& history = run.checks.history().partition(id);
     const client::TopicPartition partition = named(history);
@@ -170,7 +179,8 @@ void sweep(RunContext& run, runtime::World& world, Partitions share, Instant dea
     reader.watch(partition, id);
     consumer.assign(std::array{partition});
     if (!consumer.seek(partition, begin->offset)) continue;
-    sweep_one(run, world, consumer, reader, history, end->offset, deadline);
+    const auto from = sweep_one(run, world, consumer, reader, history, end->offset, deadline);
+    if (from) run.impact->fully_read(id, from->value());
   }
   admin.close();
   consumer.close();

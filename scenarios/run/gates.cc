@@ -27,6 +27,10 @@ std::vector<std::string> gates_closed_by(const RunResult& result, const ExpectSp
   };
   gate(expect.produce_latency_min, result.latencies.longest, "the longest time to an acknowledgement");
   gate(expect.unavailable_min, result.longest_gap, "the longest time without an acknowledgement");
+  if (result.impact.records_expired < expect.impact.expired_min) {
+    closed.push_back(fmt::format("retention removed {} records unread, but expired_min is {}", result.impact.records_expired,
+                                 expect.impact.expired_min));
+  }
   return closed;
 }
 

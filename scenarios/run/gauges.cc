@@ -3,12 +3,11 @@
 #include <map>
 #include <utility>
 
+#include "scenarios/impact/meter.h"
 #include "scenarios/run/cluster.h"
 
 namespace squall::scenarios {
 namespace {
-
-constexpr Duration consumers_step = std::chrono::seconds{1};
 
 std::vector<std::string> topics_of(const Plan& plan) {
   std::vector<std::string> names;
@@ -31,9 +30,7 @@ void Gauges::sample() {
   series_.tell("acknowledged", "", Joined::summed, static_cast<std::int64_t>(more), run_.now());
   look_at_partitions();
   if (groups_.has_groups()) series_.tell("rebalancing", "", Joined::highest, groups_.restless(), run_.now());
-  if (run_.now() < consumers_seen_ + consumers_step) return;
-  consumers_seen_ = run_.now();
-  look_at_consumers();
+  run_.impact->sample(series_);
 }
 
 void Gauges::look_at_partitions() {
@@ -44,17 +41,6 @@ void Gauges::look_at_partitions() {
   health_.look(newest_image(run_).get(), up, run_.now());
   series_.tell("without leader", "", Joined::highest, static_cast<std::int64_t>(health_.without_leader()), run_.now());
   series_.tell("under-replicated", "", Joined::highest, static_cast<std::int64_t>(health_.under_replicated()), run_.now());
-}
-
-void Gauges::look_at_consumers() {
-  std::map<std::size_t, std::int64_t> behind;  // by workload
-  for (const auto& client : run_.clients) {
-    if (client->behind) behind[client->workload] += client->behind();
-  }
-  for (const auto& [workload, records] : behind) {
-    series_.tell("lag", run_.plan.workloads[workload].name, Joined::highest, records, run_.now());
-  }
-  for (const auto& [group, records] : groups_.behind()) series_.tell("lag", group, Joined::highest, records, run_.now());
 }
 
 }  // namespace squall::scenarios

@@ -23,14 +23,12 @@ class Gauges {
 
  private:
   void look_at_partitions();
-  void look_at_consumers();
 
   RunContext& run_;
   const GroupWatch& groups_;
   PartitionHealth health_;
   SeriesSet series_;
   std::uint64_t acknowledged_ = 0;
-  Instant consumers_seen_{};
 };
 
 }  // namespace squall::scenarios

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/group_consumer.h"
+#include "scenarios/impact/meter.h"
 #include "scenarios/run/reader.h"
 #include "scenarios/run/workloads.h"
 
@@ -94,6 +95,15 @@ class GroupClient final : public client::RebalanceListener {
     }
   }
 
+  void on_poll_timeout() override {
+    const std::string text = fmt::format("exceeds its poll interval (max_poll_interval, {}) and leaves group \"{}\"",
+                                         show(group_.max_poll_interval), group_.name);
+    run_.timeline.add(run_.now(), EntryKind::event, text, node_.node->name());
+    // A static member sends no request to leave: the coordinator notices when its session expires.
+    const Duration notice = std::chrono::seconds{1} + (group_.static_members ? group_.session_timeout : Duration{});
+    run_.impact->journal().poll_timeout(group_.name, {run_.now(), "rebalance", node_.node->name(), text}, run_.now() + notice);
+  }
+
  private:
   [[nodiscard]] bool goes_on() const { return !run_.stopping && !(plan_.stop && run_.now() >= run_.begun + *plan_.stop); }
 
@@ -161,7 +171,7 @@ class GroupClient final : public client::RebalanceListener {
     client::ClusterOptions cluster = run_.cluster_options(node_.node->name(), plan_.request_timeout);
     cluster.metadata_max_age = group_.metadata_max_age;
     consumer_.emplace(world_, std::move(cluster), options(), this);
-    reader_.emplace(run_, consumer_->consumer(), false);
+    reader_.emplace(run_, consumer_->consumer(), &node_);
     checks_.generations->asks(group_.name, name_);
     node_.member = &*consumer_;
     consumer_->subscribe({plan_.topic});
@@ -184,6 +194,7 @@ class GroupClient final : public client::RebalanceListener {
     options.consumer.partition_bytes_max = static_cast<std::int32_t>(plan_.max_bytes);
     options.consumer.poll_records_max = static_cast<std::size_t>(group_.poll_records);
     options.consumer.request_timeout = plan_.request_timeout;
+    options.consumer.on_error = [&run = run_](const client::Error& error) { run.impact->error("consumer", error); };
     options.group = group_.name;
     if (group_.static_members) options.instance_id = fmt::format("{}-{}", group_.name, node_.node->name());
     const client::Assignor liked = client::assignor_named(group_.assignor).value_or(client::Assignor::range);
@@ -205,7 +216,9 @@ class GroupClient final : public client::RebalanceListener {
     if (records.empty()) return true;
     reader_->observe(records, placed_);
     const auto deadly = std::ranges::find_if(records, [this](const client::ConsumedRecord& one) { return kills(one); });
+    reader_->set_busy(true);
     process(records.first(static_cast<std::size_t>(deadly - records.begin())));
+    reader_->set_busy(false);
     return deadly == records.end();
   }
 
@@ -233,6 +246,7 @@ class GroupClient final : public client::RebalanceListener {
       while (last + 1 < records.size() && records[last + 1].partition == records[first].partition) ++last;
       checks_.delivered->processed(group_.name, id(*records[first].partition), records[first].record.offset.value(),
                                    records[last].record.offset.value() + 1);
+      run_.impact->consumer(plan_).processed(*records[first].partition, records[last].record.offset.value() + 1);
       first = last + 1;
     }
   }
@@ -250,6 +264,11 @@ class GroupClient final : public client::RebalanceListener {
     const auto found = consumer_->consumer().seek_to(partition, where, world_.now() + plan_.request_timeout);
     if (!found) return;
     checks_.delivered->begins(group_.name, id(partition), found->value());
+    // Only what a broker really deleted is waived, whatever offset the lookup returned.
+    PartitionHistory& history = run_.checks.history().partition(id(partition));
+    const std::int64_t deleted = std::min(found->value(), run_.impact->log_start(id(partition)));
+    if (run_.plan.has_retention(partition.topic)) history.allow_deletion_below(deleted);
+    checks_.delivered->deleted_below(group_.name, id(partition), std::min(deleted, history.deletable_below()));
     reader_->moved(partition);
   }
 

@@ -211,19 +211,6 @@ std::int64_t GroupWatch::restless() const {
   return std::ranges::count_if(groups_, [this](const Group& group) { return unrest(group).has_value(); });
 }
 
-std::vector<std::pair<std::string_view, std::int64_t>> GroupWatch::behind() const {
-  std::vector<std::pair<std::string_view, std::int64_t>> list;
-  for (const Group& group : groups_) {
-    std::int64_t records = 0;
-    for (const Waiting& one : group.partitions) {
-      const std::int64_t end = run_.checks.history().partition(one.id).end();
-      records += std::max<std::int64_t>(0, end - run_.checks.groups().delivered->frontier(group.measures.name, one.id));
-    }
-    list.emplace_back(group.measures.name, records);
-  }
-  return list;
-}
-
 std::vector<GroupMeasures> GroupWatch::measures() const {
   std::vector<GroupMeasures> list;
   for (const Group& group : groups_) {

@@ -38,9 +38,8 @@ class GroupWatch {
 
   [[nodiscard]] std::vector<GroupMeasures> measures() const;
 
-  // For what is told over time: how many groups are not at rest, and how many records each has not processed yet.
+  // For what is told over time: how many groups are not at rest.
   [[nodiscard]] std::int64_t restless() const;
-  [[nodiscard]] std::vector<std::pair<std::string_view, std::int64_t>> behind() const;
 
  private:
   struct Waiting {

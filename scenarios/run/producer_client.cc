@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "client/partitioner.h"
 #include "client/producer.h"
+#include "scenarios/impact/meter.h"
 #include "scenarios/payload.h"
 #include "scenarios/run/workloads.h"
 
@@ -34,6 +35,8 @@ struct Outstanding {
   PartitionId partition = 0;
   std::uint64_t sequence = 0;
   Instant sent;
+  ImpactMeter::Stream stream;
+  std::int64_t bytes = 0;
 };
 
 class ProducerClient final : public client::DeliveryListener {
@@ -54,11 +57,15 @@ class ProducerClient final : public client::DeliveryListener {
       }
     }
     payload_.resize(static_cast<std::size_t>(std::max<std::int64_t>(plan_.record_size_max, payload_bytes_min)));
+    streams_.resize(partitions_.size());
     node_.settle = [this] { report_pending(); };
   }
   ~ProducerClient() {
     report_pending();
     node_.settle = nullptr;
+    for (const ImpactMeter::Stream& stream : streams_) {
+      if (stream.sender != nullptr) stream.sender->outages.close(run_.now());
+    }
   }
 
   void run() {
@@ -94,6 +101,7 @@ class ProducerClient final : public client::DeliveryListener {
     const Outstanding record = outstanding_[tag];
     free_.push_back(static_cast<std::uint32_t>(tag));
     if (!delivery.acknowledged()) {
+      run_.impact->failed(record.stream);
       ++run_.checks.tally().records_failed;
       ++run_.checks.tally().client_errors;
       return;
@@ -101,6 +109,8 @@ class ProducerClient final : public client::DeliveryListener {
     if (run_.healed) node_.goes_on = true;
     const Instant now = run_.now();
     const std::int64_t offset = delivery.offset.value();
+    run_.impact->acknowledged(record.stream, record.sequence, record.bytes,
+                              {now, delivery.broker, offset, delivery.retried && !effectively_idempotent()});
     if (pending_.count > 0 && pending_.partition == record.partition && pending_.at == now &&
         pending_.first_sequence + pending_.count == record.sequence && offset >= 0 && survives_ &&
         pending_.base_offset + pending_.count == offset) {
@@ -131,6 +141,7 @@ class ProducerClient final : public client::DeliveryListener {
     options.in_flight_max = static_cast<std::size_t>(plan_.in_flight);
     options.request_timeout = plan_.request_timeout;
     options.delivery_timeout = plan_.delivery_timeout;
+    options.on_error = [&run = run_](const client::Error& error) { run.impact->error("producer", error); };
     options.block_max = std::chrono::seconds{2};
     options.request_bytes_max =
         std::max<std::size_t>(std::size_t{1} << 20, static_cast<std::size_t>(plan_.record_size_max) * 2);
@@ -195,10 +206,15 @@ class ProducerClient final : public client::DeliveryListener {
       slot = free_.back();
       free_.pop_back();
     }
-    outstanding_[slot] = {partition, tag.sequence, run_.now()};
+    ImpactMeter::Stream& stream = streams_[chosen];
+    if (stream.sender == nullptr) stream = run_.impact->open_stream(partition, id_, plan_);
+    outstanding_[slot] = {partition, tag.sequence, run_.now(), stream, std::ssize(payload)};
+    run_.impact->sent(stream);
     ++run_.checks.tally().records_sent;
     const auto sent = producer_.send(record, this, slot);
     if (sent) return;
+    run_.impact->error("producer", sent.error());
+    run_.impact->failed(stream);
     free_.push_back(slot);
     ++run_.checks.tally().client_errors;
     if (plan_.interval_ns == 0) world_.sleep_until(world_.now() + std::chrono::milliseconds{10});
@@ -218,6 +234,7 @@ class ProducerClient final : public client::DeliveryListener {
   Random random_;
   ClientId id_;
   std::vector<PartitionId> partitions_;
+  std::vector<ImpactMeter::Stream> streams_;  // opened with the first record
   std::vector<Outstanding> outstanding_;
   std::vector<std::uint32_t> free_;
   std::vector<protocol::RecordHeader> headers_;

@@ -2,7 +2,22 @@
 
 #include <algorithm>
 
+#include "scenarios/impact/meter.h"
+
 namespace squall::scenarios {
+
+Reader::Reader(RunContext& run, client::Consumer& consumer, const ClientNode* node)
+    : run_{run}, consumer_{consumer}, sweep_{node == nullptr}, last_poll_{run.now()}, poll_before_{run.now()} {
+  if (sweep_) return;
+  meter_ = &run.impact->consumer(run.plan.workloads[node->workload]);
+  member_ = &meter_->member(node->node->name());
+  member_->client = &consumer;
+  member_->busy = false;
+}
+
+Reader::~Reader() {
+  if (member_ != nullptr) member_->client = nullptr;
+}
 
 void Reader::watch(const client::TopicPartition& partition, PartitionId id) {
   Watched watched{.id = id,
@@ -16,6 +31,8 @@ void Reader::moved(const client::TopicPartition& partition) {
   ReadSession& session = watched_.at(partition).session;
   session.position = -1;
   session.last.clear();
+  const auto position = consumer_.position(partition);
+  if (meter_ != nullptr && position) meter_->seeked(partition, position->value(), run_.now());
 }
 
 void Reader::thrown_out(const client::TopicPartition& partition) {
@@ -74,6 +91,8 @@ void Reader::observe_run(std::span<const client::ConsumedRecord> records, Instan
                     .log_start = news.log_start ? news.log_start->value() : -1,
                     .create_time = watched.create_time,
                     .sweep = sweep_});
+  const std::int64_t of_workloads = run_.impact->read(meter_, partition, watched.id, batch_);
+  if (member_ != nullptr) member_->records += of_workloads;
 }
 
 }  // namespace squall::scenarios

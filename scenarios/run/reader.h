@@ -6,15 +6,21 @@
 #include <vector>
 
 #include "client/consumer.h"
+#include "scenarios/impact/consumer_meter.h"
 #include "scenarios/run/context.h"
 
 namespace squall::scenarios {
 
 class Reader {
  public:
-  Reader(RunContext& run, client::Consumer& consumer, bool sweep)
-      : run_{run}, consumer_{consumer}, sweep_{sweep}, last_poll_{run.now()}, poll_before_{run.now()} {}
+  // `node` runs a consume workload; null for the final read.
+  Reader(RunContext& run, client::Consumer& consumer, const ClientNode* node);
+  ~Reader();
+  Reader(const Reader&) = delete;
+  Reader& operator=(const Reader&) = delete;
 
+  // Whether the application works on records instead of polling.
+  void set_busy(bool busy) { member_->busy = busy; }
   void watch(const client::TopicPartition& partition, PartitionId id);
   // The reader's position was moved: what it remembers of order and position is void.
   void moved(const client::TopicPartition& partition);
@@ -42,6 +48,8 @@ class Reader {
   RunContext& run_;
   client::Consumer& consumer_;
   bool sweep_;
+  ConsumerMeter* meter_ = nullptr;
+  ConsumerMeter::Member* member_ = nullptr;
   std::map<client::TopicPartition, Watched> watched_;
   std::vector<ObservedRecord> batch_;
   // What a poll returns was asked for after the last poll but one had returned.

@@ -10,6 +10,7 @@
 
 #include "log/topic_partition.h"
 #include "runtime/events.h"
+#include "scenarios/impact/meter.h"
 #include "scenarios/run/branching.h"
 #include "scenarios/run/cluster.h"
 #include "scenarios/run/cluster_watch.h"
@@ -20,6 +21,7 @@
 #include "scenarios/run/group_watch.h"
 #include "scenarios/run/liveness_core.h"
 #include "scenarios/run/migration_operator.h"
+#include "scenarios/run/run_result.h"
 #include "scenarios/run/struck.h"
 #include "scenarios/run/workloads.h"
 
@@ -30,6 +32,7 @@ constexpr Duration stop_limit = std::chrono::seconds{90};
 constexpr Duration sweep_limit = std::chrono::seconds{120};
 constexpr Duration migration_limit = std::chrono::seconds{120};
 constexpr Duration settle_limit = std::chrono::seconds{30};
+constexpr Duration replication_wait = std::chrono::seconds{1};
 constexpr Duration seldom = std::chrono::seconds{10};  // a client that sends no more often is not waited for
 constexpr std::size_t messages_kept = 1'000;
 constexpr Duration progress_step = std::chrono::milliseconds{100};
@@ -70,6 +73,7 @@ class Runner {
         ensemble_{run_},
         faults_{run_, options.on_fault},
         branching_{run_.simulation, options, [this] { faults_.branch(); }} {
+    run_.impact = std::make_shared<ImpactMeter>(run_);
     if (run_.plan.migration) migration_.emplace(run_);
     run_.simulation.network().observe_traffic(&messages_);
     run_.simulation.ledger().tell_files_apart(kind_of_file);
@@ -88,6 +92,7 @@ class Runner {
     if (!stopped_) liveness();
     if (!stopped_) end_workloads();
     if (!stopped_) sweep();
+    if (!stopped_ && options_.after_final_read) options_.after_final_read(run_.simulation);
     if (!stopped_ && run_.plan.dynamic_voters) settle_voters();
     if (!stopped_) compare_nodes();
     if (!stopped_) stop_everything();
@@ -100,6 +105,7 @@ class Runner {
     run_.timeline.event(event);
     if (migration_) migration_->event(event);
     watch_.event(event);
+    run_.impact->event(event);
     if (!run_.ensemble.empty()) ensemble_.event(event);
     // The servers of an ensemble are of no cluster.
     const auto cluster = event.name == runtime::EventName::node_started ? event.text("cluster") : std::nullopt;
@@ -242,6 +248,7 @@ class Runner {
   void safety() {
     run_.timeline.add(run_.now(), EntryKind::phase, "the workloads begin");
     groups_.start();
+    run_.impact->start();
     gauges_.emplace(run_, groups_);
     start_clients(run_);
     faults_.start();
@@ -353,6 +360,8 @@ class Runner {
     run_phase("workloads end", run_.now() + stop_limit, [&] {
       return finished(WorkloadKind::produce) && finished(WorkloadKind::admin) && finished(WorkloadKind::znodes);
     });
+    if (!stopped_) run_.impact->producers_finished();
+    if (!stopped_) await_replication();
     if (!stopped_ && groups_.has_groups()) drain_groups();
     if (!stopped_) drain_consumers();
     if (stopped_) return;
@@ -360,6 +369,12 @@ class Runner {
     run_phase("workloads end", run_.now() + stop_limit, [&] { return finished(WorkloadKind::consume); });
     if (stopped_) return;
     for (const auto& client : run_.clients) judge_end(*client->node, client->finished);
+  }
+
+  // With acks=0 or 1 the last records are not committed yet, and the final read must not take them for lost.
+  void await_replication() {
+    const auto is_weak = [](const WorkloadPlan& one) { return one.kind == WorkloadKind::produce && one.acks != "all"; };
+    if (std::ranges::any_of(run_.plan.workloads, is_weak)) run_phase("replicating", run_.now() + replication_wait, nullptr);
   }
 
   // The run's own clients are new, and have seen that every partition works. Those that went through the faults must, too.
@@ -486,40 +501,10 @@ class Runner {
   }
 
   RunResult result() {
-    RunResult result;
-    const CheckSet& checks = run_.checks;
+    RunResult result = collect_result(run_, own_faults_);
     result.id = RunId{run_.scenario.name, options_.seed, run_.scenario.digest, branching_.taken()}.to_string();
-    result.seed = options_.seed;
-    result.trace = sim::to_string(run_.simulation.trace_hash());
-    result.virtual_time = run_.now().time_since_epoch();
-    result.events = run_.simulation.steps();
-    result.crossings = run_.simulation.trace().count();
-    result.findings = checks.findings();
-    result.tally = checks.tally();
-    result.faults = run_.simulation.ledger().entries();
-    if (own_faults_) result.faults.resize(*own_faults_);
-    name_struck(result.faults, run_.plan);
-    result.faults_that_hit = static_cast<std::size_t>(
-        std::ranges::count_if(result.faults, [](const sim::FaultEntry& one) { return one.effects > 0; }));
-    result.timeline = run_.timeline.entries();
-    result.traced = run_.timeline.traced();
-    for (const auto& [name, count] : run_.timeline.counts()) {
-      result.event_counts.emplace_back(std::string{runtime::to_string(name)}, count);
-    }
-    for (const ReachedPoint* point : reached_points()) result.reached.emplace_back(point->name(), point->times());
-    for (std::size_t node = 0; node < run_.simulation.node_count(); ++node) {
-      result.nodes.push_back(run_.simulation.node(node).name());
-    }
-    for (const auto& check : checks.checks()) {
-      result.checks.push_back(
-          {std::string{check->name()}, std::string{check->property()}, check->compared(), check->violations()});
-    }
     // Who spins shows in what it does, not in events.
     result.last_events = livelock_ ? run_.simulation.recent(24) : run_.simulation.recent_events(12);
-    result.latencies = run_.checks.availability().latencies();
-    result.longest_failover = run_.checks.availability().longest_failover();
-    result.longest_gap = run_.checks.availability().longest_gap();
-    result.available_after_heal = run_.checks.availability().available_after();
     result.groups = groups_.measures();
     if (gauges_) {
       result.series = gauges_->series();

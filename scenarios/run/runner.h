@@ -14,6 +14,7 @@
 
 #include "runtime/event_fields.h"
 #include "scenarios/checks/check_set.h"
+#include "scenarios/impact/impact.h"
 #include "scenarios/language/scenario.h"
 #include "scenarios/run/firing.h"
 #include "scenarios/run/group_measures.h"
@@ -45,8 +46,9 @@ struct RunOptions {
   std::function<void(const Progress&)> progress;  // about every 100 virtual milliseconds
   std::function<void(sim::Simulation&)> ready;    // the simulation is there: to watch its trace, or to report a failed assert
   std::function<void(const sim::ProductEvent&)> on_event;
-  std::function<void(const Firing&)> on_fault;  // one that struck something
-  OnReached on_reached;                         // may be empty
+  std::function<void(const Firing&)> on_fault;             // one that struck something
+  std::function<void(sim::Simulation&)> after_final_read;  // the servers still run
+  OnReached on_reached;                                    // may be empty
   // The process ends after this run: the cluster is not taken apart, and nothing is told of how its nodes stand.
   bool ends_process = false;
   // Is given what ends the run from within, for an assert that failed: the result so far, and in it a finding of
@@ -100,6 +102,8 @@ struct RunResult {
   Duration longest_failover{};  // without an active controller, seen every 100 ms
   Duration available_after_heal{};
   std::vector<GroupMeasures> groups;
+  Impact impact;
+  std::vector<Explanation> explanations;
 };
 
 // The error is of the scenario: what it says that only the broker can judge, such as an unknown property.

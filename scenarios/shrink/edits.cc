@@ -38,6 +38,7 @@ constexpr std::array steps{
 // bound is left then.
 bool may_miss_a_bound(const ExpectSpec& expect, std::string_view check) {
   const auto bounded = [](const EventExpectation& event) { return event.most != INT64_MAX; };
+  if (std::ranges::count(impact_bound_keys, check, &ImpactBoundKey::name) > 0) return true;
   return expect.available_after_heal || expect.produce_latency_max || expect.unavailable_max || expect.controller_failover ||
          std::ranges::any_of(expect.events, bounded) || (expect.full_isr_after_heal && check == "recovers") ||
          (expect.groups_settle_after_heal && check == "groups_settle") ||

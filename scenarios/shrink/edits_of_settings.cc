@@ -86,6 +86,7 @@ std::vector<Edit> drop_expectations(const Scenario& scenario, const Failure& fai
     const ExpectSpec defaults;
     one.expect.produce_latency_min.reset();
     one.expect.unavailable_min.reset();
+    one.expect.impact.expired_min = 0;
     one.expect.acked_min = defaults.acked_min;
     one.expect.read_min = defaults.read_min;
     one.expect.faults_min = defaults.faults_min;
@@ -96,6 +97,9 @@ std::vector<Edit> drop_expectations(const Scenario& scenario, const Failure& fai
   for (const auto bound : {&ExpectSpec::available_after_heal, &ExpectSpec::produce_latency_max, &ExpectSpec::unavailable_max,
                            &ExpectSpec::controller_failover}) {
     if (expect.*bound) edits.push_back([bound](Scenario& one) { (one.expect.*bound).reset(); });
+  }
+  for (const ImpactBoundKey& key : impact_bound_keys) {
+    if (expect.impact.*key.member) edits.push_back([&key](Scenario& one) { (one.expect.impact.*key.member).reset(); });
   }
   for (const EventExpectation& event : expect.events) {
     edits.push_back([name = event.event](Scenario& one) {

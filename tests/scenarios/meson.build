@@ -4,3 +4,4 @@ test('scenarios', executable('scenarios_test',
   implicit_include_directories: false, override_options: test_options, dependencies: [scenarios, gtest, gmock]),
   env: {'SQUALL_SCENARIOS': meson.project_source_root() / 'scenarios'}, suite: 'unit', timeout: 900)
 subdir('language')
+subdir('impact')

@@ -67,7 +67,7 @@ class SquallTest(unittest.TestCase):
     def test_a_run_that_holds_exits_with_0_and_shows_a_timeline(self):
         run = self.squall("run", "quiet.toml", "--seed", "3")
         self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
-        self.assertIn("held: every check held", run.stdout)
+        self.assertIn("passed: no violation", run.stdout)
         self.assertIn("timeline", run.stdout)
         self.assertEqual(run.stderr, "", "nothing is shown in a pipe but the report")
 
@@ -92,7 +92,7 @@ class SquallTest(unittest.TestCase):
     def test_a_failing_run_exits_with_1_and_replays_from_its_id(self):
         run = self.squall("run", "failing.toml", "--seed", "9")
         self.assertEqual(run.returncode, 1)
-        self.assertIn("broken: The cluster answers within the bounds", run.stdout)
+        self.assertIn("violated: The cluster answers within the bounds", run.stdout)
         self.assertIn("last events before it", run.stdout)
         identity = run.stdout.split("\nid ")[1].split()[0]
         self.assertIn(f"replay '{identity}'", run.stdout)
@@ -139,7 +139,7 @@ class SquallTest(unittest.TestCase):
     def test_a_run_that_proves_nothing_exits_with_1(self):
         run = self.squall("run", "empty.toml")
         self.assertEqual(run.returncode, 1)
-        self.assertIn("closed gate: only", run.stdout)
+        self.assertIn("requirement not met: only", run.stdout)
 
     def test_a_range_of_seeds_stops_at_the_first_failure(self):
         run = self.squall("run", "failing.toml", "--seeds", "4..9")

@@ -1,0 +1,130 @@
+#include "scenarios/impact/consumer_meter.h"
+
+#include "client/consumer.h"
+
+namespace squall::scenarios {
+namespace {
+
+// A healthy fetch may take its full wait, a round trip, and the time to the next sample.
+constexpr Duration fetch_slack = std::chrono::milliseconds{250};
+
+}  // namespace
+
+void ConsumerMeter::subscribe(MeteredPartition& partition, const Subscription& subscription) {
+  const client::TopicPartition name{partition.topic, PartitionIndex{partition.index}};
+  Cursor& cursor = cursors_.try_emplace(name, Cursor{&partition, subscription}).first->second;
+  Subscription& all = cursor.subscription;  // of all workloads of a group
+  all.start = std::min(all.start, subscription.start);
+  all.stop = std::max(all.stop, subscription.stop);
+  all.fetch_wait = std::max(all.fetch_wait, subscription.fetch_wait);
+  if (subscription.from_earliest) cursor.position = 0;
+}
+
+ConsumerMeter::Cursor* ConsumerMeter::find(const client::TopicPartition& partition) {
+  const auto found = cursors_.find(partition);
+  return found == cursors_.end() ? nullptr : &found->second;
+}
+
+void ConsumerMeter::skip_to(Cursor& cursor, std::int64_t offset, Instant now) {
+  const std::int64_t deleted_end = std::min(offset, cursor.partition->log_start);
+  if (cursor.position && deleted_end > cursor.received_end) {
+    expired_.push_back({name_, cursor.partition->name, cursor.received_end, deleted_end - 1, now});
+  }
+  cursor.received_end = std::max(cursor.received_end, offset);
+}
+
+void ConsumerMeter::seeked(const client::TopicPartition& partition, std::int64_t offset, Instant now) {
+  if (Cursor* const cursor = find(partition)) skip_to(*cursor, offset, now);
+  processed(partition, offset);
+}
+
+std::int64_t ConsumerMeter::received(const client::TopicPartition& partition, std::int64_t from, std::int64_t to, Instant now) {
+  Cursor* const cursor = find(partition);
+  if (cursor == nullptr) return to;
+  serve(*cursor, now);
+  skip_to(*cursor, from, now);
+  if (!is_group_) cursor->position = to;
+  return std::exchange(cursor->received_end, std::max(cursor->received_end, to));
+}
+
+void ConsumerMeter::processed(const client::TopicPartition& partition, std::int64_t to) {
+  Cursor* const cursor = find(partition);
+  if (cursor == nullptr) return;
+  // A member that finishes late, or repeats records after a rebalance, does not undo the group's progress.
+  to = std::clamp<std::int64_t>(to, 0, cursor->received_end);
+  cursor->position = is_group_ ? std::max(cursor->position.value_or(0), to) : to;
+}
+
+void ConsumerMeter::truncated(const client::TopicPartition& partition, std::int64_t end) {
+  Cursor* const cursor = find(partition);
+  if (cursor == nullptr || !cursor->position) return;
+  cursor->position = std::min(*cursor->position, end);
+  cursor->received_end = std::min(cursor->received_end, end);
+}
+
+void ConsumerMeter::serve(Cursor& cursor, Instant now) {
+  const Instant end = std::min(now, cursor.subscription.stop);
+  if (cursor.served && end - *cursor.served > cursor.subscription.fetch_wait + fetch_slack) {
+    cursor.partition->read_outages.add(*cursor.served, end);
+  }
+  cursor.served = now;
+}
+
+void ConsumerMeter::sample_lag(Instant now) {
+  lag_ = {};
+  std::int64_t highest = 0;
+  std::map<NodeId, Lag> by_leader;
+  for (auto& [name, cursor] : cursors_) {
+    MeteredPartition& partition = *cursor.partition;
+    const bool reads = cursor.position && now >= cursor.subscription.start && now < cursor.subscription.stop;
+    cursor.lag = reads ? partition.commits.lag_of(std::max<std::int64_t>(0, *cursor.position), now) : Lag{};
+    if (cursor.lag.records == 0) continue;
+    if (cursor.lag.records > std::exchange(highest, std::max(highest, cursor.lag.records))) most_lagging_ = &partition;
+    lag_.add(cursor.lag);
+    partition.lag.keep_max(cursor.lag);
+    by_leader[partition.ledger.leader()].add(cursor.lag);
+  }
+  max_lag_.keep_max(lag_);
+  for (const auto& [leader, lag] : by_leader) max_lag_by_leader_[leader].keep_max(lag);
+}
+
+void ConsumerMeter::sample(Instant now, bool faults_began) {
+  sampled_ = now;
+  sample_lag(now);
+  for (auto& entry : members_) {
+    Member& member = entry.second;
+    if (member.client == nullptr) continue;
+    Lag lag;
+    member.client->visit_fetch_states([&](const client::TopicPartition& partition, const client::FetchState& state) {
+      Cursor* const cursor = find(partition);
+      if (cursor == nullptr) return;
+      lag.add(cursor->lag);
+      cursor->responses_now += state.responses;
+      // A slow application causes lag, not an outage.
+      if (state.awaits_poll && member.busy && !member.paused) serve(*cursor, now);
+    });
+    member.lag.keep_max(lag);
+  }
+  for (auto& [name, cursor] : cursors_) {
+    const bool responded = cursor.responses_now > cursor.responses;
+    cursor.responses = std::exchange(cursor.responses_now, 0);
+    if (responded || (!cursor.served && faults_began && now >= cursor.subscription.start)) serve(cursor, now);
+  }
+}
+
+void ConsumerMeter::finish(std::int64_t redelivered, Impact& impact) {
+  for (auto& [name, cursor] : cursors_) serve(cursor, sampled_);
+  ConsumerImpact total{.consumer = name_, .redelivered = redelivered, .lag = max_lag_};
+  for (const auto& [node, member] : members_) {
+    total.records += member.records;
+    impact.members.push_back({name_, node, member.records, member.lag});
+  }
+  for (const Expiry& one : expired_) total.expired += one.records();
+  impact.expired.insert(impact.expired.end(), expired_.begin(), expired_.end());
+  impact.records_expired += total.expired;
+  impact.records_redelivered += redelivered;
+  impact.lag.keep_max(max_lag_);
+  impact.consumers.push_back(std::move(total));
+}
+
+}  // namespace squall::scenarios

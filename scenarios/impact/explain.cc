@@ -1,0 +1,174 @@
+#include "scenarios/impact/explain.h"
+
+#include <fmt/format.h>
+
+#include <set>
+
+#include "base/sort.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr std::size_t chain_faults_max = 4;
+constexpr std::size_t chain_events_max = 8;
+constexpr std::size_t explained_losses_max = 3;
+// A fault's effects outlast it by about a broker session.
+constexpr Duration fault_aftermath = std::chrono::seconds{10};
+
+// Whether `name` occurs in `text` as a whole name: "broker-1" does not in "broker-12".
+bool mentions(std::string_view text, std::string_view name) {
+  const auto in_name = [&](std::size_t at) {
+    const char c = at < text.size() ? text[at] : ' ';
+    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '-' || c == '_';
+  };
+  for (std::size_t at = text.find(name); at != std::string_view::npos; at = text.find(name, at + 1)) {
+    if (!in_name(at - 1) && !in_name(at + name.size())) return true;
+  }
+  return false;
+}
+
+// Clients write "orders/0" and servers "orders-0".
+std::string with_dashes(std::string text) {
+  std::ranges::replace(text, '/', '-');
+  return text;
+}
+
+struct ChainQuery {
+  std::set<std::string> subjects;  // of the journal
+  Instant from;                    // when the harm began
+  Instant until;                   // when it ended or was detected
+  bool retention = false;          // whether deletions matter
+};
+
+class ChainBuilder {
+ public:
+  ChainBuilder(const Journal& journal, std::span<const TimelineEntry> timeline)
+      : journal_{journal}, faults_{injected_faults(timeline)} {}
+
+  [[nodiscard]] Explanation build(std::string subject, const ChainQuery& query, ExplanationStep outcome) const {
+    std::vector<ExplanationStep> steps = faults_of(query);
+    const std::vector<ExplanationStep> events =
+        events_of(query, steps.empty() ? query.from : std::min(query.from, steps[0].at));
+    steps.insert(steps.end(), events.begin(), events.end());
+    stable_sort_by(steps, &ExplanationStep::at);
+    std::string summary = outcome.text;
+    steps.push_back(std::move(outcome));
+    return {std::move(subject), std::move(summary), std::move(steps)};
+  }
+
+ private:
+  // Prefers faults on the nodes that hold the subject, then those nearest to the start of the harm.
+  [[nodiscard]] std::vector<ExplanationStep> faults_of(const ChainQuery& query) const {
+    std::set<std::string_view> nodes;
+    for (const Journal::Entry& entry : journal_.entries()) {
+      if (query.subjects.contains(entry.subject)) nodes.insert(entry.step.node);
+    }
+    std::vector<std::tuple<bool, Duration, const InjectedFault*>> ranked;
+    for (const InjectedFault& fault : faults_) {
+      const Instant end = fault.at + fault.lasts;
+      const bool is_over = fault.lasts.count() > 0 && end + fault_aftermath < query.from;
+      if (fault.at > query.until || (is_over && query.from < query.until)) continue;
+      const bool related = std::ranges::any_of(fault.texts, [&](std::string_view text) {
+        return std::ranges::any_of(nodes, [&](std::string_view node) { return mentions(text, node); });
+      });
+      ranked.emplace_back(!related, std::max({Duration{}, fault.at - query.from, query.from - end}), &fault);
+    }
+    std::ranges::sort(ranked);
+    ranked.resize(std::min(ranked.size(), chain_faults_max));
+    std::vector<ExplanationStep> steps;
+    for (const auto& [unrelated, distance, fault] : ranked) steps.push_back({fault->at, "fault", {}, fault->text()});
+    stable_sort_by(steps, &ExplanationStep::at);
+    return steps;
+  }
+
+  // Keeps the newest events, and drops routine ones before elections and truncations.
+  [[nodiscard]] std::vector<ExplanationStep> events_of(const ChainQuery& query, Instant from) const {
+    if (from == query.until) from = {};
+    std::vector<const ExplanationStep*> found;
+    for (const auto& [subject, step] : journal_.entries()) {
+      if (step.at < from || step.at > query.until || !query.subjects.contains(subject)) continue;
+      if (step.kind == "retention" && !query.retention) continue;
+      if (step.kind == "retention" && !found.empty() && found.back()->kind == "retention") found.pop_back();
+      found.push_back(&step);
+    }
+    stable_sort_by(found, [](const ExplanationStep* step) { return step->kind != "isr" && step->kind != "node"; });
+    std::vector<ExplanationStep> steps;
+    for (const ExplanationStep* step : std::span{found}.last(std::min(found.size(), chain_events_max))) steps.push_back(*step);
+    return steps;
+  }
+
+  const Journal& journal_;
+  std::vector<InjectedFault> faults_;
+};
+
+// A violation names its partition or group in its message.
+Explanation explain_violation(const Finding& finding, const Impact& impact, const Journal& journal,
+                              const ChainBuilder& chains) {
+  const std::string what = with_dashes(finding.what);
+  ChainQuery query{{}, finding.at, finding.at, finding.check == "expired_max" || finding.check == "delivered_at_least_once"};
+  for (const Journal::Entry& entry : journal.entries()) {
+    if (mentions(what, with_dashes(entry.subject))) query.subjects.insert(entry.subject);
+  }
+  const auto partition =
+      std::ranges::find_if(impact.partitions, [&](const auto& one) { return mentions(what, with_dashes(one.partition)); });
+  if (query.subjects.empty()) query.subjects.insert("cluster");
+  const std::string subject = partition != impact.partitions.end() ? partition->partition : *query.subjects.begin();
+  return chains.build(subject, query, {finding.at, "violation", {}, finding.what});
+}
+
+}  // namespace
+
+std::string InjectedFault::text() const {
+  return texts.size() == 1 ? std::string{texts.front()}
+                           : fmt::format("{} (and {} more like it)", texts.front(), texts.size() - 1);
+}
+
+std::vector<InjectedFault> injected_faults(std::span<const TimelineEntry> timeline) {
+  std::vector<InjectedFault> faults;
+  for (const TimelineEntry& entry : timeline) {
+    if (entry.kind != EntryKind::fault) continue;
+    const std::string name = entry.text.substr(0, entry.text.find(": "));
+    if (faults.empty() || faults.back().at != entry.at || faults.back().name != name)
+      faults.push_back({entry.at, {}, name, {}});
+    faults.back().lasts = std::max(faults.back().lasts, entry.lasts);
+    faults.back().texts.emplace_back(entry.text);
+  }
+  return faults;
+}
+
+std::vector<Explanation> explain(const Impact& impact, std::span<const Finding> findings, const Journal& journal,
+                                 std::span<const TimelineEntry> timeline) {
+  const ChainBuilder chains{journal, timeline};
+  std::vector<Explanation> all;
+  const std::string_view violated = findings.empty() ? "" : findings.front().check;
+  // The chain of the loss itself explains lost_max.
+  if (!violated.empty() && violated != "lost_max") all.push_back(explain_violation(findings.front(), impact, journal, chains));
+
+  std::vector<Loss> losses = impact.losses;
+  stable_sort_by(losses, &Loss::records, std::greater{});
+  losses.resize(std::min(losses.size(), explained_losses_max));
+  for (const Loss& loss : losses) {
+    all.push_back(chains.build(loss.partition, {{with_dashes(loss.partition)}, loss.last_acked, loss.at},
+                               {loss.at, "loss", {}, fmt::format("{} ({})", describe(loss), describe(loss.cause))}));
+  }
+
+  if (!impact.expired.empty() && violated != "expired_max") {
+    const Expiry& one = impact.expired.front();
+    const std::string text = fmt::format("retention removed {} records at offsets {}-{} before \"{}\" read them", one.records(),
+                                         one.first_offset, one.last_offset, one.consumer);
+    all.push_back(chains.build(one.partition, {{with_dashes(one.partition), group_subject(one.consumer)}, one.at, one.at, true},
+                               {one.at, "loss", {}, text}));
+  }
+
+  const auto longest = std::ranges::find_if(
+      impact.outages, [&](const Outage& one) { return one.kind == OutageKind::write && one.length() == impact.write_outage; });
+  if (longest != impact.outages.end() && violated != "outage_max") {
+    const std::string text =
+        fmt::format("write outage of {}, since {}", show_rounded(longest->length()), show_time(longest->begin));
+    all.push_back(chains.build(longest->partition, {{with_dashes(longest->partition)}, longest->begin, longest->end},
+                               {longest->end, "outage", {}, text}));
+  }
+  return all;
+}
+
+}  // namespace squall::scenarios

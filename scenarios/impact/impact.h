@@ -1,0 +1,197 @@
+// The impact of a run: what its clients experienced, whether or not Kafka permits it. docs/impact.md defines each figure.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/time.h"
+
+namespace squall::scenarios {
+
+// Shorter waits count towards the longest outage, but are not listed one by one.
+inline constexpr Duration listed_outage_min = std::chrono::milliseconds{500};
+
+// Exact nearest-rank percentiles, one sample per record.
+struct LatencySummary {
+  std::int64_t count = 0;
+  Duration p50{};
+  Duration p99{};
+  Duration max{};
+};
+
+struct AcksLatency {
+  std::string acks;
+  LatencySummary produce;
+  LatencySummary end_to_end;
+};
+
+struct Lag {
+  std::int64_t records = 0;
+  Duration time{};  // age of the oldest record that waits
+
+  // Combines two partitions at one moment.
+  void add(const Lag& other) { *this = {records + other.records, std::max(time, other.time)}; }
+  // Combines two moments.
+  void keep_max(const Lag& other) { *this = {std::max(records, other.records), std::max(time, other.time)}; }
+};
+
+enum class LossCause : std::uint8_t {
+  acks0,
+  acks1_truncation,
+  unclean_election,
+  power_cut,
+  disk_wipe,
+  disk_error,
+  corruption,
+  unexplained,
+};
+
+// Acknowledged records of one partition that were lost together.
+struct Loss {
+  std::string partition;
+  std::int64_t first_offset = -1;  // -1: the producer was given no offsets
+  std::int64_t last_offset = -1;
+  std::int64_t records = 0;
+  LossCause cause = LossCause::unexplained;
+  Instant first_acked{};
+  Instant last_acked{};
+  Instant at{};  // when the loss was detected
+};
+
+// Records that were deleted before a consumer read them.
+struct Expiry {
+  std::string consumer;
+  std::string partition;
+  std::int64_t first_offset = 0;
+  std::int64_t last_offset = 0;
+  Instant at{};
+
+  [[nodiscard]] std::int64_t records() const { return last_offset - first_offset + 1; }
+};
+
+enum class OutageKind : std::uint8_t { write, read };
+
+struct Outage {
+  std::string partition;
+  OutageKind kind = OutageKind::write;
+  Instant begin{};
+  Instant end{};
+
+  [[nodiscard]] Duration length() const { return end - begin; }
+};
+
+struct ClientErrorCount {
+  std::string name;    // Kafka's
+  std::string client;  // "producer" or "consumer"
+  std::int64_t count = 0;
+};
+
+struct Load {
+  std::int64_t records = 0;  // acknowledged
+  std::int64_t bytes = 0;    // of their values
+};
+
+struct PartitionImpact {
+  std::string partition;
+  Load load{};
+  std::int64_t lost = 0;
+  std::int64_t duplicated = 0;
+  Duration write_outage{};
+  Duration read_outage{};
+  Lag lag{};
+};
+
+struct BrokerImpact {
+  std::int32_t broker = 0;
+  Load load{};
+  Lag lag{};
+};
+
+// A consumer group, or a consume workload without a group.
+struct ConsumerImpact {
+  std::string consumer;
+  std::int64_t records = 0;
+  std::int64_t redelivered = 0;
+  std::int64_t expired = 0;
+  Lag lag{};
+};
+
+struct MemberImpact {
+  std::string consumer;
+  std::string member;
+  std::int64_t records = 0;
+  Lag lag{};
+};
+
+struct RebalanceCount {
+  std::string group;
+  std::string reason;
+  std::int64_t count = 0;
+  Instant first{};
+};
+
+struct Waiver {
+  std::vector<std::string_view> checks;
+  std::string subject;
+  std::string reason;
+};
+
+struct Impact {
+  bool complete = false;  // the final read covered every partition; otherwise loss and duplicates are lower bounds
+  std::int64_t records_acked = 0;
+  std::int64_t records_lost = 0;
+  std::int64_t records_duplicated = 0;
+  std::int64_t records_redelivered = 0;
+  std::int64_t records_expired = 0;
+  std::int64_t records_failed = 0;
+  Duration write_outage{};  // the longest of any partition
+  Duration read_outage{};
+  Lag lag;  // the highest of any consumer, over all its partitions
+  LatencySummary produce_latency;
+  LatencySummary end_to_end_latency;
+  std::vector<AcksLatency> latency_by_acks;
+  std::vector<Loss> losses;
+  std::vector<Expiry> expired;
+  std::vector<Outage> outages;
+  std::vector<ClientErrorCount> errors;
+  std::vector<PartitionImpact> partitions;
+  std::vector<BrokerImpact> brokers;
+  std::vector<ConsumerImpact> consumers;
+  std::vector<MemberImpact> members;
+  std::vector<RebalanceCount> rebalances;
+  std::vector<Waiver> waived;
+  std::vector<std::string> notes;
+};
+
+struct ExplanationStep {
+  Instant at;
+  std::string_view kind;  // fault, isr, election, truncation, rebalance, retention, node, outage, loss, violation
+  std::string node;
+  std::string text;
+};
+
+// The events that led to a violation, a loss or an outage, oldest first.
+struct Explanation {
+  std::string subject;  // a partition, a group, or "cluster"
+  std::string summary;
+  std::vector<ExplanationStep> steps;
+};
+
+// The stable name for programs, and a clause for people.
+[[nodiscard]] std::string_view to_string(LossCause cause);
+[[nodiscard]] std::string_view describe(LossCause cause);
+// "3208 acknowledged records lost at offsets 600-3807"
+[[nodiscard]] std::string describe(const Loss& loss);
+
+// One line for a verdict: "3208 of 5002 acknowledged records lost; longest write outage 10.2s".
+[[nodiscard]] std::string summary_of(const Impact& impact);
+
+// A time to three significant digits.
+[[nodiscard]] std::string show_rounded(Duration time);
+
+[[nodiscard]] LatencySummary summarize(std::vector<Duration> samples);
+
+}  // namespace squall::scenarios

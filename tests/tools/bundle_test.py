@@ -23,7 +23,8 @@ consume = "t"
 [run]
 duration = "1s"
 """
-FAILING = PASSING + '[expect]\nproduce_latency_max = "< 1us"\n'
+NEEDLESS_TOPIC = '[[topic]]\nname = "unused"\n'  # gives shrink something to remove
+FAILING = PASSING + NEEDLESS_TOPIC + '[expect]\nproduce_latency_max = "< 1us"\n'
 CONTROLS = r"\nFAKE: \u001b[1m\u009b\u007f\u202e"
 RAW_CONTROL = "[\x00-\x09\x0b-\x1f\x7f-\x9f\u202e]|\nFAKE"
 
@@ -79,8 +80,8 @@ class BundleTest(unittest.TestCase):
 
     def test_seeds_write_files_for_the_failing_seed_only(self):
         sometimes = PASSING + '[[fault]]\nat = "100ms"\npause = { for = "uniform(1ms, 800ms)" }\n[expect]\nproduce_latency_max = "< 700ms"\n'
-        seed = self.record(1, sometimes, "--seeds", "1..100")["seed"]
-        self.assertGreater(seed, 1)
+        seed = self.record(1, sometimes, "--seeds", "2..100")["seed"]
+        self.assertGreater(seed, 2)
         self.assertEqual(self.report(1, "replay", "b.json")["replay"]["trace"], "matches")
         self.scenario.write_text(PASSING)
         self.assertIn("no seed failed", self.squall(0, "run", "s.toml", "--seeds", "1..2", "--page", "p.html").stdout)
@@ -141,7 +142,7 @@ class BundleTest(unittest.TestCase):
         before = {path: path.read_bytes() for path in self.folder.iterdir()}
         for command in ("run s --bundle ./s.toml", "run s.toml --page link", "run s.toml --trace s.toml", "run x.part --page x", "run s.toml --page y --bundle y",
                         "run s.toml --bundle no/dir", "run s.toml --page .", "run s.toml --page --brief", "replay b.json --bundle b.json",
-                        "replay b.json --page b.json", "shrink b.json --out b.json", "shrink b.json --out y --bundle y"):
+                        "run s.toml --page server.properties", "replay b.json --page b.json", "shrink b.json --out b.json", "shrink b.json --out y --bundle y"):
             self.assertEqual(self.squall(2, *command.split()).stdout, "")
         self.assertEqual({path: path.read_bytes() for path in self.folder.iterdir()}, before)
 

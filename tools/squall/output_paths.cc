@@ -12,6 +12,10 @@ std::expected<void, std::string> check_output_paths(const NamedPath& input, std:
     if (would_overwrite(output.path, input.path)) {
       return std::unexpected(fmt::format("{} names {} itself; name another file", output.name, input.name));
     }
+    // A loaded scenario does not keep the path of the server.properties that it read.
+    if (output.path.ends_with(".properties")) {
+      return std::unexpected(fmt::format("{} names a properties file, which may be an input; name another file", output.name));
+    }
     for (const NamedPath& other : outputs) {
       if (&other != &output && would_overwrite(output.path, other.path)) {
         return std::unexpected(fmt::format("{} and {} name the same file", output.name, other.name));

@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <bit>
 #include <chrono>
 #include <cstdio>
 
@@ -59,6 +60,21 @@ Scenario finished(const Shrunk& shrunk, const std::string& id) {
   scenario.title = fmt::format("{} fails, as in {}", shrunk.failure.check, printable(id));
   scenario.run.first_seed = scenario.run.last_seed = shrunk.failure.seed;
   return scenario;
+}
+
+// TOML allows C1 controls and bidirectional overrides in strings, but a terminal would act on them. JSON's escapes are valid
+// TOML.
+std::string with_controls_escaped(std::string_view toml) {
+  std::string escaped;
+  while (!toml.empty()) {
+    const int length = std::max(1, std::countl_one(static_cast<unsigned char>(toml.front())));
+    const std::string_view character = toml.substr(0, static_cast<std::size_t>(length));
+    const bool is_control = length > 1 && printable(character) != character;
+    escaped +=
+        is_control ? nlohmann::json(character).dump(-1, ' ', /*ensure_ascii=*/true).substr(1, 6) : std::string{character};
+    toml.remove_prefix(character.size());
+  }
+  return escaped;
 }
 
 void show_text(const Outcome& outcome, const ShrinkArguments& arguments) {
@@ -187,7 +203,7 @@ int shrink_command(const ShrinkArguments& arguments) {
         arguments.json, exit_failed);
   }
   const Scenario result = finished(outcome.shrunk, outcome.id);
-  outcome.text = scenarios::print_scenario(result);
+  outcome.text = with_controls_escaped(scenarios::print_scenario(result));
   outcome.after = measure(result, outcome.shrunk.failure);
   outcome.runs = trials.runs();
   outcome.wall = steady_clock::now() - begun;

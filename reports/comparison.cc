@@ -7,13 +7,25 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/text.h"
 
 namespace squall::reports {
 namespace {
 
 using Spread = std::pair<std::string_view, double ComparedPhase::*>;
-constexpr std::array spreads{Spread{"median", &ComparedPhase::median_s}, Spread{"99 %", &ComparedPhase::p99_s},
-                             Spread{"worst", &ComparedPhase::worst_s}};
+
+std::vector<Spread> spreads_of(const ComparedPoint& point) {
+  std::vector<Spread> spreads{{"median", &ComparedPhase::median_s}};
+  if (point.runs >= p99_runs_min) spreads.emplace_back("p99", &ComparedPhase::p99_s);
+  spreads.emplace_back("max", &ComparedPhase::worst_s);
+  return spreads;
+}
+
+std::string as_element_text(std::string_view text) {
+  std::string html;
+  for (const char c : text) html += c == '<' ? "&lt;" : c == '&' ? "&amp;" : std::string(1, c);
+  return html;
+}
 
 std::string show_seconds(double seconds) {
   if (seconds <= 0) return "-";
@@ -29,6 +41,25 @@ ComparedPhase compared_phase(std::string_view name, std::vector<double> seconds)
   return {std::string{name}, percentile(50), percentile(99), seconds.back()};
 }
 
+std::string comparison_header(const ComparisonSetup& setup, std::span<const ComparedPoint> points) {
+  std::string text = fmt::format("hardware profile: {}{}\n", printable(setup.profile),
+                                 setup.profile == setup.hardware ? "" : ", based on " + setup.hardware);
+  for (const auto& [mode, timeouts] : setup.timeouts) {
+    text += mode + " timeouts:\n";
+    for (const auto& [key, value] : timeouts) text += fmt::format("  {}={}\n", key, value ? std::to_string(*value) : "random");
+  }
+  text += setup.equal_timeouts
+              ? "Equal timeouts: both modes have the same timeout for a silent node.\n"
+              : "The detect phase mostly measures these timeouts. Change them with --equal-timeouts or --timeout KEY=TIME.\n";
+  if (points.empty()) return text;
+  const std::uint64_t runs = std::ranges::min_element(points, {}, &ComparedPoint::runs)->runs;
+  if (runs < p99_runs_min) {
+    text += fmt::format("Median and max of {} seed{}; tail percentiles need --seeds 1..{}.\n", runs, runs == 1 ? "" : "s",
+                        p99_runs_min);
+  }
+  return text;
+}
+
 std::string comparison_table(std::span<const ComparedPoint> points) {
   std::string text;
   std::string_view fault;
@@ -42,14 +73,16 @@ std::string comparison_table(std::span<const ComparedPoint> points) {
     const std::array names{fmt::format("{}, {} brokers", point.plane, point.brokers),
                            fmt::format("{} partitions", point.partitions),
                            fmt::format("{} topic{}", point.topics, point.topics == 1 ? "" : "s")};
+    const std::vector<Spread> spreads = spreads_of(point);
     for (std::size_t line = 0; line < spreads.size(); ++line) {
       const auto& [spread, member] = spreads[line];
       text += fmt::format("  {:<23}{:<6}", names[line], spread);
       for (const ComparedPhase& phase : point.phases) text += fmt::format("{:>12}", show_seconds(phase.*member));
       text += '\n';
     }
+    if (spreads.size() < names.size()) text += fmt::format("  {}\n", names.back());
     if (point.false_elections > 0) {
-      text += fmt::format("  in {} of {} runs a controller was replaced that lived\n", point.false_elections, point.runs);
+      text += fmt::format("  spurious failover (controller still alive) in {} of {} runs\n", point.false_elections, point.runs);
     }
   }
   return text;
@@ -68,12 +101,17 @@ std::string comparison_csv(std::span<const ComparedPoint> points) {
 }
 
 // The page reads what anybody else would.
-std::string comparison_page(std::span<const ComparedPoint> points) {
+std::string comparison_page(const ComparisonSetup& setup, std::span<const ComparedPoint> points) {
   std::string page = comparison_template;
-  constexpr std::string_view mark = "@DATA@";
-  const std::size_t at = page.find(mark);
-  SQUALL_ASSERT(at != std::string::npos, "the page has a place for its data");
-  return page.replace(at, mark.size(), comparison_csv(points));
+  const auto fill = [&](std::string_view mark, const std::string& text) {
+    const std::size_t at = page.find(mark);
+    SQUALL_ASSERT(at != std::string::npos, "the page has a place for its data");
+    page.replace(at, mark.size(), text);
+  };
+  fill("@DATA@", comparison_csv(points));
+  fill("@P99_RUNS_MIN@", std::to_string(p99_runs_min));
+  fill("@SETUP@", as_element_text(comparison_header(setup, points)));  // last: a file name may look like a placeholder
+  return page;
 }
 
 }  // namespace squall::reports

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -31,10 +33,26 @@ struct ComparedPoint {
   std::vector<ComparedPhase> phases;
 };
 
+// With fewer runs the nearest-rank p99 is just the maximum, so the table and the page leave it out.
+inline constexpr std::uint64_t p99_runs_min = 100;
+
+// Values by property name. No value: it differs from seed to seed.
+using ComparedTimeouts = std::map<std::string, std::optional<std::int64_t>>;
+
+// The settings that produced the numbers.
+struct ComparisonSetup {
+  std::string profile;   // the argument of --profile: a name or a file
+  std::string hardware;  // the built-in profile that it is based on
+  bool equal_timeouts = false;
+  std::map<std::string, ComparedTimeouts> timeouts;  // by metadata mode
+};
+
+// Lines that name the profile and the timeouts, and say how to read the numbers.
+[[nodiscard]] std::string comparison_header(const ComparisonSetup& setup, std::span<const ComparedPoint> points);
 [[nodiscard]] std::string comparison_table(std::span<const ComparedPoint> points);
 // A line for each phase of each point, behind one with their names.
 [[nodiscard]] std::string comparison_csv(std::span<const ComparedPoint> points);
-[[nodiscard]] std::string comparison_page(std::span<const ComparedPoint> points);
+[[nodiscard]] std::string comparison_page(const ComparisonSetup& setup, std::span<const ComparedPoint> points);
 
 // The page without data: reports/comparison.html, made a part of the program by the build.
 extern const char* const comparison_template;

@@ -23,6 +23,8 @@ command_sources = files(
   'squall/calibration.cc',
   'squall/compare.cc',
   'squall/compare_run.cc',
+  'squall/compare_setup.cc',
+  'squall/compare_timeouts.cc',
   'squall/freed_memory.cc',
   'squall/library.cc',
   'squall/list.cc',

@@ -22,10 +22,8 @@ constexpr std::array grid_faults{
     ComparedFault{"controller-crash", "the active controller dies", "crash", Victim::controller, "1h", Fate::gone},
     ComparedFault{"quorum-crash", "who leads the quorum or the ensemble dies", "crash", Victim::quorum_leader, "1h",
                   Fate::gone},
-    ComparedFault{"short-pause", "the active controller is frozen for less than any session lasts", "pause", Victim::controller,
-                  "6s", Fate::goes_on},
-    ComparedFault{"long-pause", "the active controller is frozen for more than any session lasts", "pause", Victim::controller,
-                  "30s", Fate::goes_on},
+    ComparedFault{"short-pause", "the active controller is frozen for 6 s", "pause", Victim::controller, "6s", Fate::goes_on},
+    ComparedFault{"long-pause", "the active controller is frozen for 30 s", "pause", Victim::controller, "30s", Fate::goes_on},
     ComparedFault{"partition", "the active controller is cut off from everybody", "partition", Victim::controller, "30s",
                   Fate::cut_off},
     ComparedFault{"broker-loss", "a broker dies", "crash", Victim::broker, "1h", Fate::gone},
@@ -124,6 +122,13 @@ at = "uniform({}s, {}s)"
 duration = "10m"
 )toml",
                     settled_s, settled_s + 2, fault_text());
+}
+
+std::expected<Scenario, std::string> GridPoint::parsed() const {
+  auto plain = parse_scenario(scenario(), name() + ".toml", name());
+  if (!plain) return std::unexpected(plain.error().to_string());
+  if (overrides.empty()) return std::move(*plain);
+  return with_overrides(*plain, overrides);
 }
 
 }  // namespace squall::scenarios

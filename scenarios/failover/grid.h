@@ -10,6 +10,9 @@
 #include <string_view>
 #include <vector>
 
+#include "scenarios/language/override.h"
+#include "scenarios/language/scenario.h"
+
 namespace squall::scenarios {
 
 enum class ControlPlane : std::uint8_t { kraft, zookeeper };
@@ -49,13 +52,16 @@ struct GridPoint {
   std::int64_t partitions = 1;
   std::string hardware = R"(hardware    = "nvme-10g")";  // lines of its [cluster]
   std::optional<std::int64_t> topics = std::nullopt;     // that share the partitions; nothing: one for each 5,000
+  std::vector<Override> overrides{};                     // the timeouts that the user set
 
   // Fails, naming the option, if so many brokers and topics cannot share the partitions. The others need it to succeed.
   [[nodiscard]] std::expected<void, std::string> check() const;
   // The partitions of each topic. The first is the one that is written to, so each broker is to lead a part of it.
   [[nodiscard]] std::vector<std::int64_t> topic_sizes() const;
   [[nodiscard]] std::string name() const;      // such as `kraft-controller-crash-3-1000`, and `-in-10` with topics
-  [[nodiscard]] std::string scenario() const;  // the text of its file
+  [[nodiscard]] std::string scenario() const;  // its text without the overrides
+  // The scenario to run, with the overrides applied.
+  [[nodiscard]] std::expected<Scenario, std::string> parsed() const;
 
  private:
   [[nodiscard]] std::string fault_text() const;

@@ -115,12 +115,38 @@ class CompareTest(unittest.TestCase):
         lost = self.phase_per_partition("propagate", "--planes", "kraft", "--faults", "broker-loss", "--profile", "kafka-jvm")
         self.assertAlmostEqual(lost * 500_000, 32, delta=2)
 
+    def test_the_output_names_profile_and_timeouts_and_shows_no_p99_of_two_seeds(self):
+        text = self.compare(*SMALL, "--faults", "broker-shutdown").stdout
+        for words in ("profile: nvme-10g", "broker.session.timeout.ms=9000", "fetch.timeout.ms=2000", "zookeeper.session.timeout.ms=18000"):
+            self.assertIn(words, text)
+        self.assertNotRegex(text, "p99|99 %")
+
+    def test_equal_timeouts_give_similar_detection_times(self):
+        for name, point in self.points("--faults", "controller-crash,broker-loss", "--equal-timeouts", "3s").items():
+            self.assertTrue(2 <= point["phases"]["detect"]["worst_s"] <= 3.5, (name, point))
+            self.assertIn("p99_s", point["phases"]["detect"])
+        self.compare("--equal-timeouts", "--write", "grid")
+        self.assertRegex((self.folder / "grid/zookeeper-broker-loss-3-100.toml").read_text(), r"zookeeper.session.timeout.ms\W+9000")
+
+    def test_the_timeouts_named_are_those_in_effect(self):
+        key = "zookeeper.session.timeout.ms"
+        (self.folder / "short.toml").write_text(f'broker_config = {{ "{key}" = 3000 }}\n')
+        # ZooKeeper raises the profile's value to two ticks. --timeout wins over the profile, and shortens the tick.
+        for arguments, ms in (((), 4000), (("--timeout", f"{key}=1s"), 1000)):
+            said = json.loads(self.compare(*SMALL, "--planes", "zookeeper", "--faults", "broker-loss", "--profile", "short.toml", "--json", *arguments).stdout)
+            self.assertEqual((said["profile"], said["hardware"], said["timeouts"]["zookeeper"][key]), ("short.toml", "nvme-10g", ms))
+            self.assertAlmostEqual(said["points"][0]["phases"]["detect"]["worst_s"] * 1000, ms, delta=ms / 2)
+        self.assertIn("names the profile itself", self.compare("--profile", "short.toml", "--csv", "short.toml").stderr)
+
     def test_bad_usage_is_one_line(self):
         (self.folder / "bad.toml").write_text('costs.requst = "1us"\n')
         for arguments, words in ((("--faults", "broker-los"), '--faults: there is no "broker-los"; did you mean "broker-loss"?'),
                                  (("--topics", "2"), "--topics: 3 partitions on 3 brokers make 1 to 1 topics, not 2"),
                                  (("--brokers", "4"), "--partitions: 3 are fewer than the 4 brokers"), (("--csv", "x", "--page", "./x"), "the same file"),
                                  (("--partitions", "many"), "--partitions: "), (("--seeds", "9..1"), "--seeds: "), (("--csv", "no/such/folder"), "cannot be written"),
+                                 (("--timeout", "session=6s"), "broker.session.timeout.ms"), (("--equal-timeouts", "6"), "to 60s, not 6ms"),
+                                 (("--timeout", "broker.heartbeat.interval.ms=10s"), "more than half"), (("--timeout", "tickTime=1s"), "no effect"),
+                                 (("--planes", "zookeeper", "--timeout", "tickTime=2s,zookeeper.session.timeout.ms=1s"), "2 to 20 ticks"),
                                  (("--profile", "sqall"), '--profile: there is no profile and no file "sqall"; did you mean "squall"?'),
                                  (("--profile", "bad.toml"), "--profile: bad.toml: cluster.costs.requst: no such key")):
             run = self.compare("--planes", "kraft", "--faults", "controller-crash", "--partitions", "3", "--seeds", "1..1", *arguments)

@@ -16,12 +16,15 @@
 #include <tuple>
 #include <utility>
 
+#include "base/text.h"
 #include "reports/comparison.h"
 #include "scenarios/failover/grid.h"
 #include "scenarios/report/json.h"
 #include "tools/squall/child_runs.h"
 #include "tools/squall/commands.h"
 #include "tools/squall/compare_run.h"
+#include "tools/squall/compare_setup.h"
+#include "tools/squall/output_paths.h"
 #include "tools/squall/whole_file.h"
 
 namespace squall::tools {
@@ -214,7 +217,19 @@ class Comparison {
   std::map<std::string, std::string> failures_;  // by what runs them again
 };
 
-void print_compared_json(const Comparison& comparison, const std::vector<ComparedPoint>& points, double wall_s) {
+void write_comparison_setup(scenarios::JsonWriter& json, const reports::ComparisonSetup& setup) {
+  json.member("profile", valid_utf8(setup.profile)).member("hardware", setup.hardware);
+  json.member("equal_timeouts", setup.equal_timeouts).key("timeouts").begin_object();
+  for (const auto& [mode, timeouts] : setup.timeouts) {
+    json.key(mode).begin_object();
+    for (const auto& [key, value] : timeouts) value ? json.member(key, *value) : json.member(key, "random");
+    json.end_object();
+  }
+  json.end_object().member("p99_runs_min", reports::p99_runs_min);
+}
+
+void print_compared_json(const Comparison& comparison, const reports::ComparisonSetup& setup,
+                         const std::vector<ComparedPoint>& points, double wall_s) {
   scenarios::JsonWriter json;
   const auto seconds = [&](std::string_view name, double value) {
     json.key(name).seconds(static_cast<std::int64_t>(value * 1e9));
@@ -240,7 +255,8 @@ void print_compared_json(const Comparison& comparison, const std::vector<Compare
   for (const auto& [run, what] : comparison.failures()) {
     json.begin_object().member("run", run).member("what", what).end_object();
   }
-  fmt::print("{}\n", json.end_array().end_object().text());
+  write_comparison_setup(json.end_array(), setup);
+  fmt::print("{}\n", json.end_object().text());
 }
 
 int write_scenarios(const Grid& grid, const CompareArguments& arguments) {
@@ -248,7 +264,9 @@ int write_scenarios(const Grid& grid, const CompareArguments& arguments) {
   std::filesystem::create_directories(arguments.write, error);
   for (const GridPoint& point : grid.points) {
     const std::filesystem::path path = std::filesystem::path{arguments.write} / (point.name() + ".toml");
-    if (!write_whole(path.string(), point.scenario())) {
+    const auto scenario = point.parsed();
+    if (!scenario) return complain(scenario.error(), arguments.json, exit_usage);
+    if (!write_whole(path.string(), scenario->text)) {
       return complain(path.string() + " cannot be written", arguments.json, exit_usage);
     }
   }
@@ -260,31 +278,29 @@ int write_scenarios(const Grid& grid, const CompareArguments& arguments) {
 int compare_command(const CompareArguments& arguments) {
   auto grid = grid_of(arguments);
   if (!grid) return complain(grid.error(), arguments.json, exit_usage);
+  const auto setup = set_up_comparison(arguments, grid->seeds, grid->points);
+  if (!setup) return complain(setup.error(), arguments.json, exit_usage);
   if (!arguments.write.empty()) return write_scenarios(*grid, arguments);
-  if (is_same_file(arguments.csv, arguments.page))
-    return complain("--csv and --page name the same file", arguments.json, exit_usage);
-  // Said now, and not after all the runs.
-  for (const std::string& path : {arguments.csv, arguments.page}) {
-    if (!path.empty() && !can_be_written(path)) {
-      return complain(path + " cannot be written", arguments.json, exit_usage);
-    }
-  }
+  const NamedPath profile{"the profile", setup->profile == setup->hardware ? "" : setup->profile};
+  const auto writable = check_output_paths(profile, {{"--csv", arguments.csv}, {"--page", arguments.page}});
+  if (!writable) return complain(writable.error(), arguments.json, exit_usage);
   const auto begun = std::chrono::steady_clock::now();
   const std::size_t jobs = arguments.jobs != 0 ? arguments.jobs : std::max(1U, std::thread::hardware_concurrency());
   Comparison comparison{std::move(*grid), jobs, !arguments.json && isatty(STDERR_FILENO) == 1};
   if (!comparison.go()) return complain("no process can be started; lower --jobs", arguments.json, exit_usage);
   const std::chrono::duration<double> wall = std::chrono::steady_clock::now() - begun;
   const std::vector<ComparedPoint> points = comparison.points();
-  for (const auto& [path, text] :
-       {std::pair{arguments.csv, &reports::comparison_csv}, {arguments.page, &reports::comparison_page}}) {
-    if (!path.empty() && !write_whole(path, text(points)))
-      return complain(path + " cannot be written", arguments.json, exit_usage);
+  for (const auto& [path, text] : {std::pair{arguments.csv, reports::comparison_csv(points)},
+                                   {arguments.page, reports::comparison_page(*setup, points)}}) {
+    if (!path.empty() && !write_whole(path, text)) return complain(path + " cannot be written", arguments.json, exit_usage);
   }
   if (arguments.json) {
-    print_compared_json(comparison, points, wall.count());
+    print_compared_json(comparison, *setup, points, wall.count());
   } else {
+    fmt::print("{}\n", reports::comparison_header(*setup, points));
     fmt::print("{}\n{} runs in {:.0f} s\n", reports::comparison_table(points), comparison.runs(), wall.count());
-    for (const auto& [run, what] : comparison.failures()) fmt::print("not measured: {}: {}\n", run, what);
+    for (const auto& [run, what] : comparison.failures()) fmt::print("not measured: {}: {}\n", run, printable(what));
+    if (!arguments.page.empty()) fmt::print("page: {}\n", printable(arguments.page));
     if (!comparison.failures().empty()) {
       fmt::print("`squall compare --write DIR` writes the scenarios, `squall run DIR/…` runs one again\n");
     }

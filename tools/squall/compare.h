@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,11 +15,13 @@ struct CompareArguments {
   std::vector<std::string> topics;  // none: one for each 5,000 partitions
   std::vector<std::int64_t> brokers{3};
   std::string seeds = "1..3";
-  std::uint64_t jobs = 0;            // processes at a time; 0: one a core
-  std::string profile = "nvme-10g";  // of hardware: a name, or a file that `squall calibrate` has written
-  std::string csv;                   // a file
-  std::string page;                  // a file
-  std::string write;                 // a folder for the scenarios, which are not run then
+  std::uint64_t jobs = 0;                     // processes at a time; 0: one a core
+  std::string profile = "nvme-10g";           // of hardware: a name, or a file that `squall calibrate` has written
+  std::string csv;                            // a file
+  std::string page;                           // a file
+  std::string write;                          // a folder for the scenarios, which are not run then
+  std::vector<std::string> timeouts;          // KEY=TIME
+  std::optional<std::string> equal_timeouts;  // a time; empty: the default
   bool json = false;
 };
 

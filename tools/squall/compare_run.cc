@@ -31,9 +31,9 @@ void tell_struck(FailoverWatch& watch, Fate fate, const scenarios::Firing& firin
 }  // namespace
 
 int run_compared(const scenarios::GridPoint& point, std::uint64_t seed) {
-  const auto scenario = scenarios::parse_scenario(point.scenario(), point.name() + ".toml", point.name());
+  const auto scenario = point.parsed();
   if (!scenario) {
-    fmt::print("{}\n", scenario.error().to_string());
+    fmt::print("{}\n", scenario.error());
     return exit_harness;
   }
   watch_asserts([](const std::string& what) { fmt::print("{}\n", what); });

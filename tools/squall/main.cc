@@ -97,6 +97,16 @@ void add_compare_options(CLI::App& command, squall::tools::CompareArguments& com
       .add_option("--profile", compare.profile,
                   "what hardware costs: see `squall list profiles`; or what `squall calibrate` wrote")
       ->capture_default_str();
+  command
+      .add_option("--timeout", compare.timeouts,
+                  "KEY=TIME, such as zookeeper.session.timeout.ms=6s or broker.session.timeout.ms=6s; may be repeated")
+      ->delimiter(',');
+  command
+      .add_option_function<std::string>(
+          "--equal-timeouts", [&compare](const std::string& time) { compare.equal_timeouts = time; },
+          "give both modes the same failure-detection timeout (without a value: 9s)")
+      ->expected(0, 1)
+      ->excludes("--timeout");
   command.add_option("--csv", compare.csv, "a file for the numbers");
   command.add_option("--page", compare.page, "an HTML file with plots");
   command.add_option("--write", compare.write, "write the scenarios into this folder, and run nothing");

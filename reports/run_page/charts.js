@@ -70,7 +70,7 @@ function chartConfig(group, end, faults) {
     plugins: [{id: "faultBands", beforeDatasetsDraw: chart => drawFaultBands(chart, faults)}],
     options: {
       animation: false, maintainAspectRatio: false, locale: "en", color: () => themeColor("soft"),
-      layout: {padding: {top: faults.length ? bandLabelRows * bandLabelHeight - 8 : 0}},
+      layout: {padding: {top: faults.length ? bandLabelRows * bandLabelHeight + 2 : 0}},
       interaction: {mode: "index", intersect: false},
       scales: {
         x: {...axis({callback: value => `${Number(value.toFixed(3))} s`, includeBounds: false, maxRotation: 0}), min: begin, max: end},
@@ -101,5 +101,7 @@ function chartsSection(run, faults) {
     });
     return make("div", {class: "card"}, make("h3", {}, title), make("div", {class: "plot"}, canvas));
   });
-  return section("charts", "Charts", make("div", {class: "panels"}, ...cards));
+  cards[0].classList.toggle("wide", cards.length % 2 === 1);
+  const note = `Each step is the rate or the maximum over ${run.series[0].step_s} s; the last may be partial. Shaded bands are faults.`;
+  return section("charts", "Charts", make("p", {class: "soft"}, note), make("div", {class: "panels"}, ...cards));
 }

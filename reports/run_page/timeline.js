@@ -17,10 +17,11 @@ function faultIntervals(run) {
   }));
 }
 
-// Places a caption in the widest of three spaces: before, over or after the intervals. The bounds are percentages.
+// Places a caption after or before the intervals, or over them if that leaves little room. The bounds are percentages.
 function laneCaption(text, from, to) {
   const spaces = [[100 - to, `left:${to}%`], [to - from, `left:${from}%`], [from, `right:${100 - from}%`]];
-  const [width, position] = spaces.sort((a, b) => b[0] - a[0])[0];
+  const needed = 0.9 * text.length;  // about right at the full page width
+  const [width, position] = [spaces[0], spaces[2]].find(([room]) => room >= needed) ?? spaces.sort((a, b) => b[0] - a[0])[0];
   return make("span", {class: "caption", style: `${position};max-width:${width}%`}, plain(text));
 }
 

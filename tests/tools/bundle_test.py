@@ -80,8 +80,9 @@ class BundleTest(unittest.TestCase):
 
     def test_seeds_write_files_for_the_failing_seed_only(self):
         sometimes = PASSING + '[[fault]]\nat = "100ms"\npause = { for = "uniform(1ms, 800ms)" }\n[expect]\nproduce_latency_max = "< 700ms"\n'
-        seed = self.record(1, sometimes, "--seeds", "2..100")["seed"]
-        self.assertGreater(seed, 2)
+        self.scenario.write_text(sometimes)
+        passing = next(seed for seed in range(1, 100) if subprocess.run([PROGRAM, "run", self.scenario, f"--seed={seed}"], capture_output=True, check=False).returncode == 0)
+        self.assertGreater(self.record(1, sometimes, "--seeds", f"{passing}..100")["seed"], passing)
         self.assertEqual(self.report(1, "replay", "b.json")["replay"]["trace"], "matches")
         self.scenario.write_text(PASSING)
         self.assertIn("no seed failed", self.squall(0, "run", "s.toml", "--seeds", "1..2", "--page", "p.html").stdout)

@@ -32,6 +32,7 @@ command_sources = files(
   'squall/replay_source.cc',
   'squall/run.cc',
   'squall/run_output.cc',
+  'squall/seeds_impact.cc',
   'squall/shrink.cc',
   'squall/step_back.cc',
   'squall/trial.cc',

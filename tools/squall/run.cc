@@ -15,6 +15,7 @@
 #include "tools/squall/output_paths.h"
 #include "tools/squall/replay_source.h"
 #include "tools/squall/run_output.h"
+#include "tools/squall/seeds_impact.h"
 #include "tools/squall/step_back.h"
 #include "tools/squall/verify.h"
 
@@ -162,7 +163,7 @@ class Session {
                         arguments_.json, exit_harness, first->result.id);
       }
     }
-    acked_ += first->result.tally.records_acked;
+    impact_.add(seed, first->result.impact);
     return report(*first, many);
   }
 
@@ -178,8 +179,8 @@ class Session {
   void summary(SeedRange seeds, std::chrono::steady_clock::time_point begun) const {
     const std::chrono::duration<double> wall = std::chrono::steady_clock::now() - begun;
     if (arguments_.json) return;
-    fmt::print("{}: passed with every seed from {} to {} ({} records acknowledged, {:.1f} s)\n", printable(scenario_.name),
-               seeds.first, seeds.last, acked_, wall.count());
+    fmt::print("{}: passed with every seed from {} to {} in {:.1f} s; {}\n", printable(scenario_.name), seeds.first, seeds.last,
+               wall.count(), impact_.summary());
     for (const std::string& path : {arguments_.bundle, arguments_.page}) {
       if (!path.empty()) fmt::print("{} was not written, because no seed failed; choose one with --seed\n", printable(path));
     }
@@ -191,7 +192,7 @@ class Session {
   std::optional<Duration> until_;
   std::optional<runtime::EventName> break_on_;
   std::uint64_t break_count_ = 1;
-  std::uint64_t acked_ = 0;
+  SeedsImpact impact_;
 };
 
 std::string nearest_event(const std::string& name) {

@@ -56,8 +56,9 @@ class Atlas {
   // The offset below which a replica of `partition` that is in sync survives a power cut at `now`.
   [[nodiscard]] std::int64_t promised(const PartitionHistory& partition, Instant now) const;
 
-  // `leader` has been elected for the partition, and has not served as such yet.
-  void leads(PartitionId partition, NodeId leader, Instant now);
+  // `leader` has been elected for the partition, and has not served as such yet. `unclean` is what the leader itself was told:
+  // in ZooKeeper mode the view does not show it.
+  void leads(PartitionId partition, NodeId leader, Instant now, bool unclean = false);
   // Takes note of who is in sync again. Called often.
   void look(Instant now);
   // Whether a fault of this harm would take the last clean copy of acknowledged records with it, or a majority's metadata.

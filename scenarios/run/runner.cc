@@ -132,7 +132,8 @@ class Runner {
     if (!partition) return;
     const std::optional<PartitionId> declared = declared_.get(partition->topic, partition->partition);
     if (!declared) return;
-    run_.atlas.leads(*declared, NodeId{static_cast<std::int32_t>(event.number("leader").value_or(-1))}, run_.now());
+    run_.atlas.leads(*declared, NodeId{static_cast<std::int32_t>(event.number("leader").value_or(-1))}, run_.now(),
+                     event.number("unclean") == 1);
   }
 
   void stop() {

@@ -118,6 +118,7 @@ bool Partition::begin_epoch(const EpochBegin& begin) {
     reached<"broker: a leader is started again in its own epoch">();
     return true;
   }
+  const LeaderEpoch last_epoch = log_->latest_epoch();
   if (!log_->assign_epoch_start(begin.epoch, begin.start)) {
     fail();
     return false;
@@ -127,6 +128,7 @@ bool Partition::begin_epoch(const EpochBegin& begin) {
                                           {"epoch", begin.epoch.value()},
                                           {"topic_id", topic_id_.to_string()},
                                           {"log_end", begin.start.value()},
+                                          {"last_epoch", last_epoch.value()},
                                           {"unclean", core_.registration().recovery == RecoveryState::recovering ? 1 : 0}});
   return true;
 }

@@ -14,7 +14,7 @@ constexpr std::array every_event{
 
 struct Fields {
   EventName event;
-  std::array<std::string_view, 6> names;  // those behind the last are empty
+  std::array<std::string_view, 7> names;  // those behind the last are empty
 };
 
 constexpr std::array every_fields{
@@ -44,7 +44,7 @@ constexpr std::array every_fields{
     Fields{EventName::client_retried, {"topic", "partition", "records", "attempt", "error"}},
     Fields{EventName::listener_opened, {"host", "port"}},
     Fields{EventName::controller_elected, {"epoch"}},
-    Fields{EventName::leader_elected, {"partition", "leader", "epoch", "topic_id", "log_end", "unclean"}},
+    Fields{EventName::leader_elected, {"partition", "leader", "epoch", "topic_id", "log_end", "last_epoch", "unclean"}},
     Fields{EventName::isr_shrunk, {"partition", "leader", "epoch", "in_sync"}},
     Fields{EventName::isr_expanded, {"partition", "leader", "epoch", "in_sync"}},
     Fields{EventName::checkpoint_ignored, {"partition", "dir", "file", "at", "reason"}},

@@ -106,7 +106,9 @@ void ConsumerMeter::sample(Instant now, bool faults_began) {
     member.lag.keep_max(lag);
   }
   for (auto& [name, cursor] : cursors_) {
-    const bool responded = cursor.responses_now > cursor.responses;
+    // A deposed leader, or one whose high watermark is stuck, responds without the records that wait.
+    const bool was_starved = std::exchange(cursor.starved, cursor.partition->acked_end > cursor.received_end);
+    const bool responded = cursor.responses_now > cursor.responses && !(was_starved && cursor.starved);
     cursor.responses = std::exchange(cursor.responses_now, 0);
     if (responded || (!cursor.served && faults_began && now >= cursor.subscription.start)) serve(cursor, now);
   }

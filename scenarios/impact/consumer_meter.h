@@ -68,6 +68,7 @@ class ConsumerMeter {
     std::optional<Instant> served{};  // the last response
     std::uint64_t responses = 0;      // of all members, at the last sample
     std::uint64_t responses_now = 0;
+    bool starved = false;  // acknowledged records waited at the last sample
     Lag lag{};
   };
 

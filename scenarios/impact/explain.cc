@@ -113,7 +113,10 @@ Explanation explain_violation(const Finding& finding, const Impact& impact, cons
       std::ranges::find_if(impact.partitions, [&](const auto& one) { return mentions(what, with_dashes(one.partition)); });
   if (query.subjects.empty()) query.subjects.insert("cluster");
   const std::string subject = partition != impact.partitions.end() ? partition->partition : *query.subjects.begin();
-  return chains.build(subject, query, {finding.at, "violation", {}, finding.what});
+  std::string text = finding.what;
+  if (finding.check == "stays_available" && !impact.errors.empty())
+    text += "; most frequent client error: " + impact.errors.front().name;
+  return chains.build(subject, query, {finding.at, "violation", {}, text});
 }
 
 }  // namespace

@@ -20,6 +20,7 @@ class Journal {
   };
   static constexpr std::size_t entries_max = 50'000;  // the oldest are dropped
 
+  void add(std::string subject, ExplanationStep step);
   void event(const sim::ProductEvent& event);
   // A member left because it did not poll in time. The coordinator only sees it leave or expire, by `noticed_by`.
   void poll_timeout(const std::string& group, ExplanationStep step, Instant noticed_by);
@@ -28,7 +29,6 @@ class Journal {
   [[nodiscard]] const std::vector<RebalanceCount>& rebalances() const { return rebalances_; }
 
  private:
-  void add(std::string subject, ExplanationStep step);
   void rebalance(const sim::ProductEvent& event);
 
   std::deque<Entry> entries_;

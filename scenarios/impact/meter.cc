@@ -63,7 +63,12 @@ void ImpactMeter::start() {
 void ImpactMeter::event(const sim::ProductEvent& event) {
   using enum runtime::EventName;
   switch (event.name) {
+    case records_appended:
     case high_watermark_moved: return replica_event(event);
+    case isr_shrunk:
+    case isr_expanded:
+      if (journal_isr(event)) return;
+      break;
     case leader_elected:
     case log_truncated:
     case log_recovered:
@@ -91,11 +96,16 @@ void ImpactMeter::replica_event(const sim::ProductEvent& event) {
       break;
     case log_start_moved: partition.log_start = std::max(partition.log_start, offset()); break;
     case leader_elected: elected(partition, broker, event); break;
-    case log_truncated: ledger.shortened(broker, offset(), true, event.at); break;
-    case log_recovered: ledger.shortened(broker, offset(), false, event.at); break;
-    default: ledger.shortened(broker, 0, false, event.at);
+    case records_appended:
+      ledger.log_ends(broker, offset(), event.at);  // a wiped log has no event of its own
+      ledger.log_ends(broker, std::get<std::int64_t>(event.fields[2].value) + 1, event.at);
+      break;
+    case log_removed: ledger.log_ends(broker, 0, event.at); break;
+    default: ledger.log_ends(broker, offset(), event.at);
   }
-  if (ledger.lost() > lost_before) check_loss();
+  if (ledger.lost() == lost_before) return;
+  partition.acked_end = 0;
+  check_loss();
 }
 
 void ImpactMeter::elected(MeteredPartition& partition, NodeId leader, const sim::ProductEvent& event) {
@@ -103,13 +113,35 @@ void ImpactMeter::elected(MeteredPartition& partition, NodeId leader, const sim:
   const std::int64_t epoch = event.number("epoch").value_or(0);
   const std::int64_t start = event.number("log_end").value_or(0);
   // A lagging broker may take up an epoch that is already over. A broker that lost its metadata starts from a low one.
-  if (topic_id == partition.topic_id && epoch < partition.leader_epoch && leader != partition.ledger.leader()) return;
+  const bool is_current =
+      topic_id != partition.topic_id || epoch >= partition.leader_epoch || leader == partition.ledger.leader();
+  partition.ledger.elected(
+      {event.at, leader, epoch, start, event.number("last_epoch").value_or(-1), event.number("unclean") == 1}, is_current,
+      partition.log_start);
+  if (!is_current) return;
+  if (epoch > 0) (void)journal_isr(event);
   partition.topic_id = topic_id;
   partition.leader_epoch = epoch;
-  partition.ledger.elected({event.at, leader, start, event.number("unclean") == 1}, partition.log_start);
+  partition.acked_end = std::min(partition.acked_end, start);
   partition.commits.truncate(start);
   partition.log_start = std::min(partition.log_start, start);
   for (ConsumerMeter& one : consumers_) one.truncated({partition.topic, PartitionIndex{partition.index}}, start);
+}
+
+bool ImpactMeter::journal_isr(const sim::ProductEvent& event) {
+  const auto found = by_directory_.find(event.text("partition").value_or(""));
+  if (found == by_directory_.end()) return false;
+  const auto view = run_.view->partition(found->second->topic, found->second->index);
+  if (!view || view->leader_epoch.value() != event.number("epoch")) return false;
+  if (event.number("in_sync").value_or(std::ssize(view->in_sync)) != std::ssize(view->in_sync)) return false;
+  std::vector<std::int32_t> isr;
+  for (const NodeId one : view->in_sync) isr.push_back(one.value());
+  std::ranges::sort(isr);
+  if (std::exchange(found->second->isr, isr) == isr) return true;
+  journal_.add(found->first,
+               {event.at, "isr", std::string{event.node_name},
+                fmt::format("ISR becomes [{}], {} of {} replicas", fmt::join(isr, ", "), isr.size(), view->replicas.size())});
+  return true;
 }
 
 void ImpactMeter::sample(SeriesSet& series) {
@@ -143,6 +175,7 @@ void ImpactMeter::sent(const Stream& stream) {
 void ImpactMeter::acknowledged(const Stream& stream, std::uint64_t sequence, std::int64_t bytes, const Acknowledgement& ack) {
   std::vector<RecordLedger::Record>& records = stream.sender->records;
   stream.partition->ledger.acknowledged(records[sequence], ack);
+  stream.partition->acked_end = ack.offset + 1;
   stream.sender->outages.acknowledged(ack.at, sequence + 1 < records.size() ? records[sequence + 1].sent : ack.at);
   recent_latency_ = std::max(recent_latency_, ack.at - records[sequence].sent);
   for (Load* const load : {&stream.partition->load, &broker_load_[ack.broker]}) {

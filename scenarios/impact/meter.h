@@ -65,6 +65,8 @@ class ImpactMeter {
 
   [[nodiscard]] MeteredPartition* find(PartitionId id) const { return id < by_id_.size() ? by_id_[id] : nullptr; }
   [[nodiscard]] ConsumerMeter& add_consumer(const WorkloadPlan& workload);
+  // Events give only the size of the ISR. Returns false if the metadata does not name its members yet.
+  [[nodiscard]] bool journal_isr(const sim::ProductEvent& event);
   void replica_event(const sim::ProductEvent& event);
   void elected(MeteredPartition& partition, NodeId leader, const sim::ProductEvent& event);
 

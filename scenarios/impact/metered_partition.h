@@ -47,7 +47,9 @@ struct MeteredPartition {
   CommitTimes commits{};
   std::string topic_id{};
   std::int64_t leader_epoch = -1;
-  std::int64_t log_start = 0;  // the highest of any replica
+  std::vector<std::int32_t> isr{};  // as last written to the journal
+  std::int64_t log_start = 0;       // the highest of any replica
+  std::int64_t acked_end = 0;       // after the latest acknowledged record that was not truncated
   Load load{};
   Lag lag{};  // the highest of any consumer
   OutageLog read_outages{};

@@ -19,12 +19,32 @@ void RecordLedger::acknowledged(Record& record, const Acknowledgement& ack) {
   record.broker = ack.broker;
   record.may_have_copy = ack.may_have_copy;
   acked_end_ = std::max(acked_end_, ack.offset + 1);
+  if (ack.offset < 0) return;
+  const Lineage::Index acked_in = lineage_.latest_of(ack.broker);
+  record.writer = lineage_.writer(acked_in, ack.offset);
+  if (!lacks(lineage_.current(), record)) return;
   // A deposed leader acknowledges offsets that its successors give to other records.
-  for (std::size_t at = elections_.size(); at > 0 && elections_[at - 1].leader != ack.broker; --at) {
-    if (elections_[at - 1].start > ack.offset) continue;
-    record.orphaned_by = static_cast<std::int32_t>(at - 1);
-    has_orphans_ = true;
-  }
+  Lineage::Index successor = std::min(acked_in + 1, lineage_.current());
+  while (!lacks(successor, record)) ++successor;
+  orphan(record, successor, replica(ack.broker).bit, ack.at);
+}
+
+RecordLedger::Replica& RecordLedger::replica(NodeId broker) {
+  const auto found = std::ranges::find(replicas_, broker, &Replica::broker);
+  return found != replicas_.end() ? *found : replicas_.emplace_back(Replica{broker, std::uint64_t{1} << replicas_.size() % 64});
+}
+
+bool RecordLedger::lacks(Lineage::Index election, const Record& record) const {
+  if (record.writer == Lineage::none) return false;
+  const Lineage::Index writer = lineage_.writer(election, record.offset);
+  return writer != Lineage::none && writer != record.writer;
+}
+
+void RecordLedger::orphan(Record& record, Lineage::Index election, std::uint64_t holders, Instant now) {
+  if (record.orphaned_by == Lineage::none) record.orphaned_by = election;
+  record.holders = holders;
+  if (holders == 0) return mark_lost(record, now);
+  has_orphans_ = true;
 }
 
 const RecordLedger::Sender* RecordLedger::read(std::uint16_t client, std::uint64_t sequence, std::int64_t offset,
@@ -38,36 +58,39 @@ const RecordLedger::Sender* RecordLedger::read(std::uint16_t client, std::uint64
   return &found->second;
 }
 
-void RecordLedger::elected(const LeaderChange& election, std::int64_t log_start) {
-  const auto index = static_cast<std::int32_t>(elections_.size());
-  elections_.push_back(election);
-  if (election.start >= acked_end_ && !has_orphans_) return;
+void RecordLedger::elected(const LeaderChange& election, bool is_current, std::int64_t log_start) {
+  log_ends(election.leader, election.start, election.at);
+  const Lineage::Index before = lineage_.current();
+  lineage_.add(election, is_current);
+  const Lineage::Index current = lineage_.current();
+  const bool has_everything = lineage_.writer(current, acked_end_ - 1) == lineage_.writer(before, acked_end_ - 1);
+  if (!is_current || is_fully_read() || (has_everything && !has_orphans_)) return;
   has_orphans_ = false;
+  const std::uint64_t others = ~replica(election.leader).bit;
   for (auto& [client, sender] : senders_) {
     for (Record& record : sender.records) {
       if (record.offset < 0 || record.lost_in >= 0) continue;
-      record.deleted |= record.offset < log_start && record.orphaned_by < 0;
+      const bool was_orphan = record.orphaned_by != Lineage::none;
+      record.deleted |= record.offset < log_start && !was_orphan;
       if (record.deleted) continue;
-      const bool own = record.broker == election.leader;
-      if (record.offset >= election.start) {
-        if (record.orphaned_by < 0) record.orphaned_by = index;
-        if (own || record.dropped) mark_lost(record, election.at);
-      } else if (own && !record.dropped) {
-        record.orphaned_by = -1;
+      if (lineage_.writer(current, record.offset) == record.writer) {
+        record.orphaned_by = Lineage::none;
+      } else if (was_orphan || lacks(current, record)) {
+        std::uint64_t long_enough = 0;
+        for (const Replica& one : replicas_) long_enough |= one.end > record.offset ? one.bit : 0;
+        orphan(record, current, (was_orphan ? record.holders : long_enough) & others, election.at);
       }
-      has_orphans_ |= record.orphaned_by >= 0 && record.lost_in < 0;
     }
   }
 }
 
-void RecordLedger::shortened(NodeId broker, std::int64_t end, bool diverged, Instant now) {
-  if (end >= acked_end_) return;
+void RecordLedger::log_ends(NodeId broker, std::int64_t end, Instant now) {
+  Replica& holder = replica(broker);
+  if (end >= std::exchange(holder.end, end) || !has_orphans_) return;
   for (auto& [client, sender] : senders_) {
     for (Record& record : sender.records) {
-      if (record.broker != broker || record.offset < end || record.lost_in >= 0 || record.deleted) continue;
-      // What a broker truncates after it has dropped the record may be another record at the same offset.
-      if ((diverged && !record.dropped) || record.orphaned_by >= 0) mark_lost(record, now);
-      record.dropped = true;
+      if (record.orphaned_by == Lineage::none || record.lost_in >= 0 || record.offset < end) continue;
+      orphan(record, record.orphaned_by, record.holders & ~holder.bit, now);
     }
   }
 }
@@ -83,7 +106,8 @@ bool RecordLedger::counts_as_lost(const Record& record) const {
 }
 
 void RecordLedger::fully_read(std::int64_t log_start, Instant now) {
-  final_start_ = log_start;
+  fully_read_ = true;
+  has_orphans_ = false;
   lost_ = 0;
   for (auto& [client, sender] : senders_) {
     bool past_log_start = log_start == 0;  // places records that have no offset
@@ -104,13 +128,10 @@ void RecordLedger::fully_read(std::int64_t log_start, Instant now) {
 }
 
 std::optional<LeaderChange> RecordLedger::election_without(const Record& record) const {
-  if (record.orphaned_by >= 0) return elections_[static_cast<std::size_t>(record.orphaned_by)];
-  // A leader with a longer log of other records, or one that was elected while the acknowledgement was in flight.
-  const Instant detected = detections_[static_cast<std::size_t>(record.lost_in)];
-  const auto found = std::ranges::find_if(elections_, [&](const LeaderChange& one) {
-    return one.at <= detected && (one.at > record.acked ? one.unclean : one.at > record.sent && one.start <= record.offset);
-  });
-  return found == elections_.end() ? std::nullopt : std::optional{*found};
+  if (record.orphaned_by != Lineage::none) return lineage_[record.orphaned_by];
+  // Its broker may have been elected again while the acknowledgement was in flight.
+  if (record.writer != Lineage::none && lineage_[record.writer].at > record.sent) return lineage_[record.writer];
+  return std::nullopt;
 }
 
 std::vector<LostRange> RecordLedger::lost_ranges() const {

@@ -1,8 +1,8 @@
 // The fate of every record that a workload sent to one partition. Unlike the history of the checks, it waives nothing.
 //
 // A record is lost if it was acknowledged, is missing from the final read, and was not deleted on purpose. Most losses are
-// known earlier, from two facts: the leader's log lacks the record (it is *orphaned*), and the broker that acknowledged it has
-// *dropped* it. An orphan alone is not lost, because that broker may be elected again. The final read overrules both.
+// known earlier. A record is *orphaned* while the leader's log lacks it. It can come back as long as a replica that holds it
+// may be elected, and is lost when the last of those has dropped it. The final read overrules this early account.
 #pragma once
 
 #include <cstdint>
@@ -12,18 +12,12 @@
 #include <vector>
 
 #include "base/types.h"
+#include "scenarios/impact/lineage.h"
 #include "scenarios/impact/write_outages.h"
 
 namespace squall::scenarios {
 
 enum class AcksMode : std::uint8_t { none, leader, all };
-
-struct LeaderChange {
-  Instant at;
-  NodeId leader;
-  std::int64_t start = 0;  // the end of the new leader's log
-  bool unclean = false;
-};
 
 struct Acknowledgement {
   Instant at;
@@ -48,10 +42,11 @@ class RecordLedger {
     Instant acked = end_of_time;
     std::int64_t offset = -1;       // as acknowledged
     std::int64_t read_offset = -1;  // where it was first read
+    std::uint64_t holders = 0;      // of an orphan: one bit for each replica that may have it
     NodeId broker = no_node;
-    std::int32_t orphaned_by = -1;  // index of the election
-    std::int32_t lost_in = -1;      // index of the detection time
-    bool dropped = false;
+    Lineage::Index writer = Lineage::none;
+    Lineage::Index orphaned_by = Lineage::none;
+    std::int32_t lost_in = -1;  // index of the detection time
     bool deleted = false;
     bool may_have_copy = false;
     bool in_final_read = false;
@@ -74,12 +69,14 @@ class RecordLedger {
 
   // ---- brokers ----
   // Records below `log_start` were deleted on purpose, and cannot be lost any more.
-  void elected(const LeaderChange& election, std::int64_t log_start);
-  // The broker's log ends at `end` now. `diverged`: the leader's log lacks what was removed, too.
-  void shortened(NodeId broker, std::int64_t end, bool diverged, Instant now);
+  void elected(const LeaderChange& election, bool is_current, std::int64_t log_start);
+  // The broker's log ends at `end` now.
+  void log_ends(NodeId broker, std::int64_t end, Instant now);
 
-  [[nodiscard]] NodeId leader() const { return elections_.empty() ? no_node : elections_.back().leader; }
-  [[nodiscard]] bool is_fully_read() const { return final_start_.has_value(); }
+  [[nodiscard]] NodeId leader() const {
+    return lineage_.current() == Lineage::none ? no_node : lineage_[lineage_.current()].leader;
+  }
+  [[nodiscard]] bool is_fully_read() const { return fully_read_; }
   [[nodiscard]] std::int64_t lost() const { return lost_; }
   [[nodiscard]] std::int64_t duplicated() const { return std::ssize(extra_copies_); }
   // Records without an offset that nobody read: they were either lost or deleted.
@@ -89,19 +86,29 @@ class RecordLedger {
   [[nodiscard]] const std::map<std::uint16_t, Sender>& senders() const { return senders_; }
 
  private:
+  struct Replica {
+    NodeId broker;
+    std::uint64_t bit;
+    std::int64_t end = 0;
+  };
+
+  [[nodiscard]] Replica& replica(NodeId broker);
+  [[nodiscard]] bool lacks(Lineage::Index election, const Record& record) const;
+  void orphan(Record& record, Lineage::Index election, std::uint64_t holders, Instant now);
   void mark_lost(Record& record, Instant now);
   [[nodiscard]] bool counts_as_lost(const Record& record) const;
   [[nodiscard]] std::optional<LeaderChange> election_without(const Record& record) const;
 
   std::map<std::uint16_t, Sender> senders_;
-  std::vector<LeaderChange> elections_;
+  Lineage lineage_;
+  std::vector<Replica> replicas_;
   std::vector<Instant> detections_;
   std::set<std::tuple<std::uint16_t, std::uint64_t, std::int64_t>> extra_copies_;  // client, sequence, offset
   std::int64_t acked_end_ = 0;                                                     // above every acknowledged offset
   bool has_orphans_ = false;
   std::int64_t lost_ = 0;
   std::int64_t undecided_ = 0;
-  std::optional<std::int64_t> final_start_;
+  bool fully_read_ = false;
 };
 
 }  // namespace squall::scenarios

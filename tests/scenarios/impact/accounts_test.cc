@@ -14,10 +14,14 @@ constexpr NodeId broker_b{2};
 // Broker A leads, and has acknowledged offsets 0 to 9 with acks=1.
 struct RecordLedgerTest : testing::Test {
   RecordLedgerTest() {
-    ledger.elected({Instant{}, broker_a, 0, false}, 0);
+    ledger.elected({Instant{}, broker_a}, true, 0);
     for (std::int64_t offset = 0; offset < 10; ++offset) write({Instant{1s}, broker_a, offset, false});
   }
+  void elect_b(std::int64_t log_end) {
+    ledger.elected({.at = Instant{2s}, .leader = broker_b, .epoch = 1, .start = log_end, .last_epoch = 0}, true, 0);
+  }
   void write(const Acknowledgement& ack) {
+    ledger.log_ends(ack.broker, ack.offset + 1, ack.at);
     auto& records = ledger.sender(0, AcksMode::leader, {}).records;
     records.push_back({.sent = ack.at});
     ledger.acknowledged(records.back(), ack);
@@ -30,10 +34,10 @@ struct RecordLedgerTest : testing::Test {
 };
 
 TEST_F(RecordLedgerTest, OrphansAreLostWhenTheirBrokerTruncates) {
-  ledger.elected({Instant{2s}, broker_b, 6, false}, 0);
+  elect_b(6);
   write({Instant{3s}, broker_a, 10, false});
   EXPECT_EQ(ledger.lost(), 0);
-  ledger.shortened(broker_a, 6, true, Instant{4s});
+  ledger.log_ends(broker_a, 6, Instant{4s});
   const auto ranges = ledger.lost_ranges();
   ASSERT_EQ(ranges.size(), 1U);
   EXPECT_EQ(ranges[0].loss.first_offset, 6);
@@ -43,20 +47,23 @@ TEST_F(RecordLedgerTest, OrphansAreLostWhenTheirBrokerTruncates) {
 }
 
 TEST_F(RecordLedgerTest, OrphansSurviveIfTheirBrokerIsElectedAgain) {
-  ledger.elected({Instant{2s}, broker_b, 6, false}, 0);
-  ledger.elected({Instant{3s}, broker_a, 10, true}, 0);
+  elect_b(6);
+  write({Instant{2s}, broker_b, 6, false});
+  ledger.elected({.at = Instant{3s}, .leader = broker_a, .epoch = 2, .start = 10, .last_epoch = 0, .unclean = true}, true, 0);
   read_finally(10, 10);
-  EXPECT_EQ(ledger.lost(), 0);
+  ASSERT_EQ(ledger.lost(), 1);
+  EXPECT_EQ(ledger.lost_ranges()[0].acked_by, broker_b);
+  EXPECT_EQ(cause_of(ledger.lost_ranges()[0], {}), LossCause::unclean_election);
 }
 
 TEST_F(RecordLedgerTest, ShortRecoveryLosesNothingThatTheLeaderHas) {
-  ledger.elected({Instant{2s}, broker_b, 10, false}, 0);
-  ledger.shortened(broker_a, 3, false, Instant{3s});
+  elect_b(10);
+  ledger.log_ends(broker_a, 3, Instant{3s});
   EXPECT_EQ(ledger.lost(), 0);
 }
 
 TEST_F(RecordLedgerTest, RetentionIsNoLossAndHidesNone) {
-  ledger.elected({Instant{2s}, broker_b, 6, false}, 0);
+  elect_b(6);
   read_finally(20, 20);
   EXPECT_EQ(ledger.lost(), 4);
 }

@@ -68,7 +68,8 @@ class Incidents(unittest.TestCase):
         self.assertGreater(impact["latency_by_acks"][0]["produce"]["p50_s"], 0)
         self.assertIn("acknowledged_survive", impact["waived"][0]["checks"])
         kinds = [step["kind"] for step in result["explanations"][0]["steps"]]
-        self.assertEqual([kind for kind in kinds if kind != "isr"], ["fault", "election", "truncation", "loss"])
+        self.assertEqual(kinds, ["fault", "isr", "election", "truncation", "loss"])
+        self.assertAlmostEqual(impact["read_outage_s"], 16, delta=1)
         self.assertIn("\npassed, with permitted loss: 3208 of 5002 acknowledged records lost", self.text(ACKS1))
 
     def test_unclean_election_is_named_as_the_cause(self):

@@ -3,8 +3,11 @@
 #include <fmt/format.h>
 #include <sqlite3.h>
 
+#include <filesystem>
 #include <utility>
 
+#include "reports/failure_groups.h"
+#include "reports/impact_schema.h"
 #include "reports/schema.h"
 
 namespace squall::reports {
@@ -25,12 +28,40 @@ std::expected<void, std::string> write_ahead(sqlite3* connection) {
   }
 }
 
+bool is_supported(std::int64_t version) { return version >= oldest_schema_version && version <= schema_version; }
+
+std::string unsupported(std::int64_t version) {
+  return fmt::format("has schema version {}, and this build reads versions {} to {}", version, oldest_schema_version,
+                     schema_version);
+}
+
+std::int64_t version_of(sqlite3* connection, std::string_view schema) {
+  Statement version{connection, fmt::format("PRAGMA {}.user_version", schema)};
+  return version.step().value_or(false) ? version.integer(0) : 0;
+}
+
+// After an error the caller closes the connection, which rolls the transaction back.
+std::expected<void, std::string> create_or_upgrade(sqlite3* connection) {
+  if (auto begun = execute(connection, "PRAGMA synchronous = NORMAL; BEGIN IMMEDIATE"); !begun) return begun;
+  // Read under the write lock: another sweep may just have upgraded the file.
+  const std::string upgrade = version_of(connection, "main") < 4 ? upgrade_to_version_4_sql() : "";
+  const std::string sql = fmt::format("PRAGMA application_id = {}; PRAGMA user_version = {}; {} {} COMMIT;", application_id,
+                                      schema_version, schema_sql, upgrade);
+  return execute(connection, sql.c_str());
+}
+
+void message_pattern_function(sqlite3_context* context, int /*count*/, sqlite3_value** arguments) {
+  const auto* text = reinterpret_cast<const char*>(sqlite3_value_text(arguments[0]));
+  sqlite3_result_text(context, sqlite3_mprintf("%s", message_pattern(text == nullptr ? "" : text).c_str()), -1, sqlite3_free);
+}
+
 }  // namespace
 
 struct Database::Statements {
   explicit Statements(sqlite3* connection)
       : find{connection,
-             "SELECT verdict, wall_s, virtual_s, COALESCE(finding.\"check\", 'gate'), COALESCE(finding.what, gate.what, '') "
+             "SELECT verdict, wall_s, virtual_s, COALESCE(finding.\"check\", 'gate'), COALESCE(finding.what, gate.what, ''), "
+             "run.run "
              "FROM run LEFT JOIN finding ON finding.run = run.run AND finding.nth = 0 "
              "LEFT JOIN gate ON gate.run = run.run AND gate.nth = 0 WHERE id = ?1 AND program = ?2"},
         branches{connection, "SELECT id FROM run WHERE id > ?1 AND id < ?2 AND program = ?3 AND id LIKE '%' || ?4 ORDER BY id"},
@@ -55,7 +86,16 @@ struct Database::Statements {
         series{connection, insert_series_sql},
         moments{connection, insert_moments_sql},
         messages{connection, insert_messages_sql},
-        states{connection, insert_states_sql} {}
+        states{connection, insert_states_sql},
+        bundle{connection, "INSERT OR IGNORE INTO bundle VALUES (?2, ?1)"},
+        impact{connection, insert_impact_sql()},
+        explanations{connection, insert_explanations_sql},
+        steps{connection, insert_explanation_steps_sql} {
+    for (const ImpactList& list : impact_lists()) {
+      arrays.emplace_back(fmt::format("\"{}\":[]", list.key), Statement{connection, insert_list_sql(list)});
+    }
+    arrays.emplace_back(R"("notes":[])", Statement{connection, insert_notes_sql});
+  }
   Statement find;
   Statement branches;
   Statement run;
@@ -74,6 +114,12 @@ struct Database::Statements {
   Statement moments;
   Statement messages;
   Statement states;
+  Statement bundle;
+  Statement impact;
+  Statement explanations;
+  Statement steps;
+  // For each array in `impact`: its JSON text when it is empty, and the statement that stores it.
+  std::vector<std::pair<std::string, Statement>> arrays;
 };
 
 Database::Database(std::string path, std::string program, Connection connection)
@@ -110,15 +156,18 @@ std::expected<Database, std::string> Database::open(const std::string& path, std
     return std::unexpected(fmt::format("{}: {}; name another file", path, why));
   };
   if (!ours && version.integer(2) > 0) return not_this_one("is a database of something else");
-  if (ours && version.integer(0) != schema_version) {
-    return not_this_one(fmt::format("has schema {}, and this program knows {}", version.integer(0), schema_version));
-  }
+  if (ours && !is_supported(version.integer(0))) return not_this_one(unsupported(version.integer(0)));
+  const bool is_old = ours && version.integer(0) < schema_version;
   version.reset();
-  if (const auto changed = write_ahead(opened); !changed) return wrong(changed.error());
-  const std::string prepare =
-      fmt::format("PRAGMA synchronous = NORMAL; BEGIN; PRAGMA application_id = {}; PRAGMA user_version = {}; {} COMMIT;",
-                  application_id, schema_version, schema_sql);
-  if (const auto made = execute(opened, prepare.c_str()); !made) return wrong(made.error());
+  auto ready = write_ahead(opened);
+  if (ready) ready = create_or_upgrade(opened);
+  if (!ready && is_old) {
+    return not_this_one(
+        fmt::format("cannot be upgraded to version {} ({}), and keeps its contents", schema_version, ready.error()));
+  }
+  if (!ready) return wrong(ready.error());
+  sqlite3_create_function(opened, "message_pattern", 1, SQLITE_UTF8 | SQLITE_DETERMINISTIC, nullptr, message_pattern_function,
+                          nullptr, nullptr);
   if (!program.empty()) {
     Statement known{opened,
                     "INSERT INTO program VALUES (?1, NULLIF(?2, ''), strftime('%Y-%m-%dT%H:%M:%SZ', 'now')) "
@@ -134,7 +183,7 @@ std::expected<std::optional<RunRow>, std::string> Database::find(const RunKey& k
   if (!row) return std::unexpected(told(row.error()));
   std::optional<RunRow> found;
   if (*row) {
-    found = RunRow{key, find.text(0), find.real(1), find.real(2), {}, {}};
+    found = RunRow{key, find.text(0), find.real(1), find.real(2), {}, {}, find.integer(5)};
     if (!found->held()) {
       found->check = find.text(3);
       found->what = find.text(4);
@@ -175,14 +224,15 @@ std::expected<void, std::string> Database::begin() {
   return {};
 }
 
-std::expected<void, std::string> Database::add(const RunKey& key, std::string_view json, bool timeline) {
+std::expected<void, std::string> Database::add(const RunKey& key, std::string_view json, bool timeline,
+                                               std::string_view bundle) {
   if (auto begun = begin(); !begun) return begun;
   // From here on nobody else writes.
   const auto known = find(key);
   if (!known) return std::unexpected(known.error());
   if (*known) return {};
   if (auto made = execute(connection_.get(), "SAVEPOINT one"); !made) return std::unexpected(told(made.error()));
-  if (auto added = add_rows(key, json, timeline); !added) {
+  if (auto added = add_rows(key, json, timeline, bundle); !added) {
     (void)execute(connection_.get(), "ROLLBACK TO one; RELEASE one");
     knows_points_ = false;
     return std::unexpected(told(added.error()));
@@ -191,16 +241,22 @@ std::expected<void, std::string> Database::add(const RunKey& key, std::string_vi
   return {};
 }
 
-std::expected<void, std::string> Database::add_rows(const RunKey& key, std::string_view said, bool timeline) {
+std::expected<void, std::string> Database::add_rows(const RunKey& key, std::string_view said, bool timeline,
+                                                    std::string_view bundle) {
   // The course of a run that held is not kept. It stands last, and each statement would read it anew.
   const bool held = said.starts_with(R"({"verdict":"held")");
   const bool keeps_course = timeline || !held;
-  const std::size_t course = keeps_course ? std::string_view::npos : said.find(R"(,"series":)");
+  std::size_t course = keeps_course ? std::string_view::npos : said.find(R"(,"series":)");
+  for (const std::string_view needed : {R"(,"impact":)", R"(,"explanations":)"}) {
+    if (said.find(needed, course) != std::string_view::npos) course = std::string_view::npos;
+  }
   const std::string whole = course == std::string_view::npos ? std::string{said} : std::string{said.substr(0, course)} + '}';
   Statement& split = statements_->split.bind(1, whole);
   if (const auto row = split.step(); !row) return std::unexpected(row.error());
   const std::string json = split.text(0);
   const std::string points = split.text(1);
+  const std::string impact = split.text(2);
+  const std::string explanations = split.text(3);
   split.reset();
   statements_->run.bind(1, json)
       .bind(2, key.id)
@@ -209,6 +265,10 @@ std::expected<void, std::string> Database::add_rows(const RunKey& key, std::stri
       .bind(5, static_cast<std::int64_t>(key.seed));
   if (auto added = statements_->run.run(); !added) return added;
   const std::int64_t run = sqlite3_last_insert_rowid(connection_.get());
+  if (auto added = add_impact(run, impact, explanations); !added) return added;
+  if (!bundle.empty()) {
+    if (auto added = statements_->bundle.bind(1, bundle).bind(2, run).run(); !added) return added;
+  }
   if (auto cleared = statements_->clear.run(); !cleared) return cleared;
   // A program names all its marked places with each run: once is enough.
   statements_->numbers.bind(1, json).bind(2, points).bind(3, std::int64_t{knows_points_ ? 0 : 1});
@@ -228,6 +288,30 @@ std::expected<void, std::string> Database::add_rows(const RunKey& key, std::stri
   for (Statement* one : {&statements_->moments, &statements_->messages, &statements_->states, &statements_->series}) {
     if (auto added = one->bind(1, json).bind(2, run).run(); !added) return added;
   }
+  return {};
+}
+
+std::expected<void, std::string> Database::add_impact(std::int64_t run, std::string_view impact,
+                                                      std::string_view explanations) {
+  if (!impact.empty()) {
+    if (auto added = statements_->impact.bind(1, impact).bind(2, run).run(); !added) return added;
+    for (auto& [when_empty, insert] : statements_->arrays) {
+      if (impact.contains(when_empty)) continue;  // cheaper than parsing the object again
+      if (auto added = insert.bind(1, impact).bind(2, run).run(); !added) return added;
+    }
+  }
+  if (explanations.empty() || explanations == "[]") return {};
+  if (auto added = statements_->explanations.bind(1, explanations).bind(2, run).run(); !added) return added;
+  return statements_->steps.bind(1, explanations).bind(2, run).run();
+}
+
+std::expected<void, std::string> Database::add_bundle(std::int64_t run, std::string_view bundle) {
+  return write(statements_->bundle.bind(1, bundle).bind(2, run));
+}
+
+std::expected<void, std::string> Database::write(Statement& statement) {
+  if (auto begun = begin(); !begun) return begun;
+  if (auto written = statement.run(); !written) return std::unexpected(told(written.error()));
   return {};
 }
 
@@ -252,13 +336,18 @@ std::expected<void, std::string> Database::merge(const std::string& path) {
   if (attached) attached = readable();
   if (!attached) {
     (void)execute(connection_.get(), "DETACH other");
+    // An immutable database is read without its write-ahead log, which would hide the newest runs.
+    if (std::error_code error; std::filesystem::file_size(path + "-wal", error) > 0 && !error) {
+      return wrong(attached.error() + "; if its folder is read-only, copy it and its -wal file to a writable one");
+    }
     if (!attach.bind(1, immutable).run()) return wrong(attached.error());
     if (const auto now = readable(); !now) {
       (void)execute(connection_.get(), "DETACH other");
       return wrong(now.error());
     }
   }
-  auto merged = execute(connection_.get(), fmt::format("BEGIN; {} COMMIT;", merge_sql).c_str());
+  const std::string newer = version_of(connection_.get(), "other") >= 4 ? merge_version_4_sql() : "";
+  auto merged = execute(connection_.get(), fmt::format("BEGIN; {} {} DROP TABLE taken; COMMIT;", merge_sql, newer).c_str());
   if (!merged) (void)execute(connection_.get(), "ROLLBACK");
   (void)execute(connection_.get(), "DETACH other");
   if (!merged) return wrong(merged.error());
@@ -272,8 +361,8 @@ std::expected<void, std::string> Database::readable() {
   if (ours.integer(0) != application_id) return std::unexpected("is no results database");
   Statement version{connection_.get(), "PRAGMA other.user_version"};
   if (const auto row = version.step(); !row) return std::unexpected(row.error());
-  if (version.integer(0) == schema_version) return {};
-  return std::unexpected(fmt::format("has schema {}, and this program knows {}", version.integer(0), schema_version));
+  if (is_supported(version.integer(0))) return {};
+  return std::unexpected(unsupported(version.integer(0)));
 }
 
 std::vector<std::pair<std::string, std::int64_t>> Database::reached() {

@@ -7,22 +7,20 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/text.h"
 
 namespace squall::reports {
 namespace {
 
 // What the page shows, as (name in the page, query for a JSON array).
-constexpr std::array<std::pair<std::string_view, std::string_view>, 10> parts{{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 9> parts{{
     {"scenarios",
      "SELECT json_group_array(json_object('name', scenario, 'runs', runs, 'held', held, 'first', first_seed, 'last', "
      "last_seed, "
      "'wall', wall_s, 'virtual', virtual_s)) FROM (SELECT * FROM scenario_summary ORDER BY held = runs, scenario)"},
-    {"failures",
-     "SELECT json_group_array(json_object('id', id, 'scenario', scenario, 'seed', CAST(seed AS TEXT), 'check', \"check\", "
-     "'what', what, 'at', at_s, 'run', run, 'program', program)) "
-     "FROM (SELECT * FROM failure ORDER BY scenario, failure.seed, run LIMIT 2000)"},
     {"timelines",
-     "SELECT json_group_array(json_object('run', run.run, 'id', id, 'title', title, 'verdict', verdict, 'trace', trace, "
+     "SELECT json_group_array(json_object('run', run.run, 'id', id, 'scenario', scenario, 'title', title, 'verdict', verdict, "
+     "'trace', trace, "
      "'seconds', virtual_s, "
      "'moments', "
      "(SELECT json_group_array(json_array(at_s, lasts_s, kind, node, text)) FROM moment WHERE moment.run = run.run), "
@@ -34,8 +32,11 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 10> parts{{
      "run.run), "
      "'states', (SELECT json_group_array(json_array(node, process, json(replicas))) FROM state WHERE state.run = run.run))) "
      // The first few of each kind: a page that holds thousands is opened by no browser.
-     "FROM run WHERE run IN (SELECT run FROM (SELECT run.run, ROW_NUMBER() OVER (PARTITION BY run.scenario, finding.\"check\" "
-     "ORDER BY run.seed) AS nth FROM run LEFT JOIN finding ON finding.run = run.run AND finding.nth = 0 "
+     "FROM run WHERE run IN (SELECT run FROM (SELECT run.run, ROW_NUMBER() OVER (PARTITION BY run.scenario, finding.\"check\", "
+     "message_pattern(finding.what), run.verdict ORDER BY "
+     "(SELECT since FROM program WHERE program.program = run.program) DESC, run.seed) AS nth FROM run LEFT JOIN finding ON "
+     "finding.run = run.run "
+     "AND finding.nth = 0 "
      "WHERE run.run IN (SELECT run FROM moment)) WHERE nth <= 3 ORDER BY nth LIMIT 200) ORDER BY scenario, run.seed"},
     {"events", "SELECT json_group_array(json_array(event, runs, times)) FROM (SELECT * FROM coverage ORDER BY runs, event)"},
     {"checks",
@@ -60,7 +61,7 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 10> parts{{
 // Inside a script element only `</` and `<!--` could end it early; JSON may write their first character as an escape.
 std::string for_script(std::string_view json) {
   std::string out;
-  for (const char c : json) {
+  for (const char c : valid_utf8(json)) {
     if (c == '<') {
       out += "\\u003c";
     } else {
@@ -72,10 +73,11 @@ std::string for_script(std::string_view json) {
 
 }  // namespace
 
-std::expected<std::string, std::string> html_page(Database& results) {
-  std::string data = "{";
+std::expected<std::string, std::string> html_page(Database& results, const Json& findings) {
+  std::string data = for_script(json_line(findings));
+  data.pop_back();  // the closing brace
   for (const auto& [name, query] : parts) {
-    if (data.size() > 1) data += ",\n";
+    data += ",\n";
     const auto part = results.value(query);
     if (!part) return std::unexpected(fmt::format("the {} cannot be read: {}", name, part.error()));
     data.append("\"").append(name).append("\":").append(for_script(*part));

@@ -5,12 +5,12 @@
 #include <expected>
 #include <string>
 
-#include "reports/database.h"
+#include "reports/reader.h"
 
 namespace squall::reports {
 
-// The error is of what is stored.
-[[nodiscard]] std::expected<std::string, std::string> html_page(Database& results);
+// `findings` comes from page_data(). The error is of what is stored.
+[[nodiscard]] std::expected<std::string, std::string> html_page(Database& results, const Json& findings);
 
 // The page without data: reports/page.html, made a part of the program by the build.
 extern const char* const page_template;

@@ -129,7 +129,9 @@ CREATE TEMP TABLE number (kind TEXT, text TEXT, value NUMERIC);  -- of the run t
 )";
 
 // Each json_each reads the whole object anew. Two thirds of it are marked places of the code, so they go apart.
-const char* const split_sql = "SELECT json_remove(?1, '$.reached'), COALESCE(json_extract(?1, '$.reached'), '{}')";
+const char* const split_sql =
+    "SELECT json_remove(?1, '$.reached', '$.impact', '$.explanations'), COALESCE(json_extract(?1, '$.reached'), '{}'), "
+    "json_extract(?1, '$.impact'), json_extract(?1, '$.explanations')";
 // The numbers of a run are gathered once.
 const char* const gather_numbers_sql =
     "INSERT INTO number SELECT * FROM (SELECT 'event', key, value FROM json_each(?1, '$.product_events') "
@@ -200,7 +202,6 @@ INSERT INTO message SELECT taken.new, nth, sent_s, read_s, sender, receiver, wha
 INSERT INTO state SELECT taken.new, nth, node, process, replicas FROM other.state JOIN taken ON taken.old = run;
 INSERT INTO measure SELECT taken.new, ours.name, value FROM other.measure JOIN taken ON taken.old = run
   JOIN other.name AS theirs ON theirs.name = measure.name JOIN main.name AS ours ON ours.kind = theirs.kind AND ours.text = theirs.text;
-DROP TABLE taken;
 )";
 
 }  // namespace squall::reports

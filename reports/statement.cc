@@ -50,6 +50,9 @@ std::expected<void, std::string> Statement::run() {
 
 void Statement::reset() { sqlite3_reset(statement_.get()); }
 
+int Statement::columns() const { return sqlite3_column_count(statement_.get()); }
+std::string Statement::name(int column) const { return sqlite3_column_name(statement_.get(), column); }
+int Statement::type(int column) const { return sqlite3_column_type(statement_.get(), column); }
 std::int64_t Statement::integer(int column) const { return sqlite3_column_int64(statement_.get(), column); }
 double Statement::real(int column) const { return sqlite3_column_double(statement_.get(), column); }
 std::string Statement::text(int column) const {

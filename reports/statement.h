@@ -37,6 +37,9 @@ class Statement {
   [[nodiscard]] std::expected<void, std::string> run();
   void reset();
 
+  [[nodiscard]] int columns() const;
+  [[nodiscard]] std::string name(int column) const;
+  [[nodiscard]] int type(int column) const;  // SQLITE_NULL, SQLITE_INTEGER, ...
   [[nodiscard]] std::int64_t integer(int column) const;
   [[nodiscard]] double real(int column) const;
   [[nodiscard]] std::string text(int column) const;

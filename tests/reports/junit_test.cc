@@ -19,7 +19,7 @@ TEST(JUnit, HasACaseForEachScenarioAndOneForEachRunThatDidNotHold) {
   <testcase classname="scenarios" name="a" time="0.750"/>
   <testcase classname="scenarios" name="b" time="2.000"/>
   <testcase classname="scenarios" name="b seed 2/70:1" time="1.000">
-    <failure type="order_kept" message="&quot;two&quot; &lt; one &amp; more?">replay b@2/70:1#0</failure>
+    <failure type="order_kept" message="&quot;two&quot; &lt; one &amp; more\x01">replay b@2/70:1#0</failure>
   </testcase>
   <testcase classname="scenarios" name="c seed 1" time="1.000">
     <failure type="gate" message="nothing">replay c@1#0</failure>

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """The pages of `squall report` and `squall compare` in a real browser: page_test.py PROGRAM. Needs chromium, chromedriver and python3-selenium."""
 
+import contextlib
+import json
 import os
 import pathlib
 import shutil
@@ -13,6 +15,7 @@ import unittest
 from selenium import webdriver
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
+from selenium.webdriver.support.wait import WebDriverWait
 
 from sweep_test import FAILING, QUIET
 
@@ -27,6 +30,15 @@ pause = { node = "controller.active", for = "900ms" }
 at = "500ms"
 clog = { from = "all.clients", to = "all.brokers", for = "1s" }
 [[topic]]""").replace('consume = "t"', 'consume = "t"\nthink = "300ms"').replace("[run]", '[expect]\nproduce_latency_max = "< 900ms"\n[run]')
+LOSSY = QUIET.replace("[[topic]]", """[cluster]
+brokers = 3
+controllers = 1
+[[fault]]
+at = "1s"
+partition = { from = "leader(t/0)", to = "all.servers", for = "13s" }
+[[topic]]
+partitions = 1
+replication = 3""").replace('"2s"', '"18s"').replace("100/s", "20/s")
 
 
 def browser():
@@ -69,8 +81,10 @@ class PageTest(unittest.TestCase):
         return self.browser.find_elements(By.CSS_SELECTOR, selector)
 
     def test_the_verdict_stands_first_and_nothing_goes_wrong_in_the_page(self):
-        self.assertEqual(self.find("h1").text, "4 of 6 runs did not hold")
-        self.assertEqual(len(self.all("#failures tbody tr")), 4)
+        self.assertEqual(self.find("h1").text, "4 of 6 runs failed")
+        self.assertEqual([cell.text for cell in self.all("#failures .groups td:first-child")], ["2", "2"])
+        self.assertEqual(len(self.all("#failures .runs tbody tr")), 4)
+        self.assertIn("2 of 2 shards finished", self.find("#shards").text)
         self.assertEqual([entry for entry in self.browser.get_log("browser") if entry["level"] == "SEVERE"], [])
         page = (self.folder / "out.html").read_text()
         self.assertNotIn("https://", page, "it needs no network")
@@ -121,15 +135,15 @@ class PageTest(unittest.TestCase):
         self.assertLess(len(self.all("#lanes .number")), whole)
 
     def test_faults_are_told_by_what_they_struck(self):
-        self.assertIn("Faults: 2 of 2 kinds changed something", self.find("#faults").text)
+        self.assertIn("Faults: 2 of 2 kinds had an effect", self.find("#faults").text)
         self.assertRegex(self.find("#faults tbody").text, r"clog broker-client 12 .*\npause controller 2 2 [\d,]+$")
-        self.assertIn("99 % below", self.find(".percentiles").text)
+        self.assertIn("p99", self.find(".percentiles").text)
 
     def test_it_tells_how_things_stood_and_what_no_run_came_to(self):
         next(row for row in self.all("#failures tbody tr") if "cluster" in row.text).click()
         self.find("#states summary").click()
         self.assertIn("active controller of epoch", self.find("#states").text)
-        self.assertRegex(self.find("#reached").text, r"Marked places in the code: \d+ of \d+ reached")
+        self.assertRegex(self.find("#reached").text, r"Coverage probes: \d+ of \d+ reached")
 
     def test_programs_are_compared_when_there_are_several(self):
         self.assertEqual(self.all("#trend table"), [])
@@ -142,7 +156,59 @@ class PageTest(unittest.TestCase):
         rows = [row.text for row in self.all("#trend tbody tr")]
         self.assertEqual(len(rows), 2)
         self.assertTrue(rows[0].startswith("v0.9 2020-01-01"), "the oldest first")
-        self.assertEqual(self.find("#failures table").text.count("v0.9"), 2, "each failure names its program")
+        self.find("#failures summary").click()
+        self.assertEqual(self.find("#failures .runs").text.count("v0.9"), 2, "each failure names its program")
+
+    def squall(self, *arguments):
+        return json.loads(subprocess.run([PROGRAM, *arguments, "--json"], cwd=self.folder, capture_output=True, check=False).stdout)
+
+    def open_report(self, database):
+        subprocess.run([PROGRAM, "report", database, "-o", f"{database}.html"], cwd=self.folder, check=True, stdout=subprocess.DEVNULL)
+        self.browser.get(f"file://{self.folder}/{database}.html")
+        self.assertEqual([entry for entry in self.browser.get_log("browser") if entry["level"] == "SEVERE"], [])
+
+    def test_a_downloaded_bundle_replays_the_failure(self):
+        self.browser.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(self.folder)})
+        link = self.find("#failures a[download]")
+        link.click()
+        bundle = self.folder / link.get_attribute("download")
+        WebDriverWait(self.browser, 60).until(lambda _: bundle.exists() and bundle.stat().st_size)
+        replay = self.squall("replay", bundle)
+        self.assertEqual(replay["verdict"], "failed")
+        self.assertIn(replay["trace"], self.find("#run-id").text)
+
+    def test_variants_are_side_by_side_and_loss_is_explained(self):
+        (self.folder / "lossy.toml").write_text(LOSSY)
+        lost = self.squall("sweep", "lossy.toml", "--seeds", "1", "--vary", "acks=1,all", "--results", "vary.db")["impact"]["records_lost"]
+        self.open_report("vary.db")
+        self.assertEqual(self.find("h1").text, f"All 2 runs passed; {lost} acknowledged records lost in 1 run (permitted loss)")
+        self.assertEqual([cell.text for cell in self.all(".variants [data-key=records_lost]")], [str(lost), "0"])
+        for words in ("Why (t/0)", "acks1-truncation", "acknowledged_survive", "Download bundle"):
+            self.assertIn(words, self.find("#run-impact").text)
+        self.all(".variants tbody tr")[1].click()
+        self.assertIn("acks=all", self.find("#run-impact h2").text)
+        self.assertNotIn("Lost records", self.find("#run-impact").text)
+
+    def test_inconclusive_runs_and_missing_shards_are_shown_and_names_stay_text(self):
+        name = "<img src=x><!--<script>'\".toml"
+        (self.folder / name).write_text(QUIET.replace("quiet", "</script><img src=x>") + '[expect]\nfaults_min = 3\nunavailable_min = "> 5s"\n')
+        self.squall("sweep", name, "--seeds", "1..2", "--shard", "1/2", "--results", "idle.db")
+        self.open_report("idle.db")
+        self.assertEqual(self.find("h1").text, "1 of 1 runs inconclusive; results are incomplete")
+        self.assertIn("missing: shard 2 of 2", self.find("#shards").text)
+        reasons = self.squall("run", name)["gates"]
+        self.assertEqual(len(reasons), 2)
+        for words in (name, *reasons):
+            self.assertIn(words, self.find("#inconclusive").text)
+        self.assertEqual(self.all("img, #failures table"), [])
+
+    def test_runs_of_a_version_3_database_have_no_impact_figures(self):
+        with contextlib.closing(sqlite3.connect(self.folder / "v3.db")) as results:
+            results.executescript((pathlib.Path(__file__).resolve().parents[1] / "reports" / "results_v3.sql").read_text())
+        self.open_report("v3.db")
+        self.assertEqual([row.text for row in self.all(".by-scenario tbody tr")],
+                         ["failing.toml 0/1 not measured", "idle.toml 0/1 not measured", "quiet.toml 1/1 not measured"])
+        self.assertIn("no bundle stored", self.find("#failures").text)
 
     def test_it_can_be_read_in_the_dark(self):
         colours = set()

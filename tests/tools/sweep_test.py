@@ -60,7 +60,7 @@ class SweepTest(unittest.TestCase):
     def test_every_scenario_below_a_folder_runs_with_its_own_seeds(self):
         run = self.sweep("good")
         self.assertEqual((run.returncode, run.stderr), (0, ""), run.stdout)
-        self.assertIn("held: 8 of 8 runs of 2 scenarios", run.stdout)
+        self.assertIn("passed: 8 of 8 runs of 2 scenarios", run.stdout)
 
     def test_a_failure_ends_it_and_says_how_to_replay(self):
         run = self.sweep("good", "bad", "--jobs", "1")
@@ -139,13 +139,13 @@ class SweepTest(unittest.TestCase):
     def test_what_is_known_to_fail_counts(self):
         known = [self.sweep("bad", "--results", "f.db").stdout for _ in range(2)]
         self.assertIn("replay:", known[1])
-        self.assertEqual(self.runs_in("f.db"), known[0].count("replay:"), "no other run was begun")
+        self.assertEqual(self.runs_in("f.db"), int(known[0].split()[0]), "no other run was begun")
 
     def test_a_sweep_that_does_not_get_about_fails(self):
         run = self.sweep("good", "--reach", "100%")
         self.assertEqual(run.returncode, 1)
-        self.assertIn("closed gate: ", run.stdout)
-        self.assertIn("no run came to\n", run.stdout)
+        self.assertIn("--reach requires 100 %", run.stdout)
+        self.assertIn("no run reached these probes:\n", run.stdout)
         said = self.said("good", "--reach", "0%")
         self.assertGreater(said["points"], len(said["never_reached"]))
 
@@ -155,9 +155,9 @@ class SweepTest(unittest.TestCase):
         self.write("faults.toml", QUIET.replace("[run]", faults + "[run]"))
         run = self.sweep("faults.toml", "--faults")
         self.assertEqual(run.returncode, 0, run.stdout)
-        self.assertIn("1 of 2 kinds of faults never changed anything: disk_capacity\n", run.stdout)
+        self.assertIn("1 of 2 kinds of faults never had an effect: disk_capacity\n", run.stdout)
         self.assertRegex(run.stdout, r"clog +broker-client +4 +[1-4] +\d+\n")
-        self.assertNotIn("never changed", self.sweep("good").stdout)
+        self.assertNotIn("never had an effect", self.sweep("good").stdout)
         said = self.said("faults.toml")
         self.assertEqual(said["never_effective"], ["disk_capacity"])
         self.assertEqual({one["kind"] for one in said["faults"]}, {"clog", "disk_capacity"})
@@ -233,7 +233,7 @@ class SweepTest(unittest.TestCase):
     def test_a_sweep_without_a_run_fails_for_who_reads_junit_too(self):
         run = self.sweep("good", "--budget", "1ns", "--junit", "none.xml")
         self.assertEqual(run.returncode, 1)
-        self.assertIn("closed gate: there was no run\n", run.stdout)
+        self.assertIn("inconclusive: there was no run\n", run.stdout)
         self.assertEqual(xml.etree.ElementTree.parse(self.folder / "none.xml").getroot().get("failures"), "1")
 
     def test_what_is_wrong_is_one_line_and_exits_with_2(self):

@@ -4,7 +4,11 @@ sweep_sources = files(
   'fault_ledger.cc',
   'report.cc',
   'sweep.cc',
+  'sweep_findings.cc',
   'sweep_jobs.cc',
+  'sweep_json.cc',
+  'sweep_junit.cc',
   'sweep_report.cc',
   'sweep_results.cc',
+  'sweep_variants.cc',
 )

@@ -15,6 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/text.h"
 #include "reports/database.h"
 #include "scenarios/run/runner.h"
 #include "tools/squall/child_runs.h"
@@ -24,6 +25,7 @@
 #include "tools/squall/sweep_jobs.h"
 #include "tools/squall/sweep_report.h"
 #include "tools/squall/sweep_results.h"
+#include "tools/squall/sweep_variants.h"
 #include "tools/squall/whole_file.h"
 
 namespace squall::tools {
@@ -40,6 +42,7 @@ struct Settings {
   std::vector<SweepScenario> scenarios;
   Shard shard;
   std::size_t jobs = 1;
+  std::uint64_t failures_max = 0;  // 0: no limit
   std::optional<Seconds> budget;
   std::int64_t verify = 0;  // in millionths
   std::int64_t reach = 0;   // likewise
@@ -53,6 +56,7 @@ std::expected<Settings, std::string> settings_of(const SweepArguments& arguments
     if (!seeds) return std::unexpected(fmt::format("--seeds: \"{}\" is not a range such as 1..200", arguments.seeds));
   }
   auto found = sweep_scenarios(arguments.scenarios, seeds);
+  if (found && !arguments.vary.empty()) found = sweep_variants(*found, arguments.vary, seeds);
   if (!found) return std::unexpected(found.error());
   settings.scenarios = std::move(*found);
   if (!arguments.shard.empty()) {
@@ -72,6 +76,7 @@ std::expected<Settings, std::string> settings_of(const SweepArguments& arguments
     if (*budget <= 0) return std::unexpected("--budget: must be more than 0s");
     settings.budget = std::chrono::nanoseconds{*budget};
   }
+  settings.failures_max = arguments.failures.value_or(arguments.vary.empty() ? 1 : 0);
   settings.jobs = arguments.jobs != 0 ? arguments.jobs : std::max(1U, std::thread::hardware_concurrency());
   return settings;
 }
@@ -82,6 +87,25 @@ std::string program_digest() {
   std::string bytes(static_cast<std::size_t>(std::max<std::streamoff>(0, file.tellg())), '\0');
   file.seekg(0).read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
   return fmt::format("{:08x}", crc32c(as_bytes(bytes)));
+}
+
+// The sweep's digest leaves out paths, which may differ between the machines that run its shards.
+reports::ShardProgress initial_progress(const Settings& settings, const SweepArguments& arguments, std::uint64_t planned) {
+  std::string identity;
+  for (const SweepScenario& one : settings.scenarios) {
+    identity += fmt::format("{} {} {}\n", one.scenario.digest, one.seeds.first, one.seeds.last);
+  }
+  std::string description = arguments.scenarios.empty() ? "all shipped scenarios" : arguments.scenarios.front();
+  if (arguments.scenarios.size() > 1) description += fmt::format(" and {} more", arguments.scenarios.size() - 1);
+  if (!arguments.vary.empty()) description += fmt::format(", {} variants", settings.scenarios.size());
+  if (!arguments.seeds.empty()) description += ", seeds " + arguments.seeds;
+  return {fmt::format("{:08x}", crc32c(as_bytes(identity))),
+          description,
+          settings.shard.index,
+          settings.shard.count,
+          planned,
+          0,
+          "running"};
 }
 
 class Sweep {
@@ -96,19 +120,23 @@ class Sweep {
   }
 
   int go() {
+    results_.add_variants(settings_.scenarios);
+    commit();
     while (error().empty()) {
       while (children_.running() < settings_.jobs && !is_over() && start_next()) {
       }
       if (children_.running() == 0) break;
       for (EndedRun& ended : children_.wait(std::chrono::milliseconds{200})) {
         const reports::RunKey key = key_of({ended.job.subject, ended.job.seed});
-        results_.take(key, std::move(ended));
+        const scenarios::Scenario& scenario = settings_.scenarios[ended.job.subject].scenario;
+        results_.take(scenario, key, std::move(ended));
       }
       if (Clock::now() - committed_ > commit_every) commit();
       if (interrupted != 0) break;
       progress();
     }
     if (shows_progress_) fmt::print(stderr, "\r\x1b[K");
+    shard_.state = final_state();
     commit();
     return report();
   }
@@ -116,9 +144,21 @@ class Sweep {
  private:
   [[nodiscard]] const std::string& error() const { return cannot_start_.empty() ? results_.error() : cannot_start_; }
   [[nodiscard]] Seconds elapsed() const { return Clock::now() - begun_; }
+  [[nodiscard]] bool is_out_of_time() const { return settings_.budget && elapsed() >= *settings_.budget; }
+  // Each variant has a limit of its own, so that one variant's failures leave the others' results complete.
+  [[nodiscard]] bool hit_failure_limit(const SweepScenario& one) const {
+    const std::uint64_t failed = one.variant ? results_.failed(one.scenario.name) : results_.failed();
+    return settings_.failures_max != 0 && failed >= settings_.failures_max;
+  }
   [[nodiscard]] bool is_over() const {
-    return (arguments_.failures != 0 && results_.failed() >= arguments_.failures) ||
-           (settings_.budget && elapsed() >= *settings_.budget);
+    return is_out_of_time() ||
+           std::ranges::all_of(settings_.scenarios, [this](const SweepScenario& one) { return hit_failure_limit(one); });
+  }
+  [[nodiscard]] std::string final_state() const {
+    if (results_.stored() == jobs_.total()) return "finished";
+    if (interrupted != 0) return "interrupted";
+    if (!error().empty() || results_.stored() < results_.ended()) return "error";
+    return is_out_of_time() ? "budget" : "failures";
   }
 
   [[nodiscard]] scenarios::RunId id_of(const SweepJob& job) const {
@@ -140,8 +180,9 @@ class Sweep {
   // False when there is no run left, or none can be started.
   bool start_next() {
     while (const auto job = jobs_.next()) {
-      if (!results_.take_known(key_of(*job))) return error().empty() && start(*job);
-      if (is_over()) return false;
+      const bool wanted = !hit_failure_limit(settings_.scenarios[job->scenario]);
+      if (wanted && !results_.take_known(key_of(*job))) return error().empty() && start(*job);
+      if (is_over() || interrupted != 0) return false;
     }
     return false;
   }
@@ -183,6 +224,8 @@ class Sweep {
   }
 
   void commit() {
+    shard_.done = results_.stored();
+    results_.record_progress(shard_);
     results_.commit();
     committed_ = Clock::now();
   }
@@ -218,11 +261,13 @@ class Sweep {
                                .wall = elapsed(),
                                .runs_a_second = runs_a_second(),
                                .interrupted = interrupted != 0};
-    print_summary(outcome, arguments_);
-    const bool written = arguments_.junit.empty() || write_junit(outcome, arguments_);
-    if (!written) complain(arguments_.junit + " cannot be written", false, exit_usage);
-    if (!error().empty()) complain(error(), false, exit_usage);
-    if (!written || !error().empty()) return exit_usage;
+    SweepFindings findings{results_, settings_.scenarios, arguments_};
+    arguments_.json ? print_sweep_json(outcome, findings) : print_sweep_text(outcome, findings, arguments_);
+    const bool written = arguments_.junit.empty() || write_junit(outcome, findings, arguments_.junit);
+    const std::string& problem = error().empty() ? findings.error() : error();
+    if (!written) complain(printable(arguments_.junit) + " cannot be written", false, exit_usage);
+    if (!problem.empty()) complain(printable(problem), false, exit_usage);
+    if (!written || !problem.empty()) return exit_usage;
     if (interrupted != 0) return 128 + interrupted;
     if (results_.harness_failed()) return exit_harness;
     return outcome.good() ? exit_held : exit_failed;
@@ -232,6 +277,7 @@ class Sweep {
   Settings settings_;
   SweepResults results_;
   SweepJobs jobs_;
+  reports::ShardProgress shard_ = initial_progress(settings_, arguments_, jobs_.total());
   std::optional<Explorer> explorer_;
   // A run that branches is its process's only one.
   ChildRuns children_{run_limit, arguments_.explore ? 1 : small_runs,
@@ -246,20 +292,17 @@ class Sweep {
 }  // namespace
 
 int sweep_command(const SweepArguments& arguments) {
+  const auto reject = [&](const std::string& why) { return complain(printable(why), arguments.json, exit_usage); };
   auto settings = settings_of(arguments);
-  if (!settings) return complain(settings.error(), arguments.json, exit_usage);
-  if (!arguments.junit.empty() && !can_be_written(arguments.junit)) {
-    return complain(arguments.junit + " cannot be written", arguments.json, exit_usage);
-  }
-  auto results = reports::Database::open(arguments.results, program_digest(), arguments.label);
-  if (!results) return complain(results.error(), arguments.json, exit_usage);
+  if (!settings) return reject(settings.error());
   for (const SweepScenario& one : settings->scenarios) {
-    if (is_same_file(one.scenario.file, arguments.junit))
-      return complain("--junit names one of the scenarios", arguments.json, exit_usage);
+    if (would_overwrite(arguments.junit, one.scenario.file)) return reject("--junit names one of the scenarios");
   }
-  if (is_same_file(arguments.results, arguments.junit)) {
-    return complain("--results and --junit name the same file", arguments.json, exit_usage);
-  }
+  if (would_overwrite(arguments.junit, arguments.results)) return reject("--results and --junit name the same file");
+  if (!arguments.junit.empty() && !can_be_written(arguments.junit)) return reject(arguments.junit + " cannot be written");
+  // Opened last, because opening creates or upgrades the file.
+  auto results = reports::Database::open(arguments.results, program_digest(), arguments.label);
+  if (!results) return reject(results.error());
   std::signal(SIGINT, [](int signal) { interrupted = signal; });
   std::signal(SIGTERM, [](int signal) { interrupted = signal; });
   keep_freed_memory();

@@ -11,9 +11,15 @@
 
 namespace squall::tools {
 
+struct SweepVariant {
+  std::string base;      // the name of the scenario that was varied
+  std::string settings;  // a JSON object
+};
+
 struct SweepScenario {
   scenarios::Scenario scenario;  // as it was when the sweep began
   scenarios::SeedRange seeds;
+  std::optional<SweepVariant> variant{};
 };
 
 struct SweepJob {

@@ -9,6 +9,7 @@
 #include "reports/database.h"
 #include "tools/squall/fault_ledger.h"
 #include "tools/squall/sweep.h"
+#include "tools/squall/sweep_findings.h"
 
 namespace squall::tools {
 
@@ -37,12 +38,17 @@ struct SweepOutcome {
 
   [[nodiscard]] std::vector<const reports::RunRow*> broken() const;
   [[nodiscard]] bool reached_enough() const { return reached.share() >= reach_wanted; }
+  [[nodiscard]] std::string coverage_shortfall() const;
   // There were runs, all held, and they came about enough.
   [[nodiscard]] bool good() const { return !runs.empty() && broken().empty() && reached_enough(); }
 };
 
-void print_summary(const SweepOutcome& outcome, const SweepArguments& arguments);
+// The explanation of the worst run in an impact summary. Empty if it has none.
+[[nodiscard]] std::string worst_run_lines(const reports::Json& impact);
+
+void print_sweep_text(const SweepOutcome& outcome, SweepFindings& findings, const SweepArguments& arguments);
+void print_sweep_json(const SweepOutcome& outcome, SweepFindings& findings);
 // False if it cannot be written.
-[[nodiscard]] bool write_junit(const SweepOutcome& outcome, const SweepArguments& arguments);
+[[nodiscard]] bool write_junit(const SweepOutcome& outcome, SweepFindings& findings, const std::string& path);
 
 }  // namespace squall::tools

@@ -3,20 +3,26 @@
 #include <sstream>
 #include <utility>
 
+#include "base/text.h"
+#include "reports/reader.h"
 #include "scenarios/report/json.h"
 #include "scenarios/run/run_id.h"
+#include "tools/squall/bundle.h"
 
 namespace squall::tools {
 namespace {
 
 constexpr std::string_view lost_begins = R"({"verdict":"lost")";
 
-// The text of a member of an object that this program wrote; as it stands there.
-std::string_view member_text(std::string_view object, std::string_view mark) {
+// Decodes the first string that follows `mark`, which ends with the opening quote, without parsing the whole object.
+std::string member_text(std::string_view object, std::string_view mark) {
   const std::size_t at = object.find(mark);
   if (at == std::string_view::npos) return {};
-  const std::size_t begin = at + mark.size();
-  return object.substr(begin, object.find('"', begin) - begin);
+  object.remove_prefix(at + mark.size() - 1);
+  std::size_t end = 1;
+  while (end < object.size() && object[end] != '"') end += object[end] == '\\' ? 2U : 1U;
+  const reports::Json text = reports::Json::parse(valid_utf8(object.substr(0, end + 1)), nullptr, false);
+  return text.is_string() ? text.get<std::string>() : std::string{};
 }
 
 }  // namespace
@@ -40,13 +46,14 @@ bool SweepResults::take_known(const reports::RunKey& run) {
   auto branches = database_.find_branches(run);
   if (!works(branches)) return false;
   ++known_;
+  ++stored_;
   ++ended_;
   note(**known);
   for (reports::RunRow& branch : *branches) note(std::move(branch));
   return true;
 }
 
-void SweepResults::take(const reports::RunKey& run, EndedRun ended) {
+void SweepResults::take(const scenarios::Scenario& scenario, const reports::RunKey& run, EndedRun ended) {
   ++ended_;
   if (ended.output.empty() && ended.death.empty()) ended.death = silent;
   if (!ended.death.empty()) {
@@ -54,31 +61,59 @@ void SweepResults::take(const reports::RunKey& run, EndedRun ended) {
     ended.output += death_report(ended.death, run.id);
   }
   std::istringstream lines{ended.output};
-  for (std::string line; std::getline(lines, line);) take_line(run, line);
+  for (std::string line; std::getline(lines, line);) take_line(scenario, run, line);
 }
 
-void SweepResults::take_line(const reports::RunKey& run, const std::string& said) {
+void SweepResults::take_line(const scenarios::Scenario& scenario, const reports::RunKey& run, const std::string& said) {
   reports::RunKey key = run;
   const auto id = scenarios::RunId::parse(member_text(said, R"("id":")"));
-  if (id && !id->branches.empty()) key.id = id->to_string();
+  if (id && !id->branches.empty())
+    key.id = scenarios::RunId{scenario.name, run.seed, scenario.digest, id->branches}.to_string();
   if (said.starts_with(lost_begins)) {
-    return note({key, "lost", 0, 0, "process_ends", std::string{member_text(said, R"("what":")")}});
+    return note({key, "lost", 0, 0, "process_ends", member_text(said, R"("what":")")});
   }
-  if (error_.empty() && works(database_.add(key, said, timelines_))) {
+  const std::string verdict = member_text(said, R"("verdict":")");
+  const std::string bundle = verdict == "held" ? "" : bundle_text(scenario, key.id, member_text(said, R"("trace":")"));
+  if (error_.empty() && works(database_.add(key, said, timelines_, bundle))) {
+    if (key.id == run.id) ++stored_;
     if (auto row = database_.find(key); works(row)) return note(std::move(**row));
   }
   // What cannot be kept is told all the same.
-  const std::string_view check = member_text(said, R"("check":")");
-  const std::string_view what = member_text(said, check.empty() ? R"("gates":[")" : R"("what":")");
-  note({key, std::string{member_text(said, R"("verdict":")")}, 0, 0, std::string{check.empty() ? "gate" : check},
-        std::string{what}});
+  const std::string check = member_text(said, R"("check":")");
+  const std::string what = member_text(said, check.empty() ? R"("gates":[")" : R"("what":")");
+  note({key, verdict, 0, 0, check.empty() ? "gate" : check, what});
 }
 
 void SweepResults::note(reports::RunRow row) {
-  if (!row.held()) ++failed_;
+  if (!row.held()) {
+    ++failed_;
+    ++failed_by_scenario_[row.key.scenario];
+  }
   virtual_s_ += row.virtual_s;
   if (row.verdict == "error" || row.verdict == "lost") harness_failed_ = true;
   runs_.push_back(std::move(row));
+}
+
+std::uint64_t SweepResults::failed(const std::string& scenario) const {
+  const auto found = failed_by_scenario_.find(scenario);
+  return found == failed_by_scenario_.end() ? 0 : found->second;
+}
+
+void SweepResults::add_variants(const std::vector<SweepScenario>& scenarios) {
+  std::int64_t nth = 0;
+  for (const SweepScenario& one : scenarios) {
+    if (one.variant && !works(database_.add_variant(one.scenario.name, one.variant->base, nth++, one.variant->settings)))
+      return;
+  }
+}
+
+void SweepResults::add_bundle(std::int64_t run, std::string_view bundle) {
+  if (error_.empty()) (void)works(database_.add_bundle(run, bundle));
+}
+
+void SweepResults::record_progress(const reports::ShardProgress& shard) {
+  // After a write error SQLite may have rolled back runs that `shard` counts.
+  if (error_.empty()) (void)works(database_.record_progress(shard));
 }
 
 void SweepResults::commit() { (void)works(database_.commit()); }

@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "reports/database.h"
 #include "tools/squall/child_runs.h"
+#include "tools/squall/sweep_jobs.h"
 
 namespace squall::tools {
 
@@ -22,7 +24,10 @@ class SweepResults {
   // Takes in a run and its branches if the database has them.
   bool take_known(const reports::RunKey& run);
   // Takes in what a process said of the run and its branches, a line each.
-  void take(const reports::RunKey& run, EndedRun ended);
+  void take(const scenarios::Scenario& scenario, const reports::RunKey& run, EndedRun ended);
+  void add_variants(const std::vector<SweepScenario>& scenarios);
+  void add_bundle(std::int64_t run, std::string_view bundle);
+  void record_progress(const reports::ShardProgress& shard);
   void commit();
   // Why nothing more can be kept; empty: it can.
   [[nodiscard]] const std::string& error() const { return error_; }
@@ -32,12 +37,14 @@ class SweepResults {
   [[nodiscard]] std::uint64_t ended() const { return ended_; }  // of those that were asked for; branches come on top
   [[nodiscard]] std::uint64_t known() const { return known_; }
   [[nodiscard]] std::uint64_t failed() const { return failed_; }
-  [[nodiscard]] double virtual_s() const { return virtual_s_; }  // of all runs
+  [[nodiscard]] std::uint64_t failed(const std::string& scenario) const;
+  [[nodiscard]] std::uint64_t stored() const { return stored_; }  // without branches
+  [[nodiscard]] double virtual_s() const { return virtual_s_; }   // of all runs
   // Something that is no finding about the product: a run was not deterministic.
   [[nodiscard]] bool harness_failed() const { return harness_failed_; }
 
  private:
-  void take_line(const reports::RunKey& run, const std::string& said);
+  void take_line(const scenarios::Scenario& scenario, const reports::RunKey& run, const std::string& said);
   void note(reports::RunRow row);
   template <class T>
   bool works(const std::expected<T, std::string>& result) {
@@ -51,6 +58,8 @@ class SweepResults {
   std::uint64_t ended_ = 0;
   std::uint64_t known_ = 0;
   std::uint64_t failed_ = 0;
+  std::map<std::string, std::uint64_t> failed_by_scenario_;
+  std::uint64_t stored_ = 0;
   double virtual_s_ = 0;
   bool harness_failed_ = false;
   std::string error_;

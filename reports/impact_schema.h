@@ -1,0 +1,35 @@
+// The tables that version 4 of the results database adds: impact, explanations, replay bundles, variants and shards
+// (docs/formats/results.md).
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+
+namespace squall::reports {
+
+// A table with one row for each element of an array in a run's JSON. Its primary key is (run, nth).
+struct ImpactList {
+  std::string_view table;
+  std::string_view key;      // the array's key in `impact`
+  std::string_view columns;  // "name TYPE" or "name TYPE json.path", separated by commas
+  std::string_view order;    // ORDER BY clause that puts the rows first that a report should not omit
+};
+[[nodiscard]] std::span<const ImpactList> impact_lists();
+
+// Creates the tables and views in a version 3 database. It changes no existing row.
+[[nodiscard]] std::string upgrade_to_version_4_sql();
+// Copies their rows from the database attached as `other`. Needs the table `taken` that `merge_sql` creates.
+[[nodiscard]] std::string merge_version_4_sql();
+
+// In these statements ?1 is the `impact` object or the `explanations` array, and ?2 is the run's number.
+[[nodiscard]] std::string insert_impact_sql();
+[[nodiscard]] std::string insert_list_sql(const ImpactList& list);
+extern const char* const insert_notes_sql;
+extern const char* const insert_explanations_sql;
+extern const char* const insert_explanation_steps_sql;
+
+// Ends an INSERT INTO shard: of two records of a shard, the one with more completed runs is kept.
+extern const char* const shard_conflict_sql;
+
+}  // namespace squall::reports

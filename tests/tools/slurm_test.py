@@ -111,7 +111,7 @@ class SlurmTest(unittest.TestCase):
                 seeds += [row[0] for row in results.execute("SELECT seed FROM run WHERE verdict = 'held'")]
         self.assertEqual(sorted(seeds), list(range(1, 11)), said)
         page = self.run_slurm(PROGRAM, "report", *(path.name for path in work.glob("part-*.db")))
-        self.assertIn("10 runs, 0 did not hold", page.stdout, page.stderr)
+        self.assertIn("10 runs, 0 failed, 0 inconclusive", page.stdout, page.stderr)
 
 
 if __name__ == "__main__":

@@ -29,13 +29,15 @@ AlterResult refused(const Alterations& asked, ErrorCode code, std::optional<std:
           .resource_name = asked.resource_name};
 }
 
+raft::ConfigResource resource_of(const Alterations& asked) { return static_cast<raft::ConfigResource>(asked.resource_type); }
+
 struct DecidedConfig {
   AlterResult result;
   zookeeper::ConfigMap config;
 };
 
 DecidedConfig decide_config(const raft::DecisionContext& context, const Alterations& asked, zookeeper::ConfigMap stands) {
-  const ImageUpdate now = updated(context.image, records_of(context.image, asked.resource_name, stands));
+  const ImageUpdate now = updated(context.image, records_of(context.image, asked.resource_name, stands, resource_of(asked)));
   const raft::DecisionContext fresh{*now.image, context.settings, context.schema, context.random};
   protocol::IncrementalAlterConfigsRequest request;
   request.resources = {asked};
@@ -70,9 +72,12 @@ void remove_old_notes(FencedZnodes& znodes, std::int64_t newest_ms, Instant dead
 
 // Again if somebody else has written in between. A write that is refused may have been done before its answer was lost: then
 // there is nothing left to change.
-AlterResult alter_topic(FencedZnodes& znodes, const raft::DecisionContext& context, const Alterations& asked,
-                        bool validate_only, Instant deadline) {
-  const std::string path = zookeeper::child_path(zookeeper::topic_configs_path, asked.resource_name);
+AlterResult alter_entity(FencedZnodes& znodes, const raft::DecisionContext& context, const Alterations& asked,
+                         bool validate_only, Instant deadline) {
+  const bool is_topic = resource_of(asked) == raft::ConfigResource::topic;
+  const std::string parent{is_topic ? zookeeper::topic_configs_path : zookeeper::broker_configs_path};
+  const std::string_view entity = !is_topic && asked.resource_name.empty() ? zookeeper::default_entity : asked.resource_name;
+  const std::string path = zookeeper::child_path(parent, entity);
   while (true) {
     const auto there = znodes.call(zookeeper::GetDataRequest{.path = path}, deadline);
     if (!there && there.error().code != ZnodeError::no_node) return refused(asked, error_of(there.error().code));
@@ -82,7 +87,8 @@ AlterResult alter_topic(FencedZnodes& znodes, const raft::DecisionContext& conte
     if (result.error_code != 0 || validate_only || config == *stands) return result;
 
     zookeeper::MultiRequest all;
-    all.operations.emplace_back(zookeeper::CheckRequest{.path = zookeeper::topic_path(asked.resource_name)});
+    all.operations.emplace_back(
+        zookeeper::CheckRequest{.path = is_topic ? zookeeper::topic_path(asked.resource_name) : parent});
     if (there) {
       all.operations.emplace_back(zookeeper::SetDataRequest{
           .path = path, .data = zookeeper::encode_config(config), .version = there->response.stat.version});
@@ -91,7 +97,7 @@ AlterResult alter_topic(FencedZnodes& znodes, const raft::DecisionContext& conte
     }
     all.operations.emplace_back(
         zookeeper::Create2Request{.path = zookeeper::child_path(zookeeper::config_changes_path, "config_change_"),
-                                  .data = zookeeper::encode_config_change(asked.resource_name),
+                                  .data = zookeeper::encode_config_change(entity, is_topic ? "topics" : "brokers"),
                                   .mode = zookeeper::CreateMode::persistent_sequential});
     const auto written = znodes.call(all, deadline);
     if (!written) return refused(asked, error_of(written.error().code));
@@ -116,11 +122,11 @@ protocol::IncrementalAlterConfigsResponse alter_configs(FencedZnodes& znodes, co
     };
     if (std::ranges::count_if(request.resources, same) > 1) {
       response.responses.push_back(refused(asked, ErrorCode::invalid_request, "Each resource must appear at most once."));
-    } else if (static_cast<raft::ConfigResource>(asked.resource_type) != raft::ConfigResource::topic) {
+    } else if (resource_of(asked) != raft::ConfigResource::topic && resource_of(asked) != raft::ConfigResource::broker) {
       response.responses.push_back(
-          refused(asked, ErrorCode::invalid_request, "In ZooKeeper mode only topics can be configured."));
+          refused(asked, ErrorCode::invalid_request, "In ZooKeeper mode only topics and brokers can be configured."));
     } else {
-      response.responses.push_back(alter_topic(znodes, context, asked, request.validate_only, deadline));
+      response.responses.push_back(alter_entity(znodes, context, asked, request.validate_only, deadline));
     }
   }
   return response;

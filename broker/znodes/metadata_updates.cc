@@ -212,13 +212,14 @@ raft::Records records_of(const MetadataImage& image, const protocol::LeaderAndIs
   return records;
 }
 
-raft::Records records_of(const MetadataImage& image, const std::string& topic, const zookeeper::ConfigMap& config) {
+raft::Records records_of(const MetadataImage& image, const std::string& resource, const zookeeper::ConfigMap& config,
+                         raft::ConfigResource type) {
   raft::Records records;
-  const raft::ConfigValues& known = image.config_of(raft::ConfigResource::topic, topic);
+  const raft::ConfigValues& known = image.config_of(type, resource);
   const auto add = [&](const std::string& name, std::optional<std::string> value) {
     protocol::ConfigRecord record;
-    record.resource_type = static_cast<std::int8_t>(raft::ConfigResource::topic);
-    record.resource_name = topic;
+    record.resource_type = static_cast<std::int8_t>(type);
+    record.resource_name = resource;
     record.name = name;
     record.value = std::move(value);
     records.emplace_back(std::move(record));
@@ -241,6 +242,9 @@ ImageUpdate updated(const MetadataImage& before, const raft::Records& records) {
     SQUALL_ASSERT(fits, "an update is made from the image that it changes");
     update.change.brokers |= std::holds_alternative<protocol::RegisterBrokerRecord>(record) ||
                              std::holds_alternative<protocol::UnregisterBrokerRecord>(record);
+    const auto* const setting = std::get_if<protocol::ConfigRecord>(&record);
+    update.change.brokers |=
+        setting != nullptr && setting->resource_type == static_cast<std::int8_t>(raft::ConfigResource::broker);
   }
   update.change.topics = builder.touched_topics();
   update.image = builder.finish(before.end_offset + 1);

@@ -45,9 +45,10 @@ inline constexpr std::int8_t full_update = 2;
 [[nodiscard]] raft::Records records_of(const raft::MetadataImage& image, const protocol::LeaderAndIsrRequest& request,
                                        NodeId self);
 
-// The configuration of a topic, as its znode has it: what has changed, and what is not set any more.
-[[nodiscard]] raft::Records records_of(const raft::MetadataImage& image, const std::string& topic,
-                                       const zookeeper::ConfigMap& config);
+// The configuration of a topic or broker, as its znode has it: what has changed, and what is not set any more.
+[[nodiscard]] raft::Records records_of(const raft::MetadataImage& image, const std::string& resource,
+                                       const zookeeper::ConfigMap& config,
+                                       raft::ConfigResource type = raft::ConfigResource::topic);
 
 struct ImageUpdate {
   std::shared_ptr<const raft::MetadataImage> image;

@@ -90,7 +90,12 @@ ControllerResult<protocol::IncrementalAlterConfigsResponse> ZnodePlane::submit(
     const protocol::IncrementalAlterConfigsRequest& request, Instant deadline) {
   auto response = decided(request, deadline, &alter_configs);
   for (const auto& result : response.responses) {
-    if (result.error_code == 0 && !request.validate_only) take_config(result.resource_name, deadline);
+    if (result.error_code != 0 || request.validate_only) continue;
+    if (static_cast<raft::ConfigResource>(result.resource_type) == raft::ConfigResource::topic) {
+      take_config(result.resource_name, deadline);
+    } else {
+      read_broker_configs(deadline);
+    }
   }
   return response;
 }

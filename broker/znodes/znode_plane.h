@@ -116,7 +116,8 @@ class ZnodePlane {
   }
   // May wait.
   void follow_configs();
-  void take_configs(const std::vector<std::string>& notes);
+  void take_configs(const std::vector<std::string>& notes, bool some_missed);
+  void read_broker_configs(Instant deadline);
   void take_config(const std::string& topic, Instant deadline);
   void publish(raft::Records records, bool complete);
   template <class Request, class Decide>

@@ -284,14 +284,14 @@ std::optional<ConfigMap> decode_config(ByteView bytes) {
   return reader.complete() ? std::optional{std::move(config)} : std::nullopt;
 }
 
-ByteBuffer encode_config_change(std::string_view topic) {
+ByteBuffer encode_config_change(std::string_view name, std::string_view type) {
   std::string out = R"({"version":2,"entity_path":)";
-  append_json_string(out, fmt::format("topics/{}", topic));
+  append_json_string(out, fmt::format("{}/{}", type, name));
   out.push_back('}');
   return to_buffer(out);
 }
 
-std::optional<std::string> decode_config_change(ByteView bytes) {
+std::optional<std::string> decode_config_change(ByteView bytes, std::string_view type) {
   JsonReader reader{as_text(bytes)};
   std::string entity;
   reader.object([&](std::string_view key) {
@@ -301,8 +301,8 @@ std::optional<std::string> decode_config_change(ByteView bytes) {
       reader.skip();
     }
   });
-  const std::string_view topic = child_of("topics", entity);
-  return reader.complete() && !topic.empty() ? std::optional{std::string{topic}} : std::nullopt;
+  const std::string_view name = child_of(type, entity);
+  return reader.complete() && !name.empty() ? std::optional{std::string{name}} : std::nullopt;
 }
 
 ByteBuffer encode_cluster_id(std::string_view id) {

@@ -8,6 +8,7 @@
 // | /brokers/topics/T | a topic: its id, and the replicas of each partition |
 // | /brokers/topics/T/partitions/P/state | leader, leader epoch, ISR; its version is the partition epoch |
 // | /config/topics/T | what is configured for a topic |
+// | /config/brokers/ID | dynamic settings of a broker; `<default>`: of all brokers |
 // | /config/changes/config_change_N | whose configuration has changed: brokers read it anew |
 // | /admin/delete_topics/T | T is to be deleted |
 // | /isr_change_notification/isr_change_N | partitions whose leaders have changed the ISR in the state znode themselves |
@@ -37,6 +38,8 @@ inline constexpr std::string_view controller_epoch_path = "/controller_epoch";
 inline constexpr std::string_view broker_ids_path = "/brokers/ids";
 inline constexpr std::string_view topics_path = "/brokers/topics";
 inline constexpr std::string_view topic_configs_path = "/config/topics";
+inline constexpr std::string_view broker_configs_path = "/config/brokers";
+inline constexpr std::string_view default_entity = "<default>";
 inline constexpr std::string_view config_changes_path = "/config/changes";
 inline constexpr std::string_view delete_topics_path = "/admin/delete_topics";
 inline constexpr std::string_view isr_changes_path = "/isr_change_notification";
@@ -90,9 +93,9 @@ using ConfigMap = std::map<std::string, std::string, std::less<>>;
 [[nodiscard]] ByteBuffer encode_config(const ConfigMap& config);
 [[nodiscard]] std::optional<ConfigMap> decode_config(ByteView bytes);
 
-// That the configuration of `topic` has changed; nothing if it is that of something else.
-[[nodiscard]] ByteBuffer encode_config_change(std::string_view topic);
-[[nodiscard]] std::optional<std::string> decode_config_change(ByteView bytes);
+// That the configuration of `name` has changed; nothing if the entity is not of `type` ("topics" or "brokers").
+[[nodiscard]] ByteBuffer encode_config_change(std::string_view name, std::string_view type = "topics");
+[[nodiscard]] std::optional<std::string> decode_config_change(ByteView bytes, std::string_view type = "topics");
 
 [[nodiscard]] ByteBuffer encode_cluster_id(std::string_view id);
 [[nodiscard]] std::optional<std::string> decode_cluster_id(ByteView bytes);

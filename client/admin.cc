@@ -14,7 +14,9 @@
 #include "protocol/messages/describe_log_dirs.h"
 #include "protocol/messages/elect_leaders.h"
 #include "protocol/messages/incremental_alter_configs.h"
+#include "protocol/messages/list_partition_reassignments.h"
 #include "protocol/messages/metadata.h"
+#include "protocol/messages/unregister_broker.h"
 #include "runtime/deadline.h"
 
 namespace squall::client {
@@ -147,8 +149,36 @@ Result<Outcome> Admin::reassign(const TopicPartition& partition, const std::opti
   return outcome_of(partition.topic, response->responses[0].partitions[0]);
 }
 
+Result<Reassignments> Admin::list_reassignments(Instant deadline) {
+  protocol::ListPartitionReassignmentsRequest request;
+  request.timeout_ms = timeout_ms(cluster_.world(), deadline);
+  const auto response =
+      ask(request, no_node, deadline, [](const auto& answer) { return static_cast<ErrorCode>(answer.error_code); });
+  if (!response) return std::unexpected{response.error()};
+  if (response->error_code != 0) return std::unexpected{refused_with(static_cast<ErrorCode>(response->error_code))};
+  Reassignments ongoing;
+  for (const auto& topic : response->topics) {
+    for (const auto& partition : topic.partitions) {
+      std::vector<NodeId>& target = ongoing[{topic.name, PartitionIndex{partition.partition_index}}];
+      for (const std::int32_t id : partition.replicas) {
+        if (std::ranges::count(partition.removing_replicas, id) == 0) target.emplace_back(id);
+      }
+    }
+  }
+  return ongoing;
+}
+
 Result<Outcome> Admin::elect_preferred_leader(const TopicPartition& partition, Instant deadline) {
+  return elect_leader(partition, false, deadline);
+}
+
+Result<Outcome> Admin::elect_unclean_leader(const TopicPartition& partition, Instant deadline) {
+  return elect_leader(partition, true, deadline);
+}
+
+Result<Outcome> Admin::elect_leader(const TopicPartition& partition, bool unclean, Instant deadline) {
   protocol::ElectLeadersRequest request;
+  request.election_type = unclean ? 1 : 0;
   request.timeout_ms = timeout_ms(cluster_.world(), deadline);
   auto& asked = request.topic_partitions->emplace_back();
   asked.topic = partition.topic;
@@ -162,6 +192,15 @@ Result<Outcome> Admin::elect_preferred_leader(const TopicPartition& partition, I
     return std::unexpected{Error{.failure = Failure::malformed, .detail = "no result"}};
   }
   return outcome_of(partition.topic, results[0].partition_result[0]);
+}
+
+Result<Outcome> Admin::unregister_broker(NodeId broker, Instant deadline) {
+  protocol::UnregisterBrokerRequest request;
+  request.broker_id = broker.value();
+  const auto response =
+      ask(request, no_node, deadline, [](const auto& answer) { return static_cast<ErrorCode>(answer.error_code); });
+  if (!response) return std::unexpected{response.error()};
+  return outcome_of(std::to_string(broker.value()), *response);
 }
 
 Result<ClusterDescription> Admin::describe_cluster(Instant deadline) {

@@ -72,6 +72,9 @@ struct LogDirDescription {
   std::vector<ReplicaDescription> replicas;
 };
 
+// The target replicas of partitions that are being reassigned.
+using Reassignments = std::map<TopicPartition, std::vector<NodeId>>;
+
 class Admin {
  public:
   Admin(runtime::World& world, ClusterOptions options);
@@ -84,8 +87,13 @@ class Admin {
   // Begins to move the partition to these replicas, the preferred leader first; nothing: ends a move that is under way.
   [[nodiscard]] Result<Outcome> reassign(const TopicPartition& partition, const std::optional<std::vector<NodeId>>& replicas,
                                          Instant deadline);
+  [[nodiscard]] Result<Reassignments> list_reassignments(Instant deadline);
   // Makes the preferred leader lead. ELECTION_NOT_NEEDED if it does.
   [[nodiscard]] Result<Outcome> elect_preferred_leader(const TopicPartition& partition, Instant deadline);
+  // Elects any live replica if the partition has no leader. Records may be lost.
+  [[nodiscard]] Result<Outcome> elect_unclean_leader(const TopicPartition& partition, Instant deadline);
+  // Removes a stopped broker's registration. KRaft only.
+  [[nodiscard]] Result<Outcome> unregister_broker(NodeId broker, Instant deadline);
   [[nodiscard]] Result<ClusterDescription> describe_cluster(Instant deadline);
   // All topics, or refused.
   [[nodiscard]] Result<std::vector<TopicInfo>> list_topics(Instant deadline);
@@ -111,6 +119,7 @@ class Admin {
   // Sends to the controller (or to `node`) until an answer comes.
   template <class Request, class CodeOf>
   [[nodiscard]] Result<typename Request::Response> ask(const Request& request, NodeId node, Instant deadline, CodeOf&& code_of);
+  [[nodiscard]] Result<Outcome> elect_leader(const TopicPartition& partition, bool unclean, Instant deadline);
   [[nodiscard]] Result<void> know_cluster(Instant deadline);
   [[nodiscard]] static Result<NodeId> node_for(ConfigResource type, const std::string& name);
 

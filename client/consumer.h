@@ -41,6 +41,7 @@ struct ConsumerOptions {
   Duration request_timeout = std::chrono::seconds{30};
   // Called for each failed request, also if it is retried. Must not wait.
   std::function<void(const Error&)> on_error = [](const Error&) {};
+  std::string rack{};  // client.rack: the leader may redirect fetches to a follower in this rack (KIP-392)
 };
 
 // How fetching goes for one assigned partition.
@@ -54,7 +55,7 @@ using FetchStateVisitor = std::function<void(const TopicPartition&, const FetchS
 struct LeaderNews {
   std::optional<Offset> high_watermark;
   std::optional<Offset> log_start;
-  LeaderEpoch leader_epoch = no_epoch;  // in which it was asked
+  LeaderEpoch leader_epoch = no_epoch;  // in which it was asked; none if a follower responded
 };
 
 struct ConsumedRecord {

@@ -43,6 +43,8 @@ class Consumer::Core {
     bool assigned = true;
     bool paused = false;
     NodeId leader = no_node;
+    NodeId read_replica = no_node;  // the follower that the leader redirected to (KIP-392)
+    Instant read_replica_until{};
     // Where the next record to be polled is, and what was learned there.
     std::optional<Offset> position;
     LeaderEpoch position_epoch = no_epoch;  // of the batch before the position
@@ -64,6 +66,7 @@ class Consumer::Core {
     std::optional<protocol::RecordReader> reader;  // within `batch`
     std::shared_ptr<ByteBuffer> decompressed;
 
+    [[nodiscard]] NodeId source() const { return read_replica == no_node ? leader : read_replica; }
     [[nodiscard]] bool buffered() const { return body != nullptr; }
     [[nodiscard]] bool active(Instant now) const { return assigned && !error && !buffered() && not_before <= now; }
     [[nodiscard]] bool fetchable(Instant now) const {
@@ -129,6 +132,7 @@ class Consumer::Core {
   void take_partition(const Asked& asked, const std::shared_ptr<ResponseBody>& body,
                       const protocol::FetchResponse::PartitionData& data);
   void take_refusal(Partition& partition, protocol::ErrorCode code);
+  void redirect(Partition& partition, NodeId replica);  // `no_node`: back to the leader
   void back_off(Partition& partition);
 
   runtime::World& world_;
@@ -143,6 +147,7 @@ class Consumer::Core {
   std::vector<ConsumedRecord> polled_;
   std::vector<std::shared_ptr<const void>> held_;  // what `polled_` points into
   std::optional<TopicPartition> failed_;
+  bool redirected_ = false;  // a partition must move to another fetcher
   bool stopped_ = false;
   bool woken_ = false;  // `poll` is to return
   runtime::Condition arrived_;

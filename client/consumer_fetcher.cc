@@ -16,7 +16,7 @@ using protocol::ErrorCode;
 constexpr std::uint32_t stale_leader_attempts_max = 64;
 
 void Consumer::Core::wake(const Partition& partition) {
-  const auto found = fetchers_.find(partition.leader);
+  const auto found = fetchers_.find(partition.source());
   if (found == fetchers_.end()) {
     keeper_work_.notify_all();
   } else {
@@ -35,7 +35,8 @@ Consumer::Core::Fetcher& Consumer::Core::fetcher_for(NodeId node) {
 
 // Takes over leaders and their epochs, if metadata has come since the last time.
 void Consumer::Core::follow_metadata() {
-  if (metadata_seen_ == cluster_.version() || stopped_) return;
+  if ((metadata_seen_ == cluster_.version() && !redirected_) || stopped_) return;
+  redirected_ = false;
   metadata_seen_ = cluster_.version();
   for (auto& [node, fetcher] : fetchers_) fetcher->led.clear();
   for (auto& [name, partition] : partitions_) {
@@ -44,6 +45,7 @@ void Consumer::Core::follow_metadata() {
     // Its next leader is asked at once, and what the last one may still answer must not come in between.
     if (partition->leader != before || (info != nullptr && info->leader_epoch != partition->leader_epoch)) {
       ++partition->generation;
+      partition->read_replica = no_node;
     }
     if (info == nullptr && cluster_.find_topic(name.topic) != nullptr) {
       cluster_.invalidate();  // the topic has more partitions by now
@@ -55,7 +57,7 @@ void Consumer::Core::follow_metadata() {
       partition->needs_validation |= partition->position_epoch != no_epoch && partition->leader_epoch != no_epoch;
       partition->leader_epoch = info->leader_epoch;
     }
-    fetcher_for(partition->leader).led.push_back(partition);
+    fetcher_for(partition->source()).led.push_back(partition);
   }
   for (auto& [node, fetcher] : fetchers_) fetcher->work.notify_all();
 }
@@ -111,6 +113,15 @@ void Consumer::Core::back_off(Partition& partition) {
   partition.not_before = runtime::deadline_in(world_, cluster_.options().retry.after(partition.attempts, random_));
 }
 
+// The calling fetcher hands the partition over in its next `follow_metadata`.
+void Consumer::Core::redirect(Partition& partition, NodeId replica) {
+  if (replica == partition.leader) replica = no_node;
+  if (std::exchange(partition.read_replica, replica) == replica) return;
+  partition.read_replica_until = runtime::deadline_in(world_, cluster_.options().metadata_max_age);
+  ++partition.generation;
+  redirected_ = true;
+}
+
 // ---- positions ----
 
 // Looks up or validates one position that needs it. False if none does.
@@ -124,6 +135,8 @@ bool Consumer::Core::settle_position(Fetcher& fetcher) {
   const PartitionPointer partition = *found;
   if (partition->needs_reset) {
     look_up(partition);
+  } else if (partition->read_replica != no_node) {
+    redirect(*partition, no_node);  // only the leader can validate a position
   } else {
     validate(fetcher, partition);
   }
@@ -268,6 +281,7 @@ bool Consumer::Core::fetch(Fetcher& fetcher) {
   request.max_bytes = options_.fetch_bytes_max;
   request.isolation_level = static_cast<std::int8_t>(options_.isolation);
   fetcher.session.build(fetcher.targets, options_.partition_bytes_max, *version, request);
+  request.rack_id = options_.rack;
   const std::shared_ptr<ResponseBody> body = free_body(fetcher);
   protocol::FetchResponse& response = fetcher.response;
   const auto answered = (*connection)->call_into(response, request, *body, deadline, *version);
@@ -281,6 +295,10 @@ bool Consumer::Core::fetch(Fetcher& fetcher) {
     take_response(fetcher.asked, body, response, *version);
     // An incremental response leaves out the partitions that have nothing new.
     for (const Asked& one : fetcher.asked) one.partition->responses += one.partition->not_before <= world_.now() ? 1U : 0U;
+  }
+  // A redirect expires, or a follower that stopped replicating would starve the consumer.
+  for (const PartitionPointer& partition : fetcher.led) {
+    if (partition->read_replica != no_node && partition->read_replica_until <= world_.now()) redirect(*partition, no_node);
   }
   return true;
 }
@@ -297,7 +315,10 @@ bool Consumer::Core::take_failure(Fetcher& fetcher, const Error& error) {
   keeper_work_.notify_all();
   ++fetcher.failures;
   const Instant again = runtime::deadline_in(world_, cluster_.options().retry.after(fetcher.failures, random_));
-  for (const PartitionPointer& partition : fetcher.led) partition->not_before = std::max(partition->not_before, again);
+  for (const PartitionPointer& partition : fetcher.led) {
+    partition->not_before = std::max(partition->not_before, again);
+    redirect(*partition, no_node);
+  }
   return true;
 }
 
@@ -345,8 +366,10 @@ void Consumer::Core::take_partition(const Asked& asked, const std::shared_ptr<Re
                                 LeaderEpoch{data.current_leader.leader_epoch});
   }
   if (const auto code = static_cast<ErrorCode>(data.error_code); code != ErrorCode::none) return take_refusal(partition, code);
+  if (data.preferred_read_replica >= 0 && data.records.bytes.empty())
+    return redirect(partition, NodeId{data.preferred_read_replica});
   partition.attempts = 0;
-  partition.news.leader_epoch = asked.leader_epoch;
+  partition.news.leader_epoch = partition.read_replica == no_node ? asked.leader_epoch : no_epoch;
   partition.news.high_watermark = Offset{data.high_watermark};
   if (data.log_start_offset >= 0) partition.news.log_start = Offset{data.log_start_offset};
   if (data.records.bytes.empty()) return;
@@ -361,6 +384,10 @@ void Consumer::Core::take_partition(const Asked& asked, const std::shared_ptr<Re
 
 void Consumer::Core::take_refusal(Partition& partition, ErrorCode code) {
   options_.on_error(refused_with(code));
+  if (partition.read_replica != no_node) {  // the follower may be lagging: the leader decides
+    redirect(partition, no_node);
+    return back_off(partition);
+  }
   if (code == ErrorCode::offset_out_of_range) {
     reached<"client: a consumer's position is outside of the log">();
     if (options_.reset == OffsetReset::none) {

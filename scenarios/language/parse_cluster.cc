@@ -43,14 +43,6 @@ constexpr std::array<std::string_view, 12> own_keys{"process.roles",
                                                     "zookeeper.connect",
                                                     "zookeeper.metadata.migration.enable"};
 
-void refuse_own_keys(Section& section, std::string_view name, const std::vector<std::pair<std::string, Place>>& places) {
-  for (const auto& [key, place] : places) {
-    if (std::ranges::find(own_keys, key) == own_keys.end()) continue;
-    section.errors().report(place, section.path_of(fmt::format("{}.{}", name, key)),
-                            "is set for each node by what else [cluster] says");
-  }
-}
-
 void read_fixed_duration(Section& section, std::string_view key, Duration& into, Bounds bounds) {
   const auto value = section.value(key, Unit::duration, bounds);
   if (!value) return;
@@ -155,21 +147,53 @@ void parse_expected_events(Section section, std::vector<EventExpectation>& into)
   }
 }
 
+// TOML reads an unquoted `retention.ms` as nested tables. Joins their keys again.
+void flatten_config(Section section, const std::string& prefix, std::map<std::string, const toml::node*>& into) {
+  for (const auto& [key, node] : section.raw()) {
+    const std::string name = prefix + std::string{key.str()};
+    if (const toml::table* nested = node.as_table(); nested != nullptr && !nested->empty()) {
+      flatten_config(Section{*nested, section.path_of(key.str()), section.errors()}, name + ".", into);
+    } else if (!into.emplace(name, &node).second) {
+      section.fail(key.str(), "is set twice, with and without quotes; remove one");
+    }
+  }
+}
+
 }  // namespace
+
+void refuse_own_keys(Section& section, std::string_view name, const std::vector<std::pair<std::string, Place>>& places) {
+  for (const auto& [key, place] : places) {
+    if (std::ranges::find(own_keys, key) == own_keys.end()) continue;
+    section.errors().report(place, section.path_of(fmt::format("{}.{}", name, key)),
+                            "is set for each node by what else [cluster] says");
+  }
+}
+
+KeyPlaces key_places(const Section& section) {
+  KeyPlaces places;
+  for (const auto& [key, node] : section.raw()) places.emplace_back(key.str(), place_of(node));
+  return places;
+}
+
+Place find_place(const KeyPlaces& places, std::string_view key, Place fallback) {
+  const auto found = std::ranges::find(places, key, &KeyPlaces::value_type::first);
+  return found == places.end() ? fallback : found->second;
+}
 
 ConfigEntries parse_config(Section& owner, std::string_view name, std::vector<std::pair<std::string, Place>>* places) {
   ConfigEntries entries;
   const toml::table* table = owner.table(name);
   if (table == nullptr) return entries;
-  Section section{*table, owner.path_of(name), owner.errors()};
-  for (const auto& [key, node] : *table) {
-    auto value = value_of(node, Unit::word);
+  std::map<std::string, const toml::node*> settings;
+  flatten_config(Section{*table, owner.path_of(name), owner.errors()}, "", settings);
+  for (const auto& [key, node] : settings) {
+    auto value = value_of(*node, Unit::word);
     if (!value) {
-      section.fail(key.str(), value.error());
+      owner.errors().report(place_of(*node), owner.path_of(fmt::format("{}.{}", name, key)), value.error());
       continue;
     }
-    entries.emplace_back(std::string{key.str()}, std::move(*value));
-    if (places != nullptr) places->emplace_back(std::string{key.str()}, place_of(node));
+    entries.emplace_back(key, std::move(*value));
+    if (places != nullptr) places->emplace_back(key, place_of(*node));
   }
   return entries;
 }

@@ -107,6 +107,7 @@ Bounds parameter_bounds(const ParameterInfo& info) {
 }
 
 void parse_parameter(Section& section, const ParameterInfo& info, FaultSpec& into) {
+  if (info.kind == ParameterKind::step) return;
   if (info.kind == ParameterKind::broker || info.kind == ParameterKind::client || info.kind == ParameterKind::node) {
     auto selector = parse_selector(section, info);
     if (const toml::node* node = section.node(info.name)) into.selector_places.emplace_back(info.name, place_of(*node));
@@ -140,6 +141,7 @@ void parse_action(Section& section, FaultSpec& into) {
   if (table == nullptr) return;
   Section action{*table, section.path_of(chosen->name), section.errors()};
   for (const ParameterInfo& parameter : chosen->parameters) parse_parameter(action, parameter, into);
+  if (is_operator_step(into.kind)) parse_step(action, into);
   action.finish();
 }
 
@@ -197,6 +199,10 @@ SwarmSpec parse_swarm(Section section) {
         section.errors().report(place_of(element), section.path_of("faults"),
                                 fmt::format("\"{}\" is no fault{}", word, suggestion(word, fault_names())));
         break;
+      }
+      if (is_operator_step(info->kind)) {
+        section.errors().report(place_of(element), section.path_of("faults"),
+                                fmt::format("\"{}\" is an operator step; write it as a [[fault]]", word));
       }
       const auto needed = std::ranges::find_if(info->parameters, [](const auto& one) { return one.fallback.empty(); });
       if (needed != info->parameters.end()) {

@@ -19,7 +19,7 @@ constexpr std::array<std::string_view, 2> commits{"auto", "manual"};
 // What only members of a group have.
 constexpr auto group_keys = std::to_array<std::string_view>(
     {"protocol", "assignor", "instance_ids", "commit", "commit_interval", "session_timeout", "heartbeat_interval",
-     "max_poll_interval", "metadata_max_age", "poll_records", "work", "poison", "stay", "away"});
+     "max_poll_interval", "metadata_max_age", "poll_records", "work", "partition_work", "poison", "stay", "away"});
 constexpr std::array<std::string_view, admin_operation_count> operations{
     "create-topic", "delete-topic", "add-partitions", "delete-records", "alter-config", "describe",
     "list-offsets", "reassign",     "elect-leader",   "recreate-topic", "widen-topic"};
@@ -34,11 +34,11 @@ void refuse_unordered(Section& section, const WorkloadSpec& produce) {
 }
 
 void parse_produce(Section& section, WorkloadSpec& into) {
-  section.read("rate", Unit::rate, into.rate, {1, INT64_MAX});
   section.read("acks", Unit::word, into.acks, {}, acks);
   section.read("idempotence", Unit::word, into.idempotence, {}, truths);
   section.read("compression", Unit::word, into.compression, {}, codecs);
   section.read("record_size", Unit::bytes, into.record_size, {40, 16 << 20});
+  parse_producer_rate(section, into);
   section.read("keys", Unit::count, into.keys, {0, INT64_MAX});
   section.read("partition", Unit::word, into.partition, {}, partitioning);
   section.read("batch_size", Unit::bytes, into.batch_size, {1, 64 << 20});
@@ -93,6 +93,7 @@ void parse_group(Section& section, WorkloadSpec& into) {
   section.read("metadata_max_age", Unit::duration, into.metadata_max_age, {1'000'000, INT64_MAX});
   section.read("poll_records", Unit::count, into.poll_records, {1, INT32_MAX});
   section.read("work", Unit::duration, into.work, {0, INT64_MAX});
+  parse_partition_work(section, into);
   section.read("poison", Unit::probability, into.poison);
   section.read("stay", Unit::duration, into.stay, {0, INT64_MAX});
   section.read("away", Unit::duration, into.away, {0, INT64_MAX});
@@ -182,6 +183,8 @@ WorkloadSpec parse_workload(Section section) {
   section.read("stop", Unit::duration, workload.stop, {0, INT64_MAX});
   if (const toml::node* start = section.node("start")) workload.start_place = place_of(*start);
   if (const toml::node* stop = section.node("stop")) workload.stop_place = place_of(*stop);
+  workload.rack = parse_rack(section);
+  workload.places = key_places(section);
   switch (workload.kind) {
     case WorkloadKind::produce: parse_produce(section, workload); break;
     case WorkloadKind::consume: parse_consume(section, workload); break;

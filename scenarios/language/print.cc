@@ -106,6 +106,37 @@ std::string operations_text(const std::vector<Operation>& operations, std::span<
   return fmt::format("[{}]", fmt::join(names, ", "));
 }
 
+void add_rack(std::int64_t rack, Lines& lines) {
+  if (rack > 0) lines.add("rack", fmt::format("\"rack-{}\"", rack));
+}
+
+void add_load(const WorkloadSpec& workload, Lines& lines) {
+  std::vector<std::string> changes;
+  for (const RateChange& change : workload.rate_changes) {
+    Lines members;
+    members.add("at", Value::fixed(change.at.count(), Unit::duration));
+    members.add("to", Value::fixed(change.to, Unit::rate));
+    members.add("over", Value::fixed(change.over.count(), Unit::duration), Value::fixed(0, Unit::duration));
+    changes.push_back(members.inline_table());
+  }
+  if (!changes.empty()) lines.add("rate_changes", fmt::format("[{}]", fmt::join(changes, ", ")));
+  Lines work;
+  for (const auto& [partition, time] : workload.partition_work) work.add(std::to_string(partition), time);
+  if (!work.empty()) lines.add("partition_work", work.inline_table());
+}
+
+void add_step(const StepSpec& step, Lines& lines) {
+  add_rack(step.rack, lines);
+  std::vector<std::string> names;
+  for (const auto& [topic, index] : step.partitions)
+    names.push_back(json_quoted(index ? fmt::format("{}/{}", topic, *index) : topic));
+  if (!names.empty()) lines.add("partition", names.size() == 1 ? names.front() : fmt::format("[{}]", fmt::join(names, ", ")));
+  if (!step.replicas.empty()) lines.add("to", fmt::format("[{}]", fmt::join(step.replicas, ", ")));
+  if (!step.topic.empty()) lines.add("topic", json_quoted(step.topic));
+  lines.add("broker", step.broker, 0);
+  lines.add("config", step.config);
+}
+
 std::string workload_text(const WorkloadSpec& workload) {
   constexpr std::array<std::string_view, 4> kinds{"produce", "consume", "admin", "znodes"};
   const std::string_view kind = kinds[static_cast<std::size_t>(workload.kind)];
@@ -120,6 +151,8 @@ std::string workload_text(const WorkloadSpec& workload) {
   if (some) lines.add("operations", operations_text(workload.znode_operations, znode_operation_names()));
   if (!workload.group.empty()) lines.add("group", json_quoted(workload.group));
   lines.add("rate", workload.rate);
+  add_load(workload, lines);
+  add_rack(workload.rack, lines);
   lines.add("stop", workload.stop);
   for (const WorkloadSetting& setting : workload_settings()) {
     if (setting.belongs_to(workload.kind)) lines.add(setting.key, workload.*setting.member, setting.fallback());
@@ -158,7 +191,9 @@ std::string fault_text(const FaultSpec& fault, std::size_t number) {
   if (!fault.name.empty() && fault.name != fmt::format("{}#{}", info.name, number)) lines.add("name", json_quoted(fault.name));
   add_trigger(fault, lines);
   Lines action;
+  add_step(fault.step, action);
   for (const ParameterInfo& parameter : info.parameters) {
+    if (parameter.kind == ParameterKind::step) continue;
     if (parameter.kind == ParameterKind::value || parameter.kind == ParameterKind::flag) {
       const Value& value = fault.value(parameter.name);
       if (parameter.fallback.empty() || value != fallback_of(parameter)) action.add(parameter.name, value_text(value));

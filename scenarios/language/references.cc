@@ -147,7 +147,8 @@ void check_server(const Scenario& scenario, Place place, const std::string& key,
   const bool any_broker_at_all = selector.kind == any_broker || selector.kind == all_brokers;
   if (any_broker_at_all && cluster.brokers == 0) absent(0, "broker");
   if (selector.is_zookeeper() && std::max(selector.number, 1) > cluster.ensemble) absent(cluster.ensemble, "ZooKeeper server");
-  if (selector.kind == broker && selector.number > cluster.brokers) absent(cluster.brokers, "broker");
+  const std::int64_t brokers = cluster.brokers + std::ranges::count(scenario.faults, FaultKind::add_broker, &FaultSpec::kind);
+  if (selector.kind == broker && selector.number > brokers) absent(brokers, "broker");
   const std::int64_t controllers = possible_controllers(cluster);
   if (selector.kind == controller && selector.number > controllers) absent(controllers, "controller");
   if (selector.kind == standby_controller && controllers < 2) absent(1, "controller");
@@ -162,7 +163,8 @@ void check_replica(const Scenario& scenario, Place place, const std::string& key
         fmt::format("there is no [[topic]] \"{}\"{}", selector.topic, suggestion(selector.topic, topic_names(scenario))));
   } else if (selector.partition >= topic->partitions.greatest()) {
     errors.report(place, key, fmt::format("{} has no partition {}", selector.topic, selector.partition));
-  } else if (selector.kind != Selector::Kind::leader && topic->replication < 2) {
+  } else if (selector.kind != Selector::Kind::leader && topic->replication < 2 &&
+             std::ranges::count(scenario.faults, FaultKind::reassign, &FaultSpec::kind) == 0) {
     errors.report(place, key, fmt::format("{} has no followers: its replication is 1", selector.topic));
   }
 }
@@ -272,6 +274,7 @@ void check_references(Scenario& scenario, ErrorSink& errors) {
   check_voter_changes(scenario, errors);
   check_migration(scenario, errors);
   check_core(scenario, errors);
+  check_step_references(scenario, errors);
   for (const FaultSpec& fault : scenario.faults) {
     if (fault.trigger == TriggerKind::after_fault && std::ranges::find(names, fault.after) == names.end()) {
       errors.report(fault.place, fmt::format("fault \"{}\".after", fault.name),

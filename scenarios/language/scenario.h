@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -20,6 +21,10 @@
 namespace squall::scenarios {
 
 using ConfigEntries = std::vector<std::pair<std::string, Value>>;  // in the order of the file; Unit::word
+
+// The positions of a table's keys in the file.
+using KeyPlaces = std::vector<std::pair<std::string, Place>>;
+[[nodiscard]] Place find_place(const KeyPlaces& places, std::string_view key, Place fallback);
 
 // `[cluster]` describes nodes: without controllers the one broker is a controller too; else the controllers are nodes of their
 // own, or, if `combined`, the first of the brokers. Beside an ensemble there may be no broker.
@@ -89,6 +94,16 @@ enum class ZnodeOperation : std::uint8_t { create, set, remove, multi, read, syn
 inline constexpr std::size_t znode_operation_count = 10;
 [[nodiscard]] std::span<const std::string_view> znode_operation_names();  // by their values
 
+// A change of a producer's rate: a step, or a linear ramp if `over` is not zero.
+struct RateChange {
+  Duration at{};  // since the workloads began
+  Duration over{};
+  std::int64_t to = 1;  // Unit::rate
+};
+
+// Processing time per record, by partition index.
+using PartitionWork = std::map<std::int32_t, Value>;
+
 // One `[[workload]]`. Members that the kind does not use keep their defaults.
 struct WorkloadSpec {
   WorkloadKind kind = WorkloadKind::produce;
@@ -100,9 +115,12 @@ struct WorkloadSpec {
   std::optional<Value> stop;
   Place start_place;  // of `start` and `stop`; line 0: not given
   Place stop_place;
+  std::int64_t rack = 0;  // from 1; 0: none
+  KeyPlaces places;
 
   // produce
   std::optional<Value> rate;  // records (admin: operations) a second of the whole workload; absent: as fast as it goes
+  std::vector<RateChange> rate_changes;  // in time order, not overlapping
   Value acks = Value::word("all");
   Value idempotence = Value::word("true");  // as Kafka: only with acks = "all" and at most 5 in flight
   Value compression = Value::word("none");
@@ -142,6 +160,7 @@ struct WorkloadSpec {
   Value poison = Value::fixed(0, Unit::probability);         // of a record to kill who processes it, until it is skipped
   Value stay = Value::fixed(0, Unit::duration);              // leaves after so long; 0: never
   Value away = Value::fixed(1'000'000'000, Unit::duration);  // and comes back after that
+  PartitionWork partition_work;                              // overrides `work`
 
   // admin
   std::vector<AdminOperation> operations;
@@ -158,6 +177,24 @@ struct WorkloadSpec {
 };
 
 enum class TriggerKind : std::uint8_t { at_time, on_event, after_fault };
+
+// A partition, or all partitions of a topic.
+struct PartitionChoice {
+  std::string topic;
+  std::optional<std::int32_t> index;
+};
+
+// The parameters of an operator step that are neither values nor selectors (ParameterKind::step).
+struct StepSpec {
+  std::int64_t rack = 0;                    // add_broker; 0: the next in turn
+  std::vector<PartitionChoice> partitions;  // reassign
+  std::vector<std::int32_t> replicas;       // reassign: broker ids
+  std::string topic;                        // alter_config; with neither topic nor broker, the cluster default
+  std::int32_t broker = 0;                  // alter_config
+  ConfigEntries config;                     // alter_config, rolling_restart
+  KeyPlaces config_places;
+  KeyPlaces places;
+};
 
 struct FaultSpec {
   std::string name;  // given, or `pause#1`
@@ -184,6 +221,7 @@ struct FaultSpec {
   Place at_place;
   std::vector<std::pair<std::string_view, Place>> selector_places;  // of `node`, `from` and `to`, where they are given
   std::vector<std::pair<std::string_view, Value>> values;           // all other parameters of the vocabulary, defaults included
+  StepSpec step;
   Place place;
 
   [[nodiscard]] const Value& value(std::string_view parameter) const;

@@ -172,9 +172,12 @@ std::vector<std::size_t> servers(const Roles& roles) {
 
 }  // namespace
 
+std::vector<std::size_t> Roles::numbered_broker(std::int32_t number) const { return numbered(brokers(), number); }
+std::vector<std::size_t> Roles::numbered_controller(std::int32_t number) const { return numbered(controllers(), number); }
+
 std::vector<std::size_t> resolve(const Selector& selector, const Roles& roles, Random& random) {
   switch (selector.kind) {
-    case Kind::broker: return numbered(roles.brokers(), selector.number);
+    case Kind::broker: return roles.numbered_broker(selector.number);
     case Kind::any_broker: return one_of(roles.brokers(), random);
     case Kind::all_brokers: return roles.brokers();
     case Kind::client: return numbered(roles.clients(), selector.number);
@@ -182,7 +185,7 @@ std::vector<std::size_t> resolve(const Selector& selector, const Roles& roles, R
     case Kind::all_clients: return roles.clients();
     case Kind::any_node: return one_of(joined(servers(roles), roles.clients()), random);
     case Kind::all_nodes: return joined(servers(roles), roles.clients());
-    case Kind::controller: return numbered(roles.controllers(), selector.number);
+    case Kind::controller: return roles.numbered_controller(selector.number);
     case Kind::any_controller: return one_of(roles.controllers(), random);
     case Kind::all_controllers: return roles.controllers();
     case Kind::active_controller: return roles.active_controller();

@@ -39,7 +39,7 @@ struct Selector {
     standby_controller,  // one that is up and not active
     any_server,
     all_servers,
-    rack,              // number; all servers in it
+    rack,              // number; all servers and clients in it
     leader,            // topic, partition
     follower,          // topic, partition; one replica that does not lead
     in_sync_follower,  // one of those that are in sync
@@ -75,6 +75,9 @@ class Roles {
  public:
   virtual ~Roles() = default;
   [[nodiscard]] virtual std::vector<std::size_t> brokers() const = 0;
+  // By number, from 1. The defaults count through the lists, which is right while no broker is missing from them.
+  [[nodiscard]] virtual std::vector<std::size_t> numbered_broker(std::int32_t number) const;
+  [[nodiscard]] virtual std::vector<std::size_t> numbered_controller(std::int32_t number) const;
   // Those with the controller role; they may be brokers too.
   [[nodiscard]] virtual std::vector<std::size_t> controllers() const = 0;
   [[nodiscard]] virtual std::vector<std::size_t> rack(std::int32_t number) const = 0;

@@ -88,6 +88,29 @@ constexpr std::array newcomer{ParameterInfo{"node", ParameterKind::broker, Unit:
 constexpr std::array voter{standby};
 constexpr std::array lost_voter{standby, down("1s")};
 
+constexpr ParameterInfo step_parameter(std::string_view name, std::string_view help) {
+  return {name, ParameterKind::step, Unit::word, "", help};
+}
+constexpr ParameterInfo copy_throttle{"throttle", ParameterKind::value, Unit::bytes, "0",
+                                      "replication throttle per broker, in bytes per second; 0: none"};
+constexpr std::array<std::string_view, 3> restart_waits{"isr", "started", "none"};
+constexpr std::array add_broker_parameters{step_parameter("rack", "its rack (default: the next in turn)")};
+constexpr std::array remove_broker_parameters{
+    ParameterInfo{"node", ParameterKind::broker, Unit::word, "any.broker", "the brokers to remove"}, copy_throttle};
+constexpr std::array reassign_parameters{step_parameter("partition", "a partition (orders/0), a topic, or an array of these"),
+                                         step_parameter("to", "the new replicas as broker ids, preferred leader first"),
+                                         copy_throttle};
+constexpr std::array alter_config_parameters{
+    step_parameter("topic", "the topic to configure"),
+    step_parameter("broker", "or the id of a broker; with neither, the cluster default"),
+    step_parameter("config", "the settings to change")};
+constexpr std::array rolling_restart_parameters{
+    ParameterInfo{"node", ParameterKind::broker, Unit::word, "all.brokers", "the servers to restart"}, down("1s"),
+    ParameterInfo{"wait", ParameterKind::value, Unit::word, "isr",
+                  "condition for stopping the next server: isr, started or none", restart_waits},
+    ParameterInfo{"pause", ParameterKind::value, Unit::duration, "0s", "extra time before the next server"},
+    step_parameter("config", "server.properties settings to restart with (default: unchanged)")};
+
 constexpr std::array<FaultInfo, fault_kind_count> faults{{
     {FaultKind::pause, "pause", Harm::none, "the node freezes, as in a long GC pause; its sockets keep accepting bytes", pause},
     {FaultKind::crash, "crash", Harm::none, "the process dies and starts again; the page cache survives", crash},
@@ -131,6 +154,15 @@ constexpr std::array<FaultInfo, fault_kind_count> faults{{
      voter},
     {FaultKind::replace_voter, "replace_voter", Harm::stored,
      "the controller loses its disk and is formatted anew; an operator removes the old voter and adds the new one", lost_voter},
+    {FaultKind::add_broker, "add_broker", Harm::none, "an operator starts a new, empty broker with the next free id",
+     add_broker_parameters},
+    {FaultKind::remove_broker, "remove_broker", Harm::none,
+     "an operator moves a broker's replicas away, then stops and unregisters it", remove_broker_parameters},
+    {FaultKind::reassign, "reassign", Harm::none, "an operator moves partitions to other brokers", reassign_parameters},
+    {FaultKind::alter_config, "alter_config", Harm::none, "an operator changes settings of a topic, a broker or the cluster",
+     alter_config_parameters},
+    {FaultKind::rolling_restart, "rolling_restart", Harm::none, "an operator restarts servers one by one",
+     rolling_restart_parameters},
 }};
 
 constexpr auto names = [] {

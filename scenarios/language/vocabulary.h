@@ -49,8 +49,13 @@ enum class FaultKind : std::uint8_t {
   add_voter,
   remove_voter,
   replace_voter,
+  add_broker,
+  remove_broker,
+  reassign,
+  alter_config,
+  rolling_restart,
 };
-inline constexpr std::size_t fault_kind_count = static_cast<std::size_t>(FaultKind::replace_voter) + 1;
+inline constexpr std::size_t fault_kind_count = static_cast<std::size_t>(FaultKind::rolling_restart) + 1;
 
 // What a fault may cost, when no other replica holds what the node that it strikes held. The atlas turns it into what the
 // checks may still demand.
@@ -60,7 +65,8 @@ enum class Harm : std::uint8_t {
   stored,    // anything stored may be lost, but must not be served wrong
 };
 
-enum class ParameterKind : std::uint8_t { broker, client, node, value, flag };
+// A `step` parameter is stored in StepSpec, and its help text describes its default.
+enum class ParameterKind : std::uint8_t { broker, client, node, value, flag, step };
 
 struct ParameterInfo {
   std::string_view name;
@@ -72,7 +78,11 @@ struct ParameterInfo {
 };
 
 // Changes of who votes, as an operator makes them; only where the voters are kept in the log.
-[[nodiscard]] constexpr bool is_voter_change(FaultKind kind) { return kind >= FaultKind::add_voter; }
+[[nodiscard]] constexpr bool is_voter_change(FaultKind kind) {
+  return kind >= FaultKind::add_voter && kind <= FaultKind::replace_voter;
+}
+// Operator steps run until they are done, not for a given time: see scenarios/operator/.
+[[nodiscard]] constexpr bool is_operator_step(FaultKind kind) { return kind >= FaultKind::add_broker; }
 
 struct FaultInfo {
   FaultKind kind;

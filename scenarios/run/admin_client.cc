@@ -257,10 +257,11 @@ class AdminClient {
     const auto chosen = declared_partition();
     if (!chosen) return;
     std::vector<NodeId> brokers;
-    for (const ServerPlan& server : run_.plan.servers) {
-      if (server.is_broker) brokers.push_back(server.id);
+    for (const ServerNode& server : run_.servers) {
+      if (server.is_current_broker() && !server.leaving) brokers.push_back(server.plan->id);
     }
-    const auto wanted = static_cast<std::size_t>(run_.plan.replication_of(plan_.topic));
+    const auto topic = std::ranges::find(run_.plan.topics, plan_.topic, &TopicPlan::name);
+    const auto wanted = std::min(static_cast<std::size_t>(topic->replication), brokers.size());
     for (std::size_t at = 0; at < wanted; ++at) std::swap(brokers[at], brokers[at + random_.below(brokers.size() - at)]);
     brokers.resize(wanted);
     const bool call_off = random_.below(8) == 0;

@@ -31,8 +31,15 @@ FlushPolicy Atlas::policy_of(std::string_view topic) const {
   return policy;
 }
 
+bool Atlas::flush_policy_applies(const PartitionHistory& partition, Instant at) const {
+  if (flush_policy_from_.empty()) return true;
+  const auto from = flush_policy_from_.find(partition.name());
+  return from == flush_policy_from_.end() || partition.acknowledged_until(at) > from->second;
+}
+
 std::int64_t Atlas::promised(const PartitionHistory& partition, Instant now) const {
   const FlushPolicy policy = policy_of(partition.topic());
+  if (!flush_policy_applies(partition, policy.interval ? now - *policy.interval - flush_slack : now)) return 0;
   if (partition.topic() == offsets_topic) return policy.messages == 1 ? INT64_MAX : 0;  // nobody tells how long it is
   std::int64_t floor = 0;
   if (policy.messages) floor = std::max<std::int64_t>(0, partition.acknowledged_until(now) - (*policy.messages - 1));
@@ -128,7 +135,8 @@ bool Atlas::has_last_copy(Harm harm, const ServerPlan& server, Instant now) {
   for (PartitionId id = 0; id < checks_.history().size(); ++id) {
     const PartitionView* const partition = seen(id);
     if (partition == nullptr || std::ranges::count(partition->replicas, server.id) == 0) continue;
-    if (harm == Harm::unsynced && policy_of(checks_.history().partition(id).topic()).messages == 1) continue;
+    const PartitionHistory& history = checks_.history().partition(id);
+    if (harm == Harm::unsynced && policy_of(history.topic()).messages == 1 && flush_policy_applies(history, now)) continue;
     PartitionView sound = *partition;
     for (std::vector<NodeId>* nodes : {&sound.in_sync, &sound.eligible}) {
       std::erase_if(*nodes, [this](NodeId replica) { return damaged_servers_.contains(replica); });

@@ -75,6 +75,10 @@ class Atlas {
   void slowed(Instant now, Instant until);
   // Syncs failed: what a policy by time promised is void from here back.
   void sync_failed(NodeId) { sync_failed_ = true; }
+  // The flush policy changed: it promises nothing until the record at `offset` is acknowledged, which flushes the earlier ones.
+  void flush_policy_applies_from(const PartitionHistory& partition, std::int64_t offset) {
+    flush_policy_from_[partition.name()] = offset;
+  }
   // Servers on whose disks bytes were damaged.
   [[nodiscard]] const std::set<NodeId>& damaged_servers() const { return damaged_servers_; }
   // A fault has damaged or destroyed what is stored.
@@ -95,6 +99,7 @@ class Atlas {
   [[nodiscard]] const PartitionView* seen(PartitionId id);
   [[nodiscard]] bool may_elect_uncleanly(std::string_view topic) const;
   [[nodiscard]] bool another_is_clean(PartitionId id, const PartitionView& partition, NodeId struck, Instant now) const;
+  [[nodiscard]] bool flush_policy_applies(const PartitionHistory& partition, Instant at) const;
   void lose_metadata_with(NodeId server);
   // `reason` is a literal.
   void excuse(PartitionId id, std::int64_t floor, std::string_view reason, Instant until = end_of_time);
@@ -111,6 +116,7 @@ class Atlas {
   std::set<PartitionId> damaged_;                          // excused for good
   std::set<PartitionId> unclean_elections_;                // excused until the leader of before knows
   std::map<NodeId, std::set<PartitionId>> excused_until_;  // whose return ends the excuse
+  std::map<std::string, std::int64_t> flush_policy_from_;  // by partition name
   std::set<NodeId> lost_controllers_;
   std::set<NodeId> damaged_servers_;
   std::set<NodeId> forgetful_servers_;

@@ -13,6 +13,7 @@
 #include "raft/metadata/metadata_image.h"
 #include "raft/quorum/voter_set.h"
 #include "scenarios/run/ensemble.h"
+#include "scenarios/run/feasibility.h"
 #include "scenarios/run/hardware.h"
 #include "scenarios/run/node_config.h"
 #include "scenarios/run/workloads.h"
@@ -303,6 +304,7 @@ std::expected<std::vector<broker::BrokerConfig>, LanguageError> configure_server
       if (mode == modes.front()) configs.push_back(std::move(*config));
     }
   }
+  if (auto wrong = find_impossible_setting(scenario, plan, configs)) return std::unexpected(std::move(*wrong));
   return configs;
 }
 
@@ -328,7 +330,7 @@ std::expected<void, LanguageError> build_cluster(RunContext& run) {
                            .plan = &server,
                            .config = std::make_shared<const broker::BrokerConfig>((*configs)[number]),
                            .mode = modes_of(run.plan, server).front(),
-                           .absent = run.plan.migration && server.is_controller});
+                           .absent = server.added || (run.plan.migration && server.is_controller)});
     if (!run.servers.back().absent) start_server(run, number);
   }
   run.view = make_view(run);
@@ -396,7 +398,7 @@ ServeCheck serve_check_of(const Plan& plan) {
   for (const TopicPlan& topic : plan.topics) {
     const auto wanted =
         parse_quantity(plan.topic_value(topic.name, "min.insync.replicas", "min.insync.replicas").value_or("1"), Unit::count);
-    const std::int64_t least = std::min<std::int64_t>(wanted.value_or(1), topic.replication);
+    const std::int64_t least = std::min<std::int64_t>(wanted.value_or(1), plan.replication_of(topic.name));
     topics.push_back({topic.name, static_cast<std::size_t>(std::max<std::int64_t>(least, 0))});
   }
   return ServeCheck{std::move(topics)};
@@ -493,8 +495,11 @@ ClientNode* client_at(RunContext& run, const sim::Node& node) {
 
 client::ClusterOptions RunContext::cluster_options(std::string client_id, Duration request_timeout) const {
   client::ClusterOptions options;
+  // If the first brokers may all be removed, clients must know their replacements.
+  const bool replaces = std::ranges::count(plan.faults, FaultKind::remove_broker, &FaultSpec::kind) > 0;
   for (const ServerNode& server : servers) {
-    if (server.plan->is_broker) options.bootstrap.push_back({server.node->host(), broker_port});
+    if (server.is_current_broker() || (replaces && server.plan->added))
+      options.bootstrap.push_back({server.node->host(), broker_port});
   }
   options.connection.client_id = std::move(client_id);
   options.connection.request_timeout = request_timeout;

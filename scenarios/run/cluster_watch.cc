@@ -147,7 +147,7 @@ void ClusterWatch::sample() {
   const bool before = checks_.recovers->recovered();
   // Until a broker that has started again is admitted, the metadata speaks of its former life: unfenced, and in every ISR.
   const auto starting =
-      std::ranges::find_if(run_.servers, [](const ServerNode& one) { return one.plan->is_broker && !one.serving; });
+      std::ranges::find_if(run_.servers, [](const ServerNode& one) { return one.is_current_broker() && !one.serving; });
   if (starting == run_.servers.end()) checks_.recovers->look(newest, run_.now());
   if (!before && checks_.recovers->recovered()) {
     run_.timeline.add(run_.now(), EntryKind::phase, "every partition has had its full ISR since the heal");
@@ -160,7 +160,7 @@ void ClusterWatch::sample() {
 void ClusterWatch::healed() {
   std::vector<NodeId> brokers;
   for (const ServerNode& server : run_.servers) {
-    if (server.plan->is_broker) brokers.push_back(server.plan->id);
+    if (server.is_current_broker()) brokers.push_back(server.plan->id);
   }
   const std::set<NodeId>& damaged = run_.atlas.damaged_servers();
   checks_.recovers->healed(std::move(brokers), {damaged.begin(), damaged.end()}, run_.now());
@@ -195,6 +195,7 @@ bool ClusterWatch::settled() const {
   if (run_.znodes_decide) return run_.brokers_told_alike();
   Offset end = no_offset;
   for (const ServerNode& server : run_.servers) {
+    if (server.absent) continue;
     const Image image = image_of(server);
     if (image == nullptr || (end != no_offset && image->end_offset != end)) return false;
     end = image->end_offset;
@@ -213,7 +214,7 @@ void ClusterWatch::compare() {
     for (const ServerNode& server : run_.servers) {
       const Image image = image_of(server);
       const Offset end = image == nullptr ? no_offset : image->end_offset;
-      if (end < newest) checks_.recovers->lags(server.node->name(), end, newest, run_.now());
+      if (end < newest && !server.absent) checks_.recovers->lags(server.node->name(), end, newest, run_.now());
     }
     return;
   }

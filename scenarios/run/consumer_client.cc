@@ -68,6 +68,7 @@ class ConsumerClient {
     options.fetch_bytes_min = static_cast<std::int32_t>(plan_.min_bytes);
     options.partition_bytes_max = static_cast<std::int32_t>(plan_.max_bytes);
     options.on_error = [&run = run_](const client::Error& error) { run.impact->error("consumer", error); };
+    options.rack = rack_name(plan_.rack);
     options.poll_records_max = 100'000;
     options.request_timeout = plan_.request_timeout;
     return options;

@@ -68,8 +68,11 @@ struct ServerNode {
   bool metadata_damaged = false;                       // its last start was refused for that
   bool ever_formatted = false;                         // what is formatted again is no first voter
   bool formatted = false;  // its directories have their identity; a cluster of one needs no formatting
+  bool leaving = false;    // a remove_broker step has begun: it gets no new replicas
   std::uint32_t failed_starts = 0;
   std::uint32_t unasked_ends = 0;  // the process ended by itself
+
+  [[nodiscard]] bool is_current_broker() const { return plan->is_broker && !absent; }
 };
 
 struct RunContext {

@@ -206,7 +206,7 @@ void share_out(Partitions all, runtime::World& world, std::string_view name, con
 void await_brokers(const RunContext& run, runtime::World& world, Instant deadline) {
   const auto leaves_one_out = [&](const TopicPlan& topic) { return topic.replication < run.plan.broker_count(); };
   if (std::ranges::none_of(run.plan.topics, leaves_one_out)) return;  // such a topic is refused until all are there
-  const auto is_missing = [](const ServerNode& one) { return one.plan->is_broker && !one.serving; };
+  const auto is_missing = [](const ServerNode& one) { return one.is_current_broker() && !one.serving; };
   while (std::ranges::any_of(run.servers, is_missing) && world.now() < deadline) world.sleep_until(world.now() + rest);
   world.sleep_until(world.now() + rest);  // until the others have heard of the last
 }

@@ -60,6 +60,8 @@ std::vector<FaultScheduler::Strike> FaultScheduler::strike(const FaultSpec& spec
 }
 
 void FaultScheduler::strike_node(const FaultSpec& spec, sim::Node& node, Random& random, std::vector<Strike>& into) {
+  const bool servers_only = fault_info(spec.kind).parameters.front().kind == ParameterKind::broker;
+  if (servers_only && client_at(run_, node) != nullptr) return;  // a rack may contain clients
   if (spec.spare_last_copy && holds_last_copy(run_, node, fault_info(spec.kind).harm)) {
     run_.timeline.add(run_.now(), EntryKind::fault, fmt::format("{} has the last good copy, and is spared", node.name()));
     return;

@@ -64,6 +64,7 @@ void FaultScheduler::fire(std::size_t index) {
   firing_ = {};
   firing_.fault = index;
   firing_.at = run_.now() - run_.begun;
+  if (is_operator_step(spec.kind)) return start_step(index);
   const std::size_t injected = run_.simulation.ledger().injected();
   const std::vector<Strike> strikes = strike(spec, armed.random);
   run_.simulation.ledger().name_after(injected, fault_info(spec.kind).name);
@@ -78,6 +79,19 @@ void FaultScheduler::fire(std::size_t index) {
   follow(spec.name, false);
   run_.simulation.after(longest, [this, name = spec.name] { follow(name, true); });
   if (spec.every) schedule(index, spec.every->draw_duration(armed.random));
+}
+
+// `every` counts from the end of a step, so that a step never overlaps itself.
+void FaultScheduler::start_step(std::size_t index) {
+  Armed& armed = armed_[index];
+  const FaultSpec& spec = *armed.spec;
+  auto targets = spec.node ? nodes(*spec.node, armed.random, firing_.node) : std::vector<sim::Node*>{};
+  steps_.start(spec, std::move(targets), armed.random, [this, index, &spec] {
+    follow(spec.name, true);
+    if (spec.every) schedule(index, spec.every->draw_duration(armed_[index].random));
+  });
+  if (on_fire_) on_fire_(firing_);
+  follow(spec.name, false);
 }
 
 void FaultScheduler::follow(const std::string& name, bool end) {
@@ -152,6 +166,7 @@ template <class Wanted>
 std::vector<std::size_t> FaultScheduler::servers_where(Wanted&& wanted) const {
   std::vector<std::size_t> list;
   for (std::size_t at = 0; at < run_.servers.size(); ++at) {
+    if (run_.servers[at].plan->is_broker && run_.servers[at].absent) continue;  // not added yet, or removed
     if (wanted(run_.servers[at])) list.push_back(at);
   }
   return list;
@@ -161,13 +176,25 @@ std::vector<std::size_t> FaultScheduler::brokers() const {
   return servers_where([](const ServerNode& one) { return one.plan->is_broker; });
 }
 
+std::vector<std::size_t> FaultScheduler::numbered_broker(std::int32_t number) const {
+  return servers_where([&](const ServerNode& one) { return one.plan->is_broker && one.plan->id == NodeId{number}; });
+}
+
+std::vector<std::size_t> FaultScheduler::numbered_controller(std::int32_t number) const {
+  return run_.plan.controller_count() == 0 ? numbered_broker(number) : Roles::numbered_controller(number);
+}
+
 std::vector<std::size_t> FaultScheduler::controllers() const {
   if (run_.plan.controller_count() == 0) return brokers();  // any of them may be it
   return servers_where([](const ServerNode& one) { return one.plan->is_controller; });
 }
 
 std::vector<std::size_t> FaultScheduler::rack(std::int32_t number) const {
-  return servers_where([&](const ServerNode& one) { return one.plan->rack == number; });
+  std::vector<std::size_t> list = servers_where([&](const ServerNode& one) { return one.plan->rack == number; });
+  for (std::size_t at = 0; at < run_.clients.size(); ++at) {
+    if (run_.plan.workloads[run_.clients[at]->workload].rack == number) list.push_back(run_.servers.size() + at);
+  }
+  return list;
 }
 
 std::vector<std::size_t> FaultScheduler::clients() const {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "scenarios/language/selector.h"
+#include "scenarios/operator/operator_steps.h"
 #include "scenarios/run/context.h"
 #include "scenarios/run/firing.h"
 
@@ -30,6 +31,8 @@ class FaultScheduler final : private Roles {
   }
   // No fault fires any more, and what can be lifted is: links, disks, clocks' drift, pauses; nodes that are down are started.
   void heal();
+  // Operator steps that have started continue after the heal.
+  [[nodiscard]] OperatorSteps& steps() { return steps_; }
 
  private:
   struct Armed {
@@ -42,6 +45,8 @@ class FaultScheduler final : private Roles {
 
   // Roles
   [[nodiscard]] std::vector<std::size_t> brokers() const override;
+  [[nodiscard]] std::vector<std::size_t> numbered_broker(std::int32_t number) const override;
+  [[nodiscard]] std::vector<std::size_t> numbered_controller(std::int32_t number) const override;
   [[nodiscard]] std::vector<std::size_t> controllers() const override;
   [[nodiscard]] std::vector<std::size_t> rack(std::int32_t number) const override;
   [[nodiscard]] std::vector<std::size_t> clients() const override;
@@ -63,6 +68,7 @@ class FaultScheduler final : private Roles {
 
   void schedule(std::size_t index, Duration delay);
   void fire(std::size_t index);
+  void start_step(std::size_t index);
   void follow(const std::string& name, bool end);
   void count(const sim::ProductEvent& event);
   [[nodiscard]] bool matches(const FaultSpec& spec, const sim::ProductEvent& event) const;
@@ -101,6 +107,7 @@ class FaultScheduler final : private Roles {
   void later(Duration lasts, std::function<void()> undo);
 
   RunContext& run_;
+  OperatorSteps steps_{run_};
   std::vector<Armed> armed_;
   std::function<void(const Firing&)> on_fire_;
   Firing firing_;  // the one under way

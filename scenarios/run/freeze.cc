@@ -143,6 +143,7 @@ Scenario freeze(const Scenario& scenario, std::uint64_t seed) {
   for (const FaultSpec& fault : scenario.faults) {
     if (!comes_true(fault.chance, root.fork("chance " + fault.name))) continue;
     fixed.faults.push_back(fault);
+    fix(fixed.faults.back().step.config, root.fork("config of " + fault.name));
     fixed.faults.back().chance = FaultSpec{}.chance;
   }
   if (fixed.swarm) draw_swarm(*fixed.swarm, fixed.run.duration, root.fork("swarm"), fixed.cluster, fixed.faults);

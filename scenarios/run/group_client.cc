@@ -195,6 +195,7 @@ class GroupClient final : public client::RebalanceListener {
     options.consumer.poll_records_max = static_cast<std::size_t>(group_.poll_records);
     options.consumer.request_timeout = plan_.request_timeout;
     options.consumer.on_error = [&run = run_](const client::Error& error) { run.impact->error("consumer", error); };
+    options.consumer.rack = rack_name(plan_.rack);
     options.group = group_.name;
     if (group_.static_members) options.instance_id = fmt::format("{}-{}", group_.name, node_.node->name());
     const client::Assignor liked = client::assignor_named(group_.assignor).value_or(client::Assignor::range);
@@ -236,7 +237,9 @@ class GroupClient final : public client::RebalanceListener {
 
   void process(std::span<const client::ConsumedRecord> records) {
     Duration takes{};
-    for (std::size_t record = 0; record < records.size() && !run_.healed; ++record) takes += group_.work.draw_duration(random_);
+    for (std::size_t record = 0; record < records.size() && !run_.healed; ++record) {
+      takes += group_.work_on(records[record].partition->partition).draw_duration(random_);
+    }
     const Instant done = world_.now() + takes;
     while (!run_.healed && !run_.stopping && world_.now() < done) {
       world_.sleep_until(std::min(done, world_.now() + member_polls_for));

@@ -14,8 +14,8 @@ std::optional<LivenessCore> LivenessCore::cut_out(RunContext& run) {
   std::vector<std::pair<sim::Node*, NodeId>> spare;
   for (const ServerNode& server : run.servers) {
     const bool needed = (server.plan->is_controller && (plan.controller_count() < 3 || plan.dynamic_voters)) ||
-                        (server.plan->is_broker && plan.broker_count() < 2);
-    if (!needed) spare.emplace_back(server.node, server.plan->id);
+                        (server.plan->is_broker && std::ranges::count_if(run.servers, &ServerNode::is_current_broker) < 2);
+    if (!needed && !server.absent) spare.emplace_back(server.node, server.plan->id);
   }
   for (const EnsembleNode& server : run.ensemble) {
     if (plan.ensemble >= 3) spare.emplace_back(server.node, no_node);
@@ -51,6 +51,7 @@ bool LivenessCore::is_settled(PartitionId partition) {
 
 std::optional<std::string> LivenessCore::lacks() {
   for (const ServerNode& server : run_->servers) {
+    if (server.absent) continue;
     if (server.node != outsider_ && (!server.serving || server.dir_failed)) return server.node->name() + " does not serve";
   }
   if (!run_->has_active_controller() || run_->view->active_controller() == id_) return "it has no active controller";

@@ -47,7 +47,7 @@ broker::ConfigValues node_values(const Plan& plan, const ServerPlan& server, Met
   if (mode != MetadataMode::znodes && plan.is_cluster()) place_in_cluster(plan, server, values);
   if (mode != MetadataMode::quorum) place_beside_ensemble(plan, values);
   if (mode == MetadataMode::migrating) values["zookeeper.metadata.migration.enable"] = "true";
-  if (server.rack > 0) values["broker.rack"] = fmt::format("rack-{}", server.rack);
+  if (server.rack > 0) values["broker.rack"] = rack_name(server.rack);
   std::string dirs;
   for (std::int64_t disk = 0; disk < plan.disks_of(server); ++disk) dirs = joined(std::move(dirs), log_dir(disk));
   values["log.dirs"] = dirs;

@@ -49,7 +49,8 @@ GroupPlan plan_group(const WorkloadSpec& spec) {
           .poison = spec.poison.least(),
           .work = spec.work,
           .stay = spec.stay,
-          .away = spec.away};
+          .away = spec.away,
+          .partition_work = spec.partition_work};
 }
 
 void plan_consume(const WorkloadSpec& spec, WorkloadPlan& plan) {
@@ -77,6 +78,11 @@ WorkloadPlan plan_workload(const WorkloadSpec& spec, std::size_t index) {
     const std::int64_t rate = std::max<std::int64_t>(1, spec.rate->least());
     plan.interval_ns = std::max<std::int64_t>(1, 1'000'000'000'000 / rate * static_cast<std::int64_t>(plan.clients));
   }
+  if (spec.rate && !spec.rate_changes.empty()) {
+    plan.schedule.emplace(spec.rate->least(), spec.rate_changes, plan.clients);
+    plan.interval_ns = plan.schedule->final_interval().count();
+  }
+  plan.rack = spec.rack;
   switch (spec.kind) {
     case WorkloadKind::produce: plan_produce(spec, plan); break;
     case WorkloadKind::consume: plan_consume(spec, plan); break;
@@ -110,7 +116,7 @@ Duration broker_time(const Plan& plan, std::string_view key, std::int64_t fallba
 }
 
 // Brokers, then the controllers that are nodes of their own; each kind is dealt out to the racks in turn.
-std::vector<ServerPlan> lay_out(const ClusterSpec& cluster) {
+std::vector<ServerPlan> lay_out(const ClusterSpec& cluster, const std::vector<FaultSpec>& faults) {
   std::vector<ServerPlan> servers;
   const auto rack = [&](std::int64_t index) { return cluster.racks > 0 ? index % cluster.racks + 1 : 0; };
   for (std::int64_t index = 0; index < cluster.brokers; ++index) {
@@ -120,6 +126,15 @@ std::vector<ServerPlan> lay_out(const ClusterSpec& cluster) {
     servers.push_back(
         {NodeId{static_cast<std::int32_t>(index + 1)}, fmt::format("broker-{}", index + 1), true, controls, rack(index)});
   }
+  for (const FaultSpec& fault : faults) {
+    if (fault.kind != FaultKind::add_broker) continue;
+    const std::int64_t index = std::ssize(servers);
+    servers.push_back({.id = NodeId{static_cast<std::int32_t>(index + 1)},
+                       .name = fmt::format("broker-{}", index + 1),
+                       .is_controller = false,
+                       .rack = fault.step.rack > 0 ? fault.step.rack : rack(index),
+                       .added = true});
+  }
   if (!cluster.dedicated_controllers()) return servers;
   for (std::int64_t index = 0; index < cluster.controllers; ++index) {
     servers.push_back({NodeId{first_controller_id + static_cast<std::int32_t>(index)}, fmt::format("controller-{}", index + 1),
@@ -128,9 +143,21 @@ std::vector<ServerPlan> lay_out(const ClusterSpec& cluster) {
   return servers;
 }
 
+// Whether an operator step changes this setting for the topic, at any time.
+bool is_changed_by_step(const Plan& plan, std::string_view topic, std::string_view topic_key, std::string_view broker_key) {
+  return std::ranges::any_of(plan.faults, [&](const FaultSpec& fault) {
+    const std::string_view key = fault.step.topic == topic ? topic_key : broker_key;
+    return std::ranges::count(fault.step.config, key, &ConfigEntries::value_type::first) > 0;
+  });
+}
+
 }  // namespace
 
-std::int64_t Plan::broker_count() const { return std::ranges::count_if(servers, &ServerPlan::is_broker); }
+std::string rack_name(std::int64_t rack) { return rack > 0 ? fmt::format("rack-{}", rack) : ""; }
+
+std::int64_t Plan::broker_count() const {
+  return std::ranges::count_if(servers, [](const ServerPlan& one) { return one.is_broker && !one.added; });
+}
 std::int64_t Plan::controller_count() const { return std::ranges::count_if(servers, &ServerPlan::is_controller); }
 
 std::optional<std::string> Plan::broker_value(std::string_view key) const {
@@ -157,7 +184,13 @@ std::vector<const ServerPlan*> Plan::first_voters() const {
 
 std::int16_t Plan::replication_of(std::string_view topic) const {
   const auto found = std::ranges::find(topics, topic, &TopicPlan::name);
-  return found == topics.end() ? std::int16_t{1} : found->replication;
+  std::int64_t most = found == topics.end() ? 1 : found->replication;
+  for (const FaultSpec& fault : faults) {
+    const bool moves =
+        fault.kind == FaultKind::remove_broker || std::ranges::count(fault.step.partitions, topic, &PartitionChoice::topic) > 0;
+    if (moves) most = std::max<std::int64_t>({most, 2, std::ssize(fault.step.replicas)});
+  }
+  return static_cast<std::int16_t>(most);
 }
 
 // `abs(String.hashCode()) % partitions`, of the group's name.
@@ -174,13 +207,15 @@ std::int32_t Plan::offsets_partition_of(std::string_view group) const {
 
 bool Plan::has_retention(std::string_view topic) const {
   const auto is_set = [&](std::string_view topic_key, std::string_view broker_key) {
-    return topic_value(topic, topic_key, broker_key).value_or("-1") != "-1";
+    return topic_value(topic, topic_key, broker_key).value_or("-1") != "-1" ||
+           is_changed_by_step(*this, topic, topic_key, broker_key);
   };
   return is_set("retention.bytes", "log.retention.bytes") || is_set("retention.ms", "log.retention.ms") ||
          is_set("retention.ms", "log.retention.minutes") || is_set("retention.ms", "log.retention.hours");
 }
 
 bool Plan::keeps_create_time(std::string_view topic) const {
+  if (is_changed_by_step(*this, topic, "message.timestamp.type", "log.message.timestamp.type")) return false;
   return topic_value(topic, "message.timestamp.type", "log.message.timestamp.type") != "LogAppendTime";
 }
 
@@ -188,7 +223,7 @@ Plan make_plan(const Scenario& written, std::uint64_t seed) {
   const Scenario scenario = freeze(written, seed);
   const ClusterSpec& cluster = scenario.cluster;
   Plan plan;
-  plan.servers = lay_out(cluster);
+  plan.servers = lay_out(cluster, scenario.faults);
   plan.core_first = scenario.run.core.least() > 0;
   plan.ensemble = cluster.ensemble;
   plan.ensemble_config = texts(cluster.ensemble_config);

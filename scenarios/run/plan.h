@@ -12,12 +12,16 @@
 
 #include "base/types.h"
 #include "scenarios/language/scenario.h"
+#include "scenarios/run/rate_schedule.h"
 
 namespace squall::scenarios {
 
 inline constexpr std::string_view offsets_topic = "__consumer_offsets";
 
 using DrawnConfig = std::vector<std::pair<std::string, std::string>>;
+
+// The value of `broker.rack` or `client.rack`; empty for rack 0.
+[[nodiscard]] std::string rack_name(std::int64_t rack);
 
 // A broker, a controller, or both. Brokers have the ids 1, 2, …; controllers that are nodes of their own 101, 102, …
 struct ServerPlan {
@@ -26,6 +30,7 @@ struct ServerPlan {
   bool is_broker = true;
   bool is_controller = true;
   std::int64_t rack = 0;  // from 1; 0: none
+  bool added = false;     // an add_broker step starts it
 };
 inline constexpr std::int32_t first_controller_id = 101;
 
@@ -53,6 +58,12 @@ struct GroupPlan {
   Value work;               // drawn for each record
   Value stay;               // drawn for each time
   Value away;
+  PartitionWork partition_work;
+
+  [[nodiscard]] const Value& work_on(PartitionIndex partition) const {
+    const auto found = partition_work.find(partition.value());
+    return found == partition_work.end() ? work : found->second;
+  }
 };
 
 // A workload with its settings drawn. Settings of the other kinds keep their defaults.
@@ -66,6 +77,8 @@ struct WorkloadPlan {
   std::optional<Duration> stop;
   std::int64_t interval_ns = 0;  // of one client, between two records or operations; 0: as fast as it goes
   Duration request_timeout{};
+  std::int64_t rack = 0;                 // from 1; 0: none
+  std::optional<RateSchedule> schedule;  // if the rate varies; `interval_ns` is then the final interval
 
   std::string acks;
   bool idempotence = false;
@@ -96,6 +109,11 @@ struct WorkloadPlan {
   std::int64_t znodes = 8;
   Value data_size;  // drawn for each write
   Duration session_timeout{};
+
+  // The time to a client's next record, after one that was due `elapsed` after the workload's start.
+  [[nodiscard]] Duration interval_after(Duration elapsed) const {
+    return schedule ? schedule->interval_at(start + elapsed) : Duration{interval_ns};
+  }
 };
 
 // Counted from the beginning of the workloads.
@@ -125,16 +143,18 @@ struct Plan {
 
   [[nodiscard]] bool is_cluster() const { return servers.size() > 1; }
   [[nodiscard]] bool has_brokers() const { return !servers.empty(); }
-  [[nodiscard]] std::int64_t broker_count() const;
+  [[nodiscard]] std::int64_t broker_count() const;  // at the start
   [[nodiscard]] std::int64_t controller_count() const;
   // The controllers that vote from the beginning.
   [[nodiscard]] std::vector<const ServerPlan*> first_voters() const;
   // A controller that is no broker has one disk, whatever the brokers have.
   [[nodiscard]] std::int64_t disks_of(const ServerPlan& server) const { return server.is_broker ? disks : 1; }
   // What the scenario sets for brokers, or for this topic; nothing if it leaves the default.
+  // Operator steps update the settings that checks depend on: see operator/settings_tracker.h.
   [[nodiscard]] std::optional<std::string> broker_value(std::string_view key) const;
   [[nodiscard]] std::optional<std::string> topic_value(std::string_view topic, std::string_view topic_key,
                                                        std::string_view broker_key) const;
+  // The highest replication factor that the topic is given; at least 2 if an operator step may move it.
   [[nodiscard]] std::int16_t replication_of(std::string_view topic) const;
   // The partition of the offsets topic that has what the group is and has committed.
   [[nodiscard]] std::int32_t offsets_partition_of(std::string_view group) const;

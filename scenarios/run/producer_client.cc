@@ -73,8 +73,9 @@ class ProducerClient final : public client::DeliveryListener {
     sleep_to(begin);
     run_.checks.availability().sending(plan_.index, run_.now());
     // Clients of one workload take turns instead of sending in step.
-    Duration due{
-        plan_.interval_ns == 0 ? 0 : static_cast<std::int64_t>(random_.below(static_cast<std::uint64_t>(plan_.interval_ns)))};
+    const auto first_interval = static_cast<std::uint64_t>(plan_.interval_after({}).count());
+    Duration due{first_interval == 0 ? 0 : static_cast<std::int64_t>(random_.below(first_interval))};
+    const Duration late = run_.now() - begin;  // a restarted client continues the schedule
     const Instant origin = world_.now();
     std::int64_t sent = 0;
     while (run_.sending && !over() && (plan_.records == 0 || sent < plan_.records)) {
@@ -82,7 +83,7 @@ class ProducerClient final : public client::DeliveryListener {
         const Instant next = origin + due;
         if (next > world_.now()) world_.sleep_until(std::min(next, world_.now() + std::chrono::milliseconds{200}));
         if (next > world_.now()) continue;  // a long wait is taken in pieces, to notice the end
-        due += Duration{plan_.interval_ns};
+        due += plan_.interval_after(late + due);
         // A client that was frozen does not send all that it missed at once.
         if (origin + due + std::chrono::seconds{1} < world_.now()) due = world_.now() - origin;
       } else if (sent % 64 == 63) {

@@ -290,6 +290,8 @@ class Runner {
   void liveness_of_core() {
     constexpr std::string_view phase = "the core alone";
     faults_.heal();
+    finish_steps();
+    if (stopped_) return;
     own_faults_ = run_.simulation.ledger().injected();
     std::optional<LivenessCore> core = LivenessCore::cut_out(run_);
     if (!core) return;
@@ -312,6 +314,7 @@ class Runner {
   void liveness() {
     run_.timeline.add(run_.now(), EntryKind::phase, "everything is healed");
     faults_.heal();
+    finish_steps();
     if (migration_) end_migration();
     if (stopped_) return;
     run_.healed = true;
@@ -339,6 +342,12 @@ class Runner {
     if (stopped_ || !groups_.has_groups()) return;
     run_phase("groups settle", groups_.settle_by(), [this] { return groups_.settled(); });
     if (!stopped_) groups_.judge_rest();
+  }
+
+  void finish_steps() {
+    OperatorSteps& steps = faults_.steps();
+    run_phase("operator steps", run_.now() + steps.time_limit(), [&] { return steps.idle(); });
+    if (!stopped_) std::ranges::move(steps.conclude(), std::back_inserter(unfelt_));
   }
 
   void end_migration() {

@@ -44,6 +44,8 @@ class Timeline {
   explicit Timeline(bool keep_all_events);
 
   void add(Instant at, EntryKind kind, std::string text, std::string node = {}, Duration lasts = {}, sim::FaultId fault = 0);
+  // Sets the duration of an entry whose end was unknown when it was added.
+  void end(std::size_t entry, Instant at) { entries_[entry].lasts = at - entries_[entry].at; }
   void event(const sim::ProductEvent& event);
 
   [[nodiscard]] const std::vector<TimelineEntry>& entries() const { return entries_; }

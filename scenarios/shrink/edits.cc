@@ -80,10 +80,17 @@ void fit(Scenario& scenario) {
   lower_min_isr(scenario.cluster.broker_config, cluster.brokers);
   const bool has_groups = std::ranges::any_of(scenario.workloads, [](const WorkloadSpec& one) { return !one.group.empty(); });
   if (!has_groups) scenario.expect.groups_settle_after_heal.reset();
+  ClusterSpec grown = cluster;
+  grown.brokers += std::ranges::count(scenario.faults, FaultKind::add_broker, &FaultSpec::kind);
+  for (WorkloadSpec& workload : scenario.workloads) {
+    workload.rack = std::min(workload.rack, cluster.racks);
+    std::erase_if(workload.rate_changes, [&](const RateChange& change) { return change.at >= scenario.run.duration; });
+  }
   for (FaultSpec& fault : scenario.faults) {
-    fit_selector(fault.node, cluster);
-    fit_selector(fault.from, cluster);
-    fit_selector(fault.to, cluster);
+    fault.step.rack = std::min(fault.step.rack, cluster.racks);
+    fit_selector(fault.node, grown);
+    fit_selector(fault.from, grown);
+    fit_selector(fault.to, grown);
   }
 }
 

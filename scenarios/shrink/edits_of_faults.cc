@@ -40,7 +40,9 @@ FaultSpec as_fired(const FaultSpec& fault, const Firing& firing) {
   one.delay = FaultSpec{}.delay;
   one.every.reset();
   one.times.reset();
-  if (Value* lasts = parameter_of(one, "for")) *lasts = lasting(firing.lasts.count());
+  if (Value* lasts = parameter_of(one, "for"); lasts != nullptr && !is_operator_step(fault.kind)) {
+    *lasts = lasting(firing.lasts.count());
+  }
   if (const auto node = selector_of(firing.node)) {
     one.node = node;
     one.spare_last_copy = false;

@@ -43,9 +43,31 @@ void set_workload_back(const WorkloadSpec& workload, std::size_t index, std::vec
   }
   if (!workload.group.empty()) into.push_back([index](Scenario& one) { one.workloads[index].group.clear(); });
   if (workload.stop) into.push_back([index](Scenario& one) { one.workloads[index].stop.reset(); });
+  if (workload.rack > 0) into.emplace_back([index](Scenario& one) { one.workloads[index].rack = 0; });
+  for (const RateChange& change : workload.rate_changes) {
+    into.emplace_back([index, at = change.at](Scenario& one) {
+      std::erase_if(one.workloads[index].rate_changes, [at](const RateChange& other) { return other.at == at; });
+    });
+  }
+  for (const auto& entry : workload.partition_work) {
+    into.emplace_back(
+        [index, partition = entry.first](Scenario& one) { one.workloads[index].partition_work.erase(partition); });
+  }
+}
+
+void simplify_step(const StepSpec& step, std::size_t index, std::vector<Edit>& into) {
+  drop_keys(step.config, [index](Scenario& one) -> ConfigEntries& { return one.faults[index].step.config; }, into);
+  if (step.rack > 0) into.emplace_back([index](Scenario& one) { one.faults[index].step.rack = 0; });
+  for (std::ptrdiff_t at = 0; at < std::ssize(step.partitions); ++at) {
+    into.emplace_back([index, at](Scenario& one) {
+      std::vector<PartitionChoice>& partitions = one.faults[index].step.partitions;
+      if (partitions.size() > 1) partitions.erase(partitions.begin() + at);
+    });
+  }
 }
 
 void set_fault_back(const FaultSpec& fault, std::size_t index, std::vector<Edit>& into) {
+  simplify_step(fault.step, index, into);
   for (const ParameterInfo& parameter : fault_info(fault.kind).parameters) {
     const bool is_value = parameter.kind == ParameterKind::value || parameter.kind == ParameterKind::flag;
     if (!is_value || parameter.fallback.empty() || fault.value(parameter.name) == fallback_of(parameter)) continue;

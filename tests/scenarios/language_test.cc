@@ -424,6 +424,7 @@ TEST(Language, RefusesWhatNoClockLinkOrMemoryCanBear) {
 
 TEST(Language, EveryFaultIsAcceptedWithItsDefaults) {
   for (const FaultInfo& fault : all_faults()) {
+    if (is_operator_step(fault.kind)) continue;  // see operator/language_test.cc
     std::string parameters;
     for (const ParameterInfo& parameter : fault.parameters) {
       if (!parameter.fallback.empty()) continue;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text.h"
 #include "runtime/events.h"
 #include "scenarios/checks/check_set.h"
 #include "scenarios/language/value.h"
@@ -109,9 +110,9 @@ void print_text(const Kind& kind) {
   fmt::print("{}\n", kind.name);
   const std::vector<Line> lines = kind.list();
   std::size_t width = 0;
-  for (const Line& line : lines) width = std::max(width, line.name.size());
+  for (const Line& line : lines) width = std::max(width, printable(line.name).size());
   for (const Line& line : lines) {
-    fmt::print("  {:<{}}  {}\n", line.name, width, line.help);
+    fmt::print("  {:<{}}  {}\n", printable(line.name), width, printable(line.help));
     for (const std::string& detail : line.details) fmt::print("      {}\n", detail);
   }
 }

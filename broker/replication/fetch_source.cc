@@ -88,7 +88,10 @@ void FetchSource::stop_backing_off(Entry& entry) {
 Instant FetchSource::next_ready() const { return backing_off_.empty() ? end_of_time : backing_off_.begin()->first; }
 
 bool FetchSource::holds_throttled() const {
-  return std::ranges::any_of(throttleable_, [&](const ReplicaKey& key) { return !find(key)->told.has_value(); });
+  return std::ranges::any_of(throttleable_, [&](const ReplicaKey& key) {
+    const Entry& entry = *find(key);
+    return !entry.told && !entry.backing_off;  // quota does not end a back-off
+  });
 }
 
 void FetchSource::wake(Instant now, bool throttled) {

@@ -63,6 +63,14 @@ TEST_F(Planner, ASourceThatIsNotFollowedIsDropped) {
   EXPECT_FALSE(planner.plan(source, quota, at_ms(0)));
 }
 
+TEST_F(Planner, ThrottledReplicaWithQuotaLeftSleepsThroughItsBackOff) {
+  FetchWish wish = any_wish(true);
+  wish.position.ready_at = at_ms(1000);
+  const SourceId source = planner.follow(key(0), NodeId{1}, wish);
+  EXPECT_FALSE(planner.plan(source, quota, at_ms(0)));
+  EXPECT_EQ(planner.next_plan(source, quota, at_ms(0)), at_ms(1000));
+}
+
 TEST_F(Planner, AThrottledSourceIsPlannedAgainWhenTheRateAllows) {
   quota.set_rate(1000);
   quota.record(at_ms(0), 5000);

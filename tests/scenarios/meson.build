@@ -5,3 +5,4 @@ test('scenarios', executable('scenarios_test',
   env: {'SQUALL_SCENARIOS': meson.project_source_root() / 'scenarios'}, suite: 'unit', timeout: 900)
 subdir('language')
 subdir('impact')
+subdir('operator')

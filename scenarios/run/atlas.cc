@@ -96,8 +96,10 @@ void Atlas::lose_metadata_with(NodeId server) {
 
 void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean) {
   const auto partition = seen(id);
-  if (!partition || partition->replicas.size() < 2 || damaged_.contains(id)) return;
+  if (!partition || damaged_.contains(id)) return;
   PartitionHistory& history = checks_.history().partition(id);
+  // A reassignment may have left one replica of several.
+  if (partition->replicas.size() < 2 && plan_.replication_of(history.topic()) < 2) return;
   if ((unclean || partition->recovering) && may_elect_uncleanly(history.topic())) {
     unclean_elections_.insert(id);
     return excuse(id, 0, "an unclean leader election may lose any earlier record");

@@ -13,6 +13,7 @@
 
 #include "scenarios/run/freeze.h"
 #include "scenarios/run/runner.h"
+#include "tests/scenarios/scenario_file.h"
 
 namespace squall::scenarios {
 namespace {
@@ -27,10 +28,7 @@ std::vector<std::string> texts_of_shipped() {
   std::vector<std::string> texts;
   for (const auto& entry : std::filesystem::recursive_directory_iterator{std::getenv("SQUALL_SCENARIOS")}) {
     if (entry.path().extension() != ".toml") continue;
-    std::ifstream file{entry.path()};
-    std::stringstream text;
-    text << file.rdbuf();
-    texts.push_back(text.str());
+    texts.push_back(load_scenario_file(entry.path()).value().text);
   }
   std::ranges::sort(texts);
   return texts;

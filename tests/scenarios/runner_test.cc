@@ -16,6 +16,7 @@
 #include "runtime/events.h"
 #include "scenarios/report/report.h"
 #include "scenarios/run/cluster.h"
+#include "tests/scenarios/scenario_file.h"
 
 namespace squall::scenarios {
 namespace {
@@ -395,12 +396,7 @@ std::vector<std::filesystem::path> shipped() {
   return files;
 }
 
-std::expected<Scenario, LanguageError> load(const std::filesystem::path& path) {
-  std::ifstream file{path};
-  std::stringstream text;
-  text << file.rdbuf();
-  return parse_scenario(text.str(), path.string(), path.stem().string());
-}
+std::expected<Scenario, LanguageError> load(const std::filesystem::path& path) { return load_scenario_file(path); }
 
 TEST(ShippedScenarios, AllAreReadAndHaveATitle) {
   const auto files = shipped();

@@ -1,10 +1,9 @@
 // Rates, racks and slow partitions of workloads, and the shipped examples.
 #include <filesystem>
-#include <fstream>
-#include <sstream>
 
 #include "scenarios/run/rate_schedule.h"
 #include "tests/scenarios/operator/incident.h"
+#include "tests/scenarios/scenario_file.h"
 
 namespace squall::scenarios {
 namespace {
@@ -83,9 +82,7 @@ TEST(Examples, PassWithTheirFirstSeed) {
   for (const auto& file : std::filesystem::directory_iterator{std::filesystem::path{folder} / "examples"}) {
     // The quickstart is large, and has its own test.
     if (file.path().extension() != ".toml" || file.path().stem() == "quickstart") continue;
-    std::stringstream text;
-    text << std::ifstream{file.path()}.rdbuf();
-    const Scenario scenario = parse_scenario(text.str(), file.path(), file.path().stem()).value();
+    const Scenario scenario = load_scenario_file(file.path()).value();
     RunOptions options;
     options.seed = scenario.run.first_seed;
     EXPECT_EQ(run_scenario(scenario, options).value().verdict, Verdict::held) << file.path();

@@ -229,7 +229,7 @@ class ComparisonPageTest(unittest.TestCase):
             window.get(f"file://{page}")
             faults = window.find_elements(By.CSS_SELECTOR, ".fault")
             self.assertEqual([one.find_element(By.CSS_SELECTOR, "h2").text for one in faults], ["short-pause", "broker-loss"])
-            self.assertIn("a controller was replaced that lived", faults[0].text)
+            self.assertIn("spurious failover (controller still alive)", faults[0].text)
             for one in faults:
                 self.assertTrue(one.find_elements(By.CSS_SELECTOR, "svg .mark"))
             bars = window.find_elements(By.CSS_SELECTOR, ".overview rect")

@@ -36,6 +36,8 @@ def to_roff(text: str) -> list[str]:
             output += [".PP", escaped(line)]
         elif indent <= 4:
             term, _, description = line.strip().partition("  ")
+            if not description and re.match(r" [a-z]", line[29:]):  # the term fills CLI11's first column
+                term, description = line[:29].strip(), line[30:]
             output += [".TP", rf"\fB{escaped(term)}\fR"]
             if description.strip():
                 output.append(escaped(description.strip()))

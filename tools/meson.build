@@ -6,13 +6,20 @@ squall_broker = executable('squall-broker', files('squall_broker.cc', 'squall_br
 allocator = get_option('b_sanitize') == 'none' and not get_option('poison') ? ['-Wl,--push-state,--no-as-needed', '-lmimalloc', '-Wl,--pop-state'] : []
 # What tools/profiled needs to lay the code out anew (docs/adr/0016-laid-out-by-bolt.md).
 relocations = get_option('b_sanitize') == 'none' ? ['-Wl,--emit-relocs', '-Wl,-z,now'] : []
-# subdir('squall') would create a build directory at the program's path, so its list of files is read as text.
-sweep_sources = []
-foreach word : import('fs').read('squall/meson.build').split('\'')
-  if word.endswith('.cc')
-    sweep_sources += files('squall' / word)
-  endif
-endforeach
+sweep_sources = files(
+  'squall/child_runs.cc',
+  'squall/explorer.cc',
+  'squall/fault_ledger.cc',
+  'squall/report.cc',
+  'squall/sweep.cc',
+  'squall/sweep_findings.cc',
+  'squall/sweep_jobs.cc',
+  'squall/sweep_json.cc',
+  'squall/sweep_junit.cc',
+  'squall/sweep_report.cc',
+  'squall/sweep_results.cc',
+  'squall/sweep_variants.cc',
+)
 command_sources = files(
   'squall/assert_report.cc',
   'squall/bundle.cc',

@@ -1,4 +1,4 @@
-# Builds the Debian package, then installs it in a clean image. See docs/install.md.
+# Builds the Debian package, then installs it in a clean image. See docs/reference/install.md.
 FROM debian:12-slim AS build
 COPY . /src
 # git lets the build record its commit.

@@ -8,7 +8,7 @@
 
 namespace squall {
 
-// Stable exit codes of the programs, beyond 0 (see docs/style.md).
+// Stable exit codes of the programs, beyond 0 (see docs/internals/style.md).
 enum class ExitCode : int {
   check_failed = 1,
   bad_usage = 2,

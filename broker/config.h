@@ -48,7 +48,7 @@ class BrokerConfig {
   [[nodiscard]] Duration milliseconds(std::string_view key) const;
   // Whether it was told of no quorum, and is one by itself: such a node has both roles.
   [[nodiscard]] bool is_alone() const { return quorum_voters.empty() && bootstrap_servers.empty(); }
-  // ZooKeeper mode: a broker without a quorum (docs/zookeeper-mode.md).
+  // ZooKeeper mode: a broker without a quorum (docs/internals/zookeeper-mode.md).
   [[nodiscard]] bool uses_znodes() const { return !ensemble.empty(); }
 
   // Resolved from several keys, or read often.
@@ -98,7 +98,7 @@ struct ConfigSource {
 // The same from values alone.
 [[nodiscard]] std::expected<ParsedConfig, std::string> broker_config_from(const ConfigValues& values);
 
-// The help of all keys, as Boost.Program_options lays it out; and the reference page docs/configuration.md.
+// The help of all keys, as Boost.Program_options lays it out; and the reference page docs/reference/configuration.md.
 [[nodiscard]] std::string config_help();
 [[nodiscard]] std::string config_reference_page();
 

@@ -1,7 +1,8 @@
 // The tables of configuration keys: what a node reads from `server.properties`, and what a topic may override.
 //
 // Names, types, units, defaults and ranges are Kafka's (4.2). One row is all there is to a key: the parser, DescribeConfigs,
-// the help text and docs/configuration.md are made from it. Keys of Kafka that Squall accepts without effect say so in `doc`.
+// the help text and docs/reference/configuration.md are made from it. Keys of Kafka that Squall accepts without effect say so
+// in `doc`.
 #pragma once
 
 #include <array>

@@ -1,4 +1,4 @@
-// docs/configuration.md, made from the tables.
+// docs/reference/configuration.md, made from the tables.
 #include <fmt/format.h>
 
 #include <iterator>

@@ -1,5 +1,5 @@
 // Kafka's text checkpoints: a line "0" (the version), a line with the number of entries, one entry a line, fields separated by
-// one space. See docs/formats/checkpoints.md. Pure.
+// one space. See docs/reference/formats/checkpoints.md. Pure.
 #pragma once
 
 #include <charconv>

@@ -1,4 +1,4 @@
-// The three indexes of a segment, in memory, and their bytes on disk (big-endian; see docs/formats/segment.md). Pure.
+// The three indexes of a segment, in memory, and their bytes on disk (big-endian; see docs/reference/formats/segment.md). Pure.
 //
 // They are hints: each can be rebuilt from the segment, and a decoder that finds one implausible says so instead of using it.
 #pragma once

@@ -3,8 +3,9 @@
 // `decode(Reader&, version, Message& out)` fills `out` and leaves the reader after the message; on failure `out` is valid but
 // unspecified. What `out` held before is forgotten, but its memory is used again: decode the messages of a connection into one.
 // `encode(Writer&, version, message)` appends the message; on failure nothing is appended. Both are generated
-// from protocol/schemas (see docs/formats/schema.md) and included as "protocol/messages/<api>.h". A request names its answer,
-// `Request::Response`, and `version_max_stable`, the highest version that a client sends: what is newer is under development.
+// from protocol/schemas (see docs/reference/formats/schema.md) and included as "protocol/messages/<api>.h". A request names its
+// answer, `Request::Response`, and `version_max_stable`, the highest version that a client sends: what is newer is under
+// development.
 #pragma once
 
 #include <cstddef>

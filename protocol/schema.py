@@ -1,4 +1,4 @@
-"""Reads the schema files of protocol/schemas into a checked model. The format is described in docs/formats/schema.md."""
+"""Reads the schema files of protocol/schemas into a checked model. The format is described in docs/reference/formats/schema.md."""
 
 import os
 import re

@@ -1,4 +1,4 @@
-// The results database: what runs said, in one SQLite file that any tool can query (docs/formats/results.md).
+// The results database: what runs said, in one SQLite file that any tool can query (docs/reference/formats/results.md).
 //
 // Rows become durable with `commit`, a whole number of runs at a time: a program that is killed loses the runs since the last
 // one, and leaves a database that opens. One program writes at a time: others wait for its next commit, and may read meanwhile.

@@ -1,5 +1,5 @@
 // The tables that version 4 of the results database adds: impact, explanations, replay bundles, variants and shards
-// (docs/formats/results.md).
+// (docs/reference/formats/results.md).
 #pragma once
 
 #include <span>

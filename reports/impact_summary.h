@@ -1,5 +1,5 @@
-// Sums up the impact of stored runs. The terminal, JSON, JUnit and HTML outputs all use these objects; docs/sweeps.md lists
-// their keys.
+// Sums up the impact of stored runs. The terminal, JSON, JUnit and HTML outputs all use these objects; docs/reference/sweeps.md
+// lists their keys.
 #pragma once
 
 #include <cstdint>

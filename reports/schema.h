@@ -1,4 +1,4 @@
-// The tables and views of a results database; docs/formats/results.md explains them.
+// The tables and views of a results database; docs/reference/formats/results.md explains them.
 #pragma once
 
 namespace squall::reports {

@@ -36,8 +36,8 @@ constexpr Prices without_failovers(const CommonPrices& common) {
 constexpr Prices squall_core{25'000'000, 1'000'000,  37'000,     154,       4'900,     1'635,    120'000'000,
                              2'500'000,  61'000'000, 63'000'000, 1'060'000, 7'600'000, 3'800'000};
 
-// Kafka's controllers, from what was published of them; docs/compare.md has the figures, and what follows from these two
-// prices.
+// Kafka's controllers, from what was published of them; docs/reference/compare.md has the figures, and what follows from these
+// two prices.
 constexpr Prices kafka_core = [] {
   Prices prices = without_failovers(fast_core);
   prices[static_cast<std::size_t>(runtime::Cost::metadata_record)] = 62'500'000;

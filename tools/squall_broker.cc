@@ -248,13 +248,13 @@ int main(int argc, char** argv) {
       ->check(CLI::IsMember({"debug", "info", "warn", "off"}));
   app.add_flag("--version", arguments.show_version, "print the version and commit, and exit");
   app.add_flag("--help-config", arguments.show_config_help, "list all keys of server.properties and end");
-  app.add_flag("--print-config-reference", arguments.show_config_reference, "print docs/configuration.md and end");
+  app.add_flag("--print-config-reference", arguments.show_config_reference, "print docs/reference/configuration.md and end");
   app.require_subcommand(0, 1);
   app.fallthrough();
   FormatArguments format_arguments;
   const CLI::App* format = add_format(app, format_arguments);
-  const CLI::App* zookeeper =
-      app.add_subcommand("zookeeper", "be a server of a ZooKeeper ensemble: --config names its zoo.cfg (docs/zookeeper.md)");
+  const CLI::App* zookeeper = app.add_subcommand(
+      "zookeeper", "be a server of a ZooKeeper ensemble: --config names its zoo.cfg (docs/reference/zookeeper.md)");
   const CLI::App* random_uuid = app.add_subcommand("random-uuid", "print a new cluster id and end");
   try {
     app.parse(argc, argv);

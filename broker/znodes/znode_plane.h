@@ -2,7 +2,7 @@
 // znode controller, which is idle unless this broker is the controller; and the images made of what the active one tells.
 //
 // There is no log that all brokers read. What this broker knows came in LeaderAndIsr, UpdateMetadata and StopReplica requests;
-// it begins to serve when the first that says everything has come (docs/zookeeper-mode.md).
+// it begins to serve when the first that says everything has come (docs/internals/zookeeper-mode.md).
 #pragma once
 
 #include <expected>

@@ -1,5 +1,5 @@
 // The file `quorum-state` of Kafka: the election state as JSON (KIP-595, KIP-853). Pure text; the shell writes it to a
-// temporary name, syncs, renames and syncs the directory. See docs/formats/quorum-state.md.
+// temporary name, syncs, renames and syncs the directory. See docs/reference/formats/quorum-state.md.
 #pragma once
 
 #include <expected>

@@ -1,5 +1,5 @@
 // Checkpoint files: snapshots of the metadata (KIP-630), and `bootstrap.checkpoint`, which has the same form. See
-// docs/formats/metadata-checkpoint.md.
+// docs/reference/formats/metadata-checkpoint.md.
 //
 // Record batches at consecutive offsets from 0, all of the epoch in the file's name: one that begins with the SnapshotHeader
 // record (behind it kraft.version and the voters, where they are dynamic), the metadata records, one that ends with the

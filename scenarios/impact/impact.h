@@ -1,4 +1,5 @@
-// The impact of a run: what its clients experienced, whether or not Kafka permits it. docs/impact.md defines each figure.
+// The impact of a run: what its clients experienced, whether or not Kafka permits it. docs/reference/impact.md defines each
+// figure.
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// The keys of `[expect]` that bound the impact of a run. docs/impact.md is their reference.
+// The keys of `[expect]` that bound the impact of a run. docs/reference/impact.md is their reference.
 #pragma once
 
 #include <array>

@@ -1,4 +1,5 @@
-// Limits of a scenario as a whole. docs/values.md lists them. The range of a single key is checked where the key is read.
+// Limits of a scenario as a whole. docs/reference/values.md lists them. The range of a single key is checked where the key is
+// read.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Changes settings of a scenario by key, for `sweep --vary`. docs/values.md lists the forms of a key.
+// Changes settings of a scenario by key, for `sweep --vary`. docs/reference/values.md lists the forms of a key.
 #pragma once
 
 #include <expected>

@@ -1,4 +1,5 @@
-// A scenario as it was written: distributions not yet drawn, roles not yet resolved. docs/scenarios.md is its reference.
+// A scenario as it was written: distributions not yet drawn, roles not yet resolved. docs/reference/scenarios.md is its
+// reference.
 #pragma once
 
 #include <cstdint>
@@ -265,7 +266,7 @@ struct ExpectSpec {
 };
 
 // `[migration]`: the brokers begin in ZooKeeper mode, and an operator moves them to the controllers while they serve
-// (docs/migration.md). Times count from the beginning of the workloads.
+// (docs/reference/migration.md). Times count from the beginning of the workloads.
 struct MigrationSpec {
   Value at = Value::fixed(0, Unit::duration);
   std::optional<Value> back_at;  // he turns back then, however far he has come, and never takes the last step

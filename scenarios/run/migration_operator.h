@@ -1,5 +1,5 @@
-// Moves the cluster from ZooKeeper mode to its controllers, as an operator does by docs/migration.md: one step after the other,
-// each when the last has come about, whatever faults do meanwhile. Or he turns back, from wherever he has come to.
+// Moves the cluster from ZooKeeper mode to its controllers, as an operator does by docs/reference/migration.md: one step after
+// the other, each when the last has come about, whatever faults do meanwhile. Or he turns back, from wherever he has come to.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,6 @@
-// Brokers that keep their metadata in a ZooKeeper ensemble (docs/zookeeper-mode.md): none has the controller role of KRaft, and
-// any of them may be the controller. With a migration it begins so, and ends with a quorum (docs/migration.md).
+// Brokers that keep their metadata in a ZooKeeper ensemble (docs/internals/zookeeper-mode.md): none has the controller role of
+// KRaft, and any of them may be the controller. With a migration it begins so, and ends with a quorum
+// (docs/reference/migration.md).
 #pragma once
 
 #include <cstdint>

@@ -5,7 +5,7 @@ virtual_and_real.py [--planes P ...] [--partitions N ...] [--brokers N] [--round
 
 Real are brokers, beside three controllers or a ZooKeeper ensemble of three, with the default timeouts and partitions of three replicas.
 With ZooKeeper the controller is killed, which is a broker, too; with KRaft a broker. Their event logs tell the phases, by the rules of
-`squall compare` (docs/compare.md), which runs the virtual ones. The processor time is that of the real processes. No profile knows
+`squall compare` (docs/reference/compare.md), which runs the virtual ones. The processor time is that of the real processes. No profile knows
 what a message costs Debian's ensemble: reads tell it first, and the virtual one is given that price.
 """
 

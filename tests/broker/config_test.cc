@@ -39,11 +39,11 @@ std::string error_of(std::string text) {
 TEST(Config, TheReferencePageIsThatOfTheTables) {
   const char* source = std::getenv("SQUALL_SOURCE_DIR");
   ASSERT_NE(source, nullptr) << "run by meson test, which sets SQUALL_SOURCE_DIR";
-  std::ifstream page{std::string{source} + "/docs/configuration.md"};
+  std::ifstream page{std::string{source} + "/docs/reference/configuration.md"};
   std::ostringstream text;
   text << page.rdbuf();
   EXPECT_TRUE(text.str() == config_reference_page())
-      << "docs/configuration.md: make it anew with squall-broker --print-config-reference";
+      << "docs/reference/configuration.md: make it anew with squall-broker --print-config-reference";
 }
 
 TEST(Properties, FollowJavasRules) {

@@ -25,7 +25,7 @@ READY = "listener-opened"
 def needs(what, there, remedy):
     """Ends the test program, with one line, if something that it stands on is missing."""
     if not there:
-        print(f"{pathlib.Path(sys.argv[0]).name}: {what} is missing: {remedy}; see docs/testing.md", file=sys.stderr)
+        print(f"{pathlib.Path(sys.argv[0]).name}: {what} is missing: {remedy}; see docs/internals/testing.md", file=sys.stderr)
         sys.exit(2)
 
 

@@ -7,7 +7,7 @@
 namespace squall::log {
 namespace {
 
-TEST(OffsetCheckpoint, ItsTextIsKafkas) {  // docs/formats/checkpoints.md
+TEST(OffsetCheckpoint, ItsTextIsKafkas) {  // docs/reference/formats/checkpoints.md
   const OffsetCheckpoint offsets{{{"orders", PartitionIndex{0}}, Offset{17}}, {{"orders", PartitionIndex{11}}, Offset{0}}};
   EXPECT_EQ(to_text(offsets), "0\n2\norders 0 17\norders 11 0\n");
   EXPECT_EQ(parse_offset_checkpoint(to_text(offsets)), offsets);
@@ -34,7 +34,7 @@ TEST(PartitionMetadata, NamesTheTopic) {
   EXPECT_EQ(parse_partition_metadata("version: 1\ntopic_id: abc"), std::nullopt);
 }
 
-TEST(MetaProperties, RoundTrip) {  // docs/formats/meta-properties.md
+TEST(MetaProperties, RoundTrip) {  // docs/reference/formats/meta-properties.md
   const MetaProperties ours{1, "MkU3OEVBNTcwNTJENDM2Qg", NodeId{3}, Uuid{1, 2}};
   const std::string text = to_text(ours);
   EXPECT_EQ(text, "#\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\ndirectory.id=AAAAAAAAAAEAAAAAAAAAAg\nnode.id=3\nversion=1\n");

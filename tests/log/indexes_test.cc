@@ -7,7 +7,7 @@
 namespace squall::log {
 namespace {
 
-TEST(OffsetIndexFormat, HasTheBytesOfItsPage) {  // docs/formats/segment.md
+TEST(OffsetIndexFormat, HasTheBytesOfItsPage) {  // docs/reference/formats/segment.md
   OffsetIndex index;
   index.append(9, 4200);
   index.append(300, 70'000);

@@ -45,7 +45,7 @@ TEST(LeaderEpochs, ALaterWriteWinsOverEntriesThatContradictIt) {
   epochs.check_invariants();
 }
 
-TEST(LeaderEpochs, ItsTextIsKafkas) {  // docs/formats/checkpoints.md
+TEST(LeaderEpochs, ItsTextIsKafkas) {  // docs/reference/formats/checkpoints.md
   const LeaderEpochs epochs = epochs_of({{0, 0}, {3, 120}});
   EXPECT_EQ(epochs.to_text(), "0\n2\n0 0\n3 120\n");
   const auto again = LeaderEpochs::parse(epochs.to_text());

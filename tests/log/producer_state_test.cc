@@ -179,7 +179,7 @@ TEST_F(ProducerStateTest, ASnapshotGivesTheLastBatchAndTheTransactionBack) {
   EXPECT_EQ(other.first_unstable_offset(), Offset{2});
 }
 
-TEST(ProducerSnapshot, HasTheBytesOfItsPage) {  // docs/formats/producer-snapshot.md
+TEST(ProducerSnapshot, HasTheBytesOfItsPage) {  // docs/reference/formats/producer-snapshot.md
   ProducerStateManager state;
   state.update({.producer_id = ProducerId{1000},
                 .producer_epoch = ProducerEpoch{2},

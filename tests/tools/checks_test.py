@@ -97,8 +97,8 @@ class Layers(CheckTest):
         self.assert_finds("layers", "does not allow sqlite")
 
     def test_find_a_page_that_disagrees_with_the_link_list(self):
-        self.write("docs/architecture.md", "| `log/` | store | `base` |\n")
-        self.assert_finds("layers", "docs/architecture.md: `log/`")
+        self.write("docs/internals/architecture.md", "| `log/` | store | `base` |\n")
+        self.assert_finds("layers", "docs/internals/architecture.md: `log/`")
 
 
 class Words(CheckTest):

@@ -199,7 +199,7 @@ NOTHING = "**nothing**"
 INTRODUCTION = """# The bug bank
 
 Planted bugs (`tests/bugs/*.patch`), and the first run of the shipped scenarios that caught each. Printed by
-`tools/checks/bug_bank.py build --write docs/bug-bank.md`; the test `bug bank` wants every one caught by a check, within ten minutes
+`tools/checks/bug_bank.py build --write docs/internals/mutants.md`; the test `bug bank` wants every one caught by a check, within ten minutes
 of processor time. A patch may name scenarios that are tried first, with twenty seeds; then all scenarios are, seed by seed. "CPU" is
 what all runs until then cost, in seconds; "at" is when in its run the check failed, in virtual seconds. "Shrunk" are the lines of faults and
 workloads in the smallest scenario that `squall shrink` found within its budget (`--shrink SECONDS`; [benchmarks](benchmarks.md#sweeps) has the last), where that was tried; `-`: it does not fail

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Layer check: each folder includes only what its meson.build allows, which is no more than docs/architecture.md says.
+"""Layer check: each folder includes only what its meson.build allows, which is no more than docs/internals/architecture.md says.
 
 The `dependencies` of `FOLDER = declare_dependency(...)` in FOLDER/meson.build are the allowed folders and libraries. On top of that:
 the pure folders never include runtime/, and nothing but tools, tests and itself knows runtime/linux/.
@@ -70,8 +70,8 @@ def with_exported(rules, folder):
 
 
 def documented(root):
-    """The 'May use' column of docs/architecture.md: folder -> set of words, or None without such a page."""
-    page = root / "docs" / "architecture.md"
+    """The 'May use' column of docs/internals/architecture.md: folder -> set of words, or None without such a page."""
+    page = root / "docs" / "internals" / "architecture.md"
     if not page.exists():
         return None
     rows = {}
@@ -144,7 +144,7 @@ def check_tree(root):
             continue
         ours = {name for name in rule[0] if name in folders | set(LIBRARIES.values()) and name != folder}
         if not ours <= pages.get(folder, set()):
-            findings.append(f"docs/architecture.md: `{folder}/` may use {sorted(pages.get(folder) or [])}, "
+            findings.append(f"docs/internals/architecture.md: `{folder}/` may use {sorted(pages.get(folder) or [])}, "
                             f"but {folder}/meson.build says {sorted(ours)}")
     return findings, len(paths)
 

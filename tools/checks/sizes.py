@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Size check: a file over 600 lines, or a function over 100, holds more than one idea.
 
-docs/style.md asks for 200 and 70; this check stops what has clearly outgrown its room.
+docs/internals/style.md asks for 200 and 70; this check stops what has clearly outgrown its room.
 """
 
 import re

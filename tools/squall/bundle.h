@@ -1,4 +1,4 @@
-// Replay bundles: one JSON file that holds everything needed to repeat a run elsewhere (docs/formats/bundle.md).
+// Replay bundles: one JSON file that holds everything needed to repeat a run elsewhere (docs/reference/formats/bundle.md).
 #pragma once
 
 #include <cstddef>

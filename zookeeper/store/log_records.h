@@ -1,4 +1,4 @@
-// The records of a transaction log, as bytes (docs/formats/ensemble.md).
+// The records of a transaction log, as bytes (docs/reference/formats/ensemble.md).
 //
 // A log ends where its last whole record does: what a power cut has left of the rest is worth nothing. But a record tells, too,
 // how far the log was durable when it was written. So where bytes are broken before that point, they were not torn by a power

@@ -1,4 +1,5 @@
-// A file that holds the state as of one transaction (docs/formats/ensemble.md): what ImageWriter makes, in checked pieces.
+// A file that holds the state as of one transaction (docs/reference/formats/ensemble.md): what ImageWriter makes, in checked
+// pieces.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,4 @@
-// What a server keeps on disk: its epochs, its log and snapshots of its state (docs/formats/ensemble.md).
+// What a server keeps on disk: its epochs, its log and snapshots of its state (docs/reference/formats/ensemble.md).
 //
 //   epochs                       replaced as a whole
 //   log.<zxid>                   the transactions behind that one, up to the next log's

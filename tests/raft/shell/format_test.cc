@@ -38,7 +38,7 @@ TEST_F(FormatTest, TheBootstrapRecordsAreReadBack) {
   EXPECT_FALSE(exists("00000000000000000000-0000000000.checkpoint"));
 }
 
-// The worked example of docs/formats/metadata-checkpoint.md, made by hand.
+// The worked example of docs/reference/formats/metadata-checkpoint.md, made by hand.
 TEST_F(FormatTest, TheFileIsByteForByteThatOfTheDocumentation) {
   const std::string_view hex =
       "0000000000000000000000470000000002c7ac780400200000000000000 18bcfe56800 0000018bcfe56800 ffffffffffffffffffffffffffff"

@@ -1,5 +1,5 @@
 // A tree's image as bytes: in pieces, each whole by itself, so that neither a snapshot's writer nor a link holds all at once.
-// The format on disk and between servers (docs/formats/ensemble.md).
+// The format on disk and between servers (docs/reference/formats/ensemble.md).
 #pragma once
 
 #include <cstddef>

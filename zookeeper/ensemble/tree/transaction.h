@@ -1,5 +1,5 @@
 // What a leader decides and all servers do alike. A transaction says what the tree becomes, not what was asked: whatever can
-// fail has been settled before. Also the format on disk (docs/formats/ensemble.md).
+// fail has been settled before. Also the format on disk (docs/reference/formats/ensemble.md).
 #pragma once
 
 #include <cstdint>

@@ -298,6 +298,10 @@ int sweep_command(const SweepArguments& arguments) {
   for (const SweepScenario& one : settings->scenarios) {
     if (would_overwrite(arguments.junit, one.scenario.file)) return reject("--junit names one of the scenarios");
   }
+  // A loaded scenario does not keep the path of the server.properties that it read.
+  if (arguments.junit.ends_with(".properties")) {
+    return reject("--junit names a properties file, which may be an input; name another file");
+  }
   if (would_overwrite(arguments.junit, arguments.results)) return reject("--results and --junit name the same file");
   if (!arguments.junit.empty() && !can_be_written(arguments.junit)) return reject(arguments.junit + " cannot be written");
   // Opened last, because opening creates or upgrades the file.

@@ -16,6 +16,7 @@ test('replay', executable('replay_test', files('replay_test.cc'), implicit_inclu
 test('version', python, args: [files('version_test.py'), squall, squall_broker], suite: 'clients', timeout: 120)
 test('replay bundles', python, args: [files('bundle_test.py'), squall], suite: 'clients', timeout: 300)
 test('run page', python, args: [files('run_page_test.py'), squall], suite: 'clients', timeout: 300)
+test('manual', python, args: [files('manual_test.py'), squall, squall_broker], suite: 'clients', timeout: 600)
 test('squall sweep', python, args: [files('sweep_test.py'), squall], suite: 'unit', timeout: 600)
 test('squall compare', python, args: [files('compare_test.py'), squall], suite: 'unit', timeout: 600)
 test('squall calibrate', python, args: [files('calibrate_test.py'), squall], suite: 'clients', timeout: 600)

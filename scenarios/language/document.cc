@@ -37,6 +37,8 @@ std::optional<std::string> exceeded_limit(std::string_view key, const Value& val
     return value.unit() == unit && (value.greatest() > limit || value.least() < -limit);
   };
   if ((key == "duration" || key == "heal") && above(Unit::duration, limits::year_ns)) return "365 days";
+  if (key == "session_timeout" && above(Unit::duration, INT32_MAX * 1'000'000LL)) return "2147483647ms";
+  if (key == "ppm" && above(Unit::count, 1'000'000'000)) return "1000000000";
   if (above(Unit::duration, limits::time_ns)) return "100 years";
   if (above(Unit::bytes, limits::size_bytes)) return "1PB";
   if (above(Unit::rate, limits::rate_per_second * 1'000)) return fmt::format("{}/s", limits::rate_per_second);

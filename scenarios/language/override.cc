@@ -91,6 +91,28 @@ std::expected<OverrideTargets, std::string> resolve_override(toml::table& docume
   return find_override_targets(document, key);
 }
 
+// Returns an earlier override of the same entry, or of an entry inside it.
+const Override* replaced_override(const AppliedOverrides& applied, const OverrideTarget& target) {
+  const std::string path = target.path();
+  for (auto at = applied.lower_bound(path); at != applied.end() && at->first.starts_with(path); ++at) {
+    if (at->first == path) return at->second.source;
+    if (!target.is_config && std::string_view{".["}.contains(at->first[path.size()])) return at->second.source;
+  }
+  return nullptr;
+}
+
+// Returns the key of the same workload that disables `target`, unless that key is overridden too.
+std::optional<std::string> disabling_key(const AppliedOverrides& applied, const OverrideTarget& target) {
+  const auto is = [&](const std::string& key, std::string_view word) {
+    const toml::node* node = target.table->get(key);
+    return node != nullptr && !applied.contains(target.table_path + "." + key) &&
+           value_of(*node, Unit::word).value_or(Value{}).to_string() == word;
+  };
+  if (target.key == "commit_interval" && is("commit", "manual")) return "commit";
+  if (target.key == "away" && !target.table->contains("stay")) return "stay";
+  return std::nullopt;
+}
+
 // Without an explicit `idempotence = true`, a producer is idempotent whenever its other settings allow it.
 void relax_idempotence(const AppliedOverrides& applied) {
   for (const auto& [path, one] : applied) {
@@ -139,14 +161,8 @@ std::expected<Scenario, std::string> with_overrides(const Scenario& scenario, st
     if (!targets) return reject({&one, 1}, "", targets.error());
     for (const OverrideTarget& target : *targets) {
       const std::string path = target.path();
-      // Replacing a table or an array would also discard the overrides inside it.
-      const auto earlier = std::ranges::find_if(applied, [&](const auto& entry) {
-        return entry.second.source != &one &&
-               (entry.first == path || (!target.is_config && entry.first.starts_with(path) &&
-                                        std::string_view{".["}.contains(entry.first[path.size()])));
-      });
-      if (earlier != applied.end()) {
-        return reject({&one, 1}, path, fmt::format("is also set by {}; keep one of the two", earlier->second.source->key));
+      if (const Override* earlier = replaced_override(applied, target)) {
+        return reject({&one, 1}, path, fmt::format("is also set by {}; keep one of the two", earlier->key));
       }
       applied.emplace(path, AppliedOverride{target, &one});
       if (target.remove) {
@@ -163,6 +179,9 @@ std::expected<Scenario, std::string> with_overrides(const Scenario& scenario, st
     return reject(overrides, error->key, error->message);
   }
   for (const auto& [path, one] : applied) {
+    if (const auto key = disabling_key(applied, one.target)) {
+      return reject({one.source, 1}, path, fmt::format("has no effect with this workload's `{0}`; set {0} too", *key));
+    }
     if (!one.target.is_config || one.target.remove) continue;
     if (const auto why = why_ineffective(*result, one.target)) return reject({one.source, 1}, "", *why);
   }

@@ -85,6 +85,8 @@ std::string syntax_remedy(std::string_view what, std::string_view text, std::uin
   if (text.contains('\r') && !text.contains('\n')) return "; save the file with LF or CRLF line ends";
   for (; number > 1; --number) text.remove_prefix(text.find('\n') + 1);
   const std::string_view line = text.substr(0, text.find('\n'));
+  if (what.contains("\\u00A0")) return "; replace the no-break space with a plain space";
+  if (line.starts_with("```")) return "; remove the Markdown fence";
   if (line.contains("\u201C") || line.contains("\u2018")) return "; use straight quotes";
   if (what.contains("escape sequence")) return "; put text with backslashes in single quotes";
   if (!line.contains('=') || what.contains("redefine") || what.contains("parsing string")) return "";

@@ -57,8 +57,10 @@ std::string property_label(const broker::Property& property) {
 std::expected<std::string, std::string> canonical_property(const broker::Property& property) {
   const broker::ConfigKey& row = *broker::find_broker_config_key(property.key);
   if (const auto wrong = broker::check_value(row, property.value)) {
-    const std::string_view remedy =
-        property.value.contains('#') ? "put the comment on its own line" : "correct it, or set it in cluster.config";
+    std::string_view remedy = "correct it, or set it in cluster.config";
+    if (property.value.empty()) remedy = "give a value, or remove the line";
+    if (property.value.find_first_of("\"'") == 0) remedy = "remove the quotes";
+    if (property.value.contains('#')) remedy = "put the comment on its own line";
     return std::unexpected(fmt::format("{}; {}", wrong->substr(0, wrong->find(", not '")), remedy));
   }
   if (row.type == broker::ConfigType::boolean) return ascii_lower(property.value);

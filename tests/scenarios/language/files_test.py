@@ -87,6 +87,10 @@ class ScenarioFiles(unittest.TestCase):
             ("no such key", '"' + "é\\n\\u001b" * 5000 + '"=1'),
             ("is not a time", '[run]\nduration="' + "é\\n" * 9000 + '"'),
             ("there is no [[topic]]", numbered('[[topic]]\nname="t@"\n', 5000) + PRODUCER * 1000),
+            ("1000000000", '[[fault]]\nat="1s"\nclock_drift={ppm=9e15}'),
+            ("2147483647ms", TOPIC + '[[workload]]\nconsume="k"\ngroup="g"\nsession_timeout="30d"'),
+            ("no-break space", "run =\u00a0{}"),
+            ("Markdown", "```"),
             ("need quotes", "[run]\nduration=30s"),
         ]
         for message, text in cases:

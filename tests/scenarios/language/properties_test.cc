@@ -92,6 +92,7 @@ TEST(Properties, ErrorsNameTheRightFileAndLine) {
   EXPECT_THAT(properties_error("\nreplica.lag.time.max.ms=10"),
               StartsWith("p:2:1: replica.fetch.wait.max.ms: must be at most"));
   EXPECT_THAT(properties_error("log.roll.ms=5\nlog.retention.ms=5", "disks=0"), StartsWith("s.toml:4:7: cluster.disks"));
+  EXPECT_THAT(properties_error("compression.type='lz4'"), HasSubstr("remove the quotes"));
   EXPECT_THAT(properties_error("tickTime=2000"), HasSubstr("is it a server.properties?"));
 }
 

@@ -54,7 +54,19 @@ void check_topic_totals(const Scenario& scenario, ErrorSink& errors) {
 uint128 expected_records(const WorkloadSpec& workload, std::int64_t duration) {
   if (!workload.rate) return 0;
   const std::int64_t end = workload.stop ? std::min(duration, workload.stop->greatest()) : duration;
-  const uint128 records = estimated_mean(*workload.rate) * widened(end - workload.start.least()) / 1'000'000'000'000U;
+  uint128 rate = estimated_mean(*workload.rate);
+  uint128 records = 0;
+  std::int64_t now = workload.start.least();
+  const auto advance = [&](std::int64_t until, uint128 mean_rate) {
+    records += mean_rate * widened(std::min(until, end) - now) / 1'000'000'000'000U;
+    now = std::max(now, until);
+  };
+  for (const RateChange& change : workload.rate_changes) {
+    advance(change.at.count(), rate);
+    advance((change.at + change.over).count(), (rate + widened(change.to)) / 2);
+    rate = widened(change.to);
+  }
+  advance(end, rate);
   return workload.records.least() > 0 ? std::min(records, widened(workload.records.greatest())) : records;
 }
 

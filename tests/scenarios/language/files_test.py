@@ -79,6 +79,8 @@ class ScenarioFiles(unittest.TestCase):
             ("injections", FAULT + 'every="exponential(20us)"'),
             ("10000000/s", TOPIC + PRODUCER + 'rate="1G/s"'),
             ("records", TOPIC + PRODUCER + 'rate="1M/s"\n[run]\nduration="1h"'),
+            ("records", TOPIC + PRODUCER + 'rate="1/s"\nrate_changes=[{at="1s",to="9M/s"}]'),
+            ("bytes produced", TOPIC + PRODUCER + 'rate="1TB/s"\nrecord_size="1MB"'),
             ("bytes produced", TOPIC + PRODUCER + 'rate="10k/s"\nrecord_size="1MB"'),
             ("buffers", TOPIC + PRODUCER + 'clients=10000\nrecord_size="16MiB"'),
             ("365 days", '[run]\nduration="2562047h"'),

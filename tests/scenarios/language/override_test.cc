@@ -21,7 +21,7 @@ broker_config = { "replica.lag.time.max.ms" = 9000 }
 [[topic]]
 name = "orders"
 replication = 3
-config = { "min.insync.replicas" = 2, "retention.ms" = 7000 }
+config = { min.insync.replicas = 2, retention.ms = "7s" }
 [[topic]]
 name = "audit.log"
 replication = 3
@@ -43,6 +43,12 @@ pause = {}
 [[fault]]
 at = "2s"
 loss = { rate = "1%" }
+[[fault]]
+at = "3s"
+reassign = { partition = "orders/0", to = [3, 2, 1] }
+[[fault]]
+at = "4s"
+alter_config = { topic = "orders", config = { segment.ms = 5000 } }
 )toml",
                         "s.toml", "s")
       .value();
@@ -104,6 +110,16 @@ TEST(Override, KafkaSettingReplacesWhatWouldShadowIt) {
     EXPECT_EQ(plan.topic_value("orders", "retention.ms", "log.retention.ms"), std::nullopt);
     EXPECT_EQ(plan.broker_value("log.retention.hours"), "24");
   }
+}
+
+TEST(Override, ReachesByteRatesAndOperatorSteps) {
+  const Scenario result = overridden({{"rate", "1MB/s"},
+                                      {"record_size", "1kB"},
+                                      {"reassign.to", "[2, 1]"},
+                                      {"fault[4].alter_config.config.segment.ms", "1m"}});
+  EXPECT_EQ(result.workloads[0].rate, Value::fixed(1'000'000, Unit::rate));
+  EXPECT_THAT(result.faults[2].step.replicas, testing::ElementsAre(2, 1));
+  EXPECT_THAT(result.faults[3].step.config, testing::ElementsAre(testing::Pair("segment.ms", Value::word("60000"))));
 }
 
 TEST(Override, ShadowedOrUnusedKeyIsRejected) {

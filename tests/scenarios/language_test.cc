@@ -144,7 +144,7 @@ TEST(Language, AWorkloadWhoseOwnKeyIsMisspeltIsToldWhichOneIsMeant) {
 }
 
 TEST(Language, ABoundLacksItsUnitWhetherItIsATextOrANumber) {
-  const std::string lacks = "x.toml:7:24: expect.available_after_heal: \"10\" lacks a unit of time: ns, us, ms, s, m or h";
+  const std::string lacks = "x.toml:7:24: expect.available_after_heal: \"10\" lacks a unit of time: ns, us, ms, s, m, h or d";
   EXPECT_EQ(error_of(with("[expect]\navailable_after_heal = 10\n")), lacks);
   EXPECT_EQ(error_of(with("[expect]\navailable_after_heal = \"10\"\n")), lacks);
 }

@@ -12,11 +12,9 @@ constexpr Duration fetch_slack = std::chrono::milliseconds{250};
 
 void ConsumerMeter::subscribe(MeteredPartition& partition, const Subscription& subscription) {
   const client::TopicPartition name{partition.topic, PartitionIndex{partition.index}};
-  Cursor& cursor = cursors_.try_emplace(name, Cursor{&partition, subscription}).first->second;
-  Subscription& all = cursor.subscription;  // of all workloads of a group
-  all.start = std::min(all.start, subscription.start);
-  all.stop = std::max(all.stop, subscription.stop);
-  all.fetch_wait = std::max(all.fetch_wait, subscription.fetch_wait);
+  Cursor& cursor = cursors_.try_emplace(name, Cursor{&partition}).first->second;
+  cursor.subscriptions.push_back(subscription);
+  cursor.fetch_wait = std::max(cursor.fetch_wait, subscription.fetch_wait);
   if (subscription.from_earliest) cursor.position = 0;
 }
 
@@ -35,7 +33,7 @@ void ConsumerMeter::skip_to(Cursor& cursor, std::int64_t offset, Instant now) {
 
 void ConsumerMeter::seeked(const client::TopicPartition& partition, std::int64_t offset, Instant now) {
   if (Cursor* const cursor = find(partition)) skip_to(*cursor, offset, now);
-  processed(partition, offset);
+  processed(partition, offset, offset);
 }
 
 std::int64_t ConsumerMeter::received(const client::TopicPartition& partition, std::int64_t from, std::int64_t to, Instant now) {
@@ -47,11 +45,12 @@ std::int64_t ConsumerMeter::received(const client::TopicPartition& partition, st
   return std::exchange(cursor->received_end, std::max(cursor->received_end, to));
 }
 
-void ConsumerMeter::processed(const client::TopicPartition& partition, std::int64_t to) {
+void ConsumerMeter::processed(const client::TopicPartition& partition, std::int64_t from, std::int64_t to) {
   Cursor* const cursor = find(partition);
   if (cursor == nullptr) return;
   // A member that finishes late, or repeats records after a rebalance, does not undo the group's progress.
   to = std::clamp<std::int64_t>(to, 0, cursor->received_end);
+  redelivered_ += std::max<std::int64_t>(0, std::min(to, cursor->position.value_or(0)) - std::max<std::int64_t>(0, from));
   cursor->position = is_group_ ? std::max(cursor->position.value_or(0), to) : to;
 }
 
@@ -63,11 +62,26 @@ void ConsumerMeter::truncated(const client::TopicPartition& partition, std::int6
 }
 
 void ConsumerMeter::serve(Cursor& cursor, Instant now) {
-  const Instant end = std::min(now, cursor.subscription.stop);
-  if (cursor.served && end - *cursor.served > cursor.subscription.fetch_wait + fetch_slack) {
-    cursor.partition->read_outages.add(*cursor.served, end);
-  }
+  if (cursor.active == nullptr) return;
+  const Instant since = cursor.served.value_or(cursor.active->start);
+  if (now - since > (cursor.served ? cursor.fetch_wait : cursor.active->startup) + fetch_slack)
+    cursor.partition->read_outages.add(since, now);
   cursor.served = now;
+}
+
+void ConsumerMeter::stop_reading(Cursor& cursor, Instant now) {
+  if (cursor.active == nullptr) return;
+  serve(cursor, now);
+  skip_to(cursor, cursor.partition->log_start, now);
+  cursor.served.reset();
+  cursor.active = nullptr;
+}
+
+void ConsumerMeter::update_subscription(Cursor& cursor, Instant now) {
+  const auto found =
+      std::ranges::find_if(cursor.subscriptions, [&](const Subscription& one) { return one.start <= now && now < one.stop; });
+  if (found == cursor.subscriptions.end()) return stop_reading(cursor, now);
+  cursor.active = &*found;
 }
 
 void ConsumerMeter::sample_lag(Instant now) {
@@ -76,8 +90,12 @@ void ConsumerMeter::sample_lag(Instant now) {
   std::map<NodeId, Lag> by_leader;
   for (auto& [name, cursor] : cursors_) {
     MeteredPartition& partition = *cursor.partition;
-    const bool reads = cursor.position && now >= cursor.subscription.start && now < cursor.subscription.stop;
-    cursor.lag = reads ? partition.commits.lag_of(std::max<std::int64_t>(0, *cursor.position), now) : Lag{};
+    update_subscription(cursor, now);
+    // A consumer that has not begun will begin at the log start.
+    const std::int64_t position = cursor.received_end == 0 ? partition.log_start : cursor.position.value_or(0);
+    cursor.lag = cursor.active != nullptr && cursor.position
+                     ? partition.commits.lag_of(std::max<std::int64_t>(0, position), now)
+                     : Lag{};
     if (cursor.lag.records == 0) continue;
     if (cursor.lag.records > std::exchange(highest, std::max(highest, cursor.lag.records))) most_lagging_ = &partition;
     lag_.add(cursor.lag);
@@ -88,7 +106,7 @@ void ConsumerMeter::sample_lag(Instant now) {
   for (const auto& [leader, lag] : by_leader) max_lag_by_leader_[leader].keep_max(lag);
 }
 
-void ConsumerMeter::sample(Instant now, bool faults_began) {
+void ConsumerMeter::sample(Instant now) {
   sampled_ = now;
   sample_lag(now);
   for (auto& entry : members_) {
@@ -110,13 +128,13 @@ void ConsumerMeter::sample(Instant now, bool faults_began) {
     const bool was_starved = std::exchange(cursor.starved, cursor.partition->acked_end > cursor.received_end);
     const bool responded = cursor.responses_now > cursor.responses && !(was_starved && cursor.starved);
     cursor.responses = std::exchange(cursor.responses_now, 0);
-    if (responded || (!cursor.served && faults_began && now >= cursor.subscription.start)) serve(cursor, now);
+    if (responded) serve(cursor, now);
   }
 }
 
-void ConsumerMeter::finish(std::int64_t redelivered, Impact& impact) {
-  for (auto& [name, cursor] : cursors_) serve(cursor, sampled_);
-  ConsumerImpact total{.consumer = name_, .redelivered = redelivered, .lag = max_lag_};
+void ConsumerMeter::finish(Impact& impact) {
+  for (auto& [name, cursor] : cursors_) stop_reading(cursor, sampled_);
+  ConsumerImpact total{.consumer = name_, .redelivered = redelivered_, .lag = max_lag_};
   for (const auto& [node, member] : members_) {
     total.records += member.records;
     impact.members.push_back({name_, node, member.records, member.lag});
@@ -124,7 +142,7 @@ void ConsumerMeter::finish(std::int64_t redelivered, Impact& impact) {
   for (const Expiry& one : expired_) total.expired += one.records();
   impact.expired.insert(impact.expired.end(), expired_.begin(), expired_.end());
   impact.records_expired += total.expired;
-  impact.records_redelivered += redelivered;
+  impact.records_redelivered += redelivered_;
   impact.lag.keep_max(max_lag_);
   impact.consumers.push_back(std::move(total));
 }

@@ -29,6 +29,7 @@ class ConsumerMeter {
   struct Subscription {
     Instant start;
     Instant stop = end_of_time;
+    Duration startup{};  // a first response may take so long without being an outage
     Duration fetch_wait{};
     bool from_earliest = true;
   };
@@ -45,24 +46,26 @@ class ConsumerMeter {
   void seeked(const client::TopicPartition& partition, std::int64_t offset, Instant now);
   // A poll returned [from, to). Returns the first offset that no earlier poll had returned.
   std::int64_t received(const client::TopicPartition& partition, std::int64_t from, std::int64_t to, Instant now);
-  void processed(const client::TopicPartition& partition, std::int64_t to);
+  void processed(const client::TopicPartition& partition, std::int64_t from, std::int64_t to);
   // A new leader's log ends at `end`: higher offsets will hold other records.
   void truncated(const client::TopicPartition& partition, std::int64_t end);
 
-  // Measures lag and read outages. Until a fault was injected, the wait for the first response is start-up, not an outage.
-  void sample(Instant now, bool faults_began);
+  // Measures lag and read outages.
+  void sample(Instant now);
   [[nodiscard]] const Lag& lag() const { return lag_; }  // at the last sample
   [[nodiscard]] const MeteredPartition* most_lagging() const { return most_lagging_; }
   [[nodiscard]] const std::map<NodeId, Lag>& max_lag_by_leader() const { return max_lag_by_leader_; }
   [[nodiscard]] const std::vector<Expiry>& expired() const { return expired_; }
 
   // Closes open outages and adds this consumer and its members to `impact`.
-  void finish(std::int64_t redelivered, Impact& impact);
+  void finish(Impact& impact);
 
  private:
   struct Cursor {
     MeteredPartition* partition = nullptr;
-    Subscription subscription;
+    std::vector<Subscription> subscriptions{};  // of all workloads of a group
+    Duration fetch_wait{};
+    const Subscription* active = nullptr;    // at the last sample
     std::optional<std::int64_t> position{};  // the next offset to process; nothing before a first seek to the log end
     std::int64_t received_end = 0;
     std::optional<Instant> served{};  // the last response
@@ -75,6 +78,8 @@ class ConsumerMeter {
   [[nodiscard]] Cursor* find(const client::TopicPartition& partition);
   void skip_to(Cursor& cursor, std::int64_t offset, Instant now);
   static void serve(Cursor& cursor, Instant now);
+  void update_subscription(Cursor& cursor, Instant now);
+  void stop_reading(Cursor& cursor, Instant now);
   void sample_lag(Instant now);
 
   std::string name_;
@@ -82,6 +87,7 @@ class ConsumerMeter {
   std::map<client::TopicPartition, Cursor> cursors_;
   std::map<std::string, Member> members_;
   Instant sampled_{};
+  std::int64_t redelivered_ = 0;
   Lag lag_;
   Lag max_lag_;
   const MeteredPartition* most_lagging_ = nullptr;

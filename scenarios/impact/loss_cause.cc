@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <set>
+
 namespace squall::scenarios {
 namespace {
 
@@ -34,15 +36,19 @@ LossCause cause_of(const LostRange& range, std::span<const sim::FaultEntry> faul
   }
   // Without an election the log did not get shorter: records are missing from its middle.
   if (!range.election && anywhere.contains(LossCause::corruption)) return LossCause::corruption;
+  const bool storage_lost_them =
+      range.leader_had_them && (on_leader.contains(LossCause::disk_wipe) || on_leader.contains(LossCause::power_cut));
+  if (leader != range.acked_by && !storage_lost_them) {
+    if (range.election->unclean) return LossCause::unclean_election;
+    if (range.acks == AcksMode::leader) return LossCause::acks1_truncation;
+  }
   for (const LossCause cause : {LossCause::disk_wipe, LossCause::power_cut}) {
     if (on_leader.contains(cause)) return cause;
   }
-  if (leader != range.acked_by && range.election->unclean) return LossCause::unclean_election;
-  if (leader != range.acked_by && range.acks == AcksMode::leader) return LossCause::acks1_truncation;
   for (const LossCause cause : {LossCause::corruption, LossCause::disk_wipe, LossCause::disk_error}) {
     if (anywhere.contains(cause)) return cause;
   }
-  return range.acks == AcksMode::leader && !range.election ? LossCause::acks1_truncation : LossCause::unexplained;
+  return LossCause::unexplained;
 }
 
 }  // namespace squall::scenarios

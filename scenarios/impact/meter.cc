@@ -23,6 +23,13 @@ std::string_view kafka_error_name(const client::Error& error) {
   }
 }
 
+// A new group waits for members, and once more if some joined meanwhile.
+Duration startup_time(const Plan& plan, const WorkloadPlan& workload) {
+  if (!workload.group) return std::chrono::seconds{1} + workload.max_wait;
+  const auto delay_ms = parse_quantity(plan.broker_value("group.initial.rebalance.delay.ms").value_or("3000"), Unit::count);
+  return 2 * std::chrono::milliseconds{delay_ms.value_or(0)} + workload.group->heartbeat_interval + workload.max_wait;
+}
+
 }  // namespace
 
 ImpactMeter::ImpactMeter(RunContext& run) : run_{run} {
@@ -51,7 +58,8 @@ void ImpactMeter::start() {
     const Instant stop = workload.stop ? run_.begun + *workload.stop : end_of_time;
     for (MeteredPartition& partition : partitions_) {
       if (partition.topic != workload.topic) continue;
-      meter.subscribe(partition, {run_.begun + workload.start, stop, workload.max_wait, workload.from_earliest});
+      meter.subscribe(partition, {run_.begun + workload.start, stop, startup_time(run_.plan, workload), workload.max_wait,
+                                  workload.from_earliest});
     }
   }
   for (const auto& client : run_.clients) {
@@ -150,7 +158,7 @@ void ImpactMeter::sample(SeriesSet& series) {
     if (members_[at] != nullptr) members_[at]->paused = run_.clients[at]->node->paused();
   }
   for (ConsumerMeter& one : consumers_) {
-    one.sample(now, run_.simulation.ledger().injected() > 0);
+    one.sample(now);
     series.tell("lag", one.name(), Joined::highest, one.lag().records, now);
   }
   const auto latency = std::chrono::ceil<std::chrono::milliseconds>(std::exchange(recent_latency_, {}));
@@ -222,12 +230,19 @@ std::int64_t ImpactMeter::read(ConsumerMeter* consumer, const client::TopicParti
   return of_workloads;
 }
 
-void ImpactMeter::fully_read(PartitionId id, std::int64_t log_start) {
+bool ImpactMeter::all_committed() const {
+  return std::ranges::all_of(partitions_,
+                             [](const MeteredPartition& one) { return one.commits.end() >= one.ledger.leader_log_end(); });
+}
+
+void ImpactMeter::fully_read(PartitionId id, std::int64_t log_start, std::int64_t end) {
   MeteredPartition* const partition = find(id);
-  if (partition == nullptr) return;
+  // Records above the high watermark cannot be read, but are not lost.
+  if (partition == nullptr || end < partition->ledger.leader_log_end()) return;
   // A log that starts later than any deletion explains has lost its head.
   partition->ledger.fully_read(std::min(log_start, partition->log_start), run_.now());
   if (partition->ledger.lost() > 0) check_loss();
+  if (partition->ledger.duplicated() > 0) check_duplicates(*partition);
 }
 
 std::int64_t ImpactMeter::log_start(PartitionId id) const { return find(id) == nullptr ? 0 : find(id)->log_start; }

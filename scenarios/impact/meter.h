@@ -37,6 +37,8 @@ class ImpactMeter {
   // Called about every 100 virtual milliseconds until the clients stop.
   void sample(SeriesSet& series);
   void producers_finished();
+  // Whether every leader has committed its whole log.
+  [[nodiscard]] bool all_committed() const;
   // Called once, at the end of the run.
   [[nodiscard]] Impact finish();
   [[nodiscard]] Journal& journal() { return journal_; }
@@ -53,7 +55,7 @@ class ImpactMeter {
   // `consumer` is null for the final read. Returns how many of the records a workload sent.
   std::int64_t read(ConsumerMeter* consumer, const client::TopicPartition& name, PartitionId id,
                     std::span<const ObservedRecord> records);
-  void fully_read(PartitionId id, std::int64_t log_start);
+  void fully_read(PartitionId id, std::int64_t log_start, std::int64_t end);
   // The highest log start offset of any replica of the partition.
   [[nodiscard]] std::int64_t log_start(PartitionId id) const;
 

@@ -24,6 +24,7 @@ class CommitTimes {
     steps_.erase(first + 1, steps_.end());
   }
 
+  [[nodiscard]] std::int64_t end() const { return steps_.empty() ? 0 : steps_.back().end; }
   [[nodiscard]] Lag lag_of(std::int64_t position, Instant now) const {
     if (position >= end()) return {};
     return {end() - position, now - std::ranges::upper_bound(steps_, position, {}, &Step::end)->at};
@@ -34,7 +35,6 @@ class CommitTimes {
     std::int64_t end;
     Instant at;
   };
-  [[nodiscard]] std::int64_t end() const { return steps_.empty() ? 0 : steps_.back().end; }
 
   std::vector<Step> steps_;  // ascending
 };

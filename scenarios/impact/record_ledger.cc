@@ -52,16 +52,48 @@ const RecordLedger::Sender* RecordLedger::read(std::uint16_t client, std::uint64
   const auto found = senders_.find(client);
   if (found == senders_.end() || sequence >= found->second.records.size()) return nullptr;
   Record& record = found->second.records[sequence];
-  if (record.read_offset < 0) record.read_offset = offset;
-  if (record.read_offset != offset) extra_copies_.emplace(client, sequence, offset);
+  const Lineage::Index writer = lineage_.writer(lineage_.current(), offset);
+  if (record.read_offset < 0) {
+    record.read_offset = offset;
+    record.read_writer = writer;
+  } else if (record.read_offset != offset || copies_.contains({client, sequence})) {
+    Copies& copies = copies_[{client, sequence}];
+    duplicated_ -= extra_copies(copies);
+    copies.try_emplace(record.read_offset, Copy{record.read_writer, record.in_final_read});
+    copies[offset] = {writer, final_read};
+    duplicated_ += extra_copies(copies);
+  }
   record.in_final_read |= final_read;
   return &found->second;
+}
+
+// A copy that was truncated does not count; one that retention removed does.
+std::int64_t RecordLedger::extra_copies(const Copies& copies) const {
+  std::int64_t kept = 0;
+  for (const auto& [offset, copy] : copies) {
+    const bool in_log =
+        fully_read_ && offset >= final_start_ ? copy.in_final_read : lineage_.writer(lineage_.current(), offset) == copy.writer;
+    kept += in_log ? 1 : 0;
+  }
+  return std::max<std::int64_t>(0, kept - 1);
+}
+
+void RecordLedger::count_duplicates() {
+  duplicated_ = 0;
+  for (const auto& [record, copies] : copies_) duplicated_ += extra_copies(copies);
+}
+
+std::int64_t RecordLedger::leader_log_end() const {
+  const auto found = std::ranges::find(replicas_, leader(), &Replica::broker);
+  return found == replicas_.end() ? 0 : found->end;
 }
 
 void RecordLedger::elected(const LeaderChange& election, bool is_current, std::int64_t log_start) {
   log_ends(election.leader, election.start, election.at);
   const Lineage::Index before = lineage_.current();
   lineage_.add(election, is_current);
+  count_duplicates();
+  const std::int64_t replicated_end = std::exchange(replica(election.leader).highest_end, election.start);
   const Lineage::Index current = lineage_.current();
   const bool has_everything = lineage_.writer(current, acked_end_ - 1) == lineage_.writer(before, acked_end_ - 1);
   if (!is_current || is_fully_read() || (has_everything && !has_orphans_)) return;
@@ -76,6 +108,7 @@ void RecordLedger::elected(const LeaderChange& election, bool is_current, std::i
       if (lineage_.writer(current, record.offset) == record.writer) {
         record.orphaned_by = Lineage::none;
       } else if (was_orphan || lacks(current, record)) {
+        if (!was_orphan) record.leader_had_it = record.offset >= election.start && record.offset < replicated_end;
         std::uint64_t long_enough = 0;
         for (const Replica& one : replicas_) long_enough |= one.end > record.offset ? one.bit : 0;
         orphan(record, current, (was_orphan ? record.holders : long_enough) & others, election.at);
@@ -86,6 +119,7 @@ void RecordLedger::elected(const LeaderChange& election, bool is_current, std::i
 
 void RecordLedger::log_ends(NodeId broker, std::int64_t end, Instant now) {
   Replica& holder = replica(broker);
+  holder.highest_end = std::max(holder.highest_end, end);
   if (end >= std::exchange(holder.end, end) || !has_orphans_) return;
   for (auto& [client, sender] : senders_) {
     for (Record& record : sender.records) {
@@ -107,6 +141,8 @@ bool RecordLedger::counts_as_lost(const Record& record) const {
 
 void RecordLedger::fully_read(std::int64_t log_start, Instant now) {
   fully_read_ = true;
+  final_start_ = log_start;
+  count_duplicates();
   has_orphans_ = false;
   lost_ = 0;
   for (auto& [client, sender] : senders_) {
@@ -144,7 +180,7 @@ std::vector<LostRange> RecordLedger::lost_ranges() const {
   }
   SQUALL_ASSERT(std::ssize(lost) == lost_, "the running count equals the records marked as lost");
   const auto incident = [](const auto& one) {
-    return std::tuple{one.first->lost_in, one.first->orphaned_by, one.second, one.first->offset < 0};
+    return std::tuple{one.first->lost_in, one.first->orphaned_by, !one.first->leader_had_it, one.second, one.first->offset < 0};
   };
   stable_sort_by(lost, [&](const auto& one) { return std::pair{incident(one), one.first->offset}; });
   std::vector<LostRange> ranges;
@@ -159,7 +195,8 @@ std::vector<LostRange> RecordLedger::lost_ranges() const {
                         lost[at].second,
                         record.broker,
                         record.sent,
-                        election_without(record)});
+                        election_without(record),
+                        record.leader_had_it});
     }
     Loss& loss = ranges.back().loss;
     ++loss.records;

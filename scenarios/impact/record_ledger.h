@@ -33,6 +33,7 @@ struct LostRange {
   NodeId acked_by;
   Instant first_sent;
   std::optional<LeaderChange> election;  // of a leader without the records
+  bool leader_had_them;                  // that leader had replicated them before
 };
 
 class RecordLedger {
@@ -47,6 +48,8 @@ class RecordLedger {
     Lineage::Index writer = Lineage::none;
     Lineage::Index orphaned_by = Lineage::none;
     std::int32_t lost_in = -1;  // index of the detection time
+    Lineage::Index read_writer = Lineage::none;
+    bool leader_had_it = false;  // the leader that orphaned it had replicated it before
     bool deleted = false;
     bool may_have_copy = false;
     bool in_final_read = false;
@@ -76,9 +79,10 @@ class RecordLedger {
   [[nodiscard]] NodeId leader() const {
     return lineage_.current() == Lineage::none ? no_node : lineage_[lineage_.current()].leader;
   }
+  [[nodiscard]] std::int64_t leader_log_end() const;
   [[nodiscard]] bool is_fully_read() const { return fully_read_; }
   [[nodiscard]] std::int64_t lost() const { return lost_; }
-  [[nodiscard]] std::int64_t duplicated() const { return std::ssize(extra_copies_); }
+  [[nodiscard]] std::int64_t duplicated() const { return duplicated_; }
   // Records without an offset that nobody read: they were either lost or deleted.
   [[nodiscard]] std::int64_t undecided() const { return undecided_; }
   [[nodiscard]] std::vector<LostRange> lost_ranges() const;
@@ -90,11 +94,19 @@ class RecordLedger {
     NodeId broker;
     std::uint64_t bit;
     std::int64_t end = 0;
+    std::int64_t highest_end = 0;  // since it was last elected
   };
+  struct Copy {
+    Lineage::Index writer;
+    bool in_final_read;
+  };
+  using Copies = std::map<std::int64_t, Copy>;  // of one record, by offset
 
   [[nodiscard]] Replica& replica(NodeId broker);
   [[nodiscard]] bool lacks(Lineage::Index election, const Record& record) const;
   void orphan(Record& record, Lineage::Index election, std::uint64_t holders, Instant now);
+  [[nodiscard]] std::int64_t extra_copies(const Copies& copies) const;
+  void count_duplicates();
   void mark_lost(Record& record, Instant now);
   [[nodiscard]] bool counts_as_lost(const Record& record) const;
   [[nodiscard]] std::optional<LeaderChange> election_without(const Record& record) const;
@@ -103,12 +115,14 @@ class RecordLedger {
   Lineage lineage_;
   std::vector<Replica> replicas_;
   std::vector<Instant> detections_;
-  std::set<std::tuple<std::uint16_t, std::uint64_t, std::int64_t>> extra_copies_;  // client, sequence, offset
-  std::int64_t acked_end_ = 0;                                                     // above every acknowledged offset
+  std::map<std::pair<std::uint16_t, std::uint64_t>, Copies> copies_;  // of records read at several offsets
+  std::int64_t duplicated_ = 0;
+  std::int64_t acked_end_ = 0;  // above every acknowledged offset
   bool has_orphans_ = false;
   std::int64_t lost_ = 0;
   std::int64_t undecided_ = 0;
   bool fully_read_ = false;
+  std::int64_t final_start_ = 0;
 };
 
 }  // namespace squall::scenarios

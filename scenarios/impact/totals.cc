@@ -24,8 +24,13 @@ void list_outages(const std::string& partition, OutageKind kind, OutageLog log, 
   }
 }
 
-void note_unused_keys(const Plan& plan, std::vector<std::string>& notes) {
+void add_scenario_notes(const Plan& plan, std::vector<std::string>& notes) {
+  if (plan.core_first) notes.emplace_back("the figures include the time in which run.core isolated a server");
   for (const WorkloadPlan& one : plan.workloads) {
+    if (one.kind == WorkloadKind::produce && one.acks == "0") {
+      notes.push_back(
+          fmt::format("workload \"{}\" uses acks=0: it sees no outage or latency while its socket accepts data", one.name));
+    }
     if (one.kind != WorkloadKind::produce || one.partition == "key" || one.keys.greatest() == 0) continue;
     notes.push_back(fmt::format(R"(keys of workload "{}" do not choose the partition ({}); set partition = "key" to hash them )"
                                 "as Kafka's producer does",
@@ -107,9 +112,7 @@ Impact ImpactMeter::finish() {
   Impact impact;
   impact.complete = true;
   impact.records_failed = failed_;
-  for (ConsumerMeter& one : consumers_) {
-    one.finish(one.is_group() ? static_cast<std::int64_t>(run_.checks.groups().delivered->repeated(one.name())) : 0, impact);
-  }
+  for (ConsumerMeter& one : consumers_) one.finish(impact);
   std::int64_t undecided = 0;
   for (MeteredPartition& one : partitions_) {
     add_partition(one, impact);
@@ -123,7 +126,7 @@ Impact ImpactMeter::finish() {
   stable_sort_by(impact.outages, &Outage::begin);
   impact.rebalances = journal_.rebalances();
   impact.waived = waivers_of(run_);
-  note_unused_keys(run_.plan, impact.notes);
+  add_scenario_notes(run_.plan, impact.notes);
   if (undecided > 0) {
     impact.notes.push_back(
         fmt::format("{} records sent with acks=0 were never read, and were either lost or removed by "

@@ -180,7 +180,7 @@ void sweep(RunContext& run, runtime::World& world, Partitions share, Instant dea
     consumer.assign(std::array{partition});
     if (!consumer.seek(partition, begin->offset)) continue;
     const auto from = sweep_one(run, world, consumer, reader, history, end->offset, deadline);
-    if (from) run.impact->fully_read(id, from->value());
+    if (from) run.impact->fully_read(id, from->value(), end->offset.value());
   }
   admin.close();
   consumer.close();

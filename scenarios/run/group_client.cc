@@ -249,7 +249,8 @@ class GroupClient final : public client::RebalanceListener {
       while (last + 1 < records.size() && records[last + 1].partition == records[first].partition) ++last;
       checks_.delivered->processed(group_.name, id(*records[first].partition), records[first].record.offset.value(),
                                    records[last].record.offset.value() + 1);
-      run_.impact->consumer(plan_).processed(*records[first].partition, records[last].record.offset.value() + 1);
+      run_.impact->consumer(plan_).processed(*records[first].partition, records[first].record.offset.value(),
+                                             records[last].record.offset.value() + 1);
       first = last + 1;
     }
   }

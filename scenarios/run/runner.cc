@@ -384,7 +384,11 @@ class Runner {
   // With acks=0 or 1 the last records are not committed yet, and the final read must not take them for lost.
   void await_replication() {
     const auto is_weak = [](const WorkloadPlan& one) { return one.kind == WorkloadKind::produce && one.acks != "all"; };
-    if (std::ranges::any_of(run_.plan.workloads, is_weak)) run_phase("replicating", run_.now() + replication_wait, nullptr);
+    if (std::ranges::none_of(run_.plan.workloads, is_weak)) return;
+    const Instant limit = run_.now() + settle_limit;
+    do {
+      run_phase("replicating", run_.now() + replication_wait, nullptr);
+    } while (!stopped_ && run_.now() < limit && !run_.impact->all_committed());
   }
 
   // The run's own clients are new, and have seen that every partition works. Those that went through the faults must, too.

@@ -66,7 +66,9 @@ void add_sweep_options(CLI::App& command, squall::tools::SweepArguments& sweep) 
   command.add_option("--jobs,-j", sweep.jobs, "runs at a time (default: one per core)")->check(CLI::Range(1, 4096));
   command.add_option("--shard", sweep.shard, "part i/n of the runs; auto/n takes i from Slurm or Kubernetes");
   command.add_option("--budget", sweep.budget, "begin no run after this time, such as 10m");
-  command.add_option("--failures", sweep.failures, "begin no run after so many have failed; 0: go on (default: 1)")
+  command
+      .add_option("--failures", sweep.failures,
+                  "begin no run after so many have failed; 0: go on (default: 1; with --vary 0, counted per variant)")
       ->check(CLI::Range(0, 1'000'000'000));
   command.add_option("--verify", sweep.verify, "run so many twice and compare every event, such as 5%");
   command.add_option("--results", sweep.results, "an SQLite file; what is in it already is not run again");

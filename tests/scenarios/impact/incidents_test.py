@@ -86,6 +86,35 @@ class Incidents(unittest.TestCase):
             [loss] = self.result(scenario(("2s", fault), cluster="", topic="", duration="5s"))["impact"]["losses"]
             self.assertEqual((loss["cause"], loss["first_offset"], loss["records"]), (cause, 0, 400))
 
+    def test_uncommitted_records_are_not_lost(self):
+        config = 'config = { "replica.fetch.min.bytes" = 1000000, "replica.fetch.wait.max.ms" = 1500 }'
+        for duration in ("3s", "3500ms", "4s"):
+            source = scenario(cluster="brokers = 3\ncontrollers = 1\n" + config, produce='rate = "50/s"\nacks = 1', duration=duration)
+            self.assertTrue(self.result(source + "lost_max = 0")["impact"]["complete"])
+
+    def test_power_cut_is_not_blamed_for_records_that_never_reached_the_replica(self):
+        cut = ("4s", 'power_cut = { node = "follower(orders/0)", for = "100ms", kept = 0, torn = 0 }')
+        cluster = 'brokers = 2\ncontrollers = 1\nconfig = { "unclean.leader.election.enable" = true }'
+        source = scenario(ISOLATE, cut, cluster=cluster, topic="replication = 2", produce='rate = "50/s"\nacks = 1')
+        replicated, rest = self.result(source)["impact"]["losses"]
+        self.assertEqual((replicated["cause"], replicated["records"]), ("power-cut", 150))
+        self.assertIn(rest["cause"], ("acks1-truncation", "unclean-election"))
+
+    def test_new_records_at_reused_offsets_are_not_redelivered(self):
+        source = scenario(("6s", "power_cut = { kept = 0, torn = 0 }"), cluster="", topic="", consume='group = "g"')
+        impact = self.result(source)["impact"]
+        self.assertGreater(impact["records_lost"], 0)
+        self.assertEqual(impact["records_redelivered"], 0)
+
+    def test_late_group_has_no_outage_and_no_lag_of_deleted_records(self):
+        impact = self.result(OVERTAKEN.replace('work = "20ms"', 'start = "40s"'))["impact"]
+        self.assertEqual(impact["read_outage_s"], 0)
+        self.assertLess(impact["lag_s"], 8)
+
+    def test_expiry_counts_for_a_group_that_never_reads_again(self):
+        source = OVERTAKEN.replace('work = "20ms"', 'stop = "30s"\n[[fault]]\nat = "5s"\npartition = { from = "client.2", for = "50s" }')
+        self.assertAlmostEqual(self.result(source)["impact"]["records_expired"], 19 * 200, delta=400)
+
     def test_outage_includes_time_below_min_isr(self):
         result = self.result(HASTY + 'unavailable_max = "< 3s"')
         impact = result["impact"]

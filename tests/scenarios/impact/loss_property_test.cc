@@ -37,6 +37,9 @@ acks = "choice(0, 1, 1, all, all)"
 idempotence = false
 request_timeout = "1s"
 delivery_timeout = "5m"
+[[workload]]
+consume = "t"
+request_timeout = "1s"
 [[fault]]
 every = "exponential(2s)"
 partition = {{ from = "leader(t/0)", to = "all.servers", for = "uniform(500ms, 3s)" }}
@@ -50,6 +53,7 @@ crash = {{ node = "leader(t/1)", for = "uniform(200ms, 3s)" }}
 duration = "8s"
 [expect]
 faults_min = 0
+read_min = 0
 full_isr_after_heal = "< 30s"
 )toml",
                      1 + seed % 3);

@@ -289,6 +289,7 @@ struct Scenario {
   std::string digest;  // 8 hexadecimal digits of its text
   std::string text;    // self-contained: parsing it anywhere gives this scenario and this digest
   std::string title;
+  std::string properties_file;  // the server.properties that was embedded in `text`, if any
   ClusterSpec cluster;
   std::vector<TopicSpec> topics;
   std::vector<WorkloadSpec> workloads;

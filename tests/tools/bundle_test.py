@@ -143,7 +143,7 @@ class BundleTest(unittest.TestCase):
         before = {path: path.read_bytes() for path in self.folder.iterdir()}
         for command in ("run s --bundle ./s.toml", "run s.toml --page link", "run s.toml --trace s.toml", "run x.part --page x", "run s.toml --page y --bundle y",
                         "run s.toml --bundle no/dir", "run s.toml --page .", "run s.toml --page --brief", "replay b.json --bundle b.json",
-                        "run s.toml --page server.properties", "replay b.json --page b.json", "shrink b.json --out b.json", "shrink b.json --out y --bundle y"):
+                        "replay b.json --page b.json", "shrink b.json --out b.json", "shrink b.json --out y --bundle y"):
             self.assertEqual(self.squall(2, *command.split()).stdout, "")
         self.assertEqual({path: path.read_bytes() for path in self.folder.iterdir()}, before)
 

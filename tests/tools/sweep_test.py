@@ -246,7 +246,7 @@ class SweepTest(unittest.TestCase):
                 (["good", "--budget", "soon"], "--budget"), (["good", "--verify", "maybe"], "--verify"),
                 (["good", "--results", "no/such.db"], "no/such.db"), (["good", "--results", "letter.db"], "not a database"),
                 (["good", "--results", "same", "--junit", "same"], "the same file"),
-                (["good", "--results", "x.part", "--junit", "x"], "the same file"), (["good", "--junit", "server.properties"], "may be an input"),
+                (["good", "--results", "x.part", "--junit", "x"], "the same file"),
                 (["good", "--seeds", "1", "--results", "/dev/full"], "/dev/full"), (["good", "--seeds", "1", "--junit", "/dev/full"], "/dev/full")):
             with self.subTest(arguments):
                 run = self.sweep(*arguments)

@@ -282,7 +282,7 @@ int compare_command(const CompareArguments& arguments) {
   if (!setup) return complain(setup.error(), arguments.json, exit_usage);
   if (!arguments.write.empty()) return write_scenarios(*grid, arguments);
   const NamedPath profile{"the profile", setup->profile == setup->hardware ? "" : setup->profile};
-  const auto writable = check_output_paths(profile, {{"--csv", arguments.csv}, {"--page", arguments.page}});
+  const auto writable = check_output_paths({profile}, {{"--csv", arguments.csv}, {"--page", arguments.page}});
   if (!writable) return complain(writable.error(), arguments.json, exit_usage);
   const auto begun = std::chrono::steady_clock::now();
   const std::size_t jobs = arguments.jobs != 0 ? arguments.jobs : std::max(1U, std::thread::hardware_concurrency());

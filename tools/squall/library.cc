@@ -128,8 +128,9 @@ std::expected<scenarios::Scenario, std::string> load_scenario(const std::string&
   const std::string file = found->path.string();
   const auto text = read_scenario_input(found->path, scenarios::limits::file_bytes);
   if (!text) return std::unexpected(fmt::format("{} cannot be read: {}", name_for_message(file), text.error()));
+  std::string path;
   const auto read = [&](const std::string& name) -> std::expected<scenarios::PropertiesFile, std::string> {
-    const std::string path = (found->path.parent_path() / name).string();
+    path = (found->path.parent_path() / name).string();
     auto content = read_scenario_input(path, scenarios::limits::properties_bytes);
     if (content) return scenarios::PropertiesFile{path, std::move(*content)};
     return std::unexpected(
@@ -140,6 +141,7 @@ std::expected<scenarios::Scenario, std::string> load_scenario(const std::string&
   // Listing or sweeping the whole library passes the paths of `shipped_scenarios`. A note on one example would be noise there.
   if (!loaded->note.empty() && asked != library_folder() / (found->name + ".toml"))
     fmt::print(stderr, "note: {}\n", loaded->note);
+  loaded->scenario.properties_file = path;
   return std::move(loaded->scenario);
 }
 

@@ -7,14 +7,12 @@
 
 namespace squall::tools {
 
-std::expected<void, std::string> check_output_paths(const NamedPath& input, std::initializer_list<NamedPath> outputs) {
+std::expected<void, std::string> check_output_paths(std::initializer_list<NamedPath> inputs,
+                                                    std::initializer_list<NamedPath> outputs) {
   for (const NamedPath& output : outputs) {
-    if (would_overwrite(output.path, input.path)) {
+    for (const NamedPath& input : inputs) {
+      if (!would_overwrite(output.path, input.path)) continue;
       return std::unexpected(fmt::format("{} names {} itself; name another file", output.name, input.name));
-    }
-    // A loaded scenario does not keep the path of the server.properties that it read.
-    if (output.path.ends_with(".properties")) {
-      return std::unexpected(fmt::format("{} names a properties file, which may be an input; name another file", output.name));
     }
     for (const NamedPath& other : outputs) {
       if (&other != &output && would_overwrite(output.path, other.path)) {

@@ -13,8 +13,8 @@ struct NamedPath {
   std::string path;       // empty: not given
 };
 
-// Fails if an output cannot be written, or would overwrite the input or another output. Changes no file.
-[[nodiscard]] std::expected<void, std::string> check_output_paths(const NamedPath& input,
+// Fails if an output cannot be written, or would overwrite an input or another output. Changes no file.
+[[nodiscard]] std::expected<void, std::string> check_output_paths(std::initializer_list<NamedPath> inputs,
                                                                   std::initializer_list<NamedPath> outputs);
 
 // Prefixes "./" to a path, or to an id that starts with one, if it would be parsed as an option. The result is not quoted.

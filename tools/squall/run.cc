@@ -224,7 +224,8 @@ int run_command(const RunArguments& arguments) {
   const NamedPath input =
       arguments.replayed != nullptr ? arguments.replayed->input() : NamedPath{"the scenario", scenario->file};
   const auto writable =
-      check_output_paths(input, {{"--trace", arguments.trace}, {"--bundle", arguments.bundle}, {"--page", arguments.page}});
+      check_output_paths({input, {"the properties file", scenario->properties_file}},
+                         {{"--trace", arguments.trace}, {"--bundle", arguments.bundle}, {"--page", arguments.page}});
   if (!writable) return complain(writable.error(), arguments.json, exit_usage);
   Session session{arguments, *scenario};
   if (!arguments.back.empty()) {

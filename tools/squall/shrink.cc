@@ -174,7 +174,8 @@ int write_out(const Outcome& outcome, const ShrinkArguments& arguments) {
 int shrink_command(const ShrinkArguments& arguments) {
   const auto source = load_replay_source(arguments.id);
   if (!source) return complain(source.error(), arguments.json, exit_usage);
-  const auto writable = check_output_paths(source->input(), {{"--out", arguments.out}, {"--bundle", arguments.bundle}});
+  const auto writable = check_output_paths({source->input(), {"the properties file", source->scenario.properties_file}},
+                                           {{"--out", arguments.out}, {"--bundle", arguments.bundle}});
   if (!writable) return complain(writable.error(), arguments.json, exit_usage);
   warn_of_different_build(*source);
   const Scenario& scenario = source->scenario;

@@ -297,10 +297,10 @@ int sweep_command(const SweepArguments& arguments) {
   if (!settings) return reject(settings.error());
   for (const SweepScenario& one : settings->scenarios) {
     if (would_overwrite(arguments.junit, one.scenario.file)) return reject("--junit names one of the scenarios");
-  }
-  // A loaded scenario does not keep the path of the server.properties that it read.
-  if (arguments.junit.ends_with(".properties")) {
-    return reject("--junit names a properties file, which may be an input; name another file");
+    for (const std::string& output : {arguments.junit, arguments.results}) {
+      if (would_overwrite(output, one.scenario.properties_file))
+        return reject(output + " is a scenario's properties file; name another file");
+    }
   }
   if (would_overwrite(arguments.junit, arguments.results)) return reject("--results and --junit name the same file");
   if (!arguments.junit.empty() && !can_be_written(arguments.junit)) return reject(arguments.junit + " cannot be written");

@@ -188,6 +188,14 @@ class Incidents(unittest.TestCase):
             self.assertRegex(self.text(RETRIES + bound, code=2), r"incident.toml:\d+:\d+: expect\.\w+_max: must be")
         self.assertIn("nothing to measure", self.text('title = "x"\n[expect]\nlag_max = 5', code=2))
 
+    def test_no_output_replaces_the_properties_file(self):
+        (self.folder / "kafka.conf").write_text("num.partitions=3\n")
+        run_id = json.JSONDecoder().raw_decode(self.text(scenario(cluster='properties = "kafka.conf"', topic=""), "--json"))[0]["id"]
+        for command in ("run incident.toml --page", f"replay {run_id} --bundle", f"shrink {run_id} --out",
+                        "sweep incident.toml --junit", "sweep incident.toml --vary acks=1,all --junit"):
+            self.assertIn("properties file", self.squall(*command.split(), "./kafka.conf", code=2))
+        self.assertEqual((self.folder / "kafka.conf").read_text(), "num.partitions=3\n")
+
     def test_names_stay_text(self):
         source = scenario(cluster="", topic="", consume='group = "billing\\nFAILED: not a verdict"', duration="5s")
         source = source.replace('"incident"', '"FAILED: one\\nFAILED: two \\u001b[1m"')

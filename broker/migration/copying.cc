@@ -36,12 +36,27 @@ protocol::PartitionRecord record_of(Uuid topic, std::int32_t index, const zookee
   return record;
 }
 
+void add_config_records(raft::ConfigResource resource, const std::string& name, const zookeeper::ConfigMap& config,
+                        raft::Records& records) {
+  for (const auto& [key, value] : config) {
+    protocol::ConfigRecord set;
+    set.resource_type = static_cast<std::int8_t>(resource);
+    set.resource_name = name;
+    set.name = key;
+    set.value = value;
+    records.emplace_back(std::move(set));
+  }
+}
+
 }  // namespace
 
 void Migration::read_znodes() {
   list(zookeeper::topics_path, false, [this](Names names) { read_topics(std::move(names)); });
   work_.then([this] {
     read_states(cluster_.partitions_where([](zookeeper::PartitionRef, const zookeeper::Partition&) { return true; }));
+  });
+  list(zookeeper::broker_configs_path, false, [this](const Names& entities) {
+    for (const std::string& entity : entities) read_broker_config(entity);
   });
   list(zookeeper::delete_topics_path, false, [this](Names names) { deleted_ = {names.begin(), names.end()}; });
   ask(zookeeper::GetDataRequest{.path = std::string{zookeeper::producer_ids_path}}, [this](ZnodeError, ZnodeResponse& answer) {
@@ -85,6 +100,16 @@ void Migration::read_topics(Names names) {
                  }});
 }
 
+void Migration::read_broker_config(const std::string& entity) {
+  const std::string name = entity == zookeeper::default_entity ? "" : entity;
+  ask(zookeeper::GetDataRequest{.path = zookeeper::child_path(zookeeper::broker_configs_path, entity)},
+      [this, name](ZnodeError, ZnodeResponse& answer) {
+        const auto* const znode = std::get_if<zookeeper::GetDataResponse>(&answer);
+        auto config = znode == nullptr ? std::nullopt : zookeeper::decode_config(znode->data.value_or(ByteBuffer{}));
+        if (config) broker_configs_[name] = std::move(*config);
+      });
+}
+
 void Migration::read_states(std::vector<zookeeper::PartitionRef> partitions) {
   const auto refs = std::make_shared<const std::vector<zookeeper::PartitionRef>>(std::move(partitions));
   const auto path = [this, refs](std::size_t i) -> ZnodeRequest {
@@ -113,16 +138,9 @@ raft::Records Migration::records() const {
       records.emplace_back(record_of(topic.id, static_cast<std::int32_t>(i), topic.partitions[i]));
     }
     const auto config = configs_.find(name);
-    if (config == configs_.end()) continue;
-    for (const auto& [key, value] : config->second) {
-      protocol::ConfigRecord set;
-      set.resource_type = static_cast<std::int8_t>(raft::ConfigResource::topic);
-      set.resource_name = name;
-      set.name = key;
-      set.value = value;
-      records.emplace_back(std::move(set));
-    }
+    if (config != configs_.end()) add_config_records(raft::ConfigResource::topic, name, config->second, records);
   }
+  for (const auto& [name, config] : broker_configs_) add_config_records(raft::ConfigResource::broker, name, config, records);
   // Even if none was ever given out: by this every later controller knows that the copy was made.
   protocol::ProducerIdsRecord producers;
   producers.broker_id = no_node.value();

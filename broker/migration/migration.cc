@@ -104,7 +104,7 @@ bool Migration::begin_next() {
     // Who is new is told everything: what is decided and not in the znodes yet comes first.
     read_brokers();
     work_.then([this] { mirror(); });
-  } else if (all_ || !changed_.empty() || registered_is_news_) {
+  } else if (all_ || !changed_.empty() || registered_is_news_ || !stale_broker_configs().empty()) {
     mirror();
   } else {
     return false;
@@ -168,6 +168,7 @@ void Migration::end_term() {
   refused_.clear();
   cluster_ = {};
   configs_.clear();
+  broker_configs_.clear();
   deleted_.clear();
   brokers_.clear();
   batch_.clear();

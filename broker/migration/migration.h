@@ -146,6 +146,7 @@ class Migration {
   // ---- copying.cc ----
   void read_znodes();
   void read_topics(Names names);
+  void read_broker_config(const std::string& entity);
   void read_states(std::vector<zookeeper::PartitionRef> partitions);
   [[nodiscard]] raft::Records records() const;
 
@@ -159,6 +160,9 @@ class Migration {
   };
   using StateChanges = std::vector<StateChange>;
   void mirror();
+  // The dynamic broker settings of the image that the znodes lack.
+  [[nodiscard]] std::map<std::string, zookeeper::ConfigMap> stale_broker_configs() const;
+  void put_broker_configs();
   void remove_topic(zookeeper::TopicNumber number);
   void put_topics(const raft::MetadataImage& image, const std::set<std::string>& names);
   void compare_states(const raft::TopicImage& wanted, zookeeper::Topic& known, StateChanges& changes);
@@ -201,6 +205,7 @@ class Migration {
   // ---- of the term ----
   zookeeper::Cluster cluster_;
   std::map<std::string, zookeeper::ConfigMap, std::less<>> configs_;  // of topics
+  std::map<std::string, zookeeper::ConfigMap> broker_configs_;        // by broker id; empty name: the cluster default
   std::set<std::string, std::less<>> deleted_;                        // topics that were to go when the quorum took over
   std::int64_t next_producer_id_ = 0;
   std::map<NodeId, zookeeper::LiveBroker> brokers_;

@@ -51,6 +51,7 @@ void Migration::mirror() {
     marks.push_back(zookeeper::child_path(zookeeper::delete_topics_path, name));
   }
   remove(std::move(marks));
+  put_broker_configs();
   work_.then([this, image, names] { put_topics(*image, *names); });
   work_.then([this, brokers] {
     if (brokers) batch_.publish_brokers();
@@ -67,6 +68,29 @@ void Migration::mirror() {
   work_.then([this] {
     if (!std::exchange(mirrored_, true)) reach("mirrored");
   });
+}
+
+std::map<std::string, zookeeper::ConfigMap> Migration::stale_broker_configs() const {
+  std::map<std::string, zookeeper::ConfigMap> stale;
+  const auto compare = [&](const std::string& name) {
+    const zookeeper::ConfigMap& wanted = image_->config_of(raft::ConfigResource::broker, name);
+    const auto known = broker_configs_.find(name);
+    if (known == broker_configs_.end() ? !wanted.empty() : known->second != wanted) stale[name] = wanted;
+  };
+  compare("");
+  for (const auto& [id, broker] : image_->brokers) compare(std::to_string(id.value()));
+  return stale;
+}
+
+void Migration::put_broker_configs() {
+  std::vector<Put> puts;
+  for (const auto& [name, config] : stale_broker_configs()) {
+    const std::string_view entity = name.empty() ? zookeeper::default_entity : std::string_view{name};
+    puts.push_back({zookeeper::child_path(zookeeper::broker_configs_path, entity), zookeeper::encode_config(config),
+                    !broker_configs_.contains(name)});
+    broker_configs_[name] = config;
+  }
+  put(std::move(puts));
 }
 
 // First the replicas. Brokers that cannot be told now hear it when they come back, by what is missing.

@@ -47,6 +47,10 @@ void ZnodePlane::take_configs(const std::vector<std::string>& notes, bool some_m
 void ZnodePlane::read_broker_configs(Instant deadline) {
   if (!turn_.lock_until(deadline)) return;
   const std::lock_guard turn{turn_, std::adopt_lock};
+  publish_broker_configs(deadline);
+}
+
+void ZnodePlane::publish_broker_configs(Instant deadline) {
   const std::string parent{zookeeper::broker_configs_path};
   const auto entities = session_.call(zookeeper::GetChildrenRequest{.path = parent}, deadline);
   if (!entities) return;

@@ -77,6 +77,8 @@ void ZnodePlane::publish(raft::Records records, bool complete) {
     image_ = update.image;
   }
   if (!loaded_ && complete && image_->brokers.contains(state_.config.node_id)) {
+    publish_broker_configs(end_of_time);  // no write may be accepted under a weaker static min.insync.replicas
+    if (stopped_) return;
     load_partitions(state_);
     loaded_ = true;
   }

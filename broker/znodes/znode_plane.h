@@ -118,6 +118,7 @@ class ZnodePlane {
   void follow_configs();
   void take_configs(const std::vector<std::string>& notes, bool some_missed);
   void read_broker_configs(Instant deadline);
+  void publish_broker_configs(Instant deadline);  // the caller holds `turn_`
   void take_config(const std::string& topic, Instant deadline);
   void publish(raft::Records records, bool complete);
   template <class Request, class Decide>

@@ -108,6 +108,24 @@ TEST(Migration, LeadersThatAreGoneAreReplacedWhenTheZnodesAreCopied) {
   model.expect_mirrored();
 }
 
+TEST(Migration, DynamicBrokerSettingsAreCopiedAndMirrored) {
+  QuorumModel model{2, 3};
+  model.create_znode_topic("orders", {all_three});
+  const std::string path = zookeeper::child_path(zookeeper::broker_configs_path, zookeeper::default_entity);
+  const zookeeper::ConfigMap config{{"min.insync.replicas", "2"}};
+  model.tree.create(path, zookeeper::encode_config(config));
+  model.register_in_quorum(3);
+  model.elect(*model.nodes[0]);
+  model.settle();
+  EXPECT_EQ(model.quorum.controller.image()->config_of(raft::ConfigResource::broker, ""), config);
+
+  model.tree.remove(path);
+  model.elect(*model.nodes[1]);
+  model.settle();
+  ASSERT_NE(model.tree.find(path), nullptr);
+  EXPECT_EQ(zookeeper::decode_config(*model.tree.find(path)->data), config);
+}
+
 TEST(Migration, ATopicThatWasToBeDeletedGoesWithTheTakeOver) {
   QuorumModel model{1, 3};
   model.create_znode_topic("old", {all_three});

@@ -92,7 +92,7 @@ std::expected<Value, std::string> Value::parse(std::string_view text, Unit unit,
   }
   if (unit == Unit::word) {
     if (words.empty() || std::ranges::find(words, text) != words.end()) return word(std::string{text});
-    const auto found = std::ranges::find(words, text == "0" ? "false" : folded_word(text), folded_word);
+    const auto found = std::ranges::find(words, text == "0" ? "false" : text == "1" ? "true" : folded_word(text), folded_word);
     if (found == words.end()) return std::unexpected(fmt::format("\"{}\" is not valid{}", text, suggestion(text, words)));
     return word(std::string{*found});
   }

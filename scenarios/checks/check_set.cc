@@ -164,6 +164,7 @@ std::vector<CheckInfo> all_checks() {
   for (const ImpactBoundKey& key : impact_bound_keys) list.push_back({key.name, key.property});
   list.push_back({"expected_events", "No server event happens more often than the scenario allows."});
   list.push_back({"voters_agree", "Every requested change of voters completes, and all nodes agree on the voters."});
+  list.push_back({"steps_finish", "Every operator step that starts also finishes."});
   list.push_back({"core_recovers", "A cluster works again while a server that it can do without is cut off."});
   list.push_back({"time_moves", "The cluster never spins without virtual time moving on."});
   list.push_back({"nothing_asserts", "No assert of the product fails."});

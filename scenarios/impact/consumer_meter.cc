@@ -32,17 +32,22 @@ void ConsumerMeter::skip_to(Cursor& cursor, std::int64_t offset, Instant now) {
 }
 
 void ConsumerMeter::seeked(const client::TopicPartition& partition, std::int64_t offset, Instant now) {
-  if (Cursor* const cursor = find(partition)) skip_to(*cursor, offset, now);
+  Cursor* const cursor = find(partition);
+  if (cursor == nullptr) return;
+  if (!is_group_ && offset < cursor->position) cursor->rewound = now;
+  skip_to(*cursor, offset, now);
   processed(partition, offset, offset);
 }
 
-std::int64_t ConsumerMeter::received(const client::TopicPartition& partition, std::int64_t from, std::int64_t to, Instant now) {
+ConsumerMeter::Receipt ConsumerMeter::received(const client::TopicPartition& partition, std::int64_t from, std::int64_t to,
+                                               Instant now) {
   Cursor* const cursor = find(partition);
-  if (cursor == nullptr) return to;
+  if (cursor == nullptr) return {};
+  update_subscription(*cursor, now);
   serve(*cursor, now);
   skip_to(*cursor, from, now);
   if (!is_group_) cursor->position = to;
-  return std::exchange(cursor->received_end, std::max(cursor->received_end, to));
+  return {std::exchange(cursor->received_end, std::max(cursor->received_end, to)), cursor->reading_since};
 }
 
 void ConsumerMeter::processed(const client::TopicPartition& partition, std::int64_t from, std::int64_t to) {
@@ -67,6 +72,7 @@ void ConsumerMeter::serve(Cursor& cursor, Instant now) {
   if (now - since > (cursor.served ? cursor.fetch_wait : cursor.active->startup) + fetch_slack)
     cursor.partition->read_outages.add(since, now);
   cursor.served = now;
+  cursor.reading_since = std::min(cursor.reading_since, now);
 }
 
 void ConsumerMeter::stop_reading(Cursor& cursor, Instant now) {
@@ -81,6 +87,7 @@ void ConsumerMeter::update_subscription(Cursor& cursor, Instant now) {
   const auto found =
       std::ranges::find_if(cursor.subscriptions, [&](const Subscription& one) { return one.start <= now && now < one.stop; });
   if (found == cursor.subscriptions.end()) return stop_reading(cursor, now);
+  if (cursor.active == nullptr) cursor.reading_since = found->start + found->startup;
   cursor.active = &*found;
 }
 
@@ -96,7 +103,9 @@ void ConsumerMeter::sample_lag(Instant now) {
     cursor.lag = cursor.active != nullptr && cursor.position
                      ? partition.commits.lag_of(std::max<std::int64_t>(0, position), now)
                      : Lag{};
+    if (now < cursor.reading_since) cursor.lag = {};
     if (cursor.lag.records == 0) continue;
+    cursor.lag.time = std::min(cursor.lag.time, now - std::max(cursor.reading_since, cursor.rewound));
     if (cursor.lag.records > std::exchange(highest, std::max(highest, cursor.lag.records))) most_lagging_ = &partition;
     lag_.add(cursor.lag);
     partition.lag.keep_max(cursor.lag);

@@ -44,8 +44,12 @@ class ConsumerMeter {
 
   // Partitions without a subscription are ignored.
   void seeked(const client::TopicPartition& partition, std::int64_t offset, Instant now);
-  // A poll returned [from, to). Returns the first offset that no earlier poll had returned.
-  std::int64_t received(const client::TopicPartition& partition, std::int64_t from, std::int64_t to, Instant now);
+  struct Receipt {
+    std::int64_t first_new = INT64_MAX;  // no earlier poll returned this offset
+    Instant reading_since{};             // when the consumer's start-up ended
+  };
+  // A poll returned [from, to).
+  Receipt received(const client::TopicPartition& partition, std::int64_t from, std::int64_t to, Instant now);
   void processed(const client::TopicPartition& partition, std::int64_t from, std::int64_t to);
   // A new leader's log ends at `end`: higher offsets will hold other records.
   void truncated(const client::TopicPartition& partition, std::int64_t end);
@@ -68,6 +72,8 @@ class ConsumerMeter {
     const Subscription* active = nullptr;    // at the last sample
     std::optional<std::int64_t> position{};  // the next offset to process; nothing before a first seek to the log end
     std::int64_t received_end = 0;
+    Instant reading_since{};  // the first response, or the end of the time allowed for start-up
+    Instant rewound{};
     std::optional<Instant> served{};  // the last response
     std::uint64_t responses = 0;      // of all members, at the last sample
     std::uint64_t responses_now = 0;

@@ -215,8 +215,9 @@ std::int64_t ImpactMeter::read(ConsumerMeter* consumer, const client::TopicParti
   if (partition == nullptr) return 0;
   const Instant now = run_.now();
   std::int64_t of_workloads = 0;
-  const std::int64_t first_new =
-      consumer == nullptr ? INT64_MAX : consumer->received(name, records.front().offset, records.back().offset + 1, now);
+  const auto [first_new, reading_since] =
+      consumer == nullptr ? ConsumerMeter::Receipt{}
+                          : consumer->received(name, records.front().offset, records.back().offset + 1, now);
   const std::int64_t duplicated_before = partition->ledger.duplicated();
   for (const ObservedRecord& record : records) {
     if (record.state != TagState::intact || record.foreign) continue;
@@ -224,7 +225,8 @@ std::int64_t ImpactMeter::read(ConsumerMeter* consumer, const client::TopicParti
     if (sender == nullptr) continue;
     ++of_workloads;
     if (record.offset < first_new) continue;
-    end_to_end_[std::to_underlying(sender->acks)].push_back(now - sender->records[record.tag.sequence].sent);
+    end_to_end_[std::to_underlying(sender->acks)].push_back(
+        now - std::max(sender->records[record.tag.sequence].sent, std::min(reading_since, now)));
   }
   if (partition->ledger.duplicated() > duplicated_before) check_duplicates(*partition);
   return of_workloads;

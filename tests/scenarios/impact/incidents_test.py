@@ -28,7 +28,7 @@ HASTY = scenario(("5s", 'restart = { node = "broker.1", for = "15s" }'), ("10s",
                  topic=SIX, produce='rate = "300/s"', duration="40s")
 HOT_KEYS = 'rate = "1000/s"\nkeys = "choice(1, 1, 1, 1, 1, 1, 1, 2, 3, 4)"'
 HOT = scenario(topic=SIX, produce=HOT_KEYS + '\npartition = "key"', consume='group = "billing"\nclients = 6\nwork = "3ms"',
-               duration="12s")
+               duration="18s")
 OVERTAKEN = scenario(cluster='config = { "log.retention.check.interval.ms" = 1000 }', consume='group = "billing"\nwork = "20ms"',
                      topic='partitions = 2\nconfig = { "retention.ms" = 5000, "segment.ms" = 1000 }', duration="60s")
 RETRIES = scenario(("1s", 'pause = { for = "3s" }'), cluster="", topic="", duration="6s",
@@ -54,6 +54,7 @@ class Incidents(unittest.TestCase):
     def test_healthy_run_has_no_impact_and_waives_nothing(self):
         impact = self.result(scenario(topic=SIX, produce='rate = "2/s"', consume='group = "g"', duration="10s"))["impact"]
         self.assertTrue(impact["complete"])
+        self.assertLess(max(impact["lag_s"], impact["end_to_end_latency"]["max_s"]), 1)
         self.assertEqual([impact[key] for key in ("losses", "expired", "outages", "waived", "notes")], [[]] * 5)
         self.assertEqual(impact["end_to_end_latency"]["count"], impact["records_acked"])
 
@@ -160,8 +161,8 @@ class Incidents(unittest.TestCase):
 
     def test_each_bound_fails_when_it_is_breached_and_replays(self):
         for source, key, bound, at_s in ((ACKS1, "lost_max", "0", (18, 23)), (HASTY, "outage_max", '"< 3s"', (13, 16)),
-                                         (RETRIES, "duplicates_max", '"< 1"', (4, 6)), (HOT, "lag_max", '"<= 5s"', (5, 11)),
-                                         (HOT, "lag_max", '"1k records"', (1, 4)), (OVERTAKEN, "expired_max", "0", (5, 59)),
+                                         (RETRIES, "duplicates_max", '"< 1"', (4, 6)), (HOT, "lag_max", '"<= 5s"', (12, 20)),
+                                         (HOT, "lag_max", '"1k records"', (7, 9)), (OVERTAKEN, "expired_max", "0", (5, 59)),
                                          (RETRIES, "latency_p99_max", '"1s"', (6, 8))):
             with self.subTest(key=key, bound=bound):
                 result = self.result(f"{source}{key} = {bound}", code=1)

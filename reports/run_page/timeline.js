@@ -13,7 +13,7 @@ function faultIntervals(run) {
   return groupBy(entries, entry => `${entry.begin} ${entry.name}`).map(targets => ({
     ...targets[0],
     end: Math.max(...targets.map(target => target.end)),
-    text: targets[0].text + (targets.length > 1 ? `, and ${targets.length - 1} more` : ""),
+    text: targets[0].text + (targets.length > 1 ? `, and ${targets.length - 1} more links or nodes` : ""),
   }));
 }
 

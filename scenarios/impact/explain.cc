@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <ranges>
 #include <set>
 
 #include "base/sort.h"
@@ -42,8 +43,8 @@ struct ChainQuery {
 
 class ChainBuilder {
  public:
-  ChainBuilder(const Journal& journal, std::span<const TimelineEntry> timeline)
-      : journal_{journal}, faults_{injected_faults(timeline)} {}
+  ChainBuilder(const Journal& journal, std::span<const TimelineEntry> timeline, std::span<const sim::FaultEntry> ledger)
+      : journal_{journal}, faults_{injected_faults(timeline)}, ledger_{ledger} {}
 
   [[nodiscard]] Explanation build(std::string subject, const ChainQuery& query, ExplanationStep outcome) const {
     std::vector<ExplanationStep> steps = faults_of(query);
@@ -65,12 +66,16 @@ class ChainBuilder {
     }
     std::vector<std::tuple<bool, Duration, const InjectedFault*>> ranked;
     for (const InjectedFault& fault : faults_) {
-      const Instant end = fault.at + fault.lasts;
-      const bool is_over = fault.lasts.count() > 0 && end + fault_aftermath < query.from;
+      const std::string_view kind =
+          fault.first_id > 0 && fault.first_id <= ledger_.size() ? std::string_view{ledger_[fault.first_id - 1].kind} : "";
+      const bool changes_setting = kind == "alter_config";  // which stays in force
+      const Instant end = changes_setting ? query.until : fault.at + fault.lasts;
+      const Duration aftermath = kind == "add_broker" || kind == "reassign" ? Duration{} : fault_aftermath;
+      const bool is_over = fault.lasts.count() > 0 && end + aftermath < query.from;
       if (fault.at > query.until || (is_over && query.from < query.until)) continue;
-      const bool related = std::ranges::any_of(fault.texts, [&](std::string_view text) {
-        return std::ranges::any_of(nodes, [&](std::string_view node) { return mentions(text, node); });
-      });
+      const bool related = changes_setting || std::ranges::any_of(fault.texts, [&](std::string_view text) {
+                             return std::ranges::any_of(nodes, [&](std::string_view node) { return mentions(text, node); });
+                           });
       ranked.emplace_back(!related, std::max({Duration{}, fault.at - query.from, query.from - end}), &fault);
     }
     std::ranges::sort(ranked);
@@ -81,7 +86,7 @@ class ChainBuilder {
     return steps;
   }
 
-  // Keeps the newest events, and drops routine ones before elections and truncations.
+  // Keeps the elections and truncations during the harm, then the events nearest to its start or end.
   [[nodiscard]] std::vector<ExplanationStep> events_of(const ChainQuery& query, Instant from) const {
     if (from == query.until) from = {};
     std::vector<const ExplanationStep*> found;
@@ -91,14 +96,22 @@ class ChainBuilder {
       if (step.kind == "retention" && !found.empty() && found.back()->kind == "retention") found.pop_back();
       found.push_back(&step);
     }
-    stable_sort_by(found, [](const ExplanationStep* step) { return step->kind != "isr" && step->kind != "node"; });
+    std::vector<const ExplanationStep*> kept = found;
+    stable_sort_by(kept, [&](const ExplanationStep* step) {
+      const bool decisive = step->at >= query.from && (step->kind == "election" || step->kind == "truncation");
+      return std::pair{!decisive, std::min(std::chrono::abs(step->at - query.from), query.until - step->at)};
+    });
+    kept.resize(std::min(kept.size(), chain_events_max));
     std::vector<ExplanationStep> steps;
-    for (const ExplanationStep* step : std::span{found}.last(std::min(found.size(), chain_events_max))) steps.push_back(*step);
+    for (const ExplanationStep* step : found) {
+      if (std::ranges::count(kept, step) > 0) steps.push_back(*step);
+    }
     return steps;
   }
 
   const Journal& journal_;
   std::vector<InjectedFault> faults_;
+  std::span<const sim::FaultEntry> ledger_;
 };
 
 // A violation names its partition or group in its message.
@@ -121,9 +134,27 @@ Explanation explain_violation(const Finding& finding, const Impact& impact, cons
 
 }  // namespace
 
+// The texts of one fault differ only in some words, usually node names: "broker-1 and [broker-2, broker-3] cut off".
 std::string InjectedFault::text() const {
-  return texts.size() == 1 ? std::string{texts.front()}
-                           : fmt::format("{} (and {} more like it)", texts.front(), texts.size() - 1);
+  constexpr std::size_t listed_max = 5;
+  std::vector<std::vector<std::string_view>> columns;
+  for (const std::string_view one : texts) {
+    if (std::ranges::count(one, ' ') != std::ranges::count(texts.front(), ' '))
+      return fmt::format("{} (and {} more targets)", texts.front(), texts.size() - 1);
+    std::size_t at = 0;
+    for (const auto part : std::views::split(one, ' ')) {
+      const std::string_view word{part.begin(), part.end()};
+      auto& column = at++ < columns.size() ? columns[at - 1] : columns.emplace_back();
+      if (std::ranges::count(column, word) == 0) column.push_back(word);
+    }
+  }
+  std::vector<std::string> words;
+  for (const std::vector<std::string_view>& column : columns) {
+    const std::span listed = std::span{column}.first(std::min(column.size(), listed_max));
+    const std::string more = column.size() > listed_max ? fmt::format(" and {} more", column.size() - listed_max) : "";
+    words.push_back(column.size() == 1 ? std::string{column[0]} : fmt::format("[{}{}]", fmt::join(listed, ", "), more));
+  }
+  return fmt::format("{}", fmt::join(words, " "));
 }
 
 std::vector<InjectedFault> injected_faults(std::span<const TimelineEntry> timeline) {
@@ -133,7 +164,7 @@ std::vector<InjectedFault> injected_faults(std::span<const TimelineEntry> timeli
     if (entry.kind != EntryKind::fault && !isolates_from_core) continue;
     const std::string name = entry.text.substr(0, entry.text.find(": "));
     if (faults.empty() || faults.back().at != entry.at || faults.back().name != name)
-      faults.push_back({entry.at, {}, name, {}});
+      faults.push_back({entry.at, {}, name, {}, entry.fault});
     faults.back().lasts = std::max(faults.back().lasts, entry.lasts);
     faults.back().texts.emplace_back(entry.text);
   }
@@ -141,8 +172,8 @@ std::vector<InjectedFault> injected_faults(std::span<const TimelineEntry> timeli
 }
 
 std::vector<Explanation> explain(const Impact& impact, std::span<const Finding> findings, const Journal& journal,
-                                 std::span<const TimelineEntry> timeline) {
-  const ChainBuilder chains{journal, timeline};
+                                 std::span<const TimelineEntry> timeline, std::span<const sim::FaultEntry> ledger) {
+  const ChainBuilder chains{journal, timeline, ledger};
   std::vector<Explanation> all;
   const std::string_view violated = findings.empty() ? "" : findings.front().check;
   // The chain of the loss itself explains lost_max.

@@ -43,6 +43,9 @@ std::string summary_of(const Impact& impact) {
   if (impact.records_duplicated > 0) text += fmt::format("; {} duplicated", impact.records_duplicated);
   if (impact.records_failed > 0) text += fmt::format("; {} failed to send", impact.records_failed);
   if (impact.write_outage >= listed_outage_min) text += "; longest write outage " + show_rounded(impact.write_outage);
+  // Reads stop with most write outages, so a shorter read outage adds little.
+  if (impact.read_outage >= impact.write_outage + listed_outage_min)
+    text += "; longest read outage " + show_rounded(impact.read_outage);
   return text;
 }
 

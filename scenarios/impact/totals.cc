@@ -25,6 +25,14 @@ void list_outages(const std::string& partition, OutageKind kind, OutageLog log, 
 }
 
 void add_scenario_notes(const Plan& plan, std::vector<std::string>& notes) {
+  for (const TopicPlan& topic : plan.topics) {
+    constexpr std::string_view key = "min.insync.replicas";
+    const std::int64_t min_isr = parse_quantity(plan.topic_value(topic.name, key, key).value_or("1"), Unit::count).value_or(1);
+    if (min_isr <= topic.replication) continue;
+    notes.push_back(fmt::format("{} of topic \"{}\" is {}, but is capped at its replication factor, {}", key, topic.name,
+                                min_isr, topic.replication));
+    break;
+  }
   if (plan.core_first) notes.emplace_back("the figures include the time in which run.core isolated a server");
   for (const WorkloadPlan& one : plan.workloads) {
     if (one.kind == WorkloadKind::produce && one.acks == "0") {

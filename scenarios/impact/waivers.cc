@@ -66,15 +66,15 @@ void waive_for_partitions(RunContext& run, std::vector<Waiver>& into) {
 }
 
 void waive_for_servers(RunContext& run, std::vector<Waiver>& into) {
-  for (const ServerPlan& server : run.plan.servers) {
-    if (run.atlas.damaged_servers().contains(server.id)) {
-      into.push_back({{"replicas_equal", "log_matching", "recovers"}, server.name, "a fault corrupted its disk"});
+  const auto waive = [&](const std::set<NodeId>& ids, std::vector<std::string_view> checks, std::string reason) {
+    std::vector<std::string_view> names;
+    for (const ServerPlan& server : run.plan.servers) {
+      if (ids.contains(server.id)) names.emplace_back(server.name);
     }
-    if (run.atlas.forgetful_servers().contains(server.id)) {
-      into.push_back(
-          {{"committed_never_truncated"}, server.name, "a power cut or wipe may shorten its copy of the metadata log"});
-    }
-  }
+    if (!names.empty()) into.push_back({std::move(checks), fmt::format("{}", fmt::join(names, ", ")), std::move(reason)});
+  };
+  waive(run.atlas.damaged_servers(), {"replicas_equal", "log_matching", "recovers"}, "a fault corrupted the disk");
+  waive(run.atlas.forgetful_servers(), {"committed_never_truncated"}, "a power cut or wipe may shorten the local metadata log");
   if (run.checks.metadata().destroyed()) {
     into.push_back({{"metadata_durable", "metadata_linearizable", "identity_kept", "one_leader_an_epoch", "log_matching",
                      "committed_never_truncated", "leader_completeness", "replayed_equally", "recovers"},

@@ -35,13 +35,17 @@ void RunningStep::begin(std::string description, const std::string& target) {
 }
 
 void RunningStep::note(const std::string& text, Duration lasts) {
-  run.timeline.add(run.now(), EntryKind::fault, fmt::format("{}: {}", spec.name, text), {}, lasts);
+  run.timeline.add(run.now(), EntryKind::event, fmt::format("{}: {}", spec.name, text), {}, lasts);
 }
 
 void RunningStep::end(const StepResult& result) {
   if (fault_ != 0) run.timeline.end(entry_, run.now());
-  note(result ? fmt::format("done after {}: {}", show(run.timeline.entries()[entry_].lasts), description_)
-              : "rejected: " + result.error());
+  if (result) {
+    run.timeline.add(run.now(), EntryKind::heal,
+                     fmt::format("{}: done after {}: {}", spec.name, show(run.timeline.entries()[entry_].lasts), description_));
+  } else {
+    run.timeline.add(run.now(), EntryKind::fault, fmt::format("{}: rejected: {}", spec.name, result.error()));
+  }
   admin.close();
 }
 

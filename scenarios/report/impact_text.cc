@@ -77,7 +77,9 @@ class ImpactPrinter {
   void print_records() {
     Cells lost{fmt::format("{} of {} acknowledged records{}", impact_.records_lost, impact_.records_acked,
                            impact_.complete ? "" : " (a lower bound: the logs were not fully read)")};
-    for (const Loss& loss : impact_.losses) {
+    std::vector<Loss> losses = impact_.losses;
+    stable_sort_by(losses, &Loss::records, std::greater{});
+    for (const Loss& loss : losses) {
       const std::string offsets =
           loss.first_offset < 0 ? "" : fmt::format(" offsets {}-{}", loss.first_offset, loss.last_offset);
       lost.push_back(fmt::format("{}{}: {}, written {}-{}; {}", loss.partition, offsets, loss.records,
@@ -131,9 +133,12 @@ class ImpactPrinter {
   void print_consumers() {
     Cells lags;
     for (const ConsumerImpact& one : impact_.consumers) {
-      lags.push_back(fmt::format("\"{}\": {} records over all partitions, {} behind", one.consumer, one.lag.records,
+      lags.push_back(fmt::format("\"{}\": up to {} records over all partitions, up to {} behind", one.consumer, one.lag.records,
                                  show_rounded(one.lag.time)));
     }
+    const auto worst = std::ranges::max_element(impact_.partitions, {}, [](const auto& one) { return one.lag.records; });
+    if (impact_.partitions.size() > 1 && worst->lag.time >= listed_outage_min)
+      lags.push_back(fmt::format("most on {}: {} records", worst->partition, worst->lag.records));
     row("max lag", lags);
     std::map<std::string_view, Cells> reasons;
     for (const RebalanceCount& one : impact_.rebalances)
@@ -206,6 +211,11 @@ class ImpactPrinter {
     if (impact_.waived.empty()) return;
     text_ += "waived checks\n";
     for (const Waiver& one : impact_.waived) {
+      if (detail_ == Detail::brief) {
+        const std::string more = one.checks.size() > 1 ? fmt::format(" +{}", one.checks.size() - 1) : "";
+        text_ += fmt::format("  {}{}, {}: {}\n", one.checks.front(), more, printable(one.subject), one.reason);
+        continue;
+      }
       text_ += fmt::format("  {}: {}\n", printable(one.subject), one.reason);
       for (const std::string& line : wrap_items({one.checks.begin(), one.checks.end()})) text_ += "    " + line + "\n";
     }

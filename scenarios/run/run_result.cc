@@ -42,7 +42,7 @@ RunResult collect_result(RunContext& run, std::optional<std::size_t> own_faults)
   result.longest_gap = run.checks.availability().longest_gap();
   result.available_after_heal = run.checks.availability().available_after();
   result.impact = run.impact->finish();
-  result.explanations = explain(result.impact, result.findings, run.impact->journal(), result.timeline);
+  result.explanations = explain(result.impact, result.findings, run.impact->journal(), result.timeline, result.faults);
   return result;
 }
 

@@ -126,6 +126,12 @@ class Incidents(unittest.TestCase):
         self.assertIn("NOT_ENOUGH_REPLICAS", [error["name"] for error in impact["errors"]])
         self.assertEqual(impact["waived"][0]["checks"], ["stays_available"])
 
+    def test_explanation_names_a_setting_that_was_changed_long_before(self):
+        source = scenario(("1s", 'alter_config = { topic = "orders", config.min.insync.replicas = 3 }'), ("15s", "rolling_restart = {}"))
+        steps = self.result(source)["explanations"][0]["steps"]
+        self.assertEqual([step["text"].split("#")[0] for step in steps if step["kind"] == "fault"], ["alter_config", "rolling_restart"])
+        self.assertRegex(self.text(ACKS1, "--brief"), r"broker-\d and \[broker-\d, broker-\d, controller-1, .*\] cut off")
+
     def test_leader_crash_is_a_read_outage_of_its_partitions_only(self):
         impact = self.result(scenario(("2s", 'crash = { node = "leader(orders/0)", for = "15s" }'), topic=SIX))["impact"]
         self.assertEqual(sum(one["read_outage_s"] > 0 for one in impact["partitions"]), 2)

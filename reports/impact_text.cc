@@ -156,7 +156,8 @@ std::string impact_lines(const Json& summary) {
                   show("outage_s"), show("read_outage_s"), show("produce_p99_s"), show("end_to_end_p99_s"), show("lag_records"),
                   show("lag_s"));
   if (const std::int64_t early = integer_of(summary, "runs_incomplete"); early > 0) {
-    text += fmt::format("  {} stopped early, so counts, outages and lag are lower bounds\n", counted(early, "run"));
+    text += fmt::format("  {} stopped early, so counts, outages and lag are lower bounds; a breach of [expect] ends a run\n",
+                        counted(early, "run"));
   }
   if (const std::int64_t others = integer_of(summary, "runs") - measured; others > 0) {
     text += fmt::format("  not measured in {}\n", counted(others, "other run"));

@@ -56,7 +56,7 @@ SweepStatus status_of(std::span<const StoredShard> present) {
                                           count == 1 ? "" : fmt::format("shard {} of {} has ", shard.index, count), shard.done,
                                           shard.planned, stop_reason(shard.state)));
   }
-  status.summary = printable(fmt::format("{} (build {})", present.front().progress.description, present.front().build));
+  status.summary = printable(fmt::format("{} (binary digest {})", present.front().progress.description, present.front().build));
   if (count > 1) status.summary += fmt::format(": {} of {} shards finished", finished, count);
   if (empty > 0) status.summary += fmt::format(", {} of them with no runs assigned", empty);
   return status;

@@ -19,6 +19,7 @@ void for_each_table(Section& document, std::string_view key, ErrorSink& errors, 
   const toml::node* node = document.node(key);
   if (node == nullptr) return;
   const toml::array* array = node->as_array();
+  if (array != nullptr && array->empty()) return;
   if (array == nullptr || !array->is_homogeneous(toml::node_type::table)) {
     errors.report(place_of(*node), std::string{key}, fmt::format("write each one as a table of its own: [[{}]]", key));
     return;

@@ -68,7 +68,7 @@ Magnitude duration_magnitude(std::string_view typed) {
     if (!number) return std::unexpected("");
     if (text.starts_with(':')) return std::unexpected(R"(is ambiguous; write units, as in "1m30s" or "1h30m")");
     if (text.empty() && number->digits == 0) return total;
-    if (text.empty()) return std::unexpected("lacks a unit of time: ns, us, ms, s, m or h");
+    if (text.empty()) return std::unexpected("lacks a unit of time: ns, us, ms, s, m, h or d");
     const std::string_view unit = text.substr(0, text.find_first_of("0123456789 ,."));
     if (text == "M" && previous == INT64_MAX) return std::unexpected(R"(is ambiguous; write "min" for minutes, or use days)");
     if (is_listed(unit, " mo month months y yr year years ")) return std::unexpected(R"(has no fixed length; use days: "30d")");

@@ -36,9 +36,11 @@ std::string with_java_lines(std::string_view text) {
 std::string_view reason_to_leave_out(const broker::Property& property) {
   if (is_placement_setting(property.key)) return "node placement";
   if (is_security_setting(property.key)) return "security";
-  if (is_topic_creation_setting(property.key)) return "topics come from [[topic]]";
+  if (is_topic_creation_setting(property.key))
+    return "topics come from [[topic]], where partitions and replication default to 1";
   const broker::ConfigKey* row = broker::find_broker_config_key(property.key);
-  if (row == nullptr || is_ignored_setting(property.key)) return "not modelled";
+  if (row == nullptr) return "misspelt or not modelled";
+  if (is_ignored_setting(property.key)) return "not modelled";
   if (property.value.contains("${")) return "unresolved placeholder, set it in cluster.config";
   const bool is_text = row->type == broker::ConfigType::string || row->type == broker::ConfigType::list;
   return is_text && row->choices.empty() && property.value != rack_aware_selector ? "not modelled" : "";

@@ -111,7 +111,8 @@ std::expected<Selector, std::string> Selector::parse(std::string_view text) {
     }
   }
   for (const auto& [prefix, kind] : numbered_words) {
-    if (!text.starts_with(prefix)) continue;
+    // Reports name nodes with a dash: "broker-1".
+    if (!text.starts_with(prefix) && !text.starts_with(std::string{prefix.substr(0, prefix.size() - 1)} + '-')) continue;
     const std::optional<std::int32_t> number = number_in(text.substr(prefix.size()));
     if (!number || *number < 1) break;
     selector.kind = kind;

@@ -36,7 +36,7 @@ std::string headline(const RunResult& result) {
 std::string effects(const TimelineEntry& entry, const RunResult& result) {
   if (entry.fault == 0 || entry.fault > result.faults.size()) return "";
   const std::uint64_t count = result.faults[entry.fault - 1].effects;
-  return count == 0 ? "  (changed nothing)" : fmt::format("  (changed {} operation{})", count, count == 1 ? "" : "s");
+  return count == 0 ? "  (no effect)" : fmt::format("  (changed {} operation{})", count, count == 1 ? "" : "s");
 }
 
 std::string timeline_line(const TimelineEntry& entry, const RunResult& result) {
@@ -164,10 +164,10 @@ std::string groups_text(const std::vector<GroupMeasures>& groups) {
 std::string counts_text(const RunResult& result, const ReportOptions& options) {
   const Tally& tally = result.tally;
   std::string text = "what it did\n";
-  text += fmt::format("  records        {} sent, {} acknowledged, {} given up, {} read, {} read once more at the end\n",
+  text += fmt::format("  records        {} sent, {} acknowledged, {} failed, {} read, {} in the final read\n",
                       tally.records_sent, tally.records_acked, tally.records_failed, tally.records_read, tally.records_swept);
   if (tally.operations > 0) text += fmt::format("  admin          {} operations\n", tally.operations);
-  text += fmt::format("  faults         {} injected, {} changed something\n", result.faults.size(), result.faults_that_hit);
+  text += fmt::format("  faults         {} injected, {} had an effect\n", result.faults.size(), result.faults_that_hit);
   if (options.verbose) {
     text += fmt::format("  while enough nodes were up: max latency {}, max time between acknowledgements {}\n",
                         show(result.latencies.longest), show(result.longest_gap));
@@ -204,7 +204,7 @@ std::string failure(const RunResult& result) {
     const Finding& finding = result.findings[at];
     const std::vector<CheckInfo> known = all_checks();
     const auto check = std::ranges::find(known, finding.check, &CheckInfo::name);
-    text += fmt::format("violated: {}\n", check != known.end() ? check->property : finding.check);
+    text += fmt::format("violation; expected: {}\n", check != known.end() ? check->property : finding.check);
     text += fmt::format("  at {}: {}\n", show_time(finding.at), printable(finding.what));
   }
   if (result.findings.size() > shown) text += fmt::format("  and {} more\n", result.findings.size() - shown);

@@ -92,7 +92,7 @@ class SquallTest(unittest.TestCase):
     def test_a_failing_run_exits_with_1_and_replays_from_its_id(self):
         run = self.squall("run", "failing.toml", "--seed", "9")
         self.assertEqual(run.returncode, 1)
-        self.assertIn("violated: The cluster answers within the bounds", run.stdout)
+        self.assertIn("violation; expected: The cluster answers within the bounds", run.stdout)
         self.assertIn("last events before it", run.stdout)
         identity = run.stdout.split("\nid ")[1].split()[0]
         self.assertIn(f"replay '{identity}'", run.stdout)

@@ -137,6 +137,8 @@ std::expected<scenarios::Scenario, std::string> load_scenario(const std::string&
         fmt::format("{} cannot be read: {}; name a file relative to the scenario file", path, content.error()));
   };
   auto loaded = scenarios::parse_with_properties(*text, file, found->name, read);
+  if (!loaded && text->starts_with('{'))
+    return std::unexpected(name_for_message(file) + " is JSON, not a TOML scenario; run a bundle with `squall replay`");
   if (!loaded) return std::unexpected(loaded.error().to_string());
   // Listing or sweeping the whole library passes the paths of `shipped_scenarios`. A note on one example would be noise there.
   if (!loaded->note.empty() && asked != library_folder() / (found->name + ".toml"))

@@ -1,13 +1,17 @@
 // `squall`: a Kafka-compatible cluster on virtual time, from one seed.
 #include <fmt/format.h>
+#include <mimalloc.h>
 
 #include <CLI/CLI.hpp>
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <charconv>
 #include <cstdio>
+#include <cstdlib>
 #include <exception>
+#include <new>
 #include <string_view>
 
 #include "tools/squall/calibrate.h"
@@ -15,6 +19,8 @@
 #include "tools/squall/compare.h"
 #include "tools/squall/sweep.h"
 #include "tools/version/version.h"
+
+#pragma weak mi_register_error  // builds with sanitizers use another allocator
 
 namespace {
 
@@ -56,7 +62,7 @@ void add_run_options(CLI::App& command, RunArguments& arguments, CLI::Option* se
   command.add_option("--page", arguments.page, "write an HTML report of this run" + which)->check(output_file());
   command.add_flag("--verify", arguments.verify, "run twice and compare every event");
   command.add_flag("--json", arguments.json, "one JSON object on standard output");
-  command.add_flag("--verbose,-v", arguments.verbose, "every product event as it happens, every check, what faults struck");
+  command.add_flag("--verbose,-v", arguments.verbose, "print every server event, check, impact row and fault target");
   command.add_flag("--brief", arguments.brief, "print one screen: faults, impact and verdict")->excludes("--verbose");
 }
 
@@ -65,18 +71,18 @@ void add_sweep_options(CLI::App& command, squall::tools::SweepArguments& sweep) 
   command.add_option("--seeds", sweep.seeds, "a range A..B, in place of each scenario's own");
   command.add_option("--jobs,-j", sweep.jobs, "runs at a time (default: one per core)")->check(CLI::Range(1, 4096));
   command.add_option("--shard", sweep.shard, "part i/n of the runs; auto/n takes i from Slurm or Kubernetes");
-  command.add_option("--budget", sweep.budget, "begin no run after this time, such as 10m");
+  command.add_option("--budget", sweep.budget, "start no run after this time, such as 10m");
   command
       .add_option("--failures", sweep.failures,
-                  "begin no run after so many have failed; 0: go on (default: 1; with --vary 0, counted per variant)")
+                  "stop after this many failures; 0: never (default: 1; with --vary 0, counted per variant)")
       ->check(CLI::Range(0, 1'000'000'000));
-  command.add_option("--verify", sweep.verify, "run so many twice and compare every event, such as 5%");
-  command.add_option("--results", sweep.results, "an SQLite file; what is in it already is not run again");
+  command.add_option("--verify", sweep.verify, "share of the runs to repeat and compare event by event, such as 5%");
+  command.add_option("--results", sweep.results, "an SQLite results database; runs that it holds are skipped");
   command.add_flag("--explore", sweep.explore, "fork a run when it hits a rare coverage probe");
-  command.add_option("--reach", sweep.reach, "fail if fewer of the marked places in the code were reached, such as 80%");
-  command.add_option("--label", sweep.label, "what the report calls this program: a commit, a version");
-  command.add_flag("--timelines", sweep.timelines, "keep the timeline of every run there, not only of those that fail");
-  command.add_flag("--faults", sweep.faults, "tell what each kind of fault struck, and how often that changed something");
+  command.add_option("--reach", sweep.reach, "fail if a lower share of the coverage probes is hit, such as 80%");
+  command.add_option("--label", sweep.label, "name of this build in the report, such as a commit or version");
+  command.add_flag("--timelines", sweep.timelines, "store the timelines of passing runs too");
+  command.add_flag("--faults", sweep.faults, "print fault statistics: targets, and how often a fault had an effect");
   command.add_option("--vary", sweep.vary, "KEY=a,b,c: run with each value and compare the impact; may be repeated")
       ->allow_extra_args(false);
   command.add_option("--junit", sweep.junit, "an XML file for CI servers");
@@ -84,12 +90,13 @@ void add_sweep_options(CLI::App& command, squall::tools::SweepArguments& sweep) 
 }
 
 void add_compare_options(CLI::App& command, squall::tools::CompareArguments& compare) {
-  command.add_option("--planes", compare.planes, "control planes, such as kraft (default: all)")->delimiter(',');
+  command.add_option("--planes", compare.planes, "metadata modes, such as kraft (default: all)")->delimiter(',');
   command.add_option("--faults", compare.faults, "such as controller-crash,broker-loss (default: all)")->delimiter(',');
-  command.add_option("--partitions", compare.partitions, "how many, such as 1k,10k")->delimiter(',')->capture_default_str();
-  command.add_option("--topics", compare.topics, "how many share them, such as 1,100 (default: one for each 5k)")
-      ->delimiter(',');
-  command.add_option("--brokers", compare.brokers, "how many, such as 3,12")
+  command.add_option("--partitions", compare.partitions, "partition counts, such as 1k,10k")
+      ->delimiter(',')
+      ->capture_default_str();
+  command.add_option("--topics", compare.topics, "topic counts, such as 1,100 (default: one for each 5k)")->delimiter(',');
+  command.add_option("--brokers", compare.brokers, "broker counts, such as 3,12")
       ->delimiter(',')
       ->check(CLI::Range(2, 64))
       ->capture_default_str();
@@ -97,7 +104,7 @@ void add_compare_options(CLI::App& command, squall::tools::CompareArguments& com
   command.add_option("--jobs,-j", compare.jobs, "runs at a time (default: one per core)")->check(CLI::Range(1, 4096));
   command
       .add_option("--profile", compare.profile,
-                  "what hardware costs: see `squall list profiles`; or what `squall calibrate` wrote")
+                  "a hardware profile from `squall list profiles`, or a file from `squall calibrate`")
       ->capture_default_str();
   command
       .add_option("--timeout", compare.timeouts,
@@ -116,7 +123,7 @@ void add_compare_options(CLI::App& command, squall::tools::CompareArguments& com
 }
 
 void add_calibrate_options(CLI::App& command, squall::tools::CalibrateArguments& calibrate) {
-  command.add_option("--dir", calibrate.folder, "whose disk is measured")->capture_default_str();
+  command.add_option("--dir", calibrate.folder, "a directory on the disk to measure")->capture_default_str();
   command.add_option("--write", calibrate.write, "a file for `squall compare --profile`, and for the [cluster] of a scenario");
   command.add_flag("--json", calibrate.json, "one JSON object on standard output");
 }
@@ -135,9 +142,23 @@ int cannot_be_written() {
   return squall::tools::complain("standard output cannot be written", false, squall::tools::exit_usage);
 }
 
+// An exception could not unwind a simulated node, and nothing here may allocate.
+void exit_out_of_memory() {
+  (void)std::fputs("out of memory: simulated disks are held in memory; lower the rate, record_size, partitions or duration\n",
+                   stderr);
+  std::_Exit(squall::tools::exit_harness);
+}
+
+// mimalloc does not call the new handler.
+void on_allocator_error(int error, void*) {
+  if (error == ENOMEM) exit_out_of_memory();
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
+  std::set_new_handler(exit_out_of_memory);
+  if (&mi_register_error != nullptr) mi_register_error(on_allocator_error, nullptr);
   CLI::App app{"A Kafka-compatible cluster on virtual time: faults, checks and replays from one seed."};
   app.require_subcommand(1);
   app.set_version_flag("--version", "squall " + squall::tools::this_build().to_string(),
@@ -168,24 +189,26 @@ int main(int argc, char** argv) {
   add_sweep_options(*sweep_app, sweep);
 
   squall::tools::CompareArguments compare;
-  CLI::App* compare_app = app.add_subcommand("compare", "how long failovers take under each control plane, by phase");
+  CLI::App* compare_app = app.add_subcommand("compare", "compare failover times of KRaft and ZooKeeper mode, by phase");
   add_compare_options(*compare_app, compare);
 
   squall::tools::CalibrateArguments calibrate;
-  CLI::App* calibrate_app =
-      app.add_subcommand("calibrate", "what real code costs on this machine, beside the profile `squall`");
+  CLI::App* calibrate_app = app.add_subcommand("calibrate", "measure this machine and compare it with the profile `squall`");
   add_calibrate_options(*calibrate_app, calibrate);
 
   std::vector<std::string> databases;
   std::string page = "squall.html";
-  CLI::App* report_app = app.add_subcommand("report", "one HTML page of what sweeps have found");
-  report_app->add_option("databases", databases, "what `squall sweep --results` wrote; several are merged")->required();
-  report_app->add_option("--out,-o", page, "the page")->capture_default_str();
+  CLI::App* report_app = app.add_subcommand("report", "write an HTML report of sweep results");
+  report_app->footer("Exit codes: 0 the report was written, whatever the results; 2 bad usage or database.");
+  report_app->add_option("databases", databases, "databases from `squall sweep --results`; several are merged")->required();
+  report_app->add_option("--out,-o", page, "the HTML file")->capture_default_str();
 
   squall::tools::ShrinkArguments shrink;
   shrink.command = argv[0];
   CLI::App* shrink_app = app.add_subcommand("shrink", "find the smallest scenario that fails like a given run");
   add_shrink_options(*shrink_app, shrink);
+  shrink_app->footer(
+      "Exit codes: 0 found a smaller scenario; 1 found none; 2 bad usage, or the run does not fail; 3 internal error.");
 
   std::string what;
   bool list_json = false;

@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import resource
 import shlex
 import subprocess
 import sys
@@ -202,6 +203,21 @@ class Incidents(unittest.TestCase):
                         "sweep incident.toml --junit", "sweep incident.toml --vary acks=1,all --junit"):
             self.assertIn("properties file", self.squall(*command.split(), "./kafka.conf", code=2))
         self.assertEqual((self.folder / "kafka.conf").read_text(), "num.partitions=3\n")
+
+    def test_node_names_of_reports_are_selectors(self):
+        self.assertIn("broker-2 frozen", self.text(scenario(("1s", 'pause = { node = "broker-2" }'), duration="3s")))
+
+    def test_bundle_given_to_run_names_replay(self):
+        self.text(RETRIES, "--bundle", "run.json")
+        self.assertIn("squall replay", self.squall("run", "run.json", code=2))
+
+    def test_running_out_of_memory_is_reported(self):
+        (self.folder / "big.toml").write_text(scenario(produce='rate = "200/s"\nrecord_size = "500KB"'))
+        for command in ("run", "sweep"):
+            done = subprocess.run([SQUALL, command, self.folder / "big.toml"], capture_output=True, text=True, check=False,
+                                  preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_AS, (1 << 29, 1 << 29)))
+            self.assertEqual(done.returncode, 3)
+            self.assertIn("out of memory", done.stderr)
 
     def test_names_stay_text(self):
         source = scenario(cluster="", topic="", consume='group = "billing\\nFAILED: not a verdict"', duration="5s")

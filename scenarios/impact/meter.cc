@@ -224,9 +224,9 @@ std::int64_t ImpactMeter::read(ConsumerMeter* consumer, const client::TopicParti
     const auto* sender = partition->ledger.read(record.tag.client, record.tag.sequence, record.offset, consumer == nullptr);
     if (sender == nullptr) continue;
     ++of_workloads;
-    if (record.offset < first_new) continue;
-    end_to_end_[std::to_underlying(sender->acks)].push_back(
-        now - std::max(sender->records[record.tag.sequence].sent, std::min(reading_since, now)));
+    const Instant sent = sender->records[record.tag.sequence].sent;
+    if (record.offset >= first_new && sent >= reading_since)
+      end_to_end_[std::to_underlying(sender->acks)].push_back(now - sent);
   }
   if (partition->ledger.duplicated() > duplicated_before) check_duplicates(*partition);
   return of_workloads;

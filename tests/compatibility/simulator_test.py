@@ -10,6 +10,15 @@ from pathlib import Path
 from interfaces import key_paths, options, query, run, run_json, table_queries
 
 FIXTURES = Path(__file__).resolve().parent / "fixtures"
+# Timing is per commit, but must not change by accident. Intended shifts in microseconds: (of faults and findings, of the end).
+TIME_SHIFTS = {
+    # A ZooKeeper-mode broker reads its dynamic settings before it serves.
+    "dense/zookeeper_mode@1#d69d0073": (249, 295),
+}
+
+
+def microseconds(seconds):
+    return round(seconds * 1e6)
 
 
 class Release(unittest.TestCase):
@@ -44,11 +53,14 @@ class Release(unittest.TestCase):
                 code, new = run_json(self.directory, "replay", old["id"])
                 self.assertEqual(code, old_code, new.get("error"))
                 self.assert_subset(key_paths(old), key_paths(new))
-                for key in ("id", "verdict", "scenario", "title", "seed", "virtual_s"):
+                for key in ("id", "verdict", "scenario", "title", "seed"):
                     self.assertEqual(new[key], old[key], key)
                 self.assertEqual({key: new["counts"][key] for key in old["counts"]}, old["counts"])
+                shift, end_shift = TIME_SHIFTS.get(old["id"], (0, 0))
+                self.assertEqual(microseconds(new["virtual_s"]), microseconds(old["virtual_s"]) + end_shift)
                 for key, name in (("findings", "check"), ("faults", "kind")):
-                    self.assertEqual(*([(entry[name], entry["at_s"]) for entry in result[key]] for result in (new, old)))
+                    self.assertEqual([(entry[name], microseconds(entry["at_s"])) for entry in new[key]],
+                                     [(entry[name], microseconds(entry["at_s"]) + shift) for entry in old[key]])
 
     def test_every_scenario_file_loads(self):
         paths = sorted(self.directory.glob("shipped/*/*.toml"))

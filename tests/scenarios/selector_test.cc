@@ -178,7 +178,8 @@ TEST(Selector, NamesTheNearestForm) {
   EXPECT_THAT(Selector::parse("follower(orders)").error(), HasSubstr("as follower(orders/0) does"));
   EXPECT_THAT(Selector::parse("controller.actve").error(), HasSubstr("did you mean \"controller.active\"?"));
   EXPECT_THAT(Selector::parse("brokers.2").error(), HasSubstr("did you mean \"broker.2\"?"));
-  EXPECT_THAT(Selector::parse("controller-12").error(), HasSubstr("did you mean \"controller.12\"?"));
+  EXPECT_EQ(Selector::parse("controller-12").value().to_string(), "controller.12");
+  EXPECT_THAT(Selector::parse("controler-12").error(), HasSubstr("did you mean \"controller.12\"?"));
   EXPECT_THAT(Selector::parse("rack.0").error(), HasSubstr("did you mean \"rack.1\"?"));
 }
 

@@ -18,7 +18,7 @@
 
 #include "base/assert.h"
 #include "base/uuid.h"
-#include "broker/config.h"
+#include "broker/config/config.h"
 #include "runtime/world.h"
 
 namespace squall::raft {

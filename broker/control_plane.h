@@ -8,7 +8,7 @@
 #include <string>
 
 #include "broker/broker.h"
-#include "broker/config_schema.h"
+#include "broker/config/config_schema.h"
 #include "raft/controller/decision.h"
 
 namespace squall::raft {

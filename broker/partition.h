@@ -21,9 +21,9 @@
 
 #include "base/types.h"
 #include "base/uuid.h"
+#include "broker/config/topic_config.h"
 #include "broker/fetch_watch.h"
 #include "broker/replication/partition_core.h"
-#include "broker/topic_config.h"
 #include "log/log.h"
 #include "protocol/error_code.h"
 #include "runtime/wait_queue.h"

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "broker/buffer_pool.h"
-#include "broker/config.h"
-#include "broker/listener_kind.h"
+#include "broker/config/config.h"
+#include "broker/config/listener_kind.h"
 #include "broker/request_memory.h"
 #include "runtime/gate.h"
 #include "runtime/io.h"

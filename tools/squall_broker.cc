@@ -20,8 +20,8 @@
 
 #include "base/text.h"
 #include "broker/broker.h"
-#include "broker/config.h"
-#include "broker/format.h"
+#include "broker/config/config.h"
+#include "broker/storage/format.h"
 #include "runtime/linux/linux_world.h"
 #include "runtime/task.h"
 #include "tools/squall_broker_zookeeper.h"

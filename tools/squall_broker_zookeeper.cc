@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/text.h"
-#include "broker/properties.h"
+#include "broker/config/properties.h"
 #include "runtime/events.h"
 #include "runtime/task.h"
 #include "zookeeper/config_file.h"

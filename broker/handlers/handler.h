@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <span>
 
-#include "broker/listener_kind.h"
+#include "broker/config/listener_kind.h"
 #include "broker/request_context.h"
 
 namespace squall::broker {

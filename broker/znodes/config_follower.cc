@@ -4,7 +4,7 @@
 #include <set>
 
 #include "broker/broker_state.h"
-#include "broker/config_keys.h"
+#include "broker/config/config_keys.h"
 #include "broker/znodes/znode_plane.h"
 #include "zookeeper/controller/znodes.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "broker/quorum_addresses.h"
+#include "broker/config/quorum_addresses.h"
 #include "runtime/deadline.h"
 #include "runtime/events.h"
 #include "zookeeper/controller/znodes.h"

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/config.h"
+#include "broker/config/config.h"
 #include "runtime/news.h"
 #include "runtime/world.h"
 #include "zookeeper/client/session.h"

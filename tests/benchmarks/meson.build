@@ -23,7 +23,7 @@ if uring.found()
     implicit_include_directories: false, include_directories: root, dependencies: [protocol, uring]), timeout: 300)
 endif
 benchmark('node', executable('node_benchmark', files('node_benchmark.cc'),
-  implicit_include_directories: false, include_directories: root, dependencies: [scenarios, sim, benchmark]),
+  implicit_include_directories: false, include_directories: root, dependencies: [harness, reports, sim, benchmark]),
   env: {'SQUALL_SCENARIOS': meson.project_source_root() / 'scenarios'}, timeout: 300)
 benchmark('controller', executable('controller_benchmark', files('controller_benchmark.cc'),
   implicit_include_directories: false, include_directories: root, dependencies: [raft, gtest, gmock, benchmark]), timeout: 300)

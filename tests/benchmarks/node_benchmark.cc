@@ -9,7 +9,7 @@
 #include <sstream>
 #include <string>
 
-#include "scenarios/run/runner.h"
+#include "harness/runner/runner.h"
 
 namespace squall::scenarios {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <gmock/gmock.h>
 
-#include "broker/format.h"
 #include "broker/handlers/handler.h"
+#include "broker/storage/format.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/api_versions.h"

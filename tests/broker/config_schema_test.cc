@@ -1,11 +1,11 @@
 // What IncrementalAlterConfigs lets pass.
-#include "broker/config_schema.h"
+#include "broker/config/config_schema.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "broker/config_keys.h"
-#include "broker/topic_config.h"
+#include "broker/config/config_keys.h"
+#include "broker/config/topic_config.h"
 
 namespace squall::broker {
 namespace {

@@ -1,4 +1,4 @@
-#include "broker/config.h"
+#include "broker/config/config.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -8,11 +8,11 @@
 #include <fstream>
 #include <sstream>
 
-#include "broker/config_keys.h"
-#include "broker/config_schema.h"
-#include "broker/properties.h"
-#include "broker/quorum_addresses.h"
-#include "broker/topic_config.h"
+#include "broker/config/config_keys.h"
+#include "broker/config/config_schema.h"
+#include "broker/config/properties.h"
+#include "broker/config/quorum_addresses.h"
+#include "broker/config/topic_config.h"
 #include "protocol/compression.h"
 #include "protocol/error_code.h"
 #include "raft/controller/configs.h"

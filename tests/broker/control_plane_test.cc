@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "broker/broker.h"
-#include "broker/format.h"
+#include "broker/storage/format.h"
 #include "client/connection.h"
 #include "log/files.h"
 #include "log/meta_properties.h"

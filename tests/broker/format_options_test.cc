@@ -1,4 +1,4 @@
-#include "broker/format_options.h"
+#include "broker/storage/format_options.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

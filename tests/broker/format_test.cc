@@ -1,4 +1,4 @@
-#include "broker/format.h"
+#include "broker/storage/format.h"
 
 #include <gmock/gmock.h>
 

@@ -1,7 +1,7 @@
 // A node that starts, or cannot; and what it says of its quorum.
 #include <optional>
 
-#include "broker/format.h"
+#include "broker/storage/format.h"
 #include "log/checkpoint_text.h"
 #include "log/files.h"
 #include "log/log_dir.h"

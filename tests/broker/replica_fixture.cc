@@ -1,6 +1,6 @@
 #include "tests/broker/replica_fixture.h"
 
-#include "broker/format.h"
+#include "broker/storage/format.h"
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/produce.h"
 

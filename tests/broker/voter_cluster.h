@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "broker/broker.h"
-#include "broker/format.h"
+#include "broker/storage/format.h"
 #include "client/connection.h"
 #include "protocol/messages/add_raft_voter.h"
 #include "protocol/messages/create_topics.h"

@@ -4,7 +4,7 @@ targets = {
   'record_batch': [protocol],
   'properties': [broker],
   'decode_request': [protocol],
-  'scenario': [scenarios],
+  'scenario': [harness],
   'recovery': [log, sim],
   'zookeeper_frame': [zookeeper_wire],
 }

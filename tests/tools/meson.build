@@ -12,7 +12,7 @@ test('cluster', python, args: files('cluster_test.py'), suite: 'unit', timeout: 
 test('squall-broker', python, args: [files('squall_broker_test.py'), squall_broker], suite: 'unit', timeout: 120)
 test('squall', python, args: [files('squall_test.py'), squall], suite: 'unit', timeout: 600)
 test('replay', executable('replay_test', files('replay_test.cc'), implicit_include_directories: false, override_options: test_options,
-  link_with: commands_lib, dependencies: [command_dependencies, gtest, gmock]), suite: 'unit', timeout: 120)
+  dependencies: [commands, gtest, gmock]), suite: 'unit', timeout: 120)
 test('version', python, args: [files('version_test.py'), squall, squall_broker], suite: 'clients', timeout: 120)
 test('replay bundles', python, args: [files('bundle_test.py'), squall], suite: 'clients', timeout: 300)
 test('run page', python, args: [files('run_page_test.py'), squall], suite: 'clients', timeout: 300)

@@ -7,8 +7,8 @@
 #include <fstream>
 
 #include "base/assert.h"
-#include "tools/squall/commands.h"
-#include "tools/squall/replay_source.h"
+#include "harness/commands/commands.h"
+#include "harness/commands/replay_source.h"
 
 namespace squall::tools {
 

@@ -28,7 +28,7 @@ import time
 import planting
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PRODUCT = ("base", "runtime", "protocol", "log", "raft", "client", "zookeeper", "broker", "sim", "scenarios", "reports", "tools")
+PRODUCT = ("base", "runtime", "protocol", "log", "raft", "client", "zookeeper", "broker", "sim", "harness", "reports", "tools")
 JOBS = os.cpu_count() or 1
 FIRST_SEEDS = 20  # of the scenarios that are tried first
 SEEDS = 100

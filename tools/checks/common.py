@@ -3,7 +3,7 @@
 import pathlib
 import sys
 
-FOLDERS = ("base", "runtime", "protocol", "log", "raft", "zookeeper", "client", "broker", "sim", "scenarios", "reports",
+FOLDERS = ("base", "runtime", "protocol", "log", "raft", "zookeeper", "client", "broker", "sim", "harness", "reports",
            "tools", "tests")
 CODE = {".h", ".cc"}
 SKIPPED_DIRECTORIES = {".git", "subprojects", "node_modules", "__pycache__"}

@@ -12,7 +12,7 @@ import subprocess
 import sys
 
 # Archives that both programs stand on. The worlds themselves are not among them.
-PURE = ("base", "runtime", "protocol", "log", "raft", "client", "broker", "sim", "scenarios")
+PURE = ("base", "runtime", "protocol", "log", "raft", "client", "broker", "sim", "harness")
 SHARED = ("base", "runtime", "protocol", "log", "broker")
 BANNED = re.compile(
     r"^(clock_gettime|clock_getres|gettimeofday|time|localtime(_r)?|gmtime(_r)?|nanosleep|clock_nanosleep|usleep|sleep|"
@@ -60,7 +60,7 @@ def check_programs(build):
         for program, linked in (("squall", simulator), ("squall-broker", broker)):
             if name not in linked:
                 findings.append(f"tools/{program} does not link {name}")
-    findings += [f"tools/squall-broker links {name}" for name in broker if name.startswith(("sim/", "scenarios/"))]
+    findings += [f"tools/squall-broker links {name}" for name in broker if name.startswith(("sim/", "harness/"))]
     symbols = subprocess.run(["nm", "-C", str(build / "tools/squall-broker")], capture_output=True, text=True, check=True).stdout
     inside = sorted({line for line in symbols.splitlines() if re.search(r"\bsquall::(sim|scenarios)::", line)})
     findings += [f"tools/squall-broker contains {line}" for line in inside[:5]]

@@ -14,7 +14,7 @@ import subprocess
 import sys
 import time
 
-PRODUCT = ("base", "raft", "log", "runtime", "protocol", "client", "sim", "broker", "scenarios", "tools")
+PRODUCT = ("base", "raft", "log", "runtime", "protocol", "client", "sim", "broker", "harness", "tools")
 
 
 def sources(build):

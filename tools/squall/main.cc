@@ -14,10 +14,10 @@
 #include <new>
 #include <string_view>
 
-#include "tools/squall/calibrate.h"
-#include "tools/squall/commands.h"
-#include "tools/squall/compare.h"
-#include "tools/squall/sweep.h"
+#include "harness/calibrate/calibrate.h"
+#include "harness/commands/commands.h"
+#include "harness/compare/compare.h"
+#include "harness/sweep/sweep.h"
 #include "tools/version/version.h"
 
 #pragma weak mi_register_error  // builds with sanitizers use another allocator

@@ -1,0 +1,64 @@
+// The commands of `squall`. Each returns the program's exit code: 0 all held; 1 a check failed; 2 bad usage or scenario; 3 the
+// harness itself is at fault.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "harness/language/scenario.h"
+#include "harness/runner/run_id.h"
+
+namespace squall::tools {
+
+inline constexpr int exit_held = 0;
+inline constexpr int exit_failed = 1;
+inline constexpr int exit_usage = 2;
+inline constexpr int exit_harness = 3;
+
+struct ReplaySource;
+
+struct RunArguments {
+  std::string scenario;
+  std::optional<std::uint64_t> seed;
+  std::string seeds;   // "A..B"
+  std::string trace;   // a file for Perfetto
+  std::string bundle;  // a file for the replay bundle
+  std::string page;    // an HTML file
+  std::string until;
+  std::string break_on;
+  std::string back;                             // stops so long before the run fails, or at the last such event before
+  const scenarios::Scenario* loaded = nullptr;  // if set, used instead of `scenario`
+  const ReplaySource* replayed = nullptr;       // set by `replay`
+  std::vector<scenarios::Branch> branches;
+  scenarios::OnReached on_reached;  // may branch the run off; empty: it does not
+  bool verify = false;
+  bool json = false;
+  bool verbose = false;
+  bool brief = false;
+  std::string command = "squall";
+};
+
+struct ShrinkArguments {
+  std::string id;      // a run id or a bundle file
+  std::string bundle;  // a file for the bundle of the shrunk run
+  std::string out;     // a file; empty: standard output
+  double seconds = 60;
+  bool json = false;
+  std::string command = "squall";
+};
+
+[[nodiscard]] int run_command(const RunArguments& arguments);
+[[nodiscard]] int replay_command(const std::string& id_or_file, RunArguments arguments);
+// Merges databases of sweeps, and writes what they hold as one HTML page.
+[[nodiscard]] int report_command(const std::vector<std::string>& databases, const std::string& page);
+// Here 0 means that a smaller scenario fails the same check, 1 that none was found, 2 also that the run fails no check.
+[[nodiscard]] int shrink_command(const ShrinkArguments& arguments);
+[[nodiscard]] int list_command(const std::string& what, bool json);
+
+// One line on standard error, or with `json` one object {"verdict":"error",...} on standard output, with the id of the run that
+// it is about, if it is about one. Returns `code`.
+int complain(const std::string& what, bool json, int code, const std::string& id = {});
+
+}  // namespace squall::tools

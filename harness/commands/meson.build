@@ -1,0 +1,18 @@
+command_sources += files(
+  'list.cc',
+  'replay_source.cc',
+  'report.cc',
+  'run.cc',
+  'run_output.cc',
+  'seeds_impact.cc',
+  'shrink.cc',
+  'step_back.cc',
+  'trial.cc',
+  'trials.cc',
+  'verify.cc',
+)
+# Everything of `squall` except main() and the build stamp, so that tests can supply their own.
+commands_lib = static_library('squall_commands', command_sources,
+  implicit_include_directories: false, include_directories: root, dependencies: [harness, reports, runtime_linux, fmt, nlohmann_json])
+commands = declare_dependency(link_with: commands_lib, include_directories: root,
+  dependencies: [harness, reports, runtime_linux, fmt, nlohmann_json])

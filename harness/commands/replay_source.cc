@@ -1,0 +1,89 @@
+#include "harness/commands/replay_source.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+
+#include "base/text.h"
+#include "harness/host/library.h"
+
+namespace squall::tools {
+namespace {
+
+std::string build_difference(const BuildInfo& recorded, const BuildInfo& current) {
+  if (recorded == current) return {};
+  return fmt::format("the bundle was made by a different build, squall {}; this is {}; for an exact replay use {}{}",
+                     recorded.to_string(), current.to_string(),
+                     recorded.commit.empty() ? "the program that made it" : "commit " + recorded.commit,
+                     recorded.source == SourceState::dirty ? " with the same uncommitted changes" : "");
+}
+
+// Stops just past the size limit, because a pipe or a device may never end.
+std::expected<std::string, std::string> read_bundle_file(const std::string& path) {
+  std::ifstream file{path, std::ios::binary};
+  std::string text;
+  std::array<char, 4096> block{};
+  while (file && text.size() <= bundle_bytes_max) {
+    file.read(block.data(), std::ssize(block));
+    text.append(block.data(), static_cast<std::size_t>(file.gcount()));
+  }
+  if (!file.is_open() || file.bad()) return std::unexpected(fmt::format("cannot be read: {}", std::strerror(errno)));
+  return text;
+}
+
+std::expected<ReplaySource, std::string> load_bundle(const std::string& path) {
+  const auto text = read_bundle_file(path);
+  if (!text) return std::unexpected(fmt::format("{}: {}", path, text.error()));
+  const auto bundle = parse_bundle(*text);
+  if (!bundle) return std::unexpected(fmt::format("{}: {}", path, bundle.error()));
+  auto scenario = scenarios::parse_scenario(bundle->scenario_text, path + " (scenario)", bundle->id.name);
+  if (!scenario) {
+    const std::string difference = build_difference(bundle->build, this_build());
+    return std::unexpected(
+        fmt::format("{}; {}", scenario.error().to_string(), difference.empty() ? "the bundle may be corrupt" : difference));
+  }
+  if (scenario->digest != bundle->id.digest) {
+    return std::unexpected(
+        fmt::format("{}: corrupt bundle: its scenario has digest {}, but its id names {}; copy it again, or save the edited "
+                    "scenario as a file and use `squall run`",
+                    path, scenario->digest, bundle->id.digest));
+  }
+  return ReplaySource{std::move(*scenario), bundle->id, path, *bundle};
+}
+
+}  // namespace
+
+std::expected<ReplaySource, std::string> load_replay_source(const std::string& id_or_file) {
+  const auto id = scenarios::RunId::parse(id_or_file);
+  const auto scenario = load_replayed(id_or_file);
+  if (id && scenario) return ReplaySource{*scenario, *id, scenario->file, std::nullopt};
+  std::error_code ignored;
+  if (std::filesystem::exists(id_or_file, ignored)) return load_bundle(id_or_file);
+  return std::unexpected(id ? scenario.error() : scenario.error() + ", and no bundle file has that name");
+}
+
+void warn_of_different_build(const ReplaySource& source) {
+  if (!source.bundle || source.bundle->build == this_build()) return;
+  fmt::print(stderr, "warning: {}\n", printable(build_difference(source.bundle->build, this_build())));
+}
+
+TraceCheck check_trace(const Bundle& bundle, const BuildInfo& current, std::string_view trace) {
+  if (bundle.trace.empty()) return {"not-compared", "trace hash not compared: the bundle's run did not finish"};
+  if (trace.empty()) return {"not-compared", "trace hash not compared: the replay was stopped early"};
+  if (trace == bundle.trace) return {"matches", "trace hash matches the bundle: this is the same run"};
+  const std::string differs = fmt::format("trace hash {} differs from the bundle's {}", trace, bundle.trace);
+  if (bundle.build != current) return {"differs", fmt::format("{}: {}", differs, build_difference(bundle.build, current))};
+  if (current.source != SourceState::clean) {
+    return {"differs", fmt::format("{}: both builds are {}, so their sources may differ", differs, current.to_string())};
+  }
+  return {"differs",
+          fmt::format("not deterministic: {} on the same clean commit {}; unless the bundle was edited, report it as a bug",
+                      differs, current.commit),
+          true};
+}
+
+}  // namespace squall::tools

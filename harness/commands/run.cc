@@ -1,0 +1,268 @@
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <cstdio>
+#include <cstdlib>
+
+#include "base/text.h"
+#include "harness/commands/commands.h"
+#include "harness/commands/replay_source.h"
+#include "harness/commands/run_output.h"
+#include "harness/commands/seeds_impact.h"
+#include "harness/commands/step_back.h"
+#include "harness/commands/verify.h"
+#include "harness/host/assert_report.h"
+#include "harness/host/library.h"
+#include "harness/host/output_paths.h"
+#include "harness/runner/runner.h"
+#include "reports/run/json.h"
+#include "runtime/events.h"
+
+namespace squall::tools {
+namespace {
+
+using scenarios::RunOptions;
+using scenarios::RunResult;
+using scenarios::Scenario;
+using scenarios::SeedRange;
+using scenarios::Verdict;
+
+std::expected<SeedRange, std::string> seeds_of(const RunArguments& arguments, const Scenario& scenario) {
+  if (arguments.seed) return SeedRange{*arguments.seed, *arguments.seed};
+  if (arguments.seeds.empty()) return SeedRange{scenario.run.first_seed, scenario.run.first_seed};
+  const auto range = scenarios::parse_seed_range(arguments.seeds);
+  if (!range) return std::unexpected(fmt::format("--seeds: \"{}\" is not a range such as 1..200", arguments.seeds));
+  return *range;
+}
+
+// On a terminal one line that is written over; in a pipe nothing.
+class ProgressLine {
+ public:
+  explicit ProgressLine(bool wanted) : shown_{wanted && isatty(STDERR_FILENO) == 1} {}
+  ~ProgressLine() { clear(); }
+  void show(std::uint64_t seed, const scenarios::Progress& progress) {
+    if (!shown_) return;
+    const auto now = std::chrono::steady_clock::now();
+    if (now - last_ < std::chrono::milliseconds{50}) return;
+    last_ = now;
+    fmt::print(stderr, "\r\x1b[Kseed {}: {} at {}, {} acknowledged, {} read", seed, progress.phase,
+               scenarios::show_time(progress.at), progress.tally.records_acked, progress.tally.records_read);
+    std::fflush(stderr);
+    dirty_ = true;
+  }
+  void clear() {
+    if (dirty_) fmt::print(stderr, "\r\x1b[K");
+    dirty_ = false;
+  }
+
+ private:
+  bool shown_;
+  bool dirty_ = false;
+  std::chrono::steady_clock::time_point last_;
+};
+
+class Session {
+ public:
+  Session(const RunArguments& arguments, const Scenario& scenario)
+      : arguments_{arguments}, scenario_{scenario}, progress_{!arguments.json} {}
+
+  int run_all(SeedRange seeds) {
+    const bool many = seeds.first != seeds.last;
+    const auto begun = std::chrono::steady_clock::now();
+    for (std::uint64_t seed = seeds.first;; ++seed) {
+      const int code = run_seed(seed, many);
+      if (code != exit_held || seed == seeds.last) {
+        if (many && code == exit_held) summary(seeds, begun);
+        return code;
+      }
+    }
+  }
+
+  void stop_at(Duration until) { until_ = until; }
+  void break_on(runtime::EventName event, std::uint64_t count = 1) {
+    break_on_ = event;
+    break_count_ = count;
+  }
+
+ private:
+  [[nodiscard]] RunOptions options_for(std::uint64_t seed) {
+    RunOptions options;
+    options.seed = seed;
+    options.keep_events = !arguments_.trace.empty();
+    options.progress = [this, seed](const scenarios::Progress& progress) { progress_.show(seed, progress); };
+    options.until = until_;
+    options.break_on = break_on_;
+    options.break_count = break_count_;
+    options.branches = arguments_.branches;
+    return options;
+  }
+
+  // How long a run has taken itself, without the branches that went on from it meanwhile.
+  class Stopwatch {
+   public:
+    [[nodiscard]] double seconds() const { return std::chrono::duration<double>{Clock::now() - begun_}.count(); }
+    std::optional<std::uint64_t> around(const std::function<std::optional<std::uint64_t>()>& branching) {
+      const Clock::time_point left = Clock::now();
+      const auto branch = branching();
+      begun_ = branch ? Clock::now() : begun_ + (Clock::now() - left);
+      return branch;
+    }
+
+   private:
+    using Clock = std::chrono::steady_clock;
+    Clock::time_point begun_ = Clock::now();
+  };
+
+  // One run, watched by `watch`. It may branch off only if `explores`.
+  std::expected<TimedRun, std::string> run_once(RunOptions options, bool explores,
+                                                const std::function<void(sim::Simulation&)>& watch) {
+    Stopwatch stopwatch;
+    options.ready = watch;
+    options.on_assert = [&](std::function<RunResult(const std::string&)> end) {
+      watch_asserts([this, &stopwatch, end = std::move(end)](const std::string& what) {
+        progress_.clear();
+        std::_Exit(report({end(what), stopwatch.seconds()}, false));
+      });
+    };
+    if (explores && arguments_.on_reached) {
+      options.on_reached = [&](std::uint64_t step, const std::vector<const ReachedPoint*>& points) {
+        return stopwatch.around([&] { return arguments_.on_reached(step, points); });
+      };
+    }
+    if (arguments_.verbose && !arguments_.json) {
+      options.on_event = [](const sim::ProductEvent& event) {
+        // Without a throw, which would end the run: the end tells that it could not be written.
+        const std::string line = fmt::format("{:>14}  {}  {}\n", scenarios::show_time(event.at), printable(event.node_name),
+                                             printable(sim::to_string(event)));
+        (void)std::fwrite(line.data(), 1, line.size(), stdout);
+      };
+    }
+    auto result = scenarios::run_scenario(scenario_, options);
+    const double wall = stopwatch.seconds();
+    watch_asserts(nullptr);
+    progress_.clear();
+    if (!result) return std::unexpected(result.error().to_string());
+    return TimedRun{std::move(*result), wall};
+  }
+
+  int run_seed(std::uint64_t seed, bool many) {
+    TraceComparison comparison;
+    std::function<void(sim::Simulation&)> record;
+    if (arguments_.verify) record = [&](sim::Simulation& simulation) { comparison.record_first(simulation); };
+    RunOptions options = options_for(seed);
+    const auto first = run_once(options, true, record);
+    if (!first) return complain(first.error(), arguments_.json, exit_usage);
+    if (arguments_.verify) {
+      options.branches = scenarios::RunId::parse(first->result.id)->branches;
+      const auto second = run_once(options, false, [&](sim::Simulation& simulation) { comparison.compare_second(simulation); });
+      if (!second) return complain(second.error(), arguments_.json, exit_harness, first->result.id);
+      if (first->result.trace != second->result.trace || !comparison.difference().empty()) {
+        return complain(fmt::format("not deterministic: {} has trace {} and then {}; {}", first->result.id, first->result.trace,
+                                    second->result.trace, comparison.difference()),
+                        arguments_.json, exit_harness, first->result.id);
+      }
+    }
+    impact_.add(seed, first->result.impact);
+    return report(*first, many);
+  }
+
+  int report(const TimedRun& run, bool many) {
+    const int code = output_run(arguments_, scenario_, run, many);
+    if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) return exit_usage;  // the caller tells
+    const bool missed = run.result.verdict != Verdict::interrupted && break_on_ && !run.result.broke_on_event;
+    if (!missed) return code;
+    return complain(fmt::format("--break-on: there was no {} in {}", arguments_.break_on, run.result.id), false,
+                    code == exit_held ? exit_usage : code);
+  }
+
+  void summary(SeedRange seeds, std::chrono::steady_clock::time_point begun) const {
+    const std::chrono::duration<double> wall = std::chrono::steady_clock::now() - begun;
+    if (arguments_.json) return;
+    fmt::print("{}: passed with every seed from {} to {} in {:.1f} s; {}\n", printable(scenario_.name), seeds.first, seeds.last,
+               wall.count(), impact_.summary());
+    for (const std::string& path : {arguments_.bundle, arguments_.page}) {
+      if (!path.empty()) fmt::print("{} was not written, because no seed failed; choose one with --seed\n", printable(path));
+    }
+  }
+
+  const RunArguments& arguments_;
+  const Scenario& scenario_;
+  ProgressLine progress_;
+  std::optional<Duration> until_;
+  std::optional<runtime::EventName> break_on_;
+  std::uint64_t break_count_ = 1;
+  SeedsImpact impact_;
+};
+
+std::string nearest_event(const std::string& name) {
+  std::vector<std::string_view> names;
+  for (const runtime::EventName event : runtime::all_events()) names.push_back(runtime::to_string(event));
+  return scenarios::suggestion(name, names);
+}
+
+}  // namespace
+
+int complain(const std::string& what, bool json, int code, const std::string& id) {
+  if (json) {
+    scenarios::JsonWriter object;
+    object.begin_object().member("verdict", "error");
+    if (!id.empty()) object.member("id", valid_utf8(id));
+    object.member("error", valid_utf8(what)).member("exit_code", code).end_object();
+    fmt::print("{}\n", object.text());
+  } else {
+    fmt::print(stderr, "{}\n", printable(what));
+  }
+  return code;
+}
+
+int run_command(const RunArguments& arguments) {
+  const auto scenario = arguments.loaded != nullptr ? *arguments.loaded : load_scenario(arguments.scenario);
+  if (!scenario) return complain(scenario.error(), arguments.json, exit_usage);
+  const auto seeds = seeds_of(arguments, *scenario);
+  if (!seeds) return complain(seeds.error(), arguments.json, exit_usage);
+  const NamedPath input =
+      arguments.replayed != nullptr ? arguments.replayed->input() : NamedPath{"the scenario", scenario->file};
+  const auto writable =
+      check_output_paths({input, {"the properties file", scenario->properties_file}},
+                         {{"--trace", arguments.trace}, {"--bundle", arguments.bundle}, {"--page", arguments.page}});
+  if (!writable) return complain(writable.error(), arguments.json, exit_usage);
+  Session session{arguments, *scenario};
+  if (!arguments.back.empty()) {
+    RunOptions start;
+    start.seed = seeds->first;
+    start.branches = arguments.branches;
+    const auto stop = step_back(*scenario, start, arguments.back);
+    if (!stop) return complain("--back: " + stop.error(), arguments.json, exit_usage);
+    session.stop_at(stop->until);
+    if (stop->event) session.break_on(*stop->event, stop->count);
+  }
+  if (!arguments.until.empty()) {
+    const auto until = scenarios::parse_quantity(arguments.until, scenarios::Unit::duration);
+    if (!until) return complain("--until: " + until.error(), arguments.json, exit_usage);
+    if (*until < 0) return complain("--until: must be at least 0s", arguments.json, exit_usage);
+    session.stop_at(Duration{*until});
+  }
+  if (!arguments.break_on.empty()) {
+    const auto event = runtime::event_named(arguments.break_on);
+    if (!event) {
+      return complain(fmt::format("--break-on: \"{}\" is no event{}", arguments.break_on, nearest_event(arguments.break_on)),
+                      arguments.json, exit_usage);
+    }
+    session.break_on(*event);
+  }
+  return session.run_all(*seeds);
+}
+
+int replay_command(const std::string& id_or_file, RunArguments arguments) {
+  const auto source = load_replay_source(id_or_file);
+  if (!source) return complain(source.error(), arguments.json, exit_usage);
+  warn_of_different_build(*source);
+  arguments.replayed = &*source;
+  arguments.loaded = &source->scenario;
+  arguments.seed = source->id.seed;
+  arguments.branches = source->id.branches;
+  return run_command(arguments);
+}
+
+}  // namespace squall::tools

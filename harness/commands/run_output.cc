@@ -1,0 +1,127 @@
+#include "harness/commands/run_output.h"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+
+#include "base/text.h"
+#include "harness/commands/replay_source.h"
+#include "harness/host/output_paths.h"
+#include "harness/host/whole_file.h"
+#include "reports/run/json.h"
+#include "reports/run/report.h"
+#include "reports/run_page/run_page.h"
+
+namespace squall::tools {
+namespace {
+
+class RunOutput {
+ public:
+  RunOutput(const RunArguments& arguments, const scenarios::Scenario& scenario, const TimedRun& run)
+      : arguments_{arguments}, scenario_{scenario}, run_{run} {
+    if (arguments.replayed != nullptr && arguments.replayed->bundle) {
+      check_ = check_trace(*arguments.replayed->bundle, this_build(), whole_trace());
+    }
+  }
+
+  [[nodiscard]] bool failed() const {
+    return run_.result.verdict != scenarios::Verdict::held && run_.result.verdict != scenarios::Verdict::interrupted;
+  }
+
+  void write_files() {
+    if (!arguments_.trace.empty()) write(arguments_.trace, scenarios::trace_report(run_.result));
+    if (arguments_.bundle.empty() && arguments_.page.empty()) return;
+    const std::string bundle = bundle_text(scenario_, run_.result.id, whole_trace());
+    wrote_bundle_ = !arguments_.bundle.empty() && write(arguments_.bundle, bundle);
+    wrote_page_ = !arguments_.page.empty() && write(arguments_.page, reports::run_page(run_json(), bundle));
+  }
+
+  void print_text() const {
+    fmt::print("{}", scenarios::text_report(scenario_, run_.result, report_options()));
+    if (arguments_.verify && !failed()) fmt::print("verified: a second run gave the same trace\n");
+    if (check_ && !check_->nondeterministic) fmt::print("{}\n", printable(check_->message));
+    if (wrote_bundle_) fmt::print("bundle: {}\n", printable(arguments_.bundle));
+    // The report has this line for every other verdict.
+    if (wrote_bundle_ && run_.result.verdict == scenarios::Verdict::held) {
+      fmt::print("replay: {}\n", pasteable_command(arguments_.command, "replay", replay_target()));
+    }
+    if (wrote_page_) fmt::print("page: {}\n", printable(arguments_.page));
+  }
+
+  // Prints the one JSON object, if requested, or any error. Returns the exit code.
+  [[nodiscard]] int finish() const {
+    if (check_ && check_->nondeterministic) return fail(check_->message, exit_harness);
+    if (!unwritten_.empty()) return fail(unwritten_ + " cannot be written", exit_usage);
+    if (arguments_.json) {
+      std::string json = run_json();
+      if (wrote_bundle_) add_member(json, "bundle", scenarios::json_quoted(valid_utf8(arguments_.bundle)));
+      if (wrote_page_) add_member(json, "page", scenarios::json_quoted(valid_utf8(arguments_.page)));
+      fmt::print("{}", json);
+    }
+    return failed() ? exit_failed : exit_held;
+  }
+
+ private:
+  static void add_member(std::string& object, std::string_view key, std::string_view value) {
+    object.insert(object.rfind('}'), fmt::format(",\"{}\":{}", key, value));
+  }
+
+  [[nodiscard]] int fail(const std::string& what, int code) const {
+    std::fflush(stdout);
+    return complain(what, arguments_.json, code, run_.result.id);
+  }
+
+  bool write(const std::string& path, const std::string& text) {
+    const bool written = write_whole(path, text);
+    if (!written) unwritten_ = path;
+    return written;
+  }
+
+  // The hash of a run that was stopped early covers only a prefix of the run.
+  [[nodiscard]] std::string whole_trace() const {
+    return run_.result.verdict == scenarios::Verdict::interrupted ? std::string{} : run_.result.trace;
+  }
+
+  [[nodiscard]] std::string replay_target() const {
+    std::error_code ignored;
+    if (wrote_bundle_ && std::filesystem::is_regular_file(arguments_.bundle, ignored)) return arguments_.bundle;
+    return check_ ? arguments_.replayed->file : run_.result.id;
+  }
+
+  [[nodiscard]] scenarios::ReportOptions report_options() const {
+    return {run_.wall_seconds, arguments_.verbose, arguments_.command, arguments_.brief, path_as_operand(replay_target())};
+  }
+
+  [[nodiscard]] std::string run_json() const {
+    std::string json = scenarios::json_report(scenario_, run_.result, report_options());
+    if (!check_) return json;
+    const Bundle& bundle = *arguments_.replayed->bundle;
+    scenarios::JsonWriter replay;
+    replay.begin_object().member("trace", check_->result).member("message", check_->message);
+    replay.member("bundle_trace", bundle.trace).member("bundle_commit", bundle.build.commit);
+    replay.member("same_build", bundle.build == this_build()).end_object();
+    add_member(json, "replay", replay.text());
+    return json;
+  }
+
+  const RunArguments& arguments_;
+  const scenarios::Scenario& scenario_;
+  const TimedRun& run_;
+  std::optional<TraceCheck> check_;  // set when a bundle is replayed
+  bool wrote_bundle_ = false;
+  bool wrote_page_ = false;
+  std::string unwritten_;
+};
+
+}  // namespace
+
+int output_run(const RunArguments& arguments, const scenarios::Scenario& scenario, const TimedRun& run, bool one_of_many) {
+  RunOutput output{arguments, scenario, run};
+  if (!one_of_many || output.failed()) {
+    output.write_files();
+    if (!arguments.json) output.print_text();
+  }
+  return output.finish();
+}
+
+}  // namespace squall::tools

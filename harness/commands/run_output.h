@@ -1,0 +1,18 @@
+// The output of `run` and `replay` for one finished run: the report, and the trace, bundle and page files.
+#pragma once
+
+#include "harness/commands/commands.h"
+#include "harness/runner/runner.h"
+
+namespace squall::tools {
+
+struct TimedRun {
+  scenarios::RunResult result;
+  double wall_seconds = 0;
+};
+
+// Returns the exit code. If `one_of_many`, a run that passed prints only JSON and writes no file.
+[[nodiscard]] int output_run(const RunArguments& arguments, const scenarios::Scenario& scenario, const TimedRun& run,
+                             bool one_of_many);
+
+}  // namespace squall::tools

@@ -1,0 +1,28 @@
+// The combined impact of the runs of `squall run --seeds`, for its summary line.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "harness/impact/impact.h"
+
+namespace squall::tools {
+
+class SeedsImpact {
+ public:
+  void add(std::uint64_t seed, const scenarios::Impact& impact);
+  // For example "6400 of 10004 acknowledged records lost (most: seed 2); longest write outage 10.2s (seed 1)".
+  [[nodiscard]] std::string summary() const;
+
+ private:
+  std::int64_t acked_ = 0;
+  std::int64_t lost_ = 0;
+  std::int64_t expired_ = 0;
+  std::int64_t duplicated_ = 0;
+  std::int64_t lost_max_ = 0;
+  std::uint64_t lost_max_seed_ = 0;
+  Duration outage_max_{};
+  std::uint64_t outage_max_seed_ = 0;
+};
+
+}  // namespace squall::tools

@@ -1,0 +1,51 @@
+// Runs the candidates of `squall shrink` in processes of their own, one a core.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "harness/runner/run_id.h"
+#include "harness/shrink/shrink.h"
+
+namespace squall::tools {
+
+class ProcessTrials final : public scenarios::Trials {
+ public:
+  // `budget` is for all runs together.
+  explicit ProcessTrials(std::chrono::duration<double> budget);
+
+  std::optional<Hit> first_to_fail(const std::vector<scenarios::Scenario>& candidates, const scenarios::Failure& wanted,
+                                   std::size_t seeds) override;
+  std::optional<scenarios::Failure> sooner(const scenarios::Scenario& scenario, const scenarios::Failure& wanted,
+                                           std::size_t seeds) override;
+  [[nodiscard]] bool over() const override;
+
+  // The failure of one whole run, which may take long; nothing if it holds, or `death` says how its process ended instead.
+  [[nodiscard]] std::optional<scenarios::Failure> fail(const scenarios::Scenario& scenario, std::uint64_t seed,
+                                                       const std::vector<scenarios::Branch>& branches);
+  [[nodiscard]] const std::string& death() const { return death_; }  // of the last run that did not end by itself
+  [[nodiscard]] std::size_t runs() const { return runs_; }
+
+ private:
+  struct Job {
+    const scenarios::Scenario* scenario = nullptr;
+    std::uint64_t seed = 0;
+    std::size_t candidate = 0;
+    std::vector<scenarios::Branch> branches{};
+  };
+  // Told of the end of one job; returns the first job that is not wanted any more.
+  using Ended = std::function<std::size_t(std::size_t job, std::optional<scenarios::Failure> failure)>;
+  // Each run stops at the virtual time `until`, and is given up after `limit` of processor time.
+  void run(const std::vector<Job>& jobs, std::optional<Duration> until, std::chrono::seconds limit, const Ended& ended);
+
+  std::chrono::steady_clock::time_point end_;
+  std::size_t runs_ = 0;
+  std::string death_;
+  std::vector<std::string> in_vain_;  // runs that did not fail as wanted, sorted
+};
+
+}  // namespace squall::tools

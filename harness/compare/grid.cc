@@ -1,0 +1,134 @@
+#include "harness/compare/grid.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+namespace squall::scenarios {
+namespace {
+
+constexpr std::array grid_planes{
+    ControlPlaneInfo{ControlPlane::kraft,
+                     "kraft",
+                     "controllers = 3",
+                     {"controller.active", "controller.active", "any.broker", "all.servers"}},
+    ControlPlaneInfo{ControlPlane::zookeeper,
+                     "zookeeper",
+                     "ensemble    = 3",
+                     {"controller.active", "zookeeper.leader", "controller.standby", "all.servers"}}};
+
+constexpr std::array grid_faults{
+    ComparedFault{"controller-crash", "the active controller dies", "crash", Victim::controller, "1h", Fate::gone},
+    ComparedFault{"quorum-crash", "who leads the quorum or the ensemble dies", "crash", Victim::quorum_leader, "1h",
+                  Fate::gone},
+    ComparedFault{"short-pause", "the active controller is frozen for 6 s", "pause", Victim::controller, "6s", Fate::goes_on},
+    ComparedFault{"long-pause", "the active controller is frozen for 30 s", "pause", Victim::controller, "30s", Fate::goes_on},
+    ComparedFault{"partition", "the active controller is cut off from everybody", "partition", Victim::controller, "30s",
+                  Fate::cut_off},
+    ComparedFault{"broker-loss", "a broker dies", "crash", Victim::broker, "1h", Fate::gone},
+    ComparedFault{"broker-shutdown", "a broker is stopped in order", "restart", Victim::broker, "1h", Fate::gone},
+    ComparedFault{"cold-restart", "all servers die, and are started again together", "crash", Victim::everybody, "5s",
+                  Fate::begins_anew},
+};
+
+// Kafka makes at most 10,000 partitions by one request.
+constexpr std::int64_t topic_partitions_max = 10'000;
+constexpr std::int64_t topic_partitions_usual = 5'000;
+
+std::int64_t divide_up(std::int64_t count, std::int64_t by) { return (count + by - 1) / by; }
+
+}  // namespace
+
+std::span<const ControlPlaneInfo> control_planes() { return grid_planes; }
+std::span<const ComparedFault> compared_faults() { return grid_faults; }
+
+std::expected<void, std::string> GridPoint::check() const {
+  if (partitions < brokers) {
+    return std::unexpected(
+        fmt::format("--partitions: {} are fewer than the {} brokers, so that a fault may strike one that leads nothing",
+                    partitions, brokers));
+  }
+  const std::int64_t fewest = divide_up(partitions, topic_partitions_max);
+  const std::int64_t most = partitions - brokers + 1;
+  if (!topics || (*topics >= fewest && *topics <= most)) return {};
+  return std::unexpected(
+      fmt::format("--topics: {} partitions on {} brokers make {} to {} topics, not {}: a topic has at most {}, and the first "
+                  "has one for each broker",
+                  partitions, brokers, fewest, most, *topics, topic_partitions_max));
+}
+
+std::vector<std::int64_t> GridPoint::topic_sizes() const {
+  std::vector<std::int64_t> sizes;
+  for (std::int64_t left = partitions; left > 0; left -= sizes.back()) {
+    const std::int64_t share = topics ? divide_up(left, *topics - std::ssize(sizes)) : topic_partitions_usual;
+    sizes.push_back(std::min(left, sizes.empty() ? std::max(share, brokers) : share));
+  }
+  return sizes;
+}
+
+std::string GridPoint::name() const {
+  return fmt::format("{}-{}-{}-{}{}", plane.name, fault.name, brokers, partitions,
+                     topics ? fmt::format("-in-{}", *topics) : "");
+}
+
+std::string GridPoint::fault_text() const {
+  const std::string_view victim = plane.selectors[static_cast<std::size_t>(fault.victim)];
+  const bool of_links = fault.kind == "partition";
+  return fmt::format(R"({} = {{ {} = "{}", {}for = "{}" }})", fault.kind, of_links ? "from" : "node", victim,
+                     of_links ? R"(to = "all.nodes", )" : "", fault.lasts);
+}
+
+// As an operator would have it: else a large tree is written down again and again while it grows.
+std::string GridPoint::upkeep_text() const {
+  constexpr std::int64_t small_tree = 100'000;
+  const bool is_large = plane.plane == ControlPlane::zookeeper && partitions > small_tree;
+  return is_large ? fmt::format("ensemble_config = {{ snapCount = {} }}\n", 2 * partitions) : "";
+}
+
+std::string GridPoint::scenario() const {
+  // By then every broker has made its logs.
+  const std::int64_t settled_s = 10 + partitions / 10'000;
+  std::string text = fmt::format(
+      R"(title = "{}: {} brokers, {} partitions, {}"
+
+[cluster]
+brokers     = {}
+{}
+{}
+{})",
+      plane.name, brokers, partitions, fault.help, brokers, plane.cluster, hardware, upkeep_text());
+  for (std::size_t number = 0; const std::int64_t size : topic_sizes()) {
+    text += fmt::format(
+        R"(
+[[topic]]
+name        = "topic-{}"
+partitions  = {}
+replication = {}
+)",
+        number++, size, std::min<std::int64_t>(3, brokers));
+  }
+  return text + fmt::format(
+                    R"toml(
+[[workload]]
+produce = "topic-0"
+rate    = "200/s"
+
+[[fault]]
+at = "uniform({}s, {}s)"
+{}
+
+[run]
+duration = "10m"
+)toml",
+                    settled_s, settled_s + 2, fault_text());
+}
+
+std::expected<Scenario, std::string> GridPoint::parsed() const {
+  auto plain = parse_scenario(scenario(), name() + ".toml", name());
+  if (!plain) return std::unexpected(plain.error().to_string());
+  if (overrides.empty()) return std::move(*plain);
+  return with_overrides(*plain, overrides);
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,16 @@
+#include "harness/host/freed_memory.h"
+
+#include <mimalloc.h>
+
+#pragma weak mi_option_set  // programs with sanitizers have another allocator
+
+namespace squall::tools {
+
+void keep_freed_memory() {
+  constexpr long an_hour_ms = 3'600'000;
+  if (&mi_option_set == nullptr) return;
+  mi_option_set(mi_option_decommit_delay, an_hour_ms);
+  mi_option_set(mi_option_segment_decommit_delay, an_hour_ms);  // of whole segments, which the end of a run leaves
+}
+
+}  // namespace squall::tools

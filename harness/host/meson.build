@@ -1,0 +1,9 @@
+command_sources += files(
+  'assert_report.cc',
+  'bundle.cc',
+  'child_runs.cc',
+  'freed_memory.cc',
+  'library.cc',
+  'output_paths.cc',
+  'whole_file.cc',
+)

@@ -1,0 +1,80 @@
+// The impact bounds of `[expect]`. Each is checked as soon as its figure changes, so that a run stops at the breach.
+#include <fmt/format.h>
+
+#include "harness/impact/meter.h"
+#include "harness/runner/context.h"
+
+namespace squall::scenarios {
+
+void ImpactMeter::breach(std::string_view key, std::string what) {
+  if (std::ranges::count(run_.checks.findings(), key, &Finding::check) > 0) return;
+  run_.checks.report({key, std::move(what), run_.now()});
+}
+
+void ImpactMeter::check_loss() {
+  const auto& bound = run_.scenario.expect.impact.lost_max;
+  if (!bound) return;
+  std::int64_t lost = 0;
+  for (const MeteredPartition& one : partitions_) lost += one.ledger.lost();
+  if (lost <= bound->least()) return;
+  const auto worst = std::ranges::max_element(partitions_, {}, [](const MeteredPartition& one) { return one.ledger.lost(); });
+  breach("lost_max", fmt::format("{} acknowledged records were lost ({} on {}), but lost_max is {}", lost, worst->ledger.lost(),
+                                 worst->name, bound->least()));
+}
+
+void ImpactMeter::check_duplicates(const MeteredPartition& partition) {
+  const auto& bound = run_.scenario.expect.impact.duplicates_max;
+  if (!bound) return;
+  std::int64_t duplicated = 0;
+  for (const MeteredPartition& one : partitions_) duplicated += one.ledger.duplicated();
+  if (duplicated <= bound->least()) return;
+  breach("duplicates_max", fmt::format("{} duplicate records were read (the last from {}), but duplicates_max is {}",
+                                       duplicated, partition.name, bound->least()));
+}
+
+void ImpactMeter::check_outages() {
+  const auto& bound = run_.scenario.expect.impact.outage_max;
+  if (!bound) return;
+  for (const MeteredPartition& partition : partitions_) {
+    for (const auto& [client, sender] : partition.ledger.senders()) {
+      const Duration longest = sender.outages.longest(run_.now());
+      if (longest.count() <= bound->least()) continue;
+      return breach("outage_max", fmt::format("a producer got no acknowledgement from {} for {}, but outage_max is {}",
+                                              partition.name, show(longest), bound->to_string()));
+    }
+  }
+}
+
+void ImpactMeter::check_consumers() {
+  const ImpactBounds& bounds = run_.scenario.expect.impact;
+  std::int64_t expired = 0;
+  for (const ConsumerMeter& consumer : consumers_) {
+    const Lag& lag = consumer.lag();
+    const std::string_view kind = consumer.is_group() ? "group" : "workload";
+    if (bounds.lag_max && (bounds.lag_max->unit() == Unit::count ? lag.records : lag.time.count()) > bounds.lag_max->least()) {
+      breach("lag_max",
+             fmt::format("{} \"{}\" lags by {} records and {} (most on {}), but lag_max is {}", kind, consumer.name(),
+                         lag.records, show(lag.time), consumer.most_lagging()->name, bounds.lag_max->to_string()));
+    }
+    if (!bounds.expired_max || consumer.expired().empty()) continue;
+    for (const Expiry& one : consumer.expired()) expired += one.records();
+    if (expired <= bounds.expired_max->least()) continue;
+    breach("expired_max", fmt::format("retention removed {} records unread ({} \"{}\" on {}), but expired_max is {}", expired,
+                                      kind, consumer.name(), consumer.expired().back().partition, bounds.expired_max->least()));
+  }
+}
+
+// A percentile of the whole run is not known before the last acknowledgement.
+void ImpactMeter::producers_finished() {
+  check_outages();
+  const auto& bound = run_.scenario.expect.impact.latency_p99_max;
+  if (!bound) return;
+  std::vector<Duration> all;
+  for (const std::vector<Duration>& samples : produce_latencies()) all.insert(all.end(), samples.begin(), samples.end());
+  const LatencySummary latency = summarize(std::move(all));
+  if (latency.p99.count() <= bound->least()) return;
+  breach("latency_p99_max", fmt::format("the p99 produce latency of {} records is {}, but latency_p99_max is {}", latency.count,
+                                        show(latency.p99), bound->to_string()));
+}
+
+}  // namespace squall::scenarios

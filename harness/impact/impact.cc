@@ -1,0 +1,72 @@
+#include "harness/impact/impact.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <utility>
+
+#include "harness/language/value.h"
+
+namespace squall::scenarios {
+namespace {
+
+// In the order of LossCause.
+constexpr std::array<std::pair<std::string_view, std::string_view>, 8> loss_causes{{
+    {"acks0", "acks=0: sent, but never confirmed by a broker"},
+    {"acks1-truncation", "acks=1: not replicated before a leader change, then truncated"},
+    {"unclean-election", "unclean election of an out-of-sync replica"},
+    {"power-cut", "power cut before the records were flushed"},
+    {"disk-wipe", "a wiped disk held the last copy of the records or of the metadata"},
+    {"disk-error", "a disk error before the records were flushed"},
+    {"corruption", "corrupt data on disk"},
+    {"unexplained", "no injected fault explains it"},
+}};
+
+}  // namespace
+
+std::string_view to_string(LossCause cause) { return loss_causes.at(std::to_underlying(cause)).first; }
+std::string_view describe(LossCause cause) { return loss_causes.at(std::to_underlying(cause)).second; }
+
+std::string describe(const Loss& loss) {
+  const std::string where = loss.first_offset < 0 ? "" : fmt::format(" at offsets {}-{}", loss.first_offset, loss.last_offset);
+  return fmt::format("{} {} record{} lost{}", loss.records, loss.cause == LossCause::acks0 ? "sent" : "acknowledged",
+                     loss.records == 1 ? "" : "s", where);
+}
+
+std::string summary_of(const Impact& impact) {
+  std::string text = impact.complete ? "no acknowledged record lost" : "no loss detected (logs not fully read)";
+  if (impact.records_lost > 0) {
+    text = fmt::format("{}{} of {} acknowledged records lost", impact.complete ? "" : "at least ", impact.records_lost,
+                       impact.records_acked);
+  }
+  if (impact.records_expired > 0) text += fmt::format("; {} removed by retention unread", impact.records_expired);
+  if (impact.records_duplicated > 0) text += fmt::format("; {} duplicated", impact.records_duplicated);
+  if (impact.records_failed > 0) text += fmt::format("; {} failed to send", impact.records_failed);
+  if (impact.write_outage >= listed_outage_min) text += "; longest write outage " + show_rounded(impact.write_outage);
+  // Reads stop with most write outages, so a shorter read outage adds little.
+  if (impact.read_outage >= impact.write_outage + listed_outage_min)
+    text += "; longest read outage " + show_rounded(impact.read_outage);
+  return text;
+}
+
+std::string show_rounded(Duration time) {
+  std::int64_t step = 1;
+  while (time.count() / step >= 1'000) step *= 10;
+  const Duration rounded{(time.count() + step / 2) / step * step};
+  if (rounded < std::chrono::minutes{1}) return show(rounded);
+  const std::int64_t tenths = rounded / std::chrono::milliseconds{100};
+  return tenths % 10 == 0 ? fmt::format("{}s", tenths / 10) : fmt::format("{}.{}s", tenths / 10, tenths % 10);
+}
+
+LatencySummary summarize(std::vector<Duration> samples) {
+  if (samples.empty()) return {};
+  auto from = samples.begin();
+  const auto percentile = [&](std::int64_t percent) {
+    const auto rank = samples.begin() + (std::ssize(samples) * percent + 99) / 100 - 1;
+    std::nth_element(std::exchange(from, rank), rank, samples.end());
+    return *rank;
+  };
+  return {.count = std::ssize(samples), .p50 = percentile(50), .p99 = percentile(99), .max = percentile(100)};
+}
+
+}  // namespace squall::scenarios

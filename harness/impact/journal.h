@@ -1,0 +1,41 @@
+// The server events that explanations are made of, by partition or group. The timeline cannot serve: in a busy run it drops
+// most events.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "harness/impact/impact.h"
+#include "sim/trace.h"
+
+namespace squall::scenarios {
+
+class Journal {
+ public:
+  struct Entry {
+    std::string subject;  // `orders-0`, `group "billing"` or `cluster`
+    ExplanationStep step;
+  };
+  static constexpr std::size_t entries_max = 50'000;  // the oldest are dropped
+
+  void add(std::string subject, ExplanationStep step);
+  void event(const sim::ProductEvent& event);
+  // A member left because it did not poll in time. The coordinator only sees it leave or expire, by `noticed_by`.
+  void poll_timeout(const std::string& group, ExplanationStep step, Instant noticed_by);
+
+  [[nodiscard]] const std::deque<Entry>& entries() const { return entries_; }
+  [[nodiscard]] const std::vector<RebalanceCount>& rebalances() const { return rebalances_; }
+
+ private:
+  void rebalance(const sim::ProductEvent& event);
+
+  std::deque<Entry> entries_;
+  std::vector<RebalanceCount> rebalances_;
+  std::multimap<std::string, Instant> poll_timeouts_;  // by group; not yet matched with a rebalance
+};
+
+[[nodiscard]] std::string group_subject(std::string_view group);
+
+}  // namespace squall::scenarios

@@ -1,0 +1,54 @@
+#include "harness/impact/loss_cause.h"
+
+#include <fmt/format.h>
+
+#include <set>
+
+namespace squall::scenarios {
+namespace {
+
+std::optional<LossCause> storage_harm_of(const sim::FaultEntry& fault) {
+  if (fault.kind == "power_cut") return LossCause::power_cut;
+  if (fault.kind == "wipe" || fault.kind == "replace_voter") return LossCause::disk_wipe;
+  if (fault.kind == "disk_fail_sync" || fault.kind == "disk_eio") return LossCause::disk_error;
+  if (fault.kind == "bit_rot" || fault.kind == "phantom_write" || fault.kind == "misdirected_write") {
+    return LossCause::corruption;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+LossCause cause_of(const LostRange& range, std::span<const sim::FaultEntry> faults) {
+  if (range.acks == AcksMode::none) return LossCause::acks0;
+  // The question is why this broker led without the records.
+  const NodeId leader = range.election ? range.election->leader : range.acked_by;
+  const std::string leader_name = fmt::format("broker-{}", leader.value());
+  const Instant until = range.election ? range.election->at : range.loss.at;
+  std::set<LossCause> on_leader;  // since the records were sent
+  std::set<LossCause> anywhere;
+  for (const sim::FaultEntry& fault : faults) {
+    const auto harm = storage_harm_of(fault);
+    if (!harm || fault.injected_at > until) continue;
+    anywhere.insert(*harm);
+    const bool hit_leader = fault.target.substr(0, fault.target.find(':')) == leader_name;
+    if (hit_leader && fault.injected_at >= range.first_sent) on_leader.insert(*harm);
+  }
+  // Without an election the log did not get shorter: records are missing from its middle.
+  if (!range.election && anywhere.contains(LossCause::corruption)) return LossCause::corruption;
+  const bool storage_lost_them =
+      range.leader_had_them && (on_leader.contains(LossCause::disk_wipe) || on_leader.contains(LossCause::power_cut));
+  if (leader != range.acked_by && !storage_lost_them) {
+    if (range.election->unclean) return LossCause::unclean_election;
+    if (range.acks == AcksMode::leader) return LossCause::acks1_truncation;
+  }
+  for (const LossCause cause : {LossCause::disk_wipe, LossCause::power_cut}) {
+    if (on_leader.contains(cause)) return cause;
+  }
+  for (const LossCause cause : {LossCause::corruption, LossCause::disk_wipe, LossCause::disk_error}) {
+    if (anywhere.contains(cause)) return cause;
+  }
+  return LossCause::unexplained;
+}
+
+}  // namespace squall::scenarios

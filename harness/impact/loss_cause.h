@@ -1,0 +1,13 @@
+// Attributes lost records to a cause, from the election that lost them and the faults injected before it.
+#pragma once
+
+#include <span>
+
+#include "harness/impact/record_ledger.h"
+#include "sim/ledger.h"
+
+namespace squall::scenarios {
+
+[[nodiscard]] LossCause cause_of(const LostRange& range, std::span<const sim::FaultEntry> faults);
+
+}  // namespace squall::scenarios

@@ -1,0 +1,12 @@
+harness_sources += files(
+  'bounds.cc',
+  'consumer_meter.cc',
+  'explain.cc',
+  'impact.cc',
+  'journal.cc',
+  'loss_cause.cc',
+  'meter.cc',
+  'record_ledger.cc',
+  'totals.cc',
+  'waivers.cc',
+)

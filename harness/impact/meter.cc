@@ -1,0 +1,260 @@
+#include "harness/impact/meter.h"
+
+#include <fmt/format.h>
+
+#include "harness/runner/context.h"
+#include "runtime/events.h"
+
+namespace squall::scenarios {
+namespace {
+
+// Failures inside the client get the name of the error that Kafka's Java client reports for them.
+std::string_view kafka_error_name(const client::Error& error) {
+  switch (error.failure) {
+    case client::Failure::refused: return protocol::to_string(error.code);
+    case client::Failure::disconnected: return "NETWORK_EXCEPTION";
+    case client::Failure::timed_out: return "REQUEST_TIMED_OUT";
+    case client::Failure::unsupported: return "UNSUPPORTED_VERSION";
+    case client::Failure::corrupt: return "CORRUPT_MESSAGE";
+    case client::Failure::out_of_range: return "OFFSET_OUT_OF_RANGE";
+    case client::Failure::too_large: return "MESSAGE_TOO_LARGE";
+    case client::Failure::invalid: return "INVALID_REQUEST";
+    default: return "UNKNOWN_SERVER_ERROR";
+  }
+}
+
+// A new group waits for members, and once more if some joined meanwhile.
+Duration startup_time(const Plan& plan, const WorkloadPlan& workload) {
+  if (!workload.group) return std::chrono::seconds{1} + workload.max_wait;
+  const auto delay_ms = parse_quantity(plan.broker_value("group.initial.rebalance.delay.ms").value_or("3000"), Unit::count);
+  return 2 * std::chrono::milliseconds{delay_ms.value_or(0)} + workload.group->heartbeat_interval + workload.max_wait;
+}
+
+}  // namespace
+
+ImpactMeter::ImpactMeter(RunContext& run) : run_{run} {
+  for (const TopicPlan& topic : run.plan.topics) {
+    const auto uses_it = [&](const WorkloadPlan& one) {
+      return one.topic == topic.name && (one.kind == WorkloadKind::produce || one.kind == WorkloadKind::consume);
+    };
+    if (std::ranges::none_of(run.plan.workloads, uses_it)) continue;
+    for (std::int32_t index = 0; index < topic.partitions; ++index) {
+      partitions_.push_back({topic.name, index, fmt::format("{}/{}", topic.name, index)});
+      by_directory_[fmt::format("{}-{}", topic.name, index)] = &partitions_.back();
+    }
+  }
+}
+
+void ImpactMeter::start() {
+  for (MeteredPartition& partition : partitions_) {
+    const PartitionId id = run_.checks.history().partition_id(partition.topic, partition.index);
+    if (id >= by_id_.size()) by_id_.resize(id + 1);
+    by_id_[id] = &partition;
+  }
+  for (const WorkloadPlan& workload : run_.plan.workloads) {
+    if (workload.kind != WorkloadKind::consume) continue;
+    ConsumerMeter& meter = add_consumer(workload);
+    by_workload_[workload.index] = &meter;
+    const Instant stop = workload.stop ? run_.begun + *workload.stop : end_of_time;
+    for (MeteredPartition& partition : partitions_) {
+      if (partition.topic != workload.topic) continue;
+      meter.subscribe(partition, {run_.begun + workload.start, stop, startup_time(run_.plan, workload), workload.max_wait,
+                                  workload.from_earliest});
+    }
+  }
+  for (const auto& client : run_.clients) {
+    const WorkloadPlan& workload = run_.plan.workloads[client->workload];
+    members_.push_back(workload.kind == WorkloadKind::consume ? &consumer(workload).member(client->node->name()) : nullptr);
+  }
+}
+
+void ImpactMeter::event(const sim::ProductEvent& event) {
+  using enum runtime::EventName;
+  switch (event.name) {
+    case records_appended:
+    case high_watermark_moved: return replica_event(event);
+    case isr_shrunk:
+    case isr_expanded:
+      if (journal_isr(event)) return;
+      break;
+    case leader_elected:
+    case log_truncated:
+    case log_recovered:
+    case log_removed:
+    case log_start_moved: replica_event(event); break;
+    default: break;
+  }
+  if (event.name != group_rebalancing || !run_.stopping) journal_.event(event);
+}
+
+void ImpactMeter::replica_event(const sim::ProductEvent& event) {
+  using enum runtime::EventName;
+  // Servers are the first nodes. These events begin with the partition and, if they have one, the offset.
+  if (event.node >= run_.servers.size()) return;
+  const auto found = by_directory_.find(std::get<std::string_view>(event.fields[0].value));
+  if (found == by_directory_.end()) return;
+  MeteredPartition& partition = *found->second;
+  RecordLedger& ledger = partition.ledger;
+  const NodeId broker = run_.servers[event.node].plan->id;
+  const auto offset = [&] { return std::get<std::int64_t>(event.fields[1].value); };
+  const std::int64_t lost_before = ledger.lost();
+  switch (event.name) {
+    case high_watermark_moved:
+      if (broker == ledger.leader()) partition.commits.advance(offset(), event.at);
+      break;
+    case log_start_moved: partition.log_start = std::max(partition.log_start, offset()); break;
+    case leader_elected: elected(partition, broker, event); break;
+    case records_appended:
+      ledger.log_ends(broker, offset(), event.at);  // a wiped log has no event of its own
+      ledger.log_ends(broker, std::get<std::int64_t>(event.fields[2].value) + 1, event.at);
+      break;
+    case log_removed: ledger.log_ends(broker, 0, event.at); break;
+    default: ledger.log_ends(broker, offset(), event.at);
+  }
+  if (ledger.lost() == lost_before) return;
+  partition.acked_end = 0;
+  check_loss();
+}
+
+void ImpactMeter::elected(MeteredPartition& partition, NodeId leader, const sim::ProductEvent& event) {
+  const std::string_view topic_id = event.text("topic_id").value_or("");
+  const std::int64_t epoch = event.number("epoch").value_or(0);
+  const std::int64_t start = event.number("log_end").value_or(0);
+  // A lagging broker may take up an epoch that is already over. A broker that lost its metadata starts from a low one.
+  const bool is_current =
+      topic_id != partition.topic_id || epoch >= partition.leader_epoch || leader == partition.ledger.leader();
+  partition.ledger.elected(
+      {event.at, leader, epoch, start, event.number("last_epoch").value_or(-1), event.number("unclean") == 1}, is_current,
+      partition.log_start);
+  if (!is_current) return;
+  if (epoch > 0) (void)journal_isr(event);
+  partition.topic_id = topic_id;
+  partition.leader_epoch = epoch;
+  partition.acked_end = std::min(partition.acked_end, start);
+  partition.commits.truncate(start);
+  partition.log_start = std::min(partition.log_start, start);
+  for (ConsumerMeter& one : consumers_) one.truncated({partition.topic, PartitionIndex{partition.index}}, start);
+}
+
+bool ImpactMeter::journal_isr(const sim::ProductEvent& event) {
+  const auto found = by_directory_.find(event.text("partition").value_or(""));
+  if (found == by_directory_.end()) return false;
+  const auto view = run_.view->partition(found->second->topic, found->second->index);
+  if (!view || view->leader_epoch.value() != event.number("epoch")) return false;
+  if (event.number("in_sync").value_or(std::ssize(view->in_sync)) != std::ssize(view->in_sync)) return false;
+  std::vector<std::int32_t> isr;
+  for (const NodeId one : view->in_sync) isr.push_back(one.value());
+  std::ranges::sort(isr);
+  if (std::exchange(found->second->isr, isr) == isr) return true;
+  journal_.add(found->first,
+               {event.at, "isr", std::string{event.node_name},
+                fmt::format("ISR becomes [{}], {} of {} replicas", fmt::join(isr, ", "), isr.size(), view->replicas.size())});
+  return true;
+}
+
+void ImpactMeter::sample(SeriesSet& series) {
+  const Instant now = run_.now();
+  for (std::size_t at = 0; at < members_.size(); ++at) {
+    if (members_[at] != nullptr) members_[at]->paused = run_.clients[at]->node->paused();
+  }
+  for (ConsumerMeter& one : consumers_) {
+    one.sample(now);
+    series.tell("lag", one.name(), Joined::highest, one.lag().records, now);
+  }
+  const auto latency = std::chrono::ceil<std::chrono::milliseconds>(std::exchange(recent_latency_, {}));
+  series.tell("produce latency ms", "", Joined::highest, latency.count(), now);
+  series.tell("client errors", "", Joined::summed, std::exchange(recent_errors_, 0), now);
+  check_outages();
+  check_consumers();
+}
+
+ImpactMeter::Stream ImpactMeter::open_stream(PartitionId partition, ClientId client, const WorkloadPlan& workload) {
+  MeteredPartition* const metered = find(partition);
+  SQUALL_ASSERT(metered != nullptr, "every partition that a workload writes is metered");
+  const AcksMode acks = workload.acks == "0" ? AcksMode::none : workload.acks == "1" ? AcksMode::leader : AcksMode::all;
+  return {metered, &metered->ledger.sender(client, acks, workload.linger)};
+}
+
+void ImpactMeter::sent(const Stream& stream) {
+  stream.sender->records.push_back({.sent = run_.now()});
+  stream.sender->outages.sent(run_.now());
+}
+
+void ImpactMeter::acknowledged(const Stream& stream, std::uint64_t sequence, std::int64_t bytes, const Acknowledgement& ack) {
+  std::vector<RecordLedger::Record>& records = stream.sender->records;
+  stream.partition->ledger.acknowledged(records[sequence], ack);
+  stream.partition->acked_end = ack.offset + 1;
+  stream.sender->outages.acknowledged(ack.at, sequence + 1 < records.size() ? records[sequence + 1].sent : ack.at);
+  recent_latency_ = std::max(recent_latency_, ack.at - records[sequence].sent);
+  for (Load* const load : {&stream.partition->load, &broker_load_[ack.broker]}) {
+    ++load->records;
+    load->bytes += bytes;
+  }
+}
+
+void ImpactMeter::failed(const Stream& stream) {
+  ++failed_;
+  stream.sender->outages.failed(run_.now());
+}
+
+ConsumerMeter& ImpactMeter::consumer(const WorkloadPlan& workload) { return *by_workload_.at(workload.index); }
+
+ConsumerMeter& ImpactMeter::add_consumer(const WorkloadPlan& workload) {
+  const bool is_group = workload.group.has_value();
+  const std::string& name = is_group ? workload.group->name : workload.name;
+  const auto found = std::ranges::find_if(
+      consumers_, [&](const ConsumerMeter& one) { return one.is_group() == is_group && one.name() == name; });
+  if (found == consumers_.end()) return consumers_.emplace_back(name, is_group);
+  // Workloads without a name of their own share one, but read independently.
+  return is_group ? *found : consumers_.emplace_back(fmt::format("{} (workload {})", name, workload.index + 1), false);
+}
+
+std::int64_t ImpactMeter::read(ConsumerMeter* consumer, const client::TopicPartition& name, PartitionId id,
+                               std::span<const ObservedRecord> records) {
+  MeteredPartition* const partition = find(id);
+  if (partition == nullptr) return 0;
+  const Instant now = run_.now();
+  std::int64_t of_workloads = 0;
+  const auto [first_new, reading_since] =
+      consumer == nullptr ? ConsumerMeter::Receipt{}
+                          : consumer->received(name, records.front().offset, records.back().offset + 1, now);
+  const std::int64_t duplicated_before = partition->ledger.duplicated();
+  for (const ObservedRecord& record : records) {
+    if (record.state != TagState::intact || record.foreign) continue;
+    const auto* sender = partition->ledger.read(record.tag.client, record.tag.sequence, record.offset, consumer == nullptr);
+    if (sender == nullptr) continue;
+    ++of_workloads;
+    const Instant sent = sender->records[record.tag.sequence].sent;
+    if (record.offset >= first_new && sent >= reading_since)
+      end_to_end_[std::to_underlying(sender->acks)].push_back(now - sent);
+  }
+  if (partition->ledger.duplicated() > duplicated_before) check_duplicates(*partition);
+  return of_workloads;
+}
+
+bool ImpactMeter::all_committed() const {
+  return std::ranges::all_of(partitions_,
+                             [](const MeteredPartition& one) { return one.commits.end() >= one.ledger.leader_log_end(); });
+}
+
+void ImpactMeter::fully_read(PartitionId id, std::int64_t log_start, std::int64_t end) {
+  MeteredPartition* const partition = find(id);
+  // Records above the high watermark cannot be read, but are not lost.
+  if (partition == nullptr || end < partition->ledger.leader_log_end()) return;
+  // A log that starts later than any deletion explains has lost its head.
+  partition->ledger.fully_read(std::min(log_start, partition->log_start), run_.now());
+  if (partition->ledger.lost() > 0) check_loss();
+  if (partition->ledger.duplicated() > 0) check_duplicates(*partition);
+}
+
+std::int64_t ImpactMeter::log_start(PartitionId id) const { return find(id) == nullptr ? 0 : find(id)->log_start; }
+
+void ImpactMeter::error(std::string_view client, const client::Error& error) {
+  // The first is the client's own shutdown, the second a normal step of joining a group.
+  if (error.failure == client::Failure::closed || error.code == protocol::ErrorCode::member_id_required || run_.stopping)
+    return;
+  ++errors_[{client, kafka_error_name(error)}];
+  ++recent_errors_;
+}
+
+}  // namespace squall::scenarios

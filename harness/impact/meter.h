@@ -1,0 +1,104 @@
+// Collects the impact of one run from its workloads and from server events. It only observes: a run behaves the same with or
+// without it, until it breaches a bound of the scenario.
+#pragma once
+
+#include <array>
+#include <deque>
+#include <map>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "client/error.h"
+#include "harness/checks/check.h"
+#include "harness/impact/consumer_meter.h"
+#include "harness/impact/journal.h"
+#include "harness/runner/series.h"
+
+namespace squall::scenarios {
+
+struct RunContext;
+struct WorkloadPlan;
+
+class ImpactMeter {
+ public:
+  // The records of one producer incarnation on one partition.
+  struct Stream {
+    MeteredPartition* partition = nullptr;
+    RecordLedger::Sender* sender = nullptr;
+  };
+
+  explicit ImpactMeter(RunContext& run);
+
+  // ---- the runner ----
+  void event(const sim::ProductEvent& event);
+  // The topics exist, and the workloads start now.
+  void start();
+  // Called about every 100 virtual milliseconds until the clients stop.
+  void sample(SeriesSet& series);
+  void producers_finished();
+  // Whether every leader has committed its whole log.
+  [[nodiscard]] bool all_committed() const;
+  // Called once, at the end of the run.
+  [[nodiscard]] Impact finish();
+  [[nodiscard]] Journal& journal() { return journal_; }
+
+  // ---- producers ----
+  [[nodiscard]] Stream open_stream(PartitionId partition, ClientId client, const WorkloadPlan& workload);
+  // Sequences count from 0, in the order of these calls.
+  void sent(const Stream& stream);
+  void acknowledged(const Stream& stream, std::uint64_t sequence, std::int64_t bytes, const Acknowledgement& ack);
+  void failed(const Stream& stream);
+
+  // ---- consumers ----
+  [[nodiscard]] ConsumerMeter& consumer(const WorkloadPlan& workload);
+  // `consumer` is null for the final read. Returns how many of the records a workload sent.
+  std::int64_t read(ConsumerMeter* consumer, const client::TopicPartition& name, PartitionId id,
+                    std::span<const ObservedRecord> records);
+  void fully_read(PartitionId id, std::int64_t log_start, std::int64_t end);
+  // The highest log start offset of any replica of the partition.
+  [[nodiscard]] std::int64_t log_start(PartitionId id) const;
+
+  // `client` is a literal: "producer" or "consumer".
+  void error(std::string_view client, const client::Error& error);
+
+ private:
+  using LatencySamples = std::array<std::vector<Duration>, 3>;  // by AcksMode
+
+  [[nodiscard]] MeteredPartition* find(PartitionId id) const { return id < by_id_.size() ? by_id_[id] : nullptr; }
+  [[nodiscard]] ConsumerMeter& add_consumer(const WorkloadPlan& workload);
+  // Events give only the size of the ISR. Returns false if the metadata does not name its members yet.
+  [[nodiscard]] bool journal_isr(const sim::ProductEvent& event);
+  void replica_event(const sim::ProductEvent& event);
+  void elected(MeteredPartition& partition, NodeId leader, const sim::ProductEvent& event);
+
+  // bounds.cc
+  void check_loss();
+  void check_duplicates(const MeteredPartition& partition);
+  void check_outages();
+  void check_consumers();
+  void breach(std::string_view key, std::string what);
+
+  // totals.cc
+  [[nodiscard]] LatencySamples produce_latencies() const;
+  void add_partition(MeteredPartition& partition, Impact& impact);
+  void add_latencies(Impact& impact);
+  void add_brokers(Impact& impact) const;
+
+  RunContext& run_;
+  Journal journal_;
+  std::deque<MeteredPartition> partitions_;
+  std::map<std::string, MeteredPartition*, std::less<>> by_directory_;  // "orders-0", as events name them
+  std::vector<MeteredPartition*> by_id_;                                // null: no workload uses it
+  std::deque<ConsumerMeter> consumers_;
+  std::map<std::size_t, ConsumerMeter*> by_workload_;
+  std::vector<ConsumerMeter::Member*> members_;  // by client node; null: not a consumer
+  std::map<NodeId, Load> broker_load_;
+  LatencySamples end_to_end_;
+  std::map<std::pair<std::string_view, std::string_view>, std::int64_t> errors_;  // by client and name
+  std::int64_t failed_ = 0;
+  Duration recent_latency_{};  // the highest since the last sample
+  std::int64_t recent_errors_ = 0;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,147 @@
+// Turns the accounts of an ImpactMeter into the Impact of the run.
+#include <fmt/format.h>
+
+#include "base/sort.h"
+#include "harness/impact/loss_cause.h"
+#include "harness/impact/meter.h"
+#include "harness/impact/waivers.h"
+#include "harness/runner/context.h"
+
+namespace squall::scenarios {
+namespace {
+
+// Several clients usually see the same outage. Of overlapping ones only the longest is listed, unless another reaches well
+// beyond it.
+void list_outages(const std::string& partition, OutageKind kind, OutageLog log, std::vector<Outage>& into) {
+  std::ranges::sort(log.listed);
+  const std::size_t first = into.size();
+  for (const auto& [begin, end] : log.listed) {
+    const Outage next{partition, kind, begin, end};
+    Outage* const last = into.size() > first && begin < into.back().end ? &into.back() : nullptr;
+    if (last != nullptr && next.length() <= last->length() && end < last->end + listed_outage_min) continue;
+    if (last != nullptr && next.length() > last->length() && begin < last->begin + listed_outage_min) into.pop_back();
+    into.push_back(next);
+  }
+}
+
+void add_scenario_notes(const Plan& plan, std::vector<std::string>& notes) {
+  for (const TopicPlan& topic : plan.topics) {
+    constexpr std::string_view key = "min.insync.replicas";
+    const std::int64_t min_isr = parse_quantity(plan.topic_value(topic.name, key, key).value_or("1"), Unit::count).value_or(1);
+    if (min_isr <= topic.replication) continue;
+    notes.push_back(fmt::format("{} of topic \"{}\" is {}, but is capped at its replication factor, {}", key, topic.name,
+                                min_isr, topic.replication));
+    break;
+  }
+  if (plan.core_first) notes.emplace_back("the figures include the time in which run.core isolated a server");
+  for (const WorkloadPlan& one : plan.workloads) {
+    if (one.kind == WorkloadKind::produce && one.acks == "0") {
+      notes.push_back(
+          fmt::format("workload \"{}\" uses acks=0: it sees no outage or latency while its socket accepts data", one.name));
+    }
+    if (one.kind != WorkloadKind::produce || one.partition == "key" || one.keys.greatest() == 0) continue;
+    notes.push_back(fmt::format(R"(keys of workload "{}" do not choose the partition ({}); set partition = "key" to hash them )"
+                                "as Kafka's producer does",
+                                one.name, one.partition));
+  }
+}
+
+}  // namespace
+
+ImpactMeter::LatencySamples ImpactMeter::produce_latencies() const {
+  LatencySamples samples;
+  for (const MeteredPartition& partition : partitions_) {
+    for (const auto& [client, sender] : partition.ledger.senders()) {
+      for (const RecordLedger::Record& record : sender.records) {
+        if (record.acked != end_of_time) samples[std::to_underlying(sender.acks)].push_back(record.acked - record.sent);
+      }
+    }
+  }
+  return samples;
+}
+
+void ImpactMeter::add_latencies(Impact& impact) {
+  constexpr std::array names{"0", "1", "all"};
+  const LatencySamples produce = produce_latencies();
+  for (std::size_t mode = 0; mode < names.size(); ++mode) {
+    if (produce[mode].empty() && end_to_end_[mode].empty()) continue;
+    impact.latency_by_acks.push_back({names[mode], summarize(produce[mode]), summarize(end_to_end_[mode])});
+  }
+  const auto overall = [&](const LatencySamples& by_mode, LatencySummary AcksLatency::* part) {
+    if (impact.latency_by_acks.size() == 1) return impact.latency_by_acks.front().*part;
+    std::vector<Duration> all;
+    for (const std::vector<Duration>& samples : by_mode) all.insert(all.end(), samples.begin(), samples.end());
+    return summarize(std::move(all));
+  };
+  impact.produce_latency = overall(produce, &AcksLatency::produce);
+  impact.end_to_end_latency = overall(end_to_end_, &AcksLatency::end_to_end);
+}
+
+void ImpactMeter::add_partition(MeteredPartition& partition, Impact& impact) {
+  RecordLedger& ledger = partition.ledger;
+  OutageLog writes;
+  for (auto& [client, sender] : ledger.senders()) {
+    sender.outages.close(run_.now());
+    const OutageLog& log = sender.outages.log();
+    writes.longest = std::max(writes.longest, log.longest);
+    writes.listed.insert(writes.listed.end(), log.listed.begin(), log.listed.end());
+  }
+  list_outages(partition.name, OutageKind::write, writes, impact.outages);
+  list_outages(partition.name, OutageKind::read, partition.read_outages, impact.outages);
+  for (const LostRange& range : ledger.lost_ranges()) {
+    Loss& loss = impact.losses.emplace_back(range.loss);
+    loss.partition = partition.name;
+    loss.cause = cause_of(range, run_.simulation.ledger().entries());
+  }
+  impact.complete &= ledger.is_fully_read();
+  impact.records_acked += partition.load.records;
+  impact.records_lost += ledger.lost();
+  impact.records_duplicated += ledger.duplicated();
+  impact.write_outage = std::max(impact.write_outage, writes.longest);
+  impact.read_outage = std::max(impact.read_outage, partition.read_outages.longest);
+  impact.partitions.push_back({partition.name, partition.load, ledger.lost(), ledger.duplicated(), writes.longest,
+                               partition.read_outages.longest, partition.lag});
+}
+
+void ImpactMeter::add_brokers(Impact& impact) const {
+  for (const ServerPlan& server : run_.plan.servers) {
+    if (!server.is_broker) continue;
+    BrokerImpact broker{server.id.value()};
+    if (const auto load = broker_load_.find(server.id); load != broker_load_.end()) broker.load = load->second;
+    for (const ConsumerMeter& consumer : consumers_) {
+      const auto lag = consumer.max_lag_by_leader().find(server.id);
+      if (lag != consumer.max_lag_by_leader().end()) broker.lag.keep_max(lag->second);
+    }
+    impact.brokers.push_back(broker);
+  }
+}
+
+Impact ImpactMeter::finish() {
+  Impact impact;
+  impact.complete = true;
+  impact.records_failed = failed_;
+  for (ConsumerMeter& one : consumers_) one.finish(impact);
+  std::int64_t undecided = 0;
+  for (MeteredPartition& one : partitions_) {
+    add_partition(one, impact);
+    undecided += one.ledger.undecided();
+  }
+  add_latencies(impact);
+  add_brokers(impact);
+  for (const auto& [key, count] : errors_) impact.errors.push_back({std::string{key.second}, std::string{key.first}, count});
+  stable_sort_by(impact.errors, &ClientErrorCount::count, std::greater{});
+  stable_sort_by(impact.losses, &Loss::at);
+  stable_sort_by(impact.outages, &Outage::begin);
+  impact.rebalances = journal_.rebalances();
+  impact.waived = waivers_of(run_);
+  add_scenario_notes(run_.plan, impact.notes);
+  if (undecided > 0) {
+    impact.notes.push_back(
+        fmt::format("{} records sent with acks=0 were never read, and were either lost or removed by "
+                    "retention; they are not counted as lost",
+                    undecided));
+  }
+  return impact;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,118 @@
+#include "harness/impact/waivers.h"
+
+#include <fmt/format.h>
+
+#include <set>
+
+#include "harness/runner/context.h"
+
+namespace squall::scenarios {
+namespace {
+
+std::string partition_list(const History& history, const std::vector<PartitionId>& ids) {
+  constexpr std::size_t named_max = 6;
+  std::string text;
+  for (std::size_t at = 0; at < std::min(ids.size(), named_max); ++at) {
+    text += (at == 0 ? "" : ", ") + history.partition(ids[at]).name();
+  }
+  return ids.size() > named_max ? fmt::format("{} and {} more partitions", text, ids.size() - named_max) : text;
+}
+
+void waive_for_workload(const Plan& plan, const WorkloadPlan& workload, std::vector<Waiver>& into) {
+  const std::string subject = fmt::format("workload \"{}\"", workload.name);
+  if (workload.group && !workload.from_earliest) {
+    into.push_back({{"delivered_at_least_once"}, subject, "members that start at the latest offset skip records"});
+  } else if (workload.group && workload.stop) {
+    into.push_back({{"delivered_at_least_once"}, subject, "members that stop early need not reach the log end"});
+  }
+  if (workload.kind != WorkloadKind::produce) return;
+  if (workload.acks == "0" || (workload.acks == "1" && plan.replication_of(workload.topic) > 1)) {
+    into.push_back({{"acknowledged_survive", "delivered_at_least_once"},
+                    subject,
+                    fmt::format("Kafka does not guarantee that acks={} records survive", workload.acks)});
+  }
+  if (!workload.idempotence || workload.acks != "all" || workload.in_flight > 5) {
+    into.push_back({{"no_duplicates", "order_kept"}, subject, "the producer is not idempotent"});
+  }
+}
+
+void waive_for_partitions(RunContext& run, std::vector<Waiver>& into) {
+  const History& history = run.checks.history();
+  for (const auto& [reason, ids] : run.atlas.waived()) {
+    std::vector<PartitionId> data;
+    std::vector<PartitionId> offsets;
+    for (const PartitionId id : ids) (history.partition(id).topic() == offsets_topic ? offsets : data).push_back(id);
+    if (!data.empty()) {
+      into.push_back(
+          {{"acknowledged_survive", "reads_stable", "no_duplicates", "order_kept", "offsets_dense", "offsets_for_times",
+            "timestamps_kept", "positions_kept", "watermarks_monotonic", "high_watermark_monotonic", "delivered_at_least_once"},
+           partition_list(history, data),
+           std::string{reason}});
+    }
+    if (!offsets.empty()) {
+      into.push_back({{"commits_kept", "generations_grow", "one_owner_a_generation", "released_before_given"},
+                      "groups stored in " + partition_list(history, offsets),
+                      std::string{reason}});
+    }
+  }
+  std::vector<PartitionId> deleted;
+  for (const PartitionId id : run.partitions) {
+    if (history.partition(id).deletable_below() > 0) deleted.push_back(id);
+  }
+  if (deleted.empty()) return;
+  into.push_back({{"acknowledged_survive", "delivered_at_least_once"},
+                  partition_list(history, deleted),
+                  "retention or DeleteRecords removed the records below the log start offset"});
+}
+
+void waive_for_servers(RunContext& run, std::vector<Waiver>& into) {
+  const auto waive = [&](const std::set<NodeId>& ids, std::vector<std::string_view> checks, std::string reason) {
+    std::vector<std::string_view> names;
+    for (const ServerPlan& server : run.plan.servers) {
+      if (ids.contains(server.id)) names.emplace_back(server.name);
+    }
+    if (!names.empty()) into.push_back({std::move(checks), fmt::format("{}", fmt::join(names, ", ")), std::move(reason)});
+  };
+  waive(run.atlas.damaged_servers(), {"replicas_equal", "log_matching", "recovers"}, "a fault corrupted the disk");
+  waive(run.atlas.forgetful_servers(), {"committed_never_truncated"}, "a power cut or wipe may shorten the local metadata log");
+  if (run.checks.metadata().destroyed()) {
+    into.push_back({{"metadata_durable", "metadata_linearizable", "identity_kept", "one_leader_an_epoch", "log_matching",
+                     "committed_never_truncated", "leader_completeness", "replayed_equally", "recovers"},
+                    "cluster",
+                    "at least half of the controllers were wiped or corrupted"});
+  }
+  Waiver ensemble{{}, "ZooKeeper ensemble", "a disk of the ensemble was wiped or corrupted"};
+  for (const auto& check : run.checks.checks()) {
+    const auto* const znode_check = dynamic_cast<const ZnodeCheck*>(check.get());
+    if (znode_check != nullptr && znode_check->destroyed()) ensemble.checks.push_back(check->name());
+  }
+  if (!ensemble.checks.empty()) into.push_back(std::move(ensemble));
+}
+
+void waive_time_bounds(RunContext& run, std::vector<Waiver>& into) {
+  const ExpectSpec& expect = run.scenario.expect;
+  const StaysAvailable& availability = run.checks.availability();
+  const Duration suspended = availability.suspended(run.now());
+  if ((expect.unavailable_max || expect.produce_latency_max) && suspended.count() > 0) {
+    into.push_back({{"stays_available"},
+                    "unavailable_max and produce_latency_max",
+                    fmt::format("too few in-sync replicas or controllers were up for {}; outage_max counts that time too",
+                                show_rounded(suspended))});
+  }
+  if (expect.controller_failover && availability.lacked_quorum()) {
+    into.push_back({{"stays_available"}, "controller_failover", "time without a majority of controllers is not counted"});
+  }
+}
+
+}  // namespace
+
+std::vector<Waiver> waivers_of(RunContext& run) {
+  std::vector<Waiver> waivers;
+  for (const WorkloadPlan& workload : run.plan.workloads) waive_for_workload(run.plan, workload, waivers);
+  waive_for_partitions(run, waivers);
+  waive_for_servers(run, waivers);
+  waive_time_bounds(run, waivers);
+  return waivers;
+}
+
+}  // namespace squall::scenarios

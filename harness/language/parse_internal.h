@@ -1,0 +1,39 @@
+// The parts of the parser, one per kind of table.
+#pragma once
+
+#include "harness/language/document.h"
+#include "harness/language/scenario.h"
+
+namespace squall::scenarios {
+
+void parse_cluster(Section section, ClusterSpec& into);
+[[nodiscard]] TopicSpec parse_topic(Section section);
+[[nodiscard]] WorkloadSpec parse_workload(Section section);
+[[nodiscard]] FaultSpec parse_fault(Section section);
+[[nodiscard]] SwarmSpec parse_swarm(Section section);
+[[nodiscard]] MigrationSpec parse_migration(Section section);
+void parse_expect(Section section, ExpectSpec& into);
+void parse_run(Section section, RunSpec& into);
+[[nodiscard]] ConfigEntries parse_config(Section& owner, std::string_view key,
+                                         std::vector<std::pair<std::string, Place>>* places);
+
+// Reports the keys of the config table `name` that the harness sets itself.
+void refuse_own_keys(Section& section, std::string_view name, const KeyPlaces& places);
+[[nodiscard]] KeyPlaces key_places(const Section& section);
+
+// parse_step.cc
+void parse_step(Section& section, FaultSpec& into);
+[[nodiscard]] std::int64_t parse_rack(Section& section);  // 0: none
+
+// parse_load.cc
+[[nodiscard]] std::int64_t mean_record_size(const Value& size);
+void parse_producer_rate(Section& section, WorkloadSpec& into);  // needs `record_size`
+void parse_partition_work(Section& section, WorkloadSpec& into);
+
+// step_references.cc: racks, brokers, partitions and times that operator steps and workloads refer to.
+void check_step_references(const Scenario& scenario, ErrorSink& errors);
+
+// What is only seen when the whole file is: names that refer to each other.
+void check_references(Scenario& scenario, ErrorSink& errors);
+
+}  // namespace squall::scenarios

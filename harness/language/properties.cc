@@ -1,0 +1,129 @@
+#include "harness/language/properties.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "broker/config/config.h"
+#include "harness/language/kafka_settings.h"
+#include "harness/language/parse.h"
+#include "harness/language/parse_internal.h"
+#include "harness/language/properties_filter.h"
+
+namespace squall::scenarios {
+namespace {
+
+// toml++ counts columns in code points, after a byte order mark.
+std::size_t byte_offset_of(std::string_view text, toml::source_position position) {
+  std::size_t at = text.starts_with("\xEF\xBB\xBF") ? 3 : 0;
+  for (std::uint32_t line = 1; line < position.line; ++line) at = text.find('\n', at) + 1;
+  for (std::uint32_t column = 1; column < position.column && at < text.size(); ++column) {
+    ++at;
+    while (at < text.size() && (static_cast<unsigned char>(text[at]) & 0xC0U) == 0x80U) ++at;
+  }
+  return at;
+}
+
+// A role's table wins for an equal key anyway. Its log.retention.hours would lose to a file's log.retention.ms.
+bool scenario_sets(const ClusterSpec& cluster, std::string_view key) {
+  const auto same = [&](const auto& entry) { return is_same_setting(entry.first, key); };
+  const auto other_unit = [&](const auto& entry) { return same(entry) && entry.first != key; };
+  return std::ranges::any_of(cluster.config, same) || std::ranges::any_of(cluster.broker_config, other_unit);
+}
+
+// Finds settings that are valid alone but not together, if one of them is from the file.
+std::optional<LanguageError> conflicting_property(const ClusterSpec& own, const FilteredProperties& filtered,
+                                                  const std::string& path) {
+  broker::ConfigValues values;
+  for (const broker::Property& property : filtered.used) values[property.key] = property.value;
+  Random random{1};
+  for (const ConfigEntries* entries : {&own.config, &own.broker_config}) {
+    for (const auto& [key, value] : *entries) values[key] = value.draw_word(random);
+  }
+  const auto parsed = broker::broker_config_from(values);
+  if (parsed && parsed->warnings.empty()) return std::nullopt;
+  std::string_view message = parsed ? parsed->warnings.front() : parsed.error();
+  if (message.contains("unknown key")) return std::nullopt;
+  if (constexpr std::string_view prefix = "override: "; message.starts_with(prefix)) message.remove_prefix(prefix.size());
+  for (const broker::Property& property : filtered.used) {
+    if (!message.contains(property.key) || values[property.key] != property.value) continue;
+    return LanguageError{path, {static_cast<std::uint32_t>(property.line), 1}, "", std::string{message}};
+  }
+  return std::nullopt;
+}
+
+struct EmbeddedText {
+  std::string text;
+  std::string note;
+};
+
+std::expected<EmbeddedText, LanguageError> embed_properties(std::string_view text, const std::string& file,
+                                                            const PropertiesReader& read) {
+  EmbeddedText result{std::string{text}, ""};
+  if (!text.contains("properties")) return result;
+  auto document = parse_toml(text, file);
+  if (!document) return std::unexpected(document.error());
+  const auto* name = (*document)["cluster"]["properties"].as_string();
+  if (name == nullptr) return result;
+  const auto reject = [&](std::string message) {
+    return std::unexpected(LanguageError{file, place_of(*name), "cluster.properties", std::move(message)});
+  };
+  if (name->get().empty() || name->get().contains('\0') || name->source().begin.line != name->source().end.line) {
+    return reject("must be a file name on one line, such as \"server.properties\"");
+  }
+  const auto source = read(name->get());
+  if (!source) return reject(source.error());
+
+  ClusterSpec own;
+  ErrorSink reported_later{file};
+  reported_later.collect([&] {
+    convert_setting_units(*document, reported_later);
+    parse_cluster(Section{*(*document)["cluster"].as_table(), "cluster", reported_later}, own);
+  });
+  const auto filtered = filter_properties(*source, [&](std::string_view key) { return scenario_sets(own, key); });
+  if (!filtered) return std::unexpected(filtered.error());
+  if (auto conflict = conflicting_property(own, *filtered, source->path)) return std::unexpected(std::move(*conflict));
+
+  std::vector<std::string> entries;
+  for (const broker::Property& property : filtered->used) {
+    entries.push_back(fmt::format(R"("{}" = "{}")", property.key, property.value));
+  }
+  const std::size_t begin = byte_offset_of(text, name->source().begin);
+  result.text.replace(begin, byte_offset_of(text, name->source().end) - begin,
+                      fmt::format("{{ {} }}", fmt::join(entries, ", ")));
+  result.note = filtered->note;
+  return result;
+}
+
+}  // namespace
+
+std::expected<LoadedScenario, LanguageError> parse_with_properties(std::string_view text, const std::string& file,
+                                                                   const std::string& name, const PropertiesReader& read) {
+  auto embedded = embed_properties(text, file, read);
+  if (!embedded) return std::unexpected(embedded.error());
+  auto scenario = parse_scenario(embedded->text, file, name);
+  if (!scenario) return std::unexpected(scenario.error());
+  return LoadedScenario{std::move(*scenario), std::move(embedded->note)};
+}
+
+void merge_properties(Section& cluster, ClusterSpec& into) {
+  const toml::node* node = cluster.node("properties");
+  if (node == nullptr) return;
+  if (!node->is_table()) {
+    return cluster.fail("properties", node->is_string() ? "only a scenario file can name a file; put the settings in `config`"
+                                                        : "must be one file name, such as \"server.properties\"");
+  }
+  ConfigEntries entries = parse_config(cluster, "properties", nullptr);
+  std::erase_if(entries, [&](const auto& entry) { return scenario_sets(into, entry.first); });
+  for (auto& entry : entries) {
+    if (is_placement_setting(entry.first)) {
+      return cluster.fail("properties", fmt::format("the simulator sets {} for each node; remove it", entry.first));
+    }
+    into.config_places.emplace_back(entry.first, place_of(*node));
+    into.config.push_back(std::move(entry));
+  }
+  std::ranges::sort(into.config, {}, &ConfigEntries::value_type::first);
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,123 @@
+#include "harness/language/properties_filter.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <map>
+
+#include "base/text.h"
+#include "broker/config/config_keys.h"
+#include "harness/language/kafka_settings.h"
+#include "harness/language/limits.h"
+#include "harness/language/typed_text.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr std::string_view rack_aware_selector = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
+
+// Java also ends a line at a lone CR, and allows an empty key, as in a ruler of '='. The broker's reader does neither.
+std::string with_java_lines(std::string_view text) {
+  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  std::string result;
+  while (!text.empty()) {
+    const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+    const std::string_view content = broker::trim(line);
+    if ((content.starts_with('=') || content.starts_with(':')) && !result.ends_with("\\\n")) result += '?';
+    result.append(line).push_back('\n');
+    text.remove_prefix(line.size());
+    if (!text.empty()) text.remove_prefix(text.starts_with("\r\n") ? 2 : 1);
+  }
+  return result;
+}
+
+// Returns an empty reason for a setting that is used.
+std::string_view reason_to_leave_out(const broker::Property& property) {
+  if (is_placement_setting(property.key)) return "node placement";
+  if (is_security_setting(property.key)) return "security";
+  if (is_topic_creation_setting(property.key))
+    return "topics come from [[topic]], where partitions and replication default to 1";
+  const broker::ConfigKey* row = broker::find_broker_config_key(property.key);
+  if (row == nullptr) return "misspelt or not modelled";
+  if (is_ignored_setting(property.key)) return "not modelled";
+  if (property.value.contains("${")) return "unresolved placeholder, set it in cluster.config";
+  const bool is_text = row->type == broker::ConfigType::string || row->type == broker::ConfigType::list;
+  return is_text && row->choices.empty() && property.value != rack_aware_selector ? "not modelled" : "";
+}
+
+// A stray line of a multi-line secret is read as a key, so only keys that look like Kafka's are named.
+std::string property_label(const broker::Property& property) {
+  const std::string& key = property.key;
+  const std::string name = key.starts_with("listener.name.") ? ascii_lower(key) : key;
+  const bool plausible = key.size() <= 100 && key.contains('.') && !property.value.empty() &&
+                         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-") == std::string::npos;
+  const bool known = key == "port" || broker::find_broker_config_key(key) != nullptr;
+  return plausible || known ? key : fmt::format("line {}", property.line);
+}
+
+std::expected<std::string, std::string> canonical_property(const broker::Property& property) {
+  const broker::ConfigKey& row = *broker::find_broker_config_key(property.key);
+  if (const auto wrong = broker::check_value(row, property.value)) {
+    std::string_view remedy = "correct it, or set it in cluster.config";
+    if (property.value.empty()) remedy = "give a value, or remove the line";
+    if (property.value.find_first_of("\"'") == 0) remedy = "remove the quotes";
+    if (property.value.contains('#')) remedy = "put the comment on its own line";
+    return std::unexpected(fmt::format("{}; {}", wrong->substr(0, wrong->find(", not '")), remedy));
+  }
+  if (row.type == broker::ConfigType::boolean) return ascii_lower(property.value);
+  if (const auto number = broker::parse_integer(property.value)) return std::to_string(*number);
+  return fmt::format("{}", fmt::join(broker::parse_list(property.value), ","));
+}
+
+std::string left_out_text(const std::map<std::string_view, std::vector<std::string>>& left_out) {
+  constexpr std::size_t listed_max = 60;
+  std::vector<std::string> groups;
+  for (const auto& [reason, keys] : left_out) {
+    const std::span listed{keys.data(), std::min(keys.size(), listed_max)};
+    const std::string more = keys.size() > listed_max ? fmt::format(" and {} more", keys.size() - listed_max) : "";
+    groups.push_back(fmt::format("{}{} ({})", fmt::join(listed, ", "), more, reason));
+  }
+  return fmt::format("{}", fmt::join(groups, "; "));
+}
+
+}  // namespace
+
+std::expected<FilteredProperties, LanguageError> filter_properties(
+    const PropertiesFile& file, const std::function<bool(std::string_view key)>& set_by_scenario) {
+  const auto reject = [&](std::size_t line, std::string key, std::string message) {
+    return std::unexpected(LanguageError{file.path, {static_cast<std::uint32_t>(line), 1}, std::move(key), std::move(message)});
+  };
+  if (file.text.size() > limits::properties_bytes) {
+    return reject(0, "", fmt::format("exceeds the limit of {}MiB; is it a server.properties?", limits::properties_bytes >> 20));
+  }
+  if (file.text.contains('\0')) return reject(0, "", "is binary or UTF-16; save it as UTF-8 or ISO 8859-1 text");
+  const auto properties = broker::parse_properties(with_java_lines(file.text));
+  if (!properties) return reject(properties.error().line, "", properties.error().message);
+  std::map<std::string_view, const broker::Property*> last;
+  for (const broker::Property& property : *properties) last[property.key] = &property;
+  if (std::ranges::none_of(last, [](const auto& entry) { return broker::find_broker_config_key(entry.first) != nullptr; })) {
+    return reject(0, "", "has no broker setting that Squall knows; is it a server.properties?");
+  }
+
+  FilteredProperties result;
+  std::map<std::string_view, std::vector<std::string>> left_out;
+  for (const auto& [key, property] : last) {
+    const bool replaced = broker::find_broker_config_key(key) != nullptr && set_by_scenario(key);
+    const std::string_view reason = replaced ? "set by the scenario" : reason_to_leave_out(*property);
+    if (!reason.empty()) {
+      left_out[reason].push_back(property_label(*property));
+      continue;
+    }
+    auto value = canonical_property(*property);
+    if (!value) return reject(property->line, property->key, value.error());
+    result.used.push_back({property->key, std::move(*value), property->line});
+  }
+  if (!left_out.empty()) {
+    result.note = fmt::format("{}: using {} of {} settings; left out: {}", printable(file.path), result.used.size(),
+                              last.size(), left_out_text(left_out));
+  }
+  return result;
+}
+
+}  // namespace squall::scenarios

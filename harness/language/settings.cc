@@ -1,0 +1,68 @@
+#include "harness/language/settings.h"
+
+#include <array>
+
+#include "base/assert.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr auto produce = WorkloadKind::produce;
+constexpr auto consume = WorkloadKind::consume;
+constexpr auto admin = WorkloadKind::admin;
+constexpr auto znodes = WorkloadKind::znodes;
+
+constexpr std::array<WorkloadSetting, 40> settings{{
+    {"clients", &WorkloadSpec::clients, produce, true},
+    {"start", &WorkloadSpec::start, produce, true},
+    {"request_timeout", &WorkloadSpec::request_timeout, produce, true},
+    {"acks", &WorkloadSpec::acks, produce},
+    {"idempotence", &WorkloadSpec::idempotence, produce},
+    {"compression", &WorkloadSpec::compression, produce},
+    {"record_size", &WorkloadSpec::record_size, produce, false, true},
+    {"keys", &WorkloadSpec::keys, produce, false, true},
+    {"partition", &WorkloadSpec::partition, produce},
+    {"batch_size", &WorkloadSpec::batch_size, produce},
+    {"linger", &WorkloadSpec::linger, produce},
+    {"in_flight", &WorkloadSpec::in_flight, produce},
+    {"headers", &WorkloadSpec::headers, produce},
+    {"delivery_timeout", &WorkloadSpec::delivery_timeout, produce},
+    {"records", &WorkloadSpec::records, produce},
+    {"from", &WorkloadSpec::from, consume},
+    {"max_wait", &WorkloadSpec::max_wait, consume},
+    {"min_bytes", &WorkloadSpec::min_bytes, consume},
+    {"max_bytes", &WorkloadSpec::max_bytes, consume},
+    {"think", &WorkloadSpec::think, consume, false, true},
+    {"rewind", &WorkloadSpec::rewind, consume, false, true},
+    {"protocol", &WorkloadSpec::protocol, consume},
+    {"assignor", &WorkloadSpec::assignor, consume},
+    {"instance_ids", &WorkloadSpec::instance_ids, consume},
+    {"commit", &WorkloadSpec::commit, consume},
+    {"commit_interval", &WorkloadSpec::commit_interval, consume},
+    {"session_timeout", &WorkloadSpec::session_timeout, consume},
+    {"heartbeat_interval", &WorkloadSpec::heartbeat_interval, consume},
+    {"max_poll_interval", &WorkloadSpec::max_poll_interval, consume},
+    {"metadata_max_age", &WorkloadSpec::metadata_max_age, consume},
+    {"poll_records", &WorkloadSpec::poll_records, consume},
+    {"work", &WorkloadSpec::work, consume, false, true},
+    {"poison", &WorkloadSpec::poison, consume},
+    {"stay", &WorkloadSpec::stay, consume, false, true},
+    {"away", &WorkloadSpec::away, consume, false, true},
+    {"topics", &WorkloadSpec::topics, admin},
+    {"paths", &WorkloadSpec::znodes, znodes},
+    {"data_size", &WorkloadSpec::data_size, znodes, false, true},
+    {"in_flight", &WorkloadSpec::znode_requests, znodes},
+    {"session_timeout", &WorkloadSpec::znode_session, znodes},
+}};
+
+}  // namespace
+
+std::span<const WorkloadSetting> workload_settings() { return settings; }
+
+Value fallback_of(const ParameterInfo& parameter) {
+  auto value = Value::parse(parameter.fallback, parameter.unit);
+  SQUALL_ASSERT(value.has_value(), "the defaults in the table of faults are valid");
+  return std::move(*value);
+}
+
+}  // namespace squall::scenarios

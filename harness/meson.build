@@ -1,0 +1,23 @@
+# The engine: everything that one run needs. It never touches the host.
+harness_sources = []
+subdir('language')
+subdir('checks')
+subdir('impact')
+subdir('faults')
+subdir('operator')
+subdir('workloads')
+subdir('targets/sim')
+subdir('runner')
+subdir('shrink')
+harness_lib = static_library('squall_harness', harness_sources,
+  implicit_include_directories: false, include_directories: root,
+  dependencies: [base, runtime, protocol, log, raft, broker, client, zookeeper, sim, tomlplusplus, xxhash])
+harness = declare_dependency(link_with: harness_lib, include_directories: root,
+  dependencies: [base, runtime, protocol, log, raft, broker, client, zookeeper, sim, tomlplusplus])
+
+# These folders use the host and reports/. commands/meson.build makes one library of them.
+command_sources = []
+subdir('host')
+subdir('sweep')
+subdir('compare')
+subdir('calibrate')

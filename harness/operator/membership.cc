@@ -1,0 +1,145 @@
+// Adds and decommissions brokers.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <tuple>
+
+#include "harness/operator/procedures.h"
+#include "harness/targets/sim/cluster.h"
+
+namespace squall::scenarios {
+namespace {
+
+using ReplicaCounts = std::map<NodeId, std::int64_t>;
+
+bool stays_in_cluster(const ServerNode* server) { return server != nullptr && server->is_current_broker() && !server->leaving; }
+
+// Prefers a live broker, then a rack that the partition does not use, then the broker with the fewest replicas of the topic.
+std::optional<NodeId> choose_replacement(const RunningStep& step, const std::vector<NodeId>& replicas, ReplicaCounts& load) {
+  std::vector<std::tuple<bool, std::int64_t, std::int64_t, NodeId>> candidates;
+  for (const ServerNode& server : step.run.servers) {
+    const NodeId id = server.plan->id;
+    if (!stays_in_cluster(&server) || std::ranges::count(replicas, id) > 0) continue;
+    const auto in_rack = std::ranges::count_if(replicas, [&](NodeId replica) {
+      const ServerNode* other = step.find_broker(replica);
+      return stays_in_cluster(other) && other->plan->rack == server.plan->rack;
+    });
+    candidates.emplace_back(!RunContext::is_up(server), in_rack, load[id], id);
+  }
+  if (candidates.empty()) return std::nullopt;
+  const NodeId chosen = std::get<NodeId>(std::ranges::min(candidates));
+  ++load[chosen];
+  return chosen;
+}
+
+StepResult plan_evacuation(const RunningStep& step, const raft::TopicImage& topic, std::span<ServerNode* const> brokers,
+                           const client::Reassignments& ongoing, ReplicaMoves& into) {
+  ReplicaCounts load;
+  for (std::size_t index = 0; index < topic.partitions.size(); ++index) {
+    for (const NodeId id : topic.partitions[index].replicas) ++load[id];
+  }
+  for (std::size_t index = 0; index < topic.partitions.size(); ++index) {
+    const raft::PartitionImage& partition = topic.partitions[index];
+    if (std::ranges::none_of(brokers, [&](const ServerNode* one) { return partition.replicas.contains(one->plan->id); }))
+      continue;
+    const client::TopicPartition name{topic.name, PartitionIndex{static_cast<std::int32_t>(index)}};
+    ReplicaMove move{.from = {partition.replicas.begin(), partition.replicas.end()}, .to = {}};
+    move.to = ongoing.contains(name) ? ongoing.at(name) : move.from;
+    for (NodeId& replica : move.to) {
+      if (stays_in_cluster(step.find_broker(replica))) continue;
+      const auto replacement = choose_replacement(step, move.to, load);
+      if (!replacement) {
+        return std::unexpected(
+            fmt::format("too few brokers would remain for the {} replicas of {}/{}", move.to.size(), topic.name, index));
+      }
+      replica = *replacement;
+    }
+    into[name] = std::move(move);
+  }
+  return {};
+}
+
+// Repeats until the brokers are empty, because a topic that is created meanwhile may be placed on them.
+StepResult evacuate(RunningStep& step, std::span<ServerNode* const> brokers, std::int64_t throttle) {
+  while (true) {
+    const client::Reassignments ongoing = ongoing_reassignments(step);
+    const RunningStep::Image image = step.image();
+    ReplicaMoves moves;
+    for (const auto& [name, topic] : image->topics) {
+      if (auto planned = plan_evacuation(step, *topic, brokers, ongoing, moves); !planned) return planned;
+    }
+    if (moves.empty()) return {};
+    std::erase_if(moves, [&](const auto& move) {
+      const StepId mover = step.shared.movers[move.first];
+      return mover != step.id && step.shared.running.contains(mover);
+    });
+    if (!moves.empty()) {
+      step.note("moving replicas of " + moved_partitions_text(moves));
+      if (auto moved = move_replicas(step, moves, throttle); !moved) return moved;
+    }
+    step.wait("another step's reassignment");
+  }
+}
+
+StepResult stop_and_unregister(RunningStep& step, ServerNode& server) {
+  const NodeId id = server.plan->id;
+  step.note(server.plan->name + " has no replicas left and stops");
+  server.absent = true;
+  while (server.node->state() == sim::NodeState::running) {
+    if (server.serving) server.node->request_stop();
+    step.wait(server.plan->name + " to stop");
+  }
+  // In ZooKeeper mode the registration ends with the broker's session.
+  while (step.image()->brokers.contains(id)) {
+    if (!step.run.znodes_decide) {
+      const auto outcome =
+          step.request("UnregisterBroker", [&](Instant deadline) { return step.admin.unregister_broker(id, deadline); });
+      if (!outcome.done() && outcome.code != protocol::ErrorCode::broker_id_not_registered)
+        return std::unexpected(error_text(outcome));
+    }
+    step.wait(server.plan->name + " to be unregistered");
+  }
+  return {};
+}
+
+}  // namespace
+
+StepResult run_add_broker(RunningStep& step) {
+  RunContext& run = step.run;
+  const std::span<const FaultSpec> earlier{std::as_const(run.plan.faults).data(), &step.spec};
+  const auto index =
+      static_cast<std::size_t>(run.plan.broker_count() + std::ranges::count(earlier, FaultKind::add_broker, &FaultSpec::kind));
+  const ServerPlan& broker = run.plan.servers[index];
+  step.begin("add " + broker.name + (broker.rack > 0 ? " in " + rack_name(broker.rack) : ""), broker.name);
+  start_server(run, index);
+  const ServerNode& server = run.servers[index];
+  step.wait_until(broker.name + " to register",
+                  [&] { return server.absent || (server.serving && step.image()->is_active(broker.id)); });
+  return {};
+}
+
+StepResult run_remove_broker(RunningStep& step, std::span<sim::Node* const> targets, std::int64_t throttle) {
+  std::vector<ServerNode*> brokers;
+  std::vector<std::string> names;
+  for (const sim::Node* node : targets) {
+    ServerNode* server = server_at(step.run, *node);
+    if (!stays_in_cluster(server)) continue;
+    if (server->plan->is_controller) return std::unexpected(node->name() + " is also a controller");
+    brokers.push_back(server);
+    names.push_back(node->name());
+  }
+  if (brokers.empty()) return std::unexpected("`node` matches no broker that can be removed");
+  step.begin(fmt::format("remove {}", fmt::join(names, ", ")), names.front());
+  for (ServerNode* server : brokers) server->leaving = true;
+  if (auto emptied = evacuate(step, brokers, throttle); !emptied) {
+    for (ServerNode* server : brokers) server->leaving = false;
+    return emptied;
+  }
+  for (ServerNode* server : brokers) {
+    if (auto gone = stop_and_unregister(step, *server); !gone) return gone;
+  }
+  return evacuate(step, brokers, throttle);  // topics that were created during the shutdown
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,10 @@
+harness_sources += files(
+  'alter_config.cc',
+  'membership.cc',
+  'migration_operator.cc',
+  'operator_steps.cc',
+  'reassign.cc',
+  'rolling_restart.cc',
+  'running_step.cc',
+  'settings_tracker.cc',
+)

@@ -1,0 +1,124 @@
+#include "harness/operator/migration_operator.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "harness/targets/sim/cluster.h"
+#include "harness/workloads/workloads.h"
+#include "runtime/deadline.h"
+#include "runtime/events.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr Duration between_looks = std::chrono::milliseconds{100};
+
+std::string_view mode_text(MetadataMode mode) {
+  switch (mode) {
+    case MetadataMode::znodes: return "in ZooKeeper mode, for good";
+    case MetadataMode::migrating: return "on the way to the quorum";
+    case MetadataMode::quorum: return "without the ensemble";
+  }
+  return "";
+}
+
+}  // namespace
+
+void MigrationOperator::start() {
+  run_.control->spawn("operator", [this] {
+    runtime::sleep_for(run_.control->world(), plan_.at);
+    if (!move()) go_back();
+    begin(turned_back_ ? "the migration is undone" : "the migration is over");
+    ended_ = true;
+  });
+}
+
+void MigrationOperator::event(const sim::ProductEvent& event) {
+  if (event.name != runtime::EventName::controller_phase) return;
+  if (event.text("phase") == "claimed") run_.znodes_decide = false;
+  if (event.text("phase") == "mirrored") mirrored_ = true;
+}
+
+bool MigrationOperator::move() {
+  begin("the controllers start");
+  for (std::size_t index = 0; index < run_.servers.size(); ++index) {
+    if (run_.servers[index].plan->is_controller) start_server(run_, index);
+  }
+  if (!restart_all_in(MetadataMode::migrating, false)) return false;
+  begin("the quorum takes over");
+  if (!wait_until([this] { return mirrored_; })) return false;
+  if (!restart_all_in(MetadataMode::quorum, false)) return false;
+  if (plan_.back_at) return wait_until([] { return false; });
+  return restart_all_in(MetadataMode::quorum, true);
+}
+
+void MigrationOperator::go_back() {
+  turned_back_ = true;
+  begin("the operator turns back");
+  for (ServerNode& server : run_.servers) {
+    const bool has_joined = server.plan->is_broker && server.mode == MetadataMode::quorum;
+    if (has_joined) static_cast<void>(restart_in(server, MetadataMode::migrating));
+  }
+  stop_controllers();
+  begin("/controller and /migration are deleted");
+  remove_znodes(run_, run_.control->world(), {"/controller", "/migration"});
+  run_.znodes_decide = true;
+  static_cast<void>(restart_all_in(MetadataMode::znodes, false));
+}
+
+void MigrationOperator::stop_controllers() {
+  begin("the controllers are stopped");
+  for (ServerNode& server : run_.servers) {
+    if (!server.plan->is_controller) continue;
+    server.absent = true;
+    server.node->request_stop();
+  }
+  static_cast<void>(wait_until([this] {
+    return std::ranges::none_of(run_.servers, [](const ServerNode& server) {
+      return server.absent && server.node->state() == sim::NodeState::running;
+    });
+  }));
+}
+
+void MigrationOperator::begin(std::string step) {
+  step_ = std::move(step);
+  run_.timeline.add(run_.now(), EntryKind::phase, step_);
+}
+
+bool MigrationOperator::wait_until(const std::function<bool()>& holds) {
+  const auto turns_back = [this] { return !turned_back_ && plan_.back_at && run_.now() >= run_.begun + *plan_.back_at; };
+  while (!turns_back()) {
+    if (holds()) return true;
+    runtime::sleep_for(run_.control->world(), between_looks);
+  }
+  return false;
+}
+
+bool MigrationOperator::restart_all_in(MetadataMode mode, bool controllers) {
+  return std::ranges::all_of(
+      run_.servers, [&](ServerNode& server) { return server.plan->is_controller != controllers || restart_in(server, mode); });
+}
+
+// A server that is down starts with its new properties when it comes back.
+bool MigrationOperator::restart_in(ServerNode& server, MetadataMode mode) {
+  begin(fmt::format("{} is started again, {}", server.node->name(), mode_text(mode)));
+  server.mode = mode;
+  server.config = std::make_shared<const broker::BrokerConfig>(*configure_server(run_.scenario, run_.plan, *server.plan, mode));
+  return wait_until([&] {
+    if (server.runs_in == mode) return server.serving && is_in_sync(server);
+    if (server.serving) server.node->request_stop();  // the supervisor starts it again
+    return false;
+  });
+}
+
+bool MigrationOperator::is_in_sync(const ServerNode& server) const {
+  return std::ranges::all_of(run_.partitions, [&](PartitionId id) {
+    const PartitionHistory& history = run_.checks.history().partition(id);
+    const auto known = run_.view->partition(history.topic(), history.partition());
+    const auto has = [&](const std::vector<NodeId>& nodes) { return std::ranges::find(nodes, server.plan->id) != nodes.end(); };
+    return known && (!has(known->replicas) || has(known->in_sync));
+  });
+}
+
+}  // namespace squall::scenarios

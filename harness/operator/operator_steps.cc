@@ -1,0 +1,64 @@
+#include "harness/operator/operator_steps.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "harness/operator/procedures.h"
+#include "harness/targets/sim/cluster.h"
+
+namespace squall::scenarios {
+namespace {
+
+StepResult run_procedure(RunningStep& step, const std::vector<sim::Node*>& targets, Random& random) {
+  switch (step.spec.kind) {
+    case FaultKind::add_broker: return run_add_broker(step);
+    case FaultKind::remove_broker: return run_remove_broker(step, targets, step.spec.value("throttle").draw(random));
+    case FaultKind::reassign: return run_reassign(step, step.spec.value("throttle").draw(random));
+    case FaultKind::alter_config: return run_alter_config(step);
+    default: return run_rolling_restart(step, targets, random);
+  }
+}
+
+}  // namespace
+
+OperatorSteps::OperatorSteps(RunContext& run) : run_{run}, state_{std::make_shared<OperatorState>()} {}
+
+void OperatorSteps::start(const FaultSpec& spec, std::vector<sim::Node*> targets, Random& random,
+                          std::function<void()> on_done) {
+  accounted_.insert(spec.name);
+  std::erase_if(targets, [this](const sim::Node* node) { return client_at(run_, *node) != nullptr; });
+  const StepId id = ++state_->last_id;
+  state_->running[id] = {spec.name, "its start"};
+  run_.control->spawn("operator",
+                      [this, &spec, &random, id, state = state_, targets = std::move(targets), on_done = std::move(on_done)] {
+                        RunningStep step{run_, *state, spec, id};
+                        const StepResult result = run_procedure(step, targets, random);
+                        step.end(result);
+                        state->running.erase(id);
+                        if (result) return on_done();
+                        problems_.push_back(fmt::format("step \"{}\" was rejected: {}", spec.name, result.error()));
+                      });
+}
+
+bool OperatorSteps::idle() const { return state_->running.empty(); }
+
+Duration OperatorSteps::time_limit() const { return std::max<Duration>(run_.scenario.run.heal, std::chrono::minutes{2}); }
+
+std::vector<std::string> OperatorSteps::conclude() {
+  for (const auto& [id, step] : state_->running) {
+    run_.checks.report(
+        {"steps_finish",
+         fmt::format("step \"{}\" is still waiting for {}, {} after the heal; if it needs longer, raise run.heal", step.name,
+                     step.awaited, show(time_limit())),
+         run_.now()});
+  }
+  for (const FaultSpec& fault : run_.plan.faults) {
+    if (!is_operator_step(fault.kind) || !accounted_.insert(fault.name).second) continue;
+    problems_.push_back(fmt::format("step \"{}\" never started: its trigger did not fire within run.duration", fault.name));
+  }
+  return std::exchange(problems_, {});
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,36 @@
+// Runs the operator steps of a scenario, each in a fiber of the control node, and accounts for how each one ended.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "harness/runner/context.h"
+
+namespace squall::scenarios {
+
+struct OperatorState;
+
+class OperatorSteps {
+ public:
+  explicit OperatorSteps(RunContext& run);
+
+  // `targets` are the nodes that the step's selector named. `on_done` is called only if the step succeeds.
+  void start(const FaultSpec& spec, std::vector<sim::Node*> targets, Random& random, std::function<void()> on_done);
+  [[nodiscard]] bool idle() const;
+  // The time that running steps get after the heal.
+  [[nodiscard]] Duration time_limit() const;
+  // Reports each unfinished step as a violation. Returns one line for each step that was rejected or never started and that no
+  // earlier call returned; these make the run inconclusive.
+  [[nodiscard]] std::vector<std::string> conclude();
+
+ private:
+  RunContext& run_;
+  std::shared_ptr<OperatorState> state_;  // shared with the fibers, which are unwound after this object is destroyed
+  std::set<std::string> accounted_;       // the names of steps that started, or were reported as never started
+  std::vector<std::string> problems_;
+};
+
+}  // namespace squall::scenarios

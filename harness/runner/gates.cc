@@ -1,0 +1,37 @@
+#include "harness/runner/gates.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace squall::scenarios {
+
+std::vector<std::string> gates_closed_by(const RunResult& result, const ExpectSpec& expect, const Plan& plan) {
+  const auto has = [&](WorkloadKind kind) {
+    return std::ranges::any_of(plan.workloads, [&](const auto& one) { return one.kind == kind; });
+  };
+  std::vector<std::string> closed = closed_gates({.acked_min = has(WorkloadKind::produce) ? expect.acked_min : 0,
+                                                  .read_min = has(WorkloadKind::consume) ? expect.read_min : 0,
+                                                  .faults_min = expect.faults_min >= 0 ? expect.faults_min
+                                                                : plan.faults.empty()  ? 0
+                                                                                       : 1,
+                                                  .operations_min = has(WorkloadKind::admin) || has(WorkloadKind::znodes)
+                                                                        ? std::max<std::int64_t>(1, expect.operations_min)
+                                                                        : expect.operations_min},
+                                                 result.tally, result.faults_that_hit);
+  if (plan.workloads.empty()) closed.emplace_back("it has no workload");
+  const auto gate = [&](const std::optional<Value>& wanted, Duration had, std::string_view what) {
+    if (!wanted || had >= Duration{wanted->least()}) return;
+    closed.push_back(fmt::format("{} was {}, and more than {} is expected", what, show_quantity(had.count(), Unit::duration),
+                                 show_quantity(wanted->least(), Unit::duration)));
+  };
+  gate(expect.produce_latency_min, result.latencies.longest, "the longest time to an acknowledgement");
+  gate(expect.unavailable_min, result.longest_gap, "the longest time without an acknowledgement");
+  if (result.impact.records_expired < expect.impact.expired_min) {
+    closed.push_back(fmt::format("retention removed {} records unread, but expired_min is {}", result.impact.records_expired,
+                                 expect.impact.expired_min));
+  }
+  return closed;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,230 @@
+#include "harness/runner/group_watch.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "client/group_consumer.h"
+#include "harness/targets/sim/cluster.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr Duration lag_step = std::chrono::seconds{1};
+// A group waits for its first members (group.initial.rebalance.delay.ms), and finds its coordinator.
+constexpr Duration rest_grace = std::chrono::seconds{15};
+
+}  // namespace
+
+bool GroupWatch::has_groups() const { return !groups_.empty(); }
+
+void GroupWatch::start() {
+  for (const WorkloadPlan& workload : run_.plan.workloads) {
+    if (!workload.group) continue;
+    auto group = std::ranges::find(groups_, workload.group->name, [](const Group& one) { return one.measures.name; });
+    if (group == groups_.end()) {
+      groups_.emplace_back();
+      group = groups_.end() - 1;
+      group->measures.name = workload.group->name;
+    }
+    std::string& protocol = group->measures.protocol;
+    if (!protocol.contains(workload.group->protocol)) protocol += (protocol.empty() ? "" : "+") + workload.group->protocol;
+    const auto topic = std::ranges::find(run_.plan.topics, workload.topic, &TopicPlan::name);
+    if (std::ranges::find(group->topics, &*topic) != group->topics.end()) continue;
+    group->topics.push_back(&*topic);
+    for (std::int32_t index = 0; index < topic->partitions; ++index) {
+      group->partitions.push_back({.id = run_.checks.history().partition_id(topic->name, index), .ends = {}});
+    }
+  }
+}
+
+std::size_t GroupWatch::partitions_of(const Group& group) const {
+  const std::vector<std::size_t> clients = clients_of(group);
+  const auto image = newest_image(run_);
+  std::size_t count = 0;
+  for (const TopicPlan* topic : group.topics) {
+    const auto reads_it = [&](std::size_t at) {
+      const ClientNode& client = *run_.clients[at];
+      return !client.finished && run_.plan.workloads[client.workload].topic == topic->name;
+    };
+    if (std::ranges::none_of(clients, reads_it)) continue;
+    const auto now = image == nullptr ? nullptr : image->find(topic->name);
+    count += now == nullptr ? static_cast<std::size_t>(topic->partitions) : now->partitions.size();
+  }
+  return count;
+}
+
+std::vector<std::size_t> GroupWatch::clients_of(const Group& group) const {
+  std::vector<std::size_t> list;
+  for (std::size_t at = 0; at < run_.clients.size(); ++at) {
+    const WorkloadPlan& workload = run_.plan.workloads[run_.clients[at]->workload];
+    if (workload.group && workload.group->name == group.measures.name) list.push_back(at);
+  }
+  return list;
+}
+
+std::optional<std::string> GroupWatch::unrest(const Group& group) const {
+  std::size_t owned = 0;
+  std::int32_t generation = -1;
+  for (const std::size_t at : clients_of(group)) {
+    const ClientNode& client = *run_.clients[at];
+    const std::string& name = client.node->name();
+    if (client.finished) continue;
+    if (client.member == nullptr) return name + " is no member";
+    if (!client.member->is_settled()) return name + " has no share of generation " + fmt::to_string(generation + 1);
+    const std::int32_t its = client.member->membership().generation;
+    if (generation >= 0 && generation != its) return fmt::format("{} is in generation {}, others in {}", name, its, generation);
+    generation = its;
+    owned += client.member->assignment().size();
+  }
+  const std::size_t partitions = partitions_of(group);
+  if (generation < 0 || owned == partitions) return std::nullopt;
+  return fmt::format("{} of {} partitions have an owner", owned, partitions);
+}
+
+// ---- what it costs ----
+
+void GroupWatch::sample() {
+  const Duration passed = last_ ? run_.now() - *last_ : Duration{};
+  last_ = run_.now();
+  if (healed_ || passed.count() == 0) return;
+  for (Group& group : groups_) measure(group, passed);
+  if (run_.now() < last_lag_ + lag_step) return;
+  last_lag_ = run_.now();
+  for (Group& group : groups_) measure_lag(group);
+}
+
+void GroupWatch::measure(Group& group, Duration passed) {
+  const std::vector<std::size_t> clients = clients_of(group);
+  std::size_t owned = 0;
+  bool came = group.measures.watched.count() > 0;
+  bool rests = true;
+  std::int32_t generation = -1;
+  for (const std::size_t at : clients) {
+    const client::GroupConsumer* const member = run_.clients[at]->member;
+    if (member == nullptr || run_.clients[at]->node->state() != sim::NodeState::running) continue;
+    came = true;
+    owned += member->assignment().size();
+    const std::int32_t its = member->membership().generation;
+    rests = rests && member->is_settled() && (generation < 0 || generation == its);
+    generation = its;
+  }
+  if (!came) return;
+  group.measures.watched += passed;
+  if (!rests) group.measures.rebalancing += passed;
+  group.unowned_ns +=
+      passed.count() * static_cast<std::int64_t>(group.partitions.size() - std::min(owned, group.partitions.size()));
+}
+
+void GroupWatch::measure_lag(Group& group) {
+  const DeliveredAtLeastOnce& delivered = *run_.checks.groups().delivered;
+  for (Waiting& one : group.partitions) {
+    const std::int64_t end = run_.checks.history().partition(one.id).end();
+    const std::int64_t frontier = delivered.frontier(group.measures.name, one.id);
+    one.ends.emplace_back(run_.now(), end);
+    while (!one.ends.empty() && one.ends.front().second <= frontier) one.ends.pop_front();
+    group.measures.lag_records = std::max(group.measures.lag_records, end - frontier);
+    if (!one.ends.empty()) group.measures.lag_time = std::max(group.measures.lag_time, run_.now() - one.ends.front().first);
+  }
+}
+
+// ---- after the heal ----
+
+void GroupWatch::healed() {
+  healed_ = true;
+  const bool widened = std::ranges::any_of(run_.plan.workloads, [](const WorkloadPlan& one) {
+    return std::ranges::find(one.operations, AdminOperation::widen_topic) != one.operations.end();
+  });
+  const bool power_fails = std::ranges::any_of(run_.plan.faults, [](const FaultSpec& one) {
+    return one.kind == FaultKind::power_cut || one.kind == FaultKind::wipe || one.kind == FaultKind::replace_voter;
+  });
+  Duration bound{};
+  for (const WorkloadPlan& workload : run_.plan.workloads) {
+    if (!workload.group) continue;
+    // The leader hears of a wider topic when it looks again. Where the coordinator assigns, a partition changes hands in three
+    // heartbeats: one finds the group changed, one its old owner, one the new.
+    const bool assigned_by_coordinator = workload.group->protocol == "consumer";
+    const Duration news = assigned_by_coordinator ? 3 * workload.group->heartbeat_interval
+                          : widened               ? workload.group->metadata_max_age
+                                                  : Duration{};
+    // A machine without power does not say so: who waits there for the others to join does it for as long as that may take.
+    const Duration unheard = power_fails && !assigned_by_coordinator ? workload.group->max_poll_interval : Duration{};
+    bound = std::max(bound, workload.group->session_timeout + 2 * workload.request_timeout + rest_grace + news + unheard);
+  }
+  const auto& expected = run_.scenario.expect.groups_settle_after_heal;
+  settle_by_ = run_.now() + (expected ? Duration{expected->least()} : bound);
+}
+
+bool GroupWatch::settled() const {
+  return std::ranges::none_of(groups_, [this](const Group& group) { return unrest(group).has_value(); });
+}
+
+void GroupWatch::judge_rest() {
+  for (const Group& group : groups_) {
+    if (const auto why = unrest(group)) {
+      run_.checks.groups().settle->out_of_time(group.measures.name, *why, run_.now());
+    } else {
+      run_.checks.groups().settle->settled();
+    }
+  }
+}
+
+bool GroupWatch::processes_all(const Group& group, const Waiting& one) const {
+  bool to_the_end = false;
+  for (const WorkloadPlan& workload : run_.plan.workloads) {
+    if (!workload.group || workload.group->name != group.measures.name) continue;
+    if (workload.topic != run_.checks.history().partition(one.id).topic()) continue;
+    if (!workload.from_earliest) return false;
+    to_the_end |= !workload.stop;
+  }
+  return to_the_end;
+}
+
+bool GroupWatch::is_drained(const Group& group) const {
+  return std::ranges::all_of(group.partitions, [&](const Waiting& one) {
+    const PartitionHistory& partition = run_.checks.history().partition(one.id);
+    return !processes_all(group, one) || partition.excused_from() != INT64_MAX ||
+           run_.checks.groups().delivered->frontier(group.measures.name, one.id) >= partition.end();
+  });
+}
+
+bool GroupWatch::drained() {
+  bool all = true;
+  for (Group& group : groups_) {
+    const bool done = is_drained(group);
+    if (done && group.measures.drain.count() == 0) group.measures.drain = run_.now() - ended_at_;
+    all = all && done;
+  }
+  return all;
+}
+
+void GroupWatch::judge_end() {
+  for (const Group& group : groups_) {
+    for (const Waiting& one : group.partitions) {
+      if (!processes_all(group, one)) continue;
+      run_.checks.groups().delivered->ended(run_.checks.history(), group.measures.name, one.id, run_.now());
+    }
+  }
+}
+
+std::int64_t GroupWatch::restless() const {
+  return std::ranges::count_if(groups_, [this](const Group& group) { return unrest(group).has_value(); });
+}
+
+std::vector<GroupMeasures> GroupWatch::measures() const {
+  std::vector<GroupMeasures> list;
+  for (const Group& group : groups_) {
+    GroupMeasures& one = list.emplace_back(group.measures);
+    one.generations = run_.checks.groups().generations->generations(one.name);
+    one.repeated = run_.checks.groups().delivered->repeated(one.name);
+    one.unowned = Duration{group.unowned_ns / std::max<std::int64_t>(1, static_cast<std::int64_t>(group.partitions.size()))};
+    const std::vector<std::size_t> clients = clients_of(group);
+    for (const std::size_t at : clients) {
+      one.stopped_mean += run_.clients[at]->stopped / static_cast<std::int64_t>(clients.size());
+      one.stopped_longest = std::max(one.stopped_longest, run_.clients[at]->stopped_longest);
+    }
+  }
+  return list;
+}
+
+}  // namespace squall::scenarios

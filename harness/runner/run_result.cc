@@ -1,0 +1,49 @@
+#include "harness/runner/run_result.h"
+
+#include "base/reached.h"
+#include "harness/faults/struck.h"
+#include "harness/impact/explain.h"
+#include "harness/impact/meter.h"
+#include "harness/runner/context.h"
+#include "runtime/events.h"
+
+namespace squall::scenarios {
+
+RunResult collect_result(RunContext& run, std::optional<std::size_t> own_faults) {
+  RunResult result;
+  const CheckSet& checks = run.checks;
+  result.seed = run.seed;
+  result.trace = sim::to_string(run.simulation.trace_hash());
+  result.virtual_time = run.now().time_since_epoch();
+  result.events = run.simulation.steps();
+  result.crossings = run.simulation.trace().count();
+  result.findings = checks.findings();
+  result.tally = checks.tally();
+  result.faults = run.simulation.ledger().entries();
+  if (own_faults) result.faults.resize(*own_faults);
+  name_struck(result.faults, run.plan);
+  result.faults_that_hit = static_cast<std::size_t>(
+      std::ranges::count_if(result.faults, [](const sim::FaultEntry& one) { return one.effects > 0; }));
+  result.timeline = run.timeline.entries();
+  result.traced = run.timeline.traced();
+  for (const auto& [name, count] : run.timeline.counts()) {
+    result.event_counts.emplace_back(std::string{runtime::to_string(name)}, count);
+  }
+  for (const ReachedPoint* point : reached_points()) result.reached.emplace_back(point->name(), point->times());
+  for (std::size_t node = 0; node < run.simulation.node_count(); ++node) {
+    result.nodes.push_back(run.simulation.node(node).name());
+  }
+  for (const auto& check : checks.checks()) {
+    result.checks.push_back(
+        {std::string{check->name()}, std::string{check->property()}, check->compared(), check->violations()});
+  }
+  result.latencies = run.checks.availability().latencies();
+  result.longest_failover = run.checks.availability().longest_failover();
+  result.longest_gap = run.checks.availability().longest_gap();
+  result.available_after_heal = run.checks.availability().available_after();
+  result.impact = run.impact->finish();
+  result.explanations = explain(result.impact, result.findings, run.impact->journal(), result.timeline, result.faults);
+  return result;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,112 @@
+// One run of a scenario with one seed: the virtual cluster, its clients, its faults, its checks, its verdict.
+//
+// Phases: the cluster comes up and the topics are made; the workloads run under faults for `run.duration` (safety); all that
+// can be healed is healed, and every partition must work again (liveness); the workloads end; everything is read once more from
+// log start to log end; all processes stop. A finding ends the run at once.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "harness/checks/check_set.h"
+#include "harness/faults/firing.h"
+#include "harness/impact/impact.h"
+#include "harness/language/scenario.h"
+#include "harness/runner/group_measures.h"
+#include "harness/runner/run_id.h"
+#include "harness/runner/series.h"
+#include "harness/runner/timeline.h"
+#include "harness/targets/sim/message_log.h"
+#include "harness/targets/sim/node_states.h"
+#include "runtime/event_fields.h"
+#include "sim/simulation.h"
+
+namespace squall::scenarios {
+
+struct Progress {
+  std::string_view phase;
+  Instant at;
+  Instant until;  // when the phase ends at the latest
+  const Tally& tally;
+};
+
+struct RunResult;
+
+struct RunOptions {
+  std::uint64_t seed = 1;
+  std::vector<Branch> branches;                   // in their order
+  bool keep_events = false;                       // for a trace file
+  std::optional<Duration> until;                  // stop there; may be set while the run goes on
+  std::optional<runtime::EventName> break_on;     // stop at such an event,
+  std::uint64_t break_count = 1;                  // at the how-manieth
+  std::function<void(const Progress&)> progress;  // about every 100 virtual milliseconds
+  std::function<void(sim::Simulation&)> ready;    // the simulation is there: to watch its trace, or to report a failed assert
+  std::function<void(const sim::ProductEvent&)> on_event;
+  std::function<void(const Firing&)> on_fault;             // one that struck something
+  std::function<void(sim::Simulation&)> after_final_read;  // the servers still run
+  OnReached on_reached;                                    // may be empty
+  // The process ends after this run: the cluster is not taken apart, and nothing is told of how its nodes stand.
+  bool ends_process = false;
+  // Is given what ends the run from within, for an assert that failed: the result so far, and in it a finding of
+  // `nothing_asserts`.
+  std::function<void(std::function<RunResult(const std::string& what)>)> on_assert;
+};
+
+enum class Verdict : std::uint8_t {
+  held,         // all checks held, and the run did enough to mean it
+  failed,       // a check found its property broken
+  did_nothing,  // a gate is closed: the run proves nothing
+  interrupted,  // by `until` or `break_on`, before its end
+};
+[[nodiscard]] std::string_view to_string(Verdict verdict);
+
+struct CheckResult {
+  std::string name;
+  std::string property;
+  std::uint64_t compared = 0;
+  std::uint64_t violations = 0;
+};
+
+struct RunResult {
+  Verdict verdict = Verdict::held;
+  bool broke_on_event = false;  // `break_on` happened
+  std::string id;
+  std::uint64_t seed = 0;
+  std::string trace;  // the hash, as text
+  Duration virtual_time{};
+  std::uint64_t events = 0;     // steps of the simulation
+  std::uint64_t crossings = 0;  // records of the trace
+  std::vector<Finding> findings;
+  std::vector<std::string> gates;  // those that are closed
+  std::vector<CheckResult> checks;
+  Tally tally;
+  std::vector<sim::FaultEntry> faults;  // the ledger, with what each struck
+  std::uint64_t faults_that_hit = 0;
+  std::vector<TimelineEntry> timeline;
+  std::vector<std::pair<std::string, std::uint64_t>> event_counts;
+  std::vector<std::pair<std::string, std::uint64_t>> reached;  // all points, and how often; 0: not at all
+  std::vector<TracedEvent> traced;
+  std::vector<std::string> nodes;  // names by index
+  // Unless it held: what came before the end, and how things stood there.
+  std::vector<std::string> last_events;
+  std::vector<Message> last_messages;
+  std::vector<NodeState> states;
+  Latencies latencies;
+  Histogram without_leader;  // of partitions, from the beginning of the workloads to their end, seen every 100 ms
+  SeriesSet series;          // in the same time
+  Duration longest_gap{};
+  Duration longest_failover{};  // without an active controller, seen every 100 ms
+  Duration available_after_heal{};
+  std::vector<GroupMeasures> groups;
+  Impact impact;
+  std::vector<Explanation> explanations;
+};
+
+// The error is of the scenario: what it says that only the broker can judge, such as an unknown property.
+[[nodiscard]] std::expected<RunResult, LanguageError> run_scenario(const Scenario& scenario, const RunOptions& options);
+
+}  // namespace squall::scenarios

@@ -1,0 +1,31 @@
+#include "harness/sweep/fault_ledger.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "harness/language/vocabulary.h"
+
+namespace squall::tools {
+
+FaultLedger ledger_of(reports::Database& results, const std::vector<SweepScenario>& scenarios) {
+  FaultLedger ledger;
+  for (reports::StruckRow& row : results.struck()) {
+    ledger.struck.push_back({std::move(row.fault), std::move(row.what), row.injected, row.changed, row.effects});
+  }
+  std::set<scenarios::FaultKind> asked;
+  for (const SweepScenario& one : scenarios) {
+    for (const scenarios::FaultSpec& fault : one.scenario.faults) asked.insert(fault.kind);
+    if (!one.scenario.swarm) continue;
+    for (const scenarios::FaultKind kind : one.scenario.swarm->kinds) asked.insert(kind);
+  }
+  ledger.kinds = asked.size();
+  for (const scenarios::FaultKind kind : asked) {
+    const std::string_view name = scenarios::fault_info(kind).name;
+    const auto changed = [&](const scenarios::StruckKind& row) { return row.fault == name && row.changed > 0; };
+    if (std::ranges::none_of(ledger.struck, changed)) ledger.never.emplace_back(name);
+  }
+  return ledger;
+}
+
+}  // namespace squall::tools

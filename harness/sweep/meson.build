@@ -1,0 +1,12 @@
+command_sources += files(
+  'explorer.cc',
+  'fault_ledger.cc',
+  'sweep.cc',
+  'sweep_findings.cc',
+  'sweep_jobs.cc',
+  'sweep_json.cc',
+  'sweep_junit.cc',
+  'sweep_report.cc',
+  'sweep_results.cc',
+  'sweep_variants.cc',
+)

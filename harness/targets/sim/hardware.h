@@ -1,0 +1,11 @@
+// What the machines of a scenario cost: its hardware profile, with the single prices that it sets.
+#pragma once
+
+#include "harness/language/scenario.h"
+#include "sim/profile.h"
+
+namespace squall::scenarios {
+
+[[nodiscard]] sim::HardwareProfile hardware_of(const ClusterSpec& cluster);
+
+}  // namespace squall::scenarios

@@ -1,0 +1,302 @@
+// A client that is a member of a consumer group: it polls, works on what it got, commits, and may come and go. What it is
+// given, lets go, processes and commits is told to the checks.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "client/group_consumer.h"
+#include "harness/impact/meter.h"
+#include "harness/workloads/reader.h"
+#include "harness/workloads/workloads.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr Duration member_polls_for = std::chrono::milliseconds{500};
+constexpr Duration rest_after_error = std::chrono::milliseconds{100};
+constexpr int poison_deaths = 3;  // then somebody looks into it, and the record is skipped
+
+class GroupClient final : public client::RebalanceListener {
+ public:
+  GroupClient(RunContext& run, ClientNode& node, runtime::World& world)
+      : run_{run},
+        node_{node},
+        world_{world},
+        plan_{run.plan.workloads[node.workload]},
+        group_{*plan_.group},
+        checks_{run.checks.groups()},
+        random_{world.fork_random("workload")} {}
+  ~GroupClient() { leave(); }
+  GroupClient(const GroupClient&) = delete;
+  GroupClient& operator=(const GroupClient&) = delete;
+
+  void run() {
+    while (!run_.stopping && run_.now() < run_.begun + plan_.start) world_.sleep_until(world_.now() + member_polls_for);
+    while (goes_on()) {
+      stay();
+      const Instant back = world_.now() + group_.away.draw_duration(random_);
+      while (goes_on() && !run_.healed && world_.now() < back) {
+        world_.sleep_until(std::min(back, world_.now() + member_polls_for));
+      }
+    }
+  }
+
+  // ---- what the group says ----
+
+  void on_given(std::int32_t generation, std::span<const client::TopicPartition>) override {
+    const std::vector<PartitionId> owned = ids(consumer_->assignment());
+    const std::string& member_id = consumer_->membership().member_id;
+    if (std::exchange(member_id_, member_id) != member_id) checks_.released->joined_anew(group_.name, name_);
+    checks_.generations->given(group_.name, name_, generation, run_.now());
+    checks_.one_owner->given(run_.checks.history(), group_.name, name_, generation, owned, run_.now());
+    checks_.released->given(run_.checks.history(), group_.name, name_, generation, owned, run_.now());
+  }
+  void on_assigned(std::int32_t, std::span<const client::TopicPartition> partitions) override {
+    for (const client::TopicPartition& one : partitions) reader_->watch(one, id(one));
+    placed_ = run_.now();
+    if (consumer_->assignment().empty() || !stopped_since_) return;
+    const Duration stopped = run_.now() - *std::exchange(stopped_since_, std::nullopt);
+    node_.stopped += stopped;
+    node_.stopped_longest = std::max(node_.stopped_longest, stopped);
+  }
+  void on_revoked(std::span<const client::TopicPartition> partitions) override {
+    // A cooperative member hears of its generation once more before it joins again.
+    if (let_go(partitions) && group_.protocol != "cooperative") checks_.generations->asks(group_.name, name_);
+  }
+  void on_lost(std::span<const client::TopicPartition> partitions) override {
+    // A rebalance goes on without a static member that does not come in time, but does not throw it out: it keeps its id.
+    if (group_.static_members) checks_.released->joined_anew(group_.name, name_);
+    if (let_go(partitions)) checks_.generations->asks(group_.name, name_);
+  }
+
+  void on_committed_found(const client::GroupOffset& found, Instant asked) override {
+    checks_.commits->found(run_.checks.history(), {.group = group_.name,
+                                                   .partition = id(found.partition),
+                                                   .generation = consumer_->membership().generation,
+                                                   .offset = found.offset == no_offset ? -1 : found.offset.value(),
+                                                   .asked = simulated(asked),
+                                                   .at = run_.now()});
+  }
+
+  void on_committing(const client::Membership& as, std::span<const client::GroupOffset> offsets) override {
+    for (const client::GroupOffset& one : offsets) {
+      checks_.commits->sent(told(as, one));
+      if (!plan_.from_earliest) continue;  // who begins at the end again after a crash has left something out
+      checks_.delivered->committed(run_.checks.history(), group_.name, id(one.partition), one.offset.value(), run_.now());
+    }
+  }
+  void on_commit(const client::Membership& as, std::span<const client::GroupOffset> offsets,
+                 const client::Result<protocol::ErrorCode>& answer) override {
+    for (const client::GroupOffset& one : offsets) {
+      if (answer && *answer == protocol::ErrorCode::none) checks_.commits->done(run_.checks.history(), told(as, one));
+      if (answer && is_refusal(*answer)) checks_.commits->refused(told(as, one));
+    }
+  }
+
+  void on_poll_timeout() override {
+    const std::string text = fmt::format("exceeds its poll interval (max_poll_interval, {}) and leaves group \"{}\"",
+                                         show(group_.max_poll_interval), group_.name);
+    run_.timeline.add(run_.now(), EntryKind::event, text, node_.node->name());
+    // A static member sends no request to leave: the coordinator notices when its session expires.
+    const Duration notice = std::chrono::seconds{1} + (group_.static_members ? group_.session_timeout : Duration{});
+    run_.impact->journal().poll_timeout(group_.name, {run_.now(), "rebalance", node_.node->name(), text}, run_.now() + notice);
+  }
+
+ private:
+  [[nodiscard]] bool goes_on() const { return !run_.stopping && !(plan_.stop && run_.now() >= run_.begun + *plan_.stop); }
+
+  // Nothing was written.
+  static bool is_refusal(protocol::ErrorCode code) {
+    using enum protocol::ErrorCode;
+    return code == illegal_generation || code == unknown_member_id || code == rebalance_in_progress ||
+           code == fenced_instance_id || code == stale_member_epoch || code == group_id_not_found;
+  }
+
+  [[nodiscard]] GroupCommit told(const client::Membership& as, const client::GroupOffset& one) const {
+    return {.group = group_.name,
+            .partition = id(one.partition),
+            .generation = as.generation,
+            .offset = one.offset.value(),
+            .at = run_.now()};
+  }
+
+  // A time of the node's clock as one of the simulation, not after it: the clock may run wrong.
+  [[nodiscard]] Instant simulated(Instant at) const {
+    const Duration ago = world_.now() - at;
+    return run_.now() - ago - ago / 10 - std::chrono::milliseconds{1};
+  }
+
+  [[nodiscard]] PartitionId id(const client::TopicPartition& partition) const {
+    return run_.checks.history().partition_id(partition.topic, partition.partition.value());
+  }
+  [[nodiscard]] std::vector<PartitionId> ids(std::span<const client::TopicPartition> partitions) const {
+    std::vector<PartitionId> list;
+    for (const client::TopicPartition& one : partitions) list.push_back(id(one));
+    return list;
+  }
+
+  // True: that was all it had.
+  bool let_go(std::span<const client::TopicPartition> partitions) {
+    checks_.released->let_go(group_.name, name_, ids(partitions));
+    if (consumer_->assignment().size() > partitions.size()) return false;
+    if (!run_.healed) stopped_since_ = run_.now();
+    return true;
+  }
+
+  // ---- one stay in the group ----
+
+  void stay() {
+    join();
+    const Duration length = group_.stay.draw_duration(random_);
+    const Instant until = length.count() > 0 ? world_.now() + length : end_of_time;
+    while (goes_on() && (run_.healed || world_.now() < until)) {
+      const auto polled = consumer_->poll(world_.now() + member_polls_for);
+      if (!polled) {
+        recover(polled.error());
+        if (consumer_->membership().member_id.empty() && polled.error().failure == client::Failure::refused) break;
+        continue;
+      }
+      if (!work(*polled)) return leave();
+      if (!group_.auto_commit && !polled->empty()) static_cast<void>(consumer_->commit(world_.now() + plan_.request_timeout));
+    }
+    consumer_->close(world_.now() + plan_.request_timeout);
+    leave();
+  }
+
+  void join() {
+    const std::string seat = fmt::format("{}#{}.{}", node_.node->name(), node_.incarnations, ++stays_);
+    name_ = group_.static_members ? node_.node->name() : seat;
+    client::ClusterOptions cluster = run_.cluster_options(node_.node->name(), plan_.request_timeout);
+    cluster.metadata_max_age = group_.metadata_max_age;
+    consumer_.emplace(world_, std::move(cluster), options(), this);
+    reader_.emplace(run_, consumer_->consumer(), &node_);
+    checks_.generations->asks(group_.name, name_);
+    node_.member = &*consumer_;
+    consumer_->subscribe({plan_.topic});
+  }
+
+  void leave() {
+    if (!consumer_) return;
+    node_.member = nullptr;
+    stopped_since_.reset();
+    checks_.released->gone(group_.name, name_);
+    reader_.reset();
+    consumer_.reset();
+  }
+
+  [[nodiscard]] client::GroupConsumerOptions options() const {
+    client::GroupConsumerOptions options;
+    options.consumer.reset = client::OffsetReset::none;
+    options.consumer.fetch_wait_max = plan_.max_wait;
+    options.consumer.fetch_bytes_min = static_cast<std::int32_t>(plan_.min_bytes);
+    options.consumer.partition_bytes_max = static_cast<std::int32_t>(plan_.max_bytes);
+    options.consumer.poll_records_max = static_cast<std::size_t>(group_.poll_records);
+    options.consumer.request_timeout = plan_.request_timeout;
+    options.consumer.on_error = [&run = run_](const client::Error& error) { run.impact->error("consumer", error); };
+    options.consumer.rack = rack_name(plan_.rack);
+    options.group = group_.name;
+    if (group_.static_members) options.instance_id = fmt::format("{}-{}", group_.name, node_.node->name());
+    const client::Assignor liked = client::assignor_named(group_.assignor).value_or(client::Assignor::range);
+    options.assignors = {group_.protocol == "cooperative" ? client::Assignor::cooperative_sticky : liked};
+    // Members that like different ones have this in common.
+    if (group_.protocol == "eager" && liked != client::Assignor::range) options.assignors.push_back(client::Assignor::range);
+    if (group_.protocol == "consumer") options.protocol = client::GroupProtocol::consumer;
+    if (!group_.assignor.empty()) options.remote_assignor = group_.assignor;
+    options.session_timeout = group_.session_timeout;
+    options.heartbeat_interval = group_.heartbeat_interval;
+    options.max_poll_interval = group_.max_poll_interval;
+    options.auto_commit = group_.auto_commit;
+    options.commit_interval = group_.commit_interval;
+    return options;
+  }
+
+  // False: the process has died of a record, without a word to the group.
+  [[nodiscard]] bool work(std::span<const client::ConsumedRecord> records) {
+    if (records.empty()) return true;
+    reader_->observe(records, placed_);
+    const auto deadly = std::ranges::find_if(records, [this](const client::ConsumedRecord& one) { return kills(one); });
+    reader_->set_busy(true);
+    process(records.first(static_cast<std::size_t>(deadly - records.begin())));
+    reader_->set_busy(false);
+    return deadly == records.end();
+  }
+
+  [[nodiscard]] bool kills(const client::ConsumedRecord& record) {
+    if (group_.poison == 0 || run_.healed) return false;
+    const PartitionId partition = id(*record.partition);
+    const std::int64_t offset = record.record.offset.value();
+    Random fate{run_.seed ^ (static_cast<std::uint64_t>(partition) << 48U) ^ static_cast<std::uint64_t>(offset)};
+    if (!fate.chance(static_cast<std::uint64_t>(group_.poison), probability_certain)) return false;
+    if (++run_.deaths[{group_.name, partition, offset}] > poison_deaths) return false;
+    run_.timeline.add(run_.now(), EntryKind::fault,
+                      fmt::format("dies of offset {} of {}", offset, record.partition->to_string()), node_.node->name());
+    return true;
+  }
+
+  void process(std::span<const client::ConsumedRecord> records) {
+    Duration takes{};
+    for (std::size_t record = 0; record < records.size() && !run_.healed; ++record) {
+      takes += group_.work_on(records[record].partition->partition).draw_duration(random_);
+    }
+    const Instant done = world_.now() + takes;
+    while (!run_.healed && !run_.stopping && world_.now() < done) {
+      world_.sleep_until(std::min(done, world_.now() + member_polls_for));
+    }
+    for (std::size_t first = 0; first < records.size();) {
+      std::size_t last = first;
+      while (last + 1 < records.size() && records[last + 1].partition == records[first].partition) ++last;
+      checks_.delivered->processed(group_.name, id(*records[first].partition), records[first].record.offset.value(),
+                                   records[last].record.offset.value() + 1);
+      run_.impact->consumer(plan_).processed(*records[first].partition, records[first].record.offset.value(),
+                                             records[last].record.offset.value() + 1);
+      first = last + 1;
+    }
+  }
+
+  void recover(const client::Error& error) {
+    const client::TopicPartition* const failed = consumer_->failed_partition();
+    if (failed == nullptr || error.failure != client::Failure::out_of_range) {
+      ++run_.checks.tally().client_errors;
+      world_.sleep_until(world_.now() + rest_after_error);
+      return;
+    }
+    // The group has no position there, or one that retention has overtaken.
+    const client::TopicPartition partition = *failed;
+    const auto where = plan_.from_earliest ? client::OffsetSpec::earliest() : client::OffsetSpec::latest();
+    const auto found = consumer_->consumer().seek_to(partition, where, world_.now() + plan_.request_timeout);
+    if (!found) return;
+    checks_.delivered->begins(group_.name, id(partition), found->value());
+    // Only what a broker really deleted is waived, whatever offset the lookup returned.
+    PartitionHistory& history = run_.checks.history().partition(id(partition));
+    const std::int64_t deleted = std::min(found->value(), run_.impact->log_start(id(partition)));
+    if (run_.plan.has_retention(partition.topic)) history.allow_deletion_below(deleted);
+    checks_.delivered->deleted_below(group_.name, id(partition), std::min(deleted, history.deletable_below()));
+    reader_->moved(partition);
+  }
+
+  RunContext& run_;
+  ClientNode& node_;
+  runtime::World& world_;
+  const WorkloadPlan& plan_;
+  const GroupPlan& group_;
+  const GroupChecks& checks_;
+  Random random_;
+  std::string name_;       // of the member: as long as it is one, or for ever if it is static
+  std::string member_id_;  // as the coordinator knows it
+  std::uint32_t stays_ = 0;
+  std::optional<Instant> stopped_since_;
+  Instant placed_{};  // nothing that is handed out was asked for before
+  std::optional<client::GroupConsumer> consumer_;
+  std::optional<Reader> reader_;
+};
+
+}  // namespace
+
+void run_group_member(RunContext& run, ClientNode& client, runtime::World& world) {
+  GroupClient member{run, client, world};
+  member.run();
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,12 @@
+harness_sources += files(
+  'admin_client.cc',
+  'consumer_client.cc',
+  'control_client.cc',
+  'group_client.cc',
+  'payload.cc',
+  'producer_client.cc',
+  'reader.cc',
+  'znode_client.cc',
+  'znode_control.cc',
+  'znode_reporter.cc',
+)

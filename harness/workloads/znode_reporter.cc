@@ -1,0 +1,104 @@
+#include "harness/workloads/znode_reporter.h"
+
+#include <algorithm>
+#include <set>
+
+#include "harness/workloads/payload.h"
+
+namespace squall::scenarios {
+
+ByteBuffer znode_data(ClientId client, std::uint64_t sequence, std::size_t size) {
+  ByteBuffer data(std::max(size, payload_bytes_min));
+  write_payload(data, {.client = static_cast<std::uint16_t>(client), .sequence = sequence});
+  return data;
+}
+
+std::optional<std::uint64_t> znode_content(ByteView data) {
+  const auto tag = read_payload(data);
+  if (!tag) return std::nullopt;
+  return std::uint64_t{tag->client} << 48U | tag->sequence;
+}
+
+void ZnodeReporter::on_state(zookeeper::SessionState state) {
+  if (state != zookeeper::SessionState::expired) return;
+  checks_.ephemerals->ending(session_->id());
+  checks_.watches->ended(session_->id());
+}
+
+void ZnodeReporter::on_watch(const zookeeper::WatcherEvent& event) { checks_.watches->told(session_->id(), event); }
+
+void ZnodeReporter::on_unasked(const zookeeper::WatcherEvent& event) {
+  checks_.watches->unasked(session_->id(), event, run_.now());
+}
+
+void ZnodeReporter::answered(zookeeper::Zxid zxid, bool wrote) {
+  checks_.sessions->answered(session_->id(), zxid, wrote, run_.now());
+}
+
+void ZnodeReporter::wrote(zookeeper::Zxid zxid, ZnodeSent sent) {
+  answered(zxid, true);
+  checks_.zxids->wrote(zxid, sent.before, run_.now());
+}
+
+void ZnodeReporter::created(const std::string& path, const zookeeper::Stat& stat, ByteView data, ZnodeSent sent) {
+  wrote(stat.created_zxid, sent);
+  checks_.updates->seen(path, stat, znode_content(data), run_.now());
+  checks_.survive->created(path, stat, run_.now());
+}
+
+void ZnodeReporter::ephemeral_created(const std::string& path, zookeeper::Zxid zxid, ZnodeSent sent) {
+  wrote(zxid, sent);
+  checks_.ephemerals->created(path, session_->id(), zxid);
+}
+
+void ZnodeReporter::updated(const std::string& path, std::int32_t expected, const zookeeper::Stat& stat, ByteView data,
+                            ZnodeSent sent) {
+  wrote(stat.modified_zxid, sent);
+  if (expected != zookeeper::any_version) checks_.updates->updated(path, expected, stat.version, run_.now());
+  checks_.updates->seen(path, stat, znode_content(data), run_.now());
+  checks_.survive->updated(path, stat);
+}
+
+void ZnodeReporter::deleted(const std::string& path, zookeeper::Zxid zxid, ZnodeSent sent) {
+  wrote(zxid, sent);
+  checks_.survive->deleted(path, zxid);
+}
+
+void ZnodeReporter::guarded(const std::string& path, zookeeper::Zxid created, std::int32_t version, zookeeper::Zxid zxid) {
+  checks_.updates->guarded(path, created, version, zxid, run_.now());
+}
+
+void ZnodeReporter::closed(zookeeper::Zxid zxid) {
+  checks_.ephemerals->closed(session_->id(), zxid);
+  checks_.watches->ended(session_->id());
+}
+
+void ZnodeReporter::exists(const std::string& path, const zookeeper::Reply<zookeeper::StatResponse>& reply, bool watch) {
+  const zookeeper::Stat& stat = reply.response.stat;
+  answered(reply.zxid, false);
+  checks_.watches->read(session_->id(), Watched::data, path, stat.modified_zxid, watch, run_.now());
+  checks_.survive->found(path, stat, reply.zxid, run_.now());
+}
+
+void ZnodeReporter::found(const std::string& path, const zookeeper::Reply<zookeeper::GetDataResponse>& reply, bool watch) {
+  exists(path, {reply.zxid, {reply.response.stat}}, watch);
+  const ByteBuffer data = reply.response.data.value_or(ByteBuffer{});
+  checks_.updates->seen(path, reply.response.stat, znode_content(data), run_.now());
+}
+
+void ZnodeReporter::absent(const std::string& path, zookeeper::Zxid shown, bool watch) {
+  answered(shown, false);
+  checks_.watches->read(session_->id(), Watched::data, path, zookeeper::Zxid{}, watch, run_.now());
+  checks_.survive->absent(path, shown, run_.now());
+}
+
+void ZnodeReporter::listed(const std::string& parent, const zookeeper::Reply<zookeeper::GetChildren2Response>& reply,
+                           bool watch) {
+  answered(reply.zxid, false);
+  checks_.watches->read(session_->id(), Watched::children, parent, reply.response.stat.children_zxid, watch, run_.now());
+  std::set<std::string> paths;
+  for (const std::string& name : reply.response.children) paths.insert(parent + "/" + name);
+  checks_.ephemerals->listed(paths, reply.zxid, run_.now());
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,22 @@
+// The impact of a run and its explanations, as text and as JSON.
+#pragma once
+
+#include <span>
+#include <string>
+
+#include "harness/impact/impact.h"
+#include "reports/run/json.h"
+
+namespace squall::scenarios {
+
+// brief: one line for each figure. normal: also the top rows of each table. full: every row.
+enum class Detail : std::uint8_t { brief, normal, full };
+
+// Empty if no workload produces or consumes and no check was waived.
+[[nodiscard]] std::string impact_text(const Impact& impact, Detail detail);
+[[nodiscard]] std::string explanation_text(const Explanation& explanation);
+
+// Writes the members `impact` and `explanations`.
+void write_impact(JsonWriter& json, const Impact& impact, std::span<const Explanation> explanations);
+
+}  // namespace squall::scenarios

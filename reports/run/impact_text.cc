@@ -1,0 +1,244 @@
+#include <fmt/format.h>
+
+#include <map>
+#include <set>
+#include <tuple>
+
+#include "base/sort.h"
+#include "base/text.h"
+#include "harness/runner/timeline.h"
+#include "reports/run/impact_report.h"
+
+namespace squall::scenarios {
+namespace {
+
+using Cells = std::vector<std::string>;
+
+std::string show_moment(Instant at) {
+  const std::int64_t tenths = at.time_since_epoch() / std::chrono::milliseconds{100};
+  return fmt::format("{}.{}s", tenths / 10, tenths % 10);
+}
+
+std::string show_latency(const LatencySummary& latency) {
+  return fmt::format("p50 {}, p99 {}, max {}", show_rounded(latency.p50), show_rounded(latency.p99), show_rounded(latency.max));
+}
+
+// Joins items with commas into lines that fit a terminal.
+Cells wrap_items(const Cells& items) {
+  constexpr std::size_t width = 84;
+  Cells lines;
+  for (const std::string& item : items) {
+    if (!lines.empty()) lines.back() += ",";
+    if (lines.empty() || lines.back().size() + item.size() >= width) {
+      lines.push_back(item);
+    } else {
+      lines.back() += " " + item;
+    }
+  }
+  return lines;
+}
+
+class ImpactPrinter {
+ public:
+  ImpactPrinter(const Impact& impact, Detail detail)
+      : impact_{impact},
+        detail_{detail},
+        rows_max_{detail == Detail::full     ? SIZE_MAX
+                  : detail == Detail::normal ? 8U
+                                             : 3U} {}
+
+  std::string print() && {
+    if (!impact_.partitions.empty()) {
+      text_ += "impact\n";
+      print_records();
+      print_outages("write outage", OutageKind::write, impact_.write_outage);
+      if (!impact_.consumers.empty()) print_outages("read outage", OutageKind::read, impact_.read_outage);
+      print_latency();
+      print_consumers();
+      print_errors();
+      row("note", impact_.notes);
+      if (detail_ != Detail::brief) print_tables();
+      text_ += "\n";
+    }
+    print_waivers();
+    return std::move(text_);
+  }
+
+ private:
+  void row(std::string_view label, Cells lines) {
+    if (lines.size() - 1 > rows_max_ && !lines.empty()) {
+      const std::size_t hidden = lines.size() - rows_max_;
+      lines.resize(rows_max_);
+      lines.push_back(fmt::format("and {} more lines: --verbose or --json", hidden));
+    }
+    for (const std::string& line : lines) text_ += fmt::format("  {:<16} {}\n", std::exchange(label, ""), printable(line));
+  }
+
+  void print_records() {
+    Cells lost{fmt::format("{} of {} acknowledged records{}", impact_.records_lost, impact_.records_acked,
+                           impact_.complete ? "" : " (a lower bound: the logs were not fully read)")};
+    std::vector<Loss> losses = impact_.losses;
+    stable_sort_by(losses, &Loss::records, std::greater{});
+    for (const Loss& loss : losses) {
+      const std::string offsets =
+          loss.first_offset < 0 ? "" : fmt::format(" offsets {}-{}", loss.first_offset, loss.last_offset);
+      lost.push_back(fmt::format("{}{}: {}, written {}-{}; {}", loss.partition, offsets, loss.records,
+                                 show_moment(loss.first_acked), show_moment(loss.last_acked), describe(loss.cause)));
+    }
+    row("lost", lost);
+    Cells expired;
+    for (const ConsumerImpact& one : impact_.consumers) {
+      if (one.expired == 0) continue;
+      expired.push_back(fmt::format("retention removed {} records before \"{}\" read them", one.expired, one.consumer));
+    }
+    for (const Expiry& one : detail_ == Detail::full ? impact_.expired : std::vector<Expiry>{}) {
+      expired.push_back(
+          fmt::format("{} offsets {}-{}, \"{}\"", one.partition, one.first_offset, one.last_offset, one.consumer));
+    }
+    row("expired", expired);
+    if (impact_.records_failed > 0) row("failed", {fmt::format("{} records were never acknowledged", impact_.records_failed)});
+    row("duplicates",
+        {fmt::format("{} in the log, {} processed again by a group", impact_.records_duplicated, impact_.records_redelivered)});
+  }
+
+  void print_outages(std::string_view label, OutageKind kind, Duration longest) {
+    const Outage* worst = nullptr;
+    std::set<std::string_view> partitions;
+    Cells lines{fmt::format("none of {} or more", show_rounded(listed_outage_min))};
+    for (const Outage& one : impact_.outages) {
+      if (one.kind != kind) continue;
+      if (worst == nullptr || one.length() > worst->length()) worst = &one;
+      partitions.insert(one.partition);
+      if (detail_ != Detail::full) continue;
+      lines.push_back(fmt::format("{} from {} for {}", one.partition, show_moment(one.begin), show_rounded(one.length())));
+    }
+    if (worst != nullptr) {
+      lines[0] = fmt::format("longest {} on {}, from {}; {} of {} partitions affected", show_rounded(longest), worst->partition,
+                             show_moment(worst->begin), partitions.size(), impact_.partitions.size());
+    }
+    row(label, lines);
+  }
+
+  void print_latency() {
+    Cells produce;
+    Cells end_to_end;
+    for (const AcksLatency& one : impact_.latency_by_acks) {
+      if (one.produce.count > 0) produce.push_back(fmt::format("{} (acks={})", show_latency(one.produce), one.acks));
+      if (one.end_to_end.count > 0) end_to_end.push_back(fmt::format("{} (acks={})", show_latency(one.end_to_end), one.acks));
+    }
+    row("produce latency", produce);
+    row("end to end", end_to_end);
+  }
+
+  void print_consumers() {
+    Cells lags;
+    for (const ConsumerImpact& one : impact_.consumers) {
+      lags.push_back(fmt::format("\"{}\": up to {} records over all partitions, up to {} behind", one.consumer, one.lag.records,
+                                 show_rounded(one.lag.time)));
+    }
+    const auto worst = std::ranges::max_element(impact_.partitions, {}, [](const auto& one) { return one.lag.records; });
+    if (impact_.partitions.size() > 1 && worst->lag.time >= listed_outage_min)
+      lags.push_back(fmt::format("most on {}: {} records", worst->partition, worst->lag.records));
+    row("max lag", lags);
+    std::map<std::string_view, Cells> reasons;
+    for (const RebalanceCount& one : impact_.rebalances)
+      reasons[one.group].push_back(fmt::format("{} {}", one.count, one.reason));
+    Cells groups;
+    for (const auto& [group, counts] : reasons) groups.push_back(fmt::format("\"{}\": {}", group, fmt::join(counts, ", ")));
+    row("rebalances", groups);
+  }
+
+  void print_errors() {
+    for (const std::string_view client : {"producer", "consumer"}) {
+      Cells counts;
+      for (const ClientErrorCount& one : impact_.errors) {
+        if (one.client == client) counts.push_back(fmt::format("{} {}", one.count, one.name));
+      }
+      row(fmt::format("{} errors", client), wrap_items(counts));
+    }
+  }
+
+  // Of too many rows, those with the highest `weight` are shown.
+  template <class Row, class Weight, class ToCells>
+  void table(Cells header, std::vector<Row> rows, const Weight& weight, const ToCells& to_cells) {
+    if (rows.size() < 2 && detail_ != Detail::full) return;
+    if (rows.size() > rows_max_) stable_sort_by(rows, weight, std::greater{});
+    std::vector<Cells> lines{std::move(header)};
+    for (const Row& one : std::span{rows}.first(std::min(rows.size(), rows_max_))) {
+      lines.push_back(to_cells(one));
+      lines.back().insert(lines.back().end(), {fmt::to_string(one.lag.records), show_rounded(one.lag.time)});
+    }
+    lines.front().insert(lines.front().end(), {"max lag", "max lag time"});
+    print_aligned(lines);
+    if (rows.size() > rows_max_) text_ += fmt::format("  and {} more: --verbose or --json\n", rows.size() - rows_max_);
+  }
+
+  void print_aligned(const std::vector<Cells>& lines) {
+    std::vector<std::size_t> widths(lines.front().size());
+    for (const Cells& line : lines) {
+      for (std::size_t at = 0; at < line.size(); ++at) widths[at] = std::max(widths[at], printable(line[at]).size());
+    }
+    for (const Cells& line : lines) {
+      text_ += fmt::format("\n  {:<{}}", printable(line[0]), widths[0]);
+      for (std::size_t at = 1; at < line.size(); ++at) text_ += fmt::format("  {:>{}}", printable(line[at]), widths[at]);
+    }
+    text_ += "\n";
+  }
+
+  void print_tables() {
+    using std::to_string;
+    const auto outage = [](Duration time) { return time < listed_outage_min ? "-" : show_rounded(time); };
+    table(
+        {"partition", "records", "bytes", "lost", "write outage", "read outage"}, impact_.partitions,
+        [](const auto& one) {
+          return std::tuple{one.lost, one.write_outage / listed_outage_min, one.lag.records, one.load.records};
+        },
+        [&](const PartitionImpact& one) -> Cells {
+          return {one.partition,       to_string(one.load.records), to_string(one.load.bytes),
+                  to_string(one.lost), outage(one.write_outage),    outage(one.read_outage)};
+        });
+    table(
+        {"leader", "records", "bytes"}, impact_.brokers, [](const auto& one) { return one.load.records; },
+        [](const BrokerImpact& one) -> Cells {
+          return {fmt::format("broker-{}", one.broker), to_string(one.load.records), to_string(one.load.bytes)};
+        });
+    table(
+        {"member", "consumer", "records"}, impact_.members, [](const auto& one) { return one.lag.records; },
+        [](const MemberImpact& one) -> Cells { return {one.member, one.consumer, to_string(one.records)}; });
+  }
+
+  void print_waivers() {
+    if (impact_.waived.empty()) return;
+    text_ += "waived checks\n";
+    for (const Waiver& one : impact_.waived) {
+      if (detail_ == Detail::brief) {
+        const std::string more = one.checks.size() > 1 ? fmt::format(" +{}", one.checks.size() - 1) : "";
+        text_ += fmt::format("  {}{}, {}: {}\n", one.checks.front(), more, printable(one.subject), one.reason);
+        continue;
+      }
+      text_ += fmt::format("  {}: {}\n", printable(one.subject), one.reason);
+      for (const std::string& line : wrap_items({one.checks.begin(), one.checks.end()})) text_ += "    " + line + "\n";
+    }
+    text_ += "\n";
+  }
+
+  const Impact& impact_;
+  Detail detail_;
+  std::size_t rows_max_;
+  std::string text_;
+};
+
+}  // namespace
+
+std::string impact_text(const Impact& impact, Detail detail) { return ImpactPrinter{impact, detail}.print(); }
+
+std::string explanation_text(const Explanation& explanation) {
+  std::string text = fmt::format("what led to the {} on {}\n", explanation.steps.back().kind, printable(explanation.subject));
+  for (const ExplanationStep& step : explanation.steps) {
+    const std::string node = step.node.empty() ? "" : step.node + ": ";
+    text += fmt::format("  {:>12}  {:<10}  {}{}\n", show_time(step.at), step.kind, node, printable(step.text));
+  }
+  return text + "\n";
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,34 @@
+// The result of a run as text for people, as one JSON object with stable keys, and as a trace for Perfetto.
+#pragma once
+
+#include <span>
+#include <string>
+
+#include "harness/faults/struck.h"
+#include "harness/runner/runner.h"
+
+namespace squall::scenarios {
+
+struct ReportOptions {
+  double wall_seconds = 0;
+  bool verbose = false;            // everything of the timeline, every check
+  std::string command = "squall";  // how this program was called, for the replay line
+  bool brief = false;              // one screen: faults, impact and verdict
+  std::string replay_target{};     // argument of the printed replay and shrink commands; empty: the run id
+};
+
+// Verdict, timeline, counts; for a failure what broke, when, the id, the replay command and the last events before it.
+[[nodiscard]] std::string text_report(const Scenario& scenario, const RunResult& result, const ReportOptions& options);
+
+// A line for each kind of fault and of what it struck. Empty if there are none.
+[[nodiscard]] std::string struck_table(std::span<const StruckKind> kinds);
+
+// One line. Keys: verdict, id, scenario, title, seed, trace, virtual_s, wall_s, events, crossings, findings, gates, checks,
+// counts, faults, latency, groups, impact, explanations, product_events, reached, histograms, series, timeline; and, unless it
+// held, messages and states.
+[[nodiscard]] std::string json_report(const Scenario& scenario, const RunResult& result, const ReportOptions& options);
+
+// Chrome's trace format, which Perfetto opens: a track per node, faults as spans, product events as moments.
+[[nodiscard]] std::string trace_report(const RunResult& result);
+
+}  // namespace squall::scenarios

@@ -1,0 +1,274 @@
+#include "base/text.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "harness/impact/explain.h"
+#include "reports/run/impact_report.h"
+#include "reports/run/report.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr std::uint64_t timeline_lines = 60;
+constexpr std::uint64_t event_lines_min = 3;  // after each phase and fault, however many there are
+
+std::string headline(const RunResult& result) {
+  const Impact& impact = result.impact;
+  const std::string cost = impact.partitions.empty() ? "" : "; " + summary_of(impact);
+  switch (result.verdict) {
+    case Verdict::held:
+      return impact.records_lost > 0 ? "passed, with permitted loss: " + summary_of(impact) : "passed: no violation" + cost;
+    case Verdict::failed:
+      return fmt::format("FAILED: {}{}", result.findings.front().check, impact.records_lost > 0 ? cost : "");
+    case Verdict::did_nothing: return "INCONCLUSIVE: a minimum-activity requirement is not met" + cost;
+    case Verdict::interrupted: return fmt::format("interrupted at {}, as asked", show_time(Instant{result.virtual_time}));
+  }
+  return "";
+}
+
+std::string effects(const TimelineEntry& entry, const RunResult& result) {
+  if (entry.fault == 0 || entry.fault > result.faults.size()) return "";
+  const std::uint64_t count = result.faults[entry.fault - 1].effects;
+  return count == 0 ? "  (no effect)" : fmt::format("  (changed {} operation{})", count, count == 1 ? "" : "s");
+}
+
+std::string timeline_line(const TimelineEntry& entry, const RunResult& result) {
+  constexpr std::string_view marks[] = {"--", "!!", "++", "  ", "**"};
+  const std::string_view mark = marks[static_cast<std::size_t>(entry.kind)];
+  const std::string where = entry.node.empty() ? "" : entry.node + ": ";
+  return fmt::format("  {:>12}  {} {}{}{}\n", show_time(entry.at), mark, where, printable(entry.text), effects(entry, result));
+}
+
+// A phase or a fault, and the events until the next one. The run may begin with events alone.
+using Stretch = std::span<const TimelineEntry>;
+
+std::vector<Stretch> stretches(Stretch entries) {
+  std::vector<Stretch> all;
+  std::size_t begin = 0;
+  for (std::size_t at = 1; at <= entries.size(); ++at) {
+    if (at < entries.size() && entries[at].kind == EntryKind::event) continue;
+    all.push_back(entries.subspan(begin, at - begin));
+    begin = at;
+  }
+  return all;
+}
+
+std::uint64_t events_of(Stretch stretch) {
+  std::uint64_t count = 0;
+  for (const TimelineEntry& entry : stretch) count += entry.left_out + (entry.kind == EntryKind::event ? 1 : 0);
+  return count;
+}
+
+// How many lines the events of a stretch may take: the same for each, as many as let the whole timeline fit.
+std::uint64_t room_for_events(const std::vector<Stretch>& all) {
+  const auto lines = [&all](std::uint64_t room) {
+    std::uint64_t sum = 0;
+    for (const Stretch stretch : all) sum += 1 + std::min(room, events_of(stretch));
+    return sum;
+  };
+  std::uint64_t room = event_lines_min;
+  while (room < timeline_lines && lines(room + 1) <= timeline_lines) ++room;
+  return room;
+}
+
+// Of too many events the weightiest, of equal weight the first; the last line says how many more there are.
+std::string stretch_text(Stretch stretch, std::uint64_t room, const RunResult& result) {
+  std::string text;
+  std::uint64_t hidden = events_of(stretch);
+  if (stretch.front().kind != EntryKind::event) {
+    text += timeline_line(stretch.front(), result);
+    stretch = stretch.subspan(1);
+  }
+  std::vector<const TimelineEntry*> shown;
+  for (const TimelineEntry& entry : stretch) shown.push_back(&entry);
+  if (hidden > room) {
+    std::ranges::sort(shown, {}, [](const TimelineEntry* entry) { return std::pair{entry->weight, entry}; });
+    shown.resize(std::min<std::size_t>(shown.size(), room - 1));
+    std::ranges::sort(shown);  // in the order of time again
+  }
+  for (const TimelineEntry* entry : shown) text += timeline_line(*entry, result);
+  hidden -= shown.size();
+  if (hidden > 0) text += fmt::format("  {:>12}     … {} more event{}\n", "", hidden, hidden == 1 ? "" : "s");
+  return text;
+}
+
+std::string timeline(const RunResult& result, bool whole) {
+  const std::vector<Stretch> all = stretches(result.timeline);
+  const std::uint64_t room = whole ? UINT64_MAX : room_for_events(all);
+  std::string text = "timeline\n";
+  for (const Stretch stretch : all) text += stretch_text(stretch, room, result);
+  return text;
+}
+
+// One line for each fault of the scenario, however often it fired.
+std::string fault_summary(const RunResult& result) {
+  const std::vector<InjectedFault> faults = injected_faults(result.timeline);
+  std::string text = faults.empty() ? "" : "faults\n";
+  for (const InjectedFault& fault : faults) {
+    if (&*std::ranges::find(faults, fault.name, &InjectedFault::name) != &fault) continue;
+    const auto more = std::ranges::count(faults, fault.name, &InjectedFault::name) - 1;
+    text += fmt::format("  {:>12}  {}{}\n", show_time(fault.at), printable(fault.text()),
+                        more == 0 ? "" : fmt::format(", then {} more", more));
+  }
+  return text.empty() ? text : text + "\n";
+}
+
+// A command to paste. `--` keeps a name that begins with a dash from being read as an option.
+std::string command_line(std::string_view verb, const RunResult& result, const ReportOptions& options) {
+  const std::string& target = options.replay_target.empty() ? result.id : options.replay_target;
+  return fmt::format("{0}: {1} {0} {2}{3}\n", verb, shell_quoted(options.command), target.starts_with('-') ? "-- " : "",
+                     shell_quoted(target));
+}
+
+std::string share(Duration part, Duration whole) {
+  const std::int64_t tenths = whole.count() == 0 ? 0 : part.count() * 1'000 / whole.count();
+  return fmt::format("{}.{} %", tenths / 10, tenths % 10);
+}
+
+// What it cost each group, side by side: those that went through the same storm can be compared.
+std::string groups_text(const std::vector<GroupMeasures>& groups) {
+  using Cell = std::string (*)(const GroupMeasures&);
+  constexpr std::array<std::pair<std::string_view, Cell>, 11> rows{{
+      {"groups, until the heal", [](const GroupMeasures& group) { return printable(group.name); }},
+      {"protocol", [](const GroupMeasures& group) { return group.protocol; }},
+      {"generations or epochs", [](const GroupMeasures& group) { return fmt::to_string(group.generations); }},
+      {"time in rebalance", [](const GroupMeasures& group) { return share(group.rebalancing, group.watched); }},
+      {"time of a partition without owner", [](const GroupMeasures& group) { return share(group.unowned, group.watched); }},
+      {"a member stopped, in all", [](const GroupMeasures& group) { return show(group.stopped_mean); }},
+      {"a member stopped, longest", [](const GroupMeasures& group) { return show(group.stopped_longest); }},
+      {"max lag of one partition, records", [](const GroupMeasures& group) { return fmt::to_string(group.lag_records); }},
+      {"max lag of one partition, time", [](const GroupMeasures& group) { return show(group.lag_time); }},
+      {"caught up after the producers' end", [](const GroupMeasures& group) { return show(group.drain); }},
+      {"records processed again", [](const GroupMeasures& group) { return fmt::to_string(group.repeated); }},
+  }};
+  constexpr std::size_t column_min = 12;
+  std::string text;
+  for (const auto& [label, cell] : rows) {
+    text += fmt::format("  {:<36}", label);
+    for (const GroupMeasures& group : groups) {
+      const std::size_t width = std::max({column_min, printable(group.name).size(), group.protocol.size()});
+      text += fmt::format("  {:>{}}", cell(group), width);
+    }
+    text += "\n";
+  }
+  return text;
+}
+
+std::string counts_text(const RunResult& result, const ReportOptions& options) {
+  const Tally& tally = result.tally;
+  std::string text = "what it did\n";
+  text += fmt::format("  records        {} sent, {} acknowledged, {} failed, {} read, {} in the final read\n",
+                      tally.records_sent, tally.records_acked, tally.records_failed, tally.records_read, tally.records_swept);
+  if (tally.operations > 0) text += fmt::format("  admin          {} operations\n", tally.operations);
+  text += fmt::format("  faults         {} injected, {} had an effect\n", result.faults.size(), result.faults_that_hit);
+  if (options.verbose) {
+    text += fmt::format("  while enough nodes were up: max latency {}, max time between acknowledgements {}\n",
+                        show(result.latencies.longest), show(result.longest_gap));
+  }
+  if (result.longest_failover.count() > 0) {
+    text += fmt::format("  controllers    longest time without an active one {}\n", show(result.longest_failover));
+  }
+  if (result.available_after_heal.count() > 0) {
+    text += fmt::format("  available      {} after the heal, every partition\n", show(result.available_after_heal));
+  }
+  if (tally.corruption_detected > 0) text += fmt::format("  corruption     detected {} times\n", tally.corruption_detected);
+  std::uint64_t compared = 0;
+  for (const CheckResult& check : result.checks) compared += check.compared;
+  text += fmt::format("  checks         {} comparisons by {} checks\n", compared, result.checks.size());
+  if (options.verbose) {
+    for (const CheckResult& check : result.checks) {
+      text += fmt::format("    {:<25} {:>9}  {}\n", check.name, check.compared, check.property);
+    }
+    text += struck_table(sum_up(result.faults));
+    text += "product events\n";
+    for (const auto& [name, count] : result.event_counts) text += fmt::format("  {:<24} {:>10}\n", name, count);
+  }
+  const auto virtual_seconds = static_cast<double>(result.virtual_time.count()) / 1e9;
+  text += fmt::format("  time           {:.3f} virtual seconds in {:.3f} s; {} events\n", virtual_seconds, options.wall_seconds,
+                      result.events);
+  if (!result.groups.empty()) text += "\n" + groups_text(result.groups);
+  return text;
+}
+
+std::string failure(const RunResult& result) {
+  std::string text;
+  const std::size_t shown = std::min<std::size_t>(5, result.findings.size());
+  for (std::size_t at = 0; at < shown; ++at) {
+    const Finding& finding = result.findings[at];
+    const std::vector<CheckInfo> known = all_checks();
+    const auto check = std::ranges::find(known, finding.check, &CheckInfo::name);
+    text += fmt::format("violation; expected: {}\n", check != known.end() ? check->property : finding.check);
+    text += fmt::format("  at {}: {}\n", show_time(finding.at), printable(finding.what));
+  }
+  if (result.findings.size() > shown) text += fmt::format("  and {} more\n", result.findings.size() - shown);
+  return text;
+}
+
+std::string last_events(const RunResult& result) {
+  std::string text = "last events before it\n";
+  for (const std::string& line : result.last_events) text += "  " + printable(line) + "\n";
+  return text;
+}
+
+std::string states(const RunResult& result, bool whole) {
+  constexpr std::size_t shown_max = 12;
+  std::string text = "how things stood\n";
+  for (const NodeState& state : result.states) {
+    text += fmt::format("  {:<14} {}\n", state.node, state.process);
+    const std::size_t shown = whole ? state.replicas.size() : std::min(shown_max, state.replicas.size());
+    for (std::size_t at = 0; at < shown; ++at) text += fmt::format("  {:<14}   {}\n", "", state.replicas[at]);
+    if (shown < state.replicas.size()) {
+      text += fmt::format("  {:<14}   and {} more replicas: --verbose\n", "", state.replicas.size() - shown);
+    }
+  }
+  return text;
+}
+
+}  // namespace
+
+std::string struck_table(std::span<const StruckKind> kinds) {
+  if (kinds.empty()) return "";
+  const auto line = [](const auto& fault, const auto& what, const auto& injected, const auto& changed, const auto& effects) {
+    return fmt::format("  {:<17} {:<22} {:>9} {:>17} {:>11}\n", fault, what, injected, changed, effects);
+  };
+  std::string text = line("fault", "struck", "injected", "changed something", "operations");
+  for (const StruckKind& kind : kinds) {
+    text += line(kind.fault, kind.what.empty() ? "nothing" : kind.what, kind.injected, kind.changed, kind.effects);
+  }
+  return text;
+}
+
+std::string text_report(const Scenario& scenario, const RunResult& result, const ReportOptions& options) {
+  // No line begins with the user's text, which could pass for a verdict.
+  std::string text =
+      fmt::format("scenario {}, seed {}\n  {}\n\n", printable(scenario.name), result.seed, printable(scenario.title));
+  if (options.brief) {
+    text += fault_summary(result);
+  } else {
+    text += timeline(result, options.verbose) + "\n" + counts_text(result, options) + "\n";
+    if (result.verdict == Verdict::failed || result.verdict == Verdict::interrupted) {
+      text += last_events(result) + states(result, options.verbose) + "\n";
+    }
+  }
+  text += impact_text(result.impact, options.brief ? Detail::brief : options.verbose ? Detail::full : Detail::normal);
+  for (const Explanation& explanation : result.explanations) {
+    if (options.brief && explanation.steps.back().kind == "outage") break;
+    text += explanation_text(explanation);
+    if (!options.verbose) break;
+  }
+  if (result.verdict == Verdict::failed) text += failure(result);
+  for (const std::string& gate : result.gates) text += "requirement not met: " + printable(gate) + "\n";
+  text += fmt::format("{}\nid {}  trace {}\n", headline(result), printable(result.id), result.trace);
+  if (result.verdict != Verdict::held) text += command_line("replay", result, options);
+  if (result.verdict == Verdict::failed) text += command_line("shrink", result, options);
+  return text;
+}
+
+}  // namespace squall::scenarios

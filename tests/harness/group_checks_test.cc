@@ -1,0 +1,224 @@
+// The checks of consumer groups: each is shown a violation of its property, and what looks like one and is none.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <array>
+#include <chrono>
+#include <optional>
+
+#include "harness/checks/check_set.h"
+
+namespace squall::scenarios {
+namespace {
+
+using std::chrono::seconds;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+constexpr std::string_view billing = "billing";
+
+Instant moment(int second) { return Instant{seconds{second}}; }
+
+class GroupChecksTest : public testing::Test {
+ protected:
+  GroupChecksTest() {
+    first = checks.history().partition_id("orders", 0);
+    second = checks.history().partition_id("orders", 1);
+  }
+  void given(std::string_view member, int generation, const std::vector<PartitionId>& partitions) {
+    checks.groups().one_owner->given(checks.history(), billing, member, generation, partitions, moment(1));
+    checks.groups().released->given(checks.history(), billing, member, generation, partitions, moment(1));
+    checks.groups().generations->given(billing, member, generation, moment(1));
+  }
+  void let_go(std::string_view member, const std::vector<PartitionId>& partitions) {
+    checks.groups().released->let_go(billing, member, partitions);
+  }
+  // Without an answer if `done` is not given.
+  void commit(std::int64_t offset, int sent, std::optional<int> done, int generation = 1) {
+    GroupCommit told{.group = billing, .partition = first, .generation = generation, .offset = offset, .at = moment(sent)};
+    checks.groups().commits->sent(told);
+    if (!done) return;
+    told.at = moment(*done);
+    checks.groups().commits->done(checks.history(), told);
+  }
+  void found(std::int64_t offset, int asked, int generation = 1) {
+    checks.groups().commits->found(checks.history(), {.group = billing,
+                                                      .partition = first,
+                                                      .generation = generation,
+                                                      .offset = offset,
+                                                      .asked = moment(asked),
+                                                      .at = moment(asked + 1)});
+  }
+  // `count` records, acknowledged from offset 0 on.
+  void write(std::uint32_t count) {
+    PartitionHistory& history = checks.history().partition(first);
+    for (std::uint32_t one = 0; one < count; ++one) static_cast<void>(history.next_sequence(0));
+    checks.acked({.partition = first,
+                  .client = 0,
+                  .first_sequence = 0,
+                  .count = count,
+                  .base_offset = 0,
+                  .sent = moment(1),
+                  .at = moment(1)});
+  }
+  std::vector<std::string_view> broken() const {
+    std::vector<std::string_view> names;
+    for (const Finding& finding : checks.findings()) names.push_back(finding.check);
+    return names;
+  }
+
+  CheckSet checks{AvailabilityBounds{}};
+  PartitionId first = 0;
+  PartitionId second = 0;
+};
+
+TEST_F(GroupChecksTest, APartitionMayHaveAnotherOwnerInTheNextGeneration) {
+  given("a", 1, {first, second});
+  let_go("a", {first, second});
+  given("b", 2, {first});
+  given("a", 2, {second});
+  EXPECT_THAT(broken(), IsEmpty());
+}
+
+TEST_F(GroupChecksTest, TwoOwnersInOneGenerationAreNoticed) {
+  given("a", 1, {first});
+  let_go("a", {first});
+  given("b", 1, {first});
+  EXPECT_THAT(broken(), ElementsAre("one_owner_a_generation"));
+  EXPECT_THAT(checks.findings()[0].what, HasSubstr("orders/0, which a has"));
+}
+
+TEST_F(GroupChecksTest, APartitionThatAMemberStillHoldsMustNotBeGivenAway) {
+  given("a", 1, {first});
+  given("b", 2, {first});  // a may be no member any more
+  EXPECT_THAT(broken(), IsEmpty());
+  given("a", 2, {});  // but it is
+  EXPECT_THAT(broken(), ElementsAre("released_before_given"));
+}
+
+TEST_F(GroupChecksTest, WhoWasThrownOutMayHoldOnForAWhile) {
+  given("a", 1, {first});
+  given("b", 2, {first});
+  let_go("a", {first});
+  checks.groups().released->joined_anew(billing, "a");
+  given("a", 3, {second});
+  EXPECT_THAT(broken(), IsEmpty());
+}
+
+// A member was paused when its answer came, and was thrown out meanwhile (cooperative_under_faults, seed 34).
+TEST_F(GroupChecksTest, AnAssignmentThatIsReadLateTakesNothingFromAnybody) {
+  given("a", 2, {first});
+  given("b", 1, {first});
+  given("a", 3, {first});
+  EXPECT_THAT(broken(), IsEmpty());
+}
+
+// Of the consumer protocol: a member goes from epoch to epoch at its own pace, and leaves some out.
+TEST_F(GroupChecksTest, WhoIsStillAMemberInALaterEpochHadNotBeenThrownOut) {
+  given("a", 1, {first});
+  given("b", 2, {first});
+  let_go("a", {first});
+  given("a", 3, {second});
+  EXPECT_THAT(broken(), ElementsAre("released_before_given"));
+}
+
+TEST_F(GroupChecksTest, AGenerationThatFallsIsNoticed) {
+  given("a", 7, {});
+  checks.groups().generations->asks(billing, "b");
+  given("b", 6, {});
+  EXPECT_THAT(broken(), ElementsAre("generations_grow"));
+  EXPECT_EQ(checks.groups().generations->generations(billing), 1U);
+}
+
+TEST_F(GroupChecksTest, ACommitThatWentBackIsNoticed) {
+  write(30);
+  commit(10, 1, 2);
+  commit(20, 3, 4);
+  found(20, 5);
+  EXPECT_THAT(broken(), IsEmpty());
+  found(10, 6);
+  EXPECT_THAT(broken(), ElementsAre("commits_kept"));
+}
+
+TEST_F(GroupChecksTest, WhoIsOfAnOlderGenerationNeedNotFindWhatCameLater) {
+  write(30);
+  commit(10, 1, 2);
+  found(-1, 5, 0);
+  EXPECT_THAT(broken(), IsEmpty());
+  found(-1, 5, 1);
+  EXPECT_THAT(broken(), ElementsAre("commits_kept"));
+}
+
+TEST_F(GroupChecksTest, ACommitThatIsGoneIsNoticed) {
+  write(30);
+  found(-1, 0);
+  commit(10, 1, 2);
+  EXPECT_THAT(broken(), IsEmpty());
+  found(-1, 3);
+  EXPECT_THAT(broken(), ElementsAre("commits_kept"));
+}
+
+TEST_F(GroupChecksTest, ACommitWithoutAnAnswerMayBeDoneLater) {
+  write(30);
+  commit(10, 1, std::nullopt);
+  commit(20, 3, 4);
+  found(20, 5);
+  found(10, 6);
+  EXPECT_THAT(broken(), IsEmpty());
+}
+
+TEST_F(GroupChecksTest, ACommitWithoutAnAnswerIsNotDoneOnceALaterGenerationHasCommitted) {
+  write(30);
+  commit(10, 1, std::nullopt, 1);
+  commit(20, 3, 4, 2);
+  found(10, 5, 1);  // it may ask a coordinator that does not know of the second one
+  found(20, 5, 2);
+  EXPECT_THAT(broken(), IsEmpty());
+  found(10, 6, 2);
+  EXPECT_THAT(broken(), ElementsAre("commits_kept"));
+}
+
+TEST_F(GroupChecksTest, ACommitBeyondTheLogIsNoticed) {
+  write(5);
+  commit(6, 1, 2);
+  found(6, 3);
+  EXPECT_THAT(broken(), ElementsAre("commits_kept"));
+}
+
+TEST_F(GroupChecksTest, ACommitBeyondWhatWasProcessedIsNoticed) {
+  write(10);
+  DeliveredAtLeastOnce& delivered = *checks.groups().delivered;
+  delivered.begins(billing, first, 0);
+  delivered.processed(billing, first, 0, 4);
+  delivered.processed(billing, first, 3, 6);
+  EXPECT_EQ(delivered.repeated(billing), 1U);
+  EXPECT_EQ(delivered.frontier(billing, first), 6);
+  delivered.committed(checks.history(), billing, first, 6, moment(2));
+  EXPECT_THAT(broken(), IsEmpty());
+  delivered.committed(checks.history(), billing, first, 8, moment(3));
+  EXPECT_THAT(broken(), ElementsAre("delivered_at_least_once"));
+}
+
+TEST_F(GroupChecksTest, ARecordThatNobodyProcessedIsNoticedAtTheEnd) {
+  write(3);
+  DeliveredAtLeastOnce& delivered = *checks.groups().delivered;
+  delivered.begins(billing, first, 0);
+  delivered.processed(billing, first, 0, 1);
+  delivered.processed(billing, first, 2, 3);
+  delivered.ended(checks.history(), billing, first, moment(9));
+  EXPECT_THAT(broken(), ElementsAre("delivered_at_least_once"));
+  EXPECT_THAT(checks.findings()[0].what, HasSubstr("offset 1 of orders/0"));
+}
+
+TEST_F(GroupChecksTest, ACommitOfAGenerationThatIsOverIsNoticed) {
+  write(30);
+  commit(10, 1, 2, 3);
+  commit(20, 1, 4, 2);  // it left before the third one had committed
+  EXPECT_THAT(broken(), IsEmpty());
+  commit(20, 5, 6, 2);
+  EXPECT_THAT(broken(), ElementsAre("commits_kept"));
+}
+
+}  // namespace
+}  // namespace squall::scenarios

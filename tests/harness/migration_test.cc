@@ -1,0 +1,92 @@
+// What a scenario says of a migration from ZooKeeper mode, and what its servers are told. The runs are those of
+// scenarios/migration/.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <tuple>
+
+#include "harness/language/scenario.h"
+#include "harness/runner/node_config.h"
+#include "harness/runner/runner.h"
+
+namespace squall::scenarios {
+namespace {
+
+using testing::HasSubstr;
+
+std::expected<Scenario, LanguageError> parsed(const std::string& cluster, const std::string& migration,
+                                              const std::string& rest = "[run]\nduration = \"60s\"\n") {
+  return parse_scenario("title = \"t\"\n[cluster]\n" + cluster + "\n[migration]\n" + migration + "\n" + rest, "x.toml", "x");
+}
+
+const std::string whole_cluster = "ensemble = 3\nbrokers = 2\ncontrollers = 1";
+
+TEST(MigrationLanguage, WhatItLacksIsToldWithItsPlaceAndRemedy) {
+  const std::tuple<std::string, std::string, std::string> rows[] = {
+      {"brokers = 3\ncontrollers = 3", "", "x.toml:5:1: migration: needs `ensemble` and `brokers` in [cluster]"},
+      {"ensemble = 3", "", "x.toml:4:1: migration: needs `ensemble` and `brokers`"},
+      {"ensemble = 3\nbrokers = 3", "", "x.toml:5:1: migration: needs `controllers`"},
+      {"ensemble = 3\nbrokers = 3\ncontrollers = 3\ncombined = true", "", "such as controllers = 3 without `combined`"},
+      {"ensemble = 3\nbrokers = 3\ncontrollers = 3\nvoters = \"dynamic\"", "", "take `voters` out of [cluster]"},
+      {whole_cluster, "at = \"2m\"", "x.toml:7:6: migration.at: "},
+      {whole_cluster, "back_at = \"uniform(60s, 70s)\"", "is never reached"},
+      {whole_cluster, "at = \"9s\"\nback_at = \"8s\"", "migration.back_at: 8s is not after `at`, 9s"},
+      {whole_cluster, "bak_at = \"8s\"", "did you mean \"back_at\"?"},
+      {whole_cluster + "\nconfig = { \"zookeeper.connect\" = \"a:1\" }", "",
+       "is set for each node by what else [cluster] says"},
+  };
+  for (const auto& [cluster, migration, message] : rows) {
+    const auto scenario = parsed(cluster, migration);
+    ASSERT_FALSE(scenario) << message;
+    EXPECT_THAT(scenario.error().to_string(), HasSubstr(message));
+  }
+}
+
+TEST(MigrationLanguage, ServersAreToldOneStepAfterTheOtherWhereTheMetadataIs) {
+  const auto scenario = parsed(whole_cluster, "");
+  ASSERT_TRUE(scenario) << scenario.error().to_string();
+  const Plan plan = make_plan(*scenario, 1);
+  EXPECT_TRUE(in_zookeeper_mode(plan));
+  const std::string ensemble = "zookeeper-1:2181,zookeeper-2:2181,zookeeper-3:2181";
+  const std::string voters = "101@controller-1:9093";
+
+  auto broker = node_values(plan, plan.servers.front());
+  EXPECT_EQ(broker.at("zookeeper.connect"), ensemble);
+  EXPECT_FALSE(broker.contains("controller.quorum.voters"));
+  broker = node_values(plan, plan.servers.front(), MetadataMode::migrating);
+  EXPECT_EQ(broker.at("zookeeper.connect"), ensemble);
+  EXPECT_EQ(broker.at("controller.quorum.voters"), voters);
+  EXPECT_FALSE(broker.contains("process.roles"));
+  broker = node_values(plan, plan.servers.front(), MetadataMode::quorum);
+  EXPECT_FALSE(broker.contains("zookeeper.connect"));
+  EXPECT_EQ(broker.at("process.roles"), "broker");
+
+  auto controller = node_values(plan, plan.servers.back());
+  EXPECT_EQ(controller.at("zookeeper.metadata.migration.enable"), "true");
+  EXPECT_EQ(controller.at("process.roles"), "controller");
+  controller = node_values(plan, plan.servers.back(), MetadataMode::quorum);
+  EXPECT_FALSE(controller.contains("zookeeper.metadata.migration.enable"));
+}
+
+TEST(MigrationRun, OneThatCannotEndFailsAndNamesItsStep) {
+  const auto scenario = parsed(whole_cluster, "", R"([[topic]]
+name = "orders"
+[[workload]]
+produce = "orders"
+rate = "10/s"
+[expect]
+migrated_after_heal = "0s"
+[run]
+duration = "2s"
+)");
+  ASSERT_TRUE(scenario) << scenario.error().to_string();
+  const auto result = run_scenario(*scenario, {});
+  ASSERT_TRUE(result) << result.error().to_string();
+  ASSERT_FALSE(result->findings.empty());
+  EXPECT_EQ(result->findings.front().check, "migration_ends");
+  EXPECT_THAT(result->findings.front().what, HasSubstr("its last step: "));
+}
+
+}  // namespace
+}  // namespace squall::scenarios

@@ -1,0 +1,112 @@
+// The effect of adding, removing and restarting brokers and of reassignments, with KRaft and in ZooKeeper mode.
+#include "tests/harness/operator/incident.h"
+
+namespace squall::scenarios {
+namespace {
+
+using namespace std::chrono_literals;
+using namespace testing;
+
+class OperatorStep : public TestWithParam<std::string> {};
+INSTANTIATE_TEST_SUITE_P(Modes, OperatorStep, Values(kraft_mode, zookeeper_mode));
+
+std::set<std::string> replicas_after(const Played& run, std::string_view entry, std::string_view partition = "orders-0") {
+  return run.emitters(runtime::EventName::high_watermark_moved, partition, entry);
+}
+
+TEST_P(OperatorStep, AddedBrokerTakesOverAPartition) {
+  const Played run{{.cluster = GetParam(),
+                    .rest = fault_at("1s", "add_broker = {}") +
+                            fault_after("add_broker#1", "reassign = { partition = 'orders/0', to = [4] }") +
+                            fault_after("reassign#2", "pause = { node = 'leader(orders/0)' }") +
+                            fault_at("0s", "crash = { node = 'broker.4' }")}};
+  EXPECT_THAT(replicas_after(run, "reassign#2: done"), ElementsAre("broker-4"));
+  EXPECT_THAT(run.emitters(runtime::EventName::log_removed, "orders-0", "reassign#2"), SizeIs(3));
+  EXPECT_EQ(run.entry("pause#3: broker-4").at, run.entry("reassign#2: done").at);
+  EXPECT_EQ(run.entry("crash#4").fault, 0U) << "the broker did not exist yet";
+}
+
+TEST_P(OperatorStep, ThrottleSlowsTheCopyAndIsRemoved) {
+  const Played run{
+      {.cluster = GetParam() + "\nconfig.replica.fetch.max.bytes = 10000",
+       .topic = "",
+       .producer = "rate = '500KB/s'\nrecord_size = '10KB'\nstop = '1s'",
+       .rest = fault_at("0s", "add_broker = {}") +
+               fault_at("3s", "reassign = { partition = 'orders', to = [4], throttle = '100KB/s' }") +
+               fault_after("reassign#2",
+                           "alter_config = { topic = 'orders', config.leader.replication.throttled.replicas = '*' }") +
+               fault_after("alter_config#3", "reassign = { partition = 'orders', to = [1] }") +
+               fault_after("reassign#4", "alter_config = { broker = 1, config.leader.replication.throttled.rate = 200000 }") +
+               fault_after("alter_config#5", "reassign = { partition = 'orders', to = [2] }"),
+       .seconds = 15}};
+  EXPECT_THAT(run.entry("reassign#2").lasts, AllOf(Gt(4s), Lt(7s))) << "500 KB at 100 KB/s";
+  EXPECT_LT(run.entry("reassign#4").lasts, 1500ms) << "the rate is gone";
+  EXPECT_THAT(run.entry("reassign#6").lasts, AllOf(Gt(2s), Lt(4s))) << "the broker's own rate applies";
+}
+
+TEST_P(OperatorStep, RemovedBrokerIsDrainedAndLeavesTheSelectors) {
+  const Played run{{.cluster = GetParam(),
+                    .consumer = "group = 'g'",
+                    .rest = fault_at("1s", "add_broker = {}") +
+                            fault_after("add_broker#1", "remove_broker = { node = 'broker.1' }") +
+                            fault_after("remove_broker#2", "rolling_restart = {}") +
+                            fault_after("remove_broker#2", "slow_cpu = { node = 'broker.2' }")}};
+  for (const std::string_view partition : {"orders-0", "__consumer_offsets-0", "__consumer_offsets-1"}) {
+    EXPECT_THAT(run.emitters(runtime::EventName::log_removed, partition, "remove_broker#2"), ElementsAre("broker-1"));
+  }
+  EXPECT_THAT(run.emitters(runtime::EventName::node_started, "", "remove_broker#2: done"),
+              ElementsAre("broker-2", "broker-3", "broker-4"));
+  EXPECT_THAT(run.entry("slow_cpu#4").text, HasSubstr("broker-2"));
+}
+
+TEST_P(OperatorStep, DeadBrokerCanBeReplaced) {
+  const Played run{{.cluster = GetParam(),
+                    .rest = fault_at("1s", "crash = { node = 'broker.3', for = '1h' }") + fault_at("1s", "add_broker = {}") +
+                            fault_after("add_broker#2", "remove_broker = { node = 'broker.3', throttle = '1MB' }"),
+                    .seconds = 30}};
+  EXPECT_LT(run.entry("remove_broker#3: done").at, run.series.begun() + 30s);
+  EXPECT_THAT(run.emitters(runtime::EventName::node_started, "", "crash#1"), ElementsAre("broker-4"));
+}
+
+TEST_P(OperatorStep, OnlyAHastyRollingRestartBlocksWrites) {
+  const auto silent_seconds = [](const std::string& wait) {
+    const Played run{{.cluster = GetParam(),
+                      .topic = "replication = 3\nconfig.min.insync.replicas = 2",
+                      .rest = fault_at("1s", "rolling_restart = { for = '5s', pause = '1s', wait = '" + wait + "' }"),
+                      .seconds = 22}};
+    EXPECT_THAT(run.emitters(runtime::EventName::node_started, "", "rolling_restart#1"), SizeIs(3));
+    return std::ranges::count(run.points("acknowledged"), 0);
+  };
+  EXPECT_EQ(silent_seconds("isr"), 0);
+  EXPECT_GT(silent_seconds("none"), 3);
+}
+
+TEST_P(OperatorStep, LossIsPermittedIfAMoveKeepsOnlyAReplicaThatLostPower) {
+  const Played run{{.cluster = GetParam(),
+                    .rest = fault_at("2s", "power_cut = { node = 'broker.2', kept = 0, torn = 0, for = '3s' }") +
+                            fault_at("2s", "reassign = { partition = 'orders', to = [2] }"),
+                    .seconds = 25}};
+  EXPECT_THAT(replicas_after(run, "everything is healed"), ElementsAre("broker-2"));
+}
+
+TEST(OperatorOutcome, RejectedStepAndItsSuccessorMakeTheRunInconclusive) {
+  const Played run{{.rest = fault_at("1s", "delay = '3s'\nadd_broker = {}") + fault_at("2s", "remove_broker = {}") +
+                            fault_after("remove_broker#2", "rolling_restart = {}")},
+                   Verdict::did_nothing};
+  EXPECT_THAT(run.gates,
+              ElementsAre(HasSubstr("was rejected: too few brokers"), HasSubstr("\"rolling_restart#3\" never started")));
+  EXPECT_EQ(run.entry("remove_broker#2: rejected").kind, EntryKind::fault);
+}
+
+TEST(OperatorOutcome, UnfinishedStepFailsTheRun) {
+  const Played run{{.cluster = kraft_mode + "\nconfig.replica.fetch.max.bytes = 100",
+                    .topic = "",
+                    .producer = "rate = '5/s'",
+                    .rest = fault_at("5s", "reassign = { partition = 'orders', to = [1, 2], throttle = 1 }")},
+                   Verdict::failed};
+  EXPECT_EQ(run.findings.at(0).check, "steps_finish");
+  EXPECT_THAT(run.findings.at(0).what, HasSubstr("orders/0 to catch up under the throttle"));
+}
+
+}  // namespace
+}  // namespace squall::scenarios

@@ -1,13 +1,20 @@
 # The engine: everything that one run needs. It never touches the host.
 harness_sources = []
 subdir('language')
+subdir('plan')
+subdir('overrides')
+subdir('checks/history')
+subdir('checks/nodes')
 subdir('checks')
+subdir('targets')
+subdir('context')
+subdir('inspection')
 subdir('impact')
-subdir('faults')
-subdir('operator')
 subdir('workloads')
-subdir('targets/sim')
+subdir('operator')
+subdir('faults')
 subdir('runner')
+subdir('targets/sim')
 subdir('shrink')
 harness_lib = static_library('squall_harness', harness_sources,
   implicit_include_directories: false, include_directories: root,

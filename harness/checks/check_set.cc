@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "harness/checks/history/payload.h"
 #include "harness/language/impact_bounds.h"
-#include "harness/workloads/payload.h"
 
 namespace squall::scenarios {
 

@@ -7,14 +7,14 @@
 #include <string>
 #include <vector>
 
-#include "harness/checks/check.h"
-#include "harness/checks/cluster_checks.h"
-#include "harness/checks/group_checks.h"
-#include "harness/checks/identity_kept.h"
-#include "harness/checks/metadata_durable.h"
-#include "harness/checks/nothing_leaks.h"
-#include "harness/checks/stays_available.h"
-#include "harness/checks/znode_checks.h"
+#include "harness/checks/history/check.h"
+#include "harness/checks/history/group_checks.h"
+#include "harness/checks/history/metadata_durable.h"
+#include "harness/checks/history/stays_available.h"
+#include "harness/checks/history/znode_checks.h"
+#include "harness/checks/nodes/cluster_checks.h"
+#include "harness/checks/nodes/identity_kept.h"
+#include "harness/checks/nodes/nothing_leaks.h"
 
 namespace squall::scenarios {
 

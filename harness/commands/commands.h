@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "harness/language/scenario.h"
-#include "harness/runner/run_id.h"
+#include "harness/plan/run_id.h"
 
 namespace squall::tools {
 

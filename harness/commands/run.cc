@@ -15,7 +15,7 @@
 #include "harness/host/assert_report.h"
 #include "harness/host/library.h"
 #include "harness/host/output_paths.h"
-#include "harness/runner/runner.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "reports/run/json.h"
 #include "runtime/events.h"
 

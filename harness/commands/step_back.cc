@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "harness/commands/trials.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "runtime/events.h"
 
 namespace squall::tools {

@@ -10,7 +10,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "harness/commands/commands.h"
-#include "harness/runner/runner.h"
+#include "harness/targets/sim/run_scenario.h"
 
 namespace squall::tools {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "harness/language/scenario.h"
-#include "harness/runner/run_id.h"
+#include "harness/plan/run_id.h"
 #include "harness/shrink/failure.h"
 
 namespace squall::tools {

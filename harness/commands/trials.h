@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/runner/run_id.h"
+#include "harness/plan/run_id.h"
 #include "harness/shrink/shrink.h"
 
 namespace squall::tools {

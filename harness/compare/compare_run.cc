@@ -7,7 +7,7 @@
 
 #include "harness/commands/commands.h"
 #include "harness/host/assert_report.h"
-#include "harness/runner/runner.h"
+#include "harness/targets/sim/run_scenario.h"
 
 namespace squall::tools {
 namespace {

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <array>
 
-#include "harness/runner/node_config.h"
-#include "harness/targets/sim/ensemble.h"
+#include "harness/plan/ensemble_config.h"
+#include "harness/plan/node_config.h"
 
 namespace squall::tools {
 namespace {

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/language/override.h"
 #include "harness/language/scenario.h"
+#include "harness/overrides/override.h"
 
 namespace squall::scenarios {
 

@@ -4,8 +4,8 @@
 
 #include "base/assert.h"
 #include "harness/faults/fault_scheduler.h"
-#include "harness/targets/sim/cluster.h"
-#include "harness/targets/sim/ensemble.h"
+#include "harness/plan/ensemble_config.h"
+#include "harness/plan/server_config.h"
 
 namespace squall::scenarios {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "harness/targets/sim/cluster.h"
-#include "harness/targets/sim/ensemble.h"
+#include "harness/plan/ensemble_config.h"
+#include "harness/plan/server_config.h"
 
 namespace squall::scenarios {
 

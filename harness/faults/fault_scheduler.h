@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
+#include "harness/context/context.h"
 #include "harness/faults/firing.h"
 #include "harness/language/selector.h"
 #include "harness/operator/operator_steps.h"
-#include "harness/runner/context.h"
 
 namespace squall::scenarios {
 

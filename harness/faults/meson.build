@@ -1,6 +1,4 @@
 harness_sources += files(
-  'atlas.cc',
-  'disk_faults.cc',
   'fault_actions.cc',
   'fault_scheduler.cc',
   'liveness_core.cc',

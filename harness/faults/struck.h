@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/runner/plan.h"
+#include "harness/plan/plan.h"
 #include "sim/ledger.h"
 
 namespace squall::scenarios {

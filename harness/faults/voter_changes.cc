@@ -7,8 +7,8 @@
 
 #include "client/connection.h"
 #include "harness/faults/fault_scheduler.h"
-#include "harness/runner/node_config.h"
-#include "harness/targets/sim/cluster.h"
+#include "harness/plan/node_config.h"
+#include "harness/plan/server_config.h"
 #include "protocol/messages/add_raft_voter.h"
 #include "protocol/messages/remove_raft_voter.h"
 #include "runtime/deadline.h"

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "harness/language/scenario.h"
-#include "harness/runner/run_id.h"
+#include "harness/plan/run_id.h"
 #include "tools/version/version.h"
 
 namespace squall::tools {

@@ -1,8 +1,8 @@
 // The impact bounds of `[expect]`. Each is checked as soon as its figure changes, so that a run stops at the breach.
 #include <fmt/format.h>
 
+#include "harness/context/context.h"
 #include "harness/impact/meter.h"
-#include "harness/runner/context.h"
 
 namespace squall::scenarios {
 

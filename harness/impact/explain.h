@@ -5,9 +5,9 @@
 #include <span>
 #include <vector>
 
-#include "harness/checks/check.h"
+#include "harness/checks/history/check.h"
+#include "harness/context/timeline.h"
 #include "harness/impact/journal.h"
-#include "harness/runner/timeline.h"
 
 namespace squall::scenarios {
 

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "harness/runner/context.h"
+#include "harness/context/context.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {

@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "client/error.h"
-#include "harness/checks/check.h"
+#include "harness/checks/history/check.h"
+#include "harness/context/series.h"
 #include "harness/impact/consumer_meter.h"
 #include "harness/impact/journal.h"
-#include "harness/runner/series.h"
 
 namespace squall::scenarios {
 

@@ -2,10 +2,10 @@
 #include <fmt/format.h>
 
 #include "base/sort.h"
+#include "harness/context/context.h"
 #include "harness/impact/loss_cause.h"
 #include "harness/impact/meter.h"
 #include "harness/impact/waivers.h"
-#include "harness/runner/context.h"
 
 namespace squall::scenarios {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <set>
 
-#include "harness/runner/context.h"
+#include "harness/context/context.h"
 
 namespace squall::scenarios {
 namespace {

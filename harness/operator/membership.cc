@@ -6,7 +6,7 @@
 #include <tuple>
 
 #include "harness/operator/procedures.h"
-#include "harness/targets/sim/cluster.h"
+#include "harness/plan/server_config.h"
 
 namespace squall::scenarios {
 namespace {

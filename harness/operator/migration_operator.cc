@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "harness/targets/sim/cluster.h"
+#include "harness/plan/server_config.h"
 #include "harness/workloads/workloads.h"
 #include "runtime/deadline.h"
 #include "runtime/events.h"

@@ -5,7 +5,7 @@
 #include <functional>
 #include <string>
 
-#include "harness/runner/context.h"
+#include "harness/context/context.h"
 
 namespace squall::scenarios {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/runner/context.h"
+#include "harness/context/context.h"
 
 namespace squall::scenarios {
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "harness/operator/procedures.h"
-#include "harness/targets/sim/cluster.h"
-#include "harness/targets/sim/ensemble.h"
+#include "harness/plan/ensemble_config.h"
+#include "harness/plan/server_config.h"
 #include "zookeeper/node.h"
 
 namespace squall::scenarios {

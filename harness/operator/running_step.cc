@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "harness/targets/sim/cluster.h"
+#include "harness/plan/server_config.h"
 #include "runtime/deadline.h"
 
 namespace squall::scenarios {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "client/admin.h"
+#include "harness/context/context.h"
 #include "harness/operator/settings_tracker.h"
-#include "harness/runner/context.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::scenarios {

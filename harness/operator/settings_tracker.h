@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "harness/runner/context.h"
+#include "harness/context/context.h"
 
 namespace squall::scenarios {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/runner/plan.h"
+#include "harness/plan/plan.h"
 #include "harness/runner/runner.h"
 
 namespace squall::scenarios {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "harness/impact/meter.h"
-#include "harness/targets/sim/cluster.h"
+#include "harness/plan/server_config.h"
 
 namespace squall::scenarios {
 namespace {

@@ -3,10 +3,10 @@
 
 #include <cstdint>
 
-#include "harness/runner/context.h"
+#include "harness/context/context.h"
+#include "harness/context/series.h"
 #include "harness/runner/group_watch.h"
 #include "harness/runner/partition_health.h"
-#include "harness/runner/series.h"
 
 namespace squall::scenarios {
 

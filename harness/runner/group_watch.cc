@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "client/group_consumer.h"
-#include "harness/targets/sim/cluster.h"
+#include "harness/plan/server_config.h"
 
 namespace squall::scenarios {
 namespace {

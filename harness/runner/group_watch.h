@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "harness/runner/context.h"
+#include "harness/context/context.h"
 #include "harness/runner/group_measures.h"
 
 namespace squall::scenarios {

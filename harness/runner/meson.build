@@ -1,18 +1,8 @@
 harness_sources += files(
-  'cluster_view.cc',
-  'feasibility.cc',
-  'freeze.cc',
   'gates.cc',
   'gauges.cc',
   'group_watch.cc',
-  'node_config.cc',
   'partition_health.cc',
-  'plan.cc',
-  'rate_schedule.cc',
-  'run_id.cc',
   'run_result.cc',
   'runner.cc',
-  'series.cc',
-  'serve_check.cc',
-  'timeline.cc',
 )

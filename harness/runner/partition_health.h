@@ -11,7 +11,7 @@
 
 #include "base/time.h"
 #include "base/types.h"
-#include "harness/checks/histogram.h"
+#include "harness/checks/history/histogram.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::scenarios {

@@ -1,10 +1,10 @@
 #include "harness/runner/run_result.h"
 
 #include "base/reached.h"
+#include "harness/context/context.h"
 #include "harness/faults/struck.h"
 #include "harness/impact/explain.h"
 #include "harness/impact/meter.h"
-#include "harness/runner/context.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {

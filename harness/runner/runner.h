@@ -13,15 +13,15 @@
 #include <vector>
 
 #include "harness/checks/check_set.h"
+#include "harness/context/series.h"
+#include "harness/context/timeline.h"
 #include "harness/faults/firing.h"
 #include "harness/impact/impact.h"
+#include "harness/inspection/node_states.h"
 #include "harness/language/scenario.h"
+#include "harness/plan/run_id.h"
 #include "harness/runner/group_measures.h"
-#include "harness/runner/run_id.h"
-#include "harness/runner/series.h"
-#include "harness/runner/timeline.h"
 #include "harness/targets/sim/message_log.h"
-#include "harness/targets/sim/node_states.h"
 #include "runtime/event_fields.h"
 #include "sim/simulation.h"
 

@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "harness/runner/freeze.h"
+#include "harness/plan/freeze.h"
 #include "harness/shrink/edits.h"
 
 namespace squall::scenarios {

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "harness/language/print.h"
-#include "harness/runner/plan.h"
+#include "harness/plan/plan.h"
 #include "harness/shrink/edits.h"
 
 namespace squall::scenarios {

@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 #include "harness/host/bundle.h"
-#include "harness/runner/run_id.h"
+#include "harness/plan/run_id.h"
 #include "reports/reader.h"
 #include "reports/run/json.h"
 

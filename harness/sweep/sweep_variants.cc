@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
-#include "harness/language/override.h"
-#include "harness/runner/runner.h"
+#include "harness/overrides/override.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "reports/reader.h"
 
 namespace squall::tools {

@@ -3,7 +3,6 @@ harness_sources += files(
   'consumer_client.cc',
   'control_client.cc',
   'group_client.cc',
-  'payload.cc',
   'producer_client.cc',
   'reader.cc',
   'znode_client.cc',

@@ -3,8 +3,8 @@
 #include "base/assert.h"
 #include "client/partitioner.h"
 #include "client/producer.h"
+#include "harness/checks/history/payload.h"
 #include "harness/impact/meter.h"
-#include "harness/workloads/payload.h"
 #include "harness/workloads/workloads.h"
 
 namespace squall::scenarios {

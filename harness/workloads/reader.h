@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "client/consumer.h"
+#include "harness/context/context.h"
 #include "harness/impact/consumer_meter.h"
-#include "harness/runner/context.h"
 
 namespace squall::scenarios {
 

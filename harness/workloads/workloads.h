@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/runner/context.h"
+#include "harness/context/context.h"
 #include "runtime/world.h"
 
 namespace squall::scenarios {

@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "harness/targets/sim/ensemble.h"
+#include "harness/plan/ensemble_config.h"
 #include "harness/workloads/workloads.h"
 #include "harness/workloads/znode_reporter.h"
 #include "runtime/deadline.h"

@@ -2,7 +2,7 @@
 
 #include <functional>
 
-#include "harness/targets/sim/ensemble.h"
+#include "harness/plan/ensemble_config.h"
 #include "harness/workloads/workloads.h"
 #include "harness/workloads/znode_reporter.h"
 #include "runtime/deadline.h"

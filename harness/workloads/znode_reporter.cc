@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "harness/workloads/payload.h"
+#include "harness/checks/history/payload.h"
 
 namespace squall::scenarios {
 

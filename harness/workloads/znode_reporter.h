@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <string>
 
-#include "harness/checks/znode_checks.h"
-#include "harness/runner/context.h"
+#include "harness/checks/history/znode_checks.h"
+#include "harness/context/context.h"
 #include "zookeeper/client/session.h"
 
 namespace squall::scenarios {

@@ -6,7 +6,7 @@
 
 #include "base/sort.h"
 #include "base/text.h"
-#include "harness/runner/timeline.h"
+#include "harness/context/timeline.h"
 #include "reports/run/impact_report.h"
 
 namespace squall::scenarios {

@@ -5,7 +5,7 @@
 #include <chrono>
 
 #include "harness/checks/check_set.h"
-#include "harness/workloads/payload.h"
+#include "harness/checks/history/payload.h"
 
 namespace squall::scenarios {
 namespace {

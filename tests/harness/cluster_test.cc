@@ -5,9 +5,9 @@
 #include <set>
 
 #include "harness/checks/check_set.h"
-#include "harness/runner/cluster_view.h"
-#include "harness/runner/node_config.h"
-#include "harness/runner/plan.h"
+#include "harness/plan/node_config.h"
+#include "harness/plan/plan.h"
+#include "harness/targets/cluster_view.h"
 
 namespace squall::scenarios {
 namespace {

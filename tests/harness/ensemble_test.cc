@@ -1,6 +1,4 @@
 // Ensembles in scenarios: how they are written, and whole runs.
-#include "harness/targets/sim/ensemble.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -8,6 +6,7 @@
 #include <string_view>
 
 #include "harness/language/print.h"
+#include "harness/plan/ensemble_config.h"
 #include "harness/runner/runner.h"
 
 namespace squall::scenarios {

@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "harness/checks/histogram.h"
+#include "harness/checks/history/histogram.h"
+#include "harness/context/series.h"
 #include "harness/runner/partition_health.h"
-#include "harness/runner/runner.h"
-#include "harness/runner/series.h"
+#include "harness/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace {

@@ -7,8 +7,8 @@
 #include <tuple>
 
 #include "harness/language/scenario.h"
-#include "harness/runner/node_config.h"
-#include "harness/runner/runner.h"
+#include "harness/plan/node_config.h"
+#include "harness/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace {

@@ -11,8 +11,8 @@
 #include <set>
 #include <sstream>
 
-#include "harness/runner/freeze.h"
-#include "harness/runner/runner.h"
+#include "harness/plan/freeze.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "tests/harness/scenario_file.h"
 
 namespace squall::scenarios {

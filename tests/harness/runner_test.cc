@@ -1,6 +1,4 @@
 // Whole runs: the virtual cluster, its clients, faults and checks.
-#include "harness/runner/runner.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -13,7 +11,8 @@
 #include <sstream>
 #include <string_view>
 
-#include "harness/targets/sim/cluster.h"
+#include "harness/plan/server_config.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "reports/run/report.h"
 #include "runtime/events.h"
 #include "tests/harness/scenario_file.h"

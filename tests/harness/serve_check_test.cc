@@ -1,4 +1,4 @@
-#include "harness/runner/serve_check.h"
+#include "harness/context/serve_check.h"
 
 #include <gtest/gtest.h>
 

@@ -7,7 +7,7 @@
 #include <algorithm>
 
 #include "harness/language/print.h"
-#include "harness/runner/freeze.h"
+#include "harness/plan/freeze.h"
 
 namespace squall::scenarios {
 namespace {

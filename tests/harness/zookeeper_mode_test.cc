@@ -1,11 +1,11 @@
 // Brokers that keep their metadata in an ensemble: what a scenario says of them, and a run.
-#include "harness/runner/zookeeper_mode.h"
+#include "harness/plan/zookeeper_mode.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/runner/node_config.h"
-#include "harness/runner/runner.h"
+#include "harness/plan/node_config.h"
+#include "harness/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace {

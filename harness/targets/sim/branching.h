@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/reached.h"
-#include "harness/runner/run_id.h"
+#include "harness/plan/run_id.h"
 #include "harness/runner/runner.h"
 #include "sim/simulation.h"
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/checks/replica_content.h"
+#include "harness/checks/nodes/replica_content.h"
 #include "sim/node.h"
 
 namespace squall::scenarios {

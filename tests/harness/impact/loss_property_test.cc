@@ -5,9 +5,9 @@
 #include <cstdlib>
 #include <set>
 
-#include "harness/runner/node_config.h"
-#include "harness/runner/runner.h"
-#include "harness/workloads/payload.h"
+#include "harness/checks/history/payload.h"
+#include "harness/plan/node_config.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "protocol/record_batch.h"
 #include "sim/simulation.h"
 

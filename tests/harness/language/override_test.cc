@@ -1,10 +1,10 @@
-#include "harness/language/override.h"
+#include "harness/overrides/override.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "harness/language/print.h"
-#include "harness/runner/plan.h"
+#include "harness/plan/plan.h"
 
 namespace squall::scenarios {
 namespace {

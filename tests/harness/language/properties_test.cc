@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/language/override.h"
-#include "harness/runner/plan.h"
+#include "harness/overrides/override.h"
+#include "harness/plan/plan.h"
 
 namespace squall::scenarios {
 namespace {

@@ -1,0 +1,85 @@
+#include "harness/checks/history/commits_kept.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace squall::scenarios {
+
+CommitsKept::Register& CommitsKept::writes_of(const GroupCommit& commit) {
+  return groups_[std::string{commit.group}][commit.partition];
+}
+
+CommitsKept::Register::iterator CommitsKept::under_way(Register& writes, const GroupCommit& commit) {
+  return std::ranges::find_if(writes, [&](const Write& one) {
+    return one.done == end_of_time && one.offset == commit.offset && one.generation == commit.generation;
+  });
+}
+
+void CommitsKept::sent(const GroupCommit& commit) {
+  writes_of(commit).push_back(
+      {.generation = commit.generation, .offset = commit.offset, .sent = commit.at, .done = end_of_time});
+}
+
+void CommitsKept::refused(const GroupCommit& commit) {
+  Register& writes = writes_of(commit);
+  if (const auto found = under_way(writes, commit); found != writes.end()) writes.erase(found);
+}
+
+void CommitsKept::done(const History& history, const GroupCommit& commit) {
+  Register& writes = writes_of(commit);
+  if (const auto found = under_way(writes, commit); found != writes.end()) {
+    found->done = commit.at;
+    const auto newer = std::ranges::find_if(
+        writes, [&](const Write& one) { return one.generation > commit.generation && one.done < found->sent; });
+    if (newer != writes.end() && history.keeps_group(commit.group)) {
+      violated(commit.at, fmt::format("a member of generation {} of group \"{}\" commits offset {} for {}, where generation {} "
+                                      "had committed before",
+                                      commit.generation, commit.group, commit.offset,
+                                      history.partition(commit.partition).name(), newer->generation));
+    }
+  }
+  // No read that is still under way was asked for before that.
+  constexpr Duration read_max = std::chrono::minutes{2};
+  if (commit.at < Instant{read_max}) return;
+  const Instant over = overwritten_until(writes, commit.generation, commit.at - read_max);
+  std::erase_if(writes, [over](const Write& one) { return one.done < over; });
+}
+
+// What was done before this is not there any more at `time`: a later write, of this generation or before, was done by then.
+Instant CommitsKept::overwritten_until(const Register& writes, std::int32_t generation, Instant time) {
+  Instant latest{};
+  for (const Write& one : writes) {
+    if (one.done < time && one.generation <= generation) latest = std::max(latest, one.sent);
+  }
+  return latest;
+}
+
+void CommitsKept::found(const History& history, const CommitFound& found) {
+  if (!history.keeps_group(found.group)) return;
+  count();
+  const PartitionHistory& partition = history.partition(found.partition);
+  if (found.offset > partition.end() && partition.excused_from() == INT64_MAX) {
+    violated(found.at, fmt::format("group \"{}\" goes on at offset {} of {}, beyond all that was ever seen there", found.group,
+                                   found.offset, partition.name()));
+  }
+  const Register& writes = groups_[std::string{found.group}][found.partition];
+  const Instant over = overwritten_until(writes, found.generation, found.asked);
+  // The latest generation that had committed: what one before it sent was done until then, or refused.
+  std::int32_t latest = -1;
+  for (const Write& one : writes) {
+    if (one.done < found.asked && one.generation <= found.generation) latest = std::max(latest, one.generation);
+  }
+  const bool none_done = latest < 0;
+  const auto may_stand = [&](const Write& one) { return one.done >= over && one.generation >= latest; };
+  if (found.offset < 0
+          ? none_done
+          : std::ranges::any_of(writes, [&](const Write& one) { return one.offset == found.offset && may_stand(one); })) {
+    return;
+  }
+  const auto last = std::ranges::find_if(writes.rbegin(), writes.rend(), may_stand);
+  violated(found.at, fmt::format("group \"{}\" finds offset {} committed for {}, but had committed {}", found.group,
+                                 found.offset, partition.name(), last == writes.rend() ? -1 : last->offset));
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,63 @@
+// What a group has committed for a partition is what the next member finds: each partition is a register, commits write it, and
+// a member that was given the partition reads it. A commit without an answer may be done at any time after it was sent, or
+// never. Once a later generation has written, what one before it sends must be refused.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "harness/checks/history/check.h"
+
+namespace squall::scenarios {
+
+struct GroupCommit {
+  std::string_view group;
+  PartitionId partition = 0;
+  std::int32_t generation = -1;  // under which it was sent
+  std::int64_t offset = 0;
+  Instant at{};
+};
+
+struct CommitFound {
+  std::string_view group;
+  PartitionId partition = 0;
+  // That gave the partition to who asks. What later ones have committed it need not find: it may ask a coordinator that does
+  // not know yet that there is another, as in Kafka.
+  std::int32_t generation = -1;
+  std::int64_t offset = -1;  // -1: none
+  Instant asked{};           // not after it was
+  Instant at{};
+};
+
+class CommitsKept final : public Check {
+ public:
+  CommitsKept() : Check("commits_kept", "A committed offset never goes back by itself, nor beyond the log.") {}
+
+  // It leaves. If nothing more is told of it, it may be done at any time from now on: who sent it may be gone.
+  void sent(const GroupCommit& commit);
+  // It was acknowledged, or it was refused and has changed nothing.
+  void done(const History& history, const GroupCommit& commit);
+  void refused(const GroupCommit& commit);
+  void found(const History& history, const CommitFound& found);
+
+ private:
+  struct Write {
+    std::int32_t generation = -1;
+    std::int64_t offset = -1;
+    Instant sent{};
+    Instant done{};
+  };
+  using Register = std::vector<Write>;  // those that may still be read
+
+  [[nodiscard]] Register& writes_of(const GroupCommit& commit);
+  [[nodiscard]] static Register::iterator under_way(Register& writes, const GroupCommit& commit);
+  [[nodiscard]] static Instant overwritten_until(const Register& writes, std::int32_t generation, Instant time);
+
+  std::map<std::string, std::map<PartitionId, Register>, std::less<>> groups_;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,86 @@
+#include "harness/checks/history/delivered_at_least_once.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace squall::scenarios {
+
+DeliveredAtLeastOnce::Progress& DeliveredAtLeastOnce::progress(std::string_view group, PartitionId partition) {
+  auto known = groups_.find(group);
+  if (known == groups_.end()) known = groups_.emplace(std::string{group}, Group{}).first;
+  return known->second.partitions[partition];
+}
+
+void DeliveredAtLeastOnce::begins(std::string_view group, PartitionId partition, std::int64_t offset) {
+  Progress& seen = progress(group, partition);
+  if (seen.begin >= 0) return;
+  seen.begin = offset;
+  seen.frontier = std::max(seen.frontier, offset);
+}
+
+void DeliveredAtLeastOnce::deleted_below(std::string_view group, PartitionId partition, std::int64_t offset) {
+  Progress& seen = progress(group, partition);
+  seen.frontier = std::max(seen.frontier, offset);
+  processed(group, partition, offset, offset);
+}
+
+void DeliveredAtLeastOnce::processed(std::string_view group, PartitionId partition, std::int64_t from, std::int64_t to) {
+  Progress& seen = progress(group, partition);
+  if (seen.begin < 0) seen.begin = seen.frontier = from;
+  if (static_cast<std::size_t>(to) > seen.processed.size()) seen.processed.resize(static_cast<std::size_t>(to));
+  std::uint64_t again = 0;
+  for (std::int64_t offset = from; offset < to; ++offset) {
+    auto mark = seen.processed[static_cast<std::size_t>(offset)];
+    if (mark) ++again;
+    mark = true;
+  }
+  groups_.find(group)->second.repeated += again;
+  while (static_cast<std::size_t>(seen.frontier) < seen.processed.size() &&
+         seen.processed[static_cast<std::size_t>(seen.frontier)]) {
+    ++seen.frontier;
+  }
+}
+
+std::optional<std::string> DeliveredAtLeastOnce::missing(const PartitionHistory& partition, const Progress& seen,
+                                                         std::int64_t end) {
+  if (partition.excused_from() != INT64_MAX) return std::nullopt;
+  count();
+  for (std::int64_t offset = std::max(seen.frontier, partition.deletable_below()); offset < end; ++offset) {
+    const Slot* const slot = partition.slot(offset);
+    const auto index = static_cast<std::size_t>(offset);
+    if (slot == nullptr || (slot->flags & Slot::acknowledged) == 0) continue;
+    if (index >= seen.processed.size() || !seen.processed[index]) {
+      return describe(partition, slot->client, slot->sequence, offset);
+    }
+  }
+  return std::nullopt;
+}
+
+void DeliveredAtLeastOnce::committed(const History& history, std::string_view group, PartitionId partition, std::int64_t offset,
+                                     Instant at) {
+  if (const auto record = missing(history.partition(partition), progress(group, partition), offset)) {
+    violated(at, fmt::format("group \"{}\" commits offset {}, but has not processed {}", group, offset, *record));
+  }
+}
+
+void DeliveredAtLeastOnce::ended(const History& history, std::string_view group, PartitionId partition, Instant at) {
+  const PartitionHistory& known = history.partition(partition);
+  if (const auto record = missing(known, progress(group, partition), known.end())) {
+    violated(at, fmt::format("group \"{}\" had time enough, but has not processed {}", group, *record));
+  }
+}
+
+std::int64_t DeliveredAtLeastOnce::frontier(std::string_view group, PartitionId partition) const {
+  const auto known = groups_.find(group);
+  if (known == groups_.end()) return 0;
+  const auto seen = known->second.partitions.find(partition);
+  return seen == known->second.partitions.end() ? 0 : seen->second.frontier;
+}
+
+std::uint64_t DeliveredAtLeastOnce::repeated(std::string_view group) const {
+  const auto known = groups_.find(group);
+  return known == groups_.end() ? 0 : known->second.repeated;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,33 @@
+#include "harness/checks/history/generations_grow.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace squall::scenarios {
+
+void GenerationsGrow::asks(std::string_view group, std::string_view member) {
+  Group& known = groups_[std::string{group}];
+  known.floors[std::string{member}] = known.latest;
+}
+
+void GenerationsGrow::given(std::string_view group, std::string_view member, std::int32_t generation, Instant at) {
+  Group& known = groups_[std::string{group}];
+  if (generation > known.latest) ++known.seen;
+  known.latest = std::max(known.latest, generation);
+  if (!history_.keeps_group(group)) return;
+  count();
+  std::int32_t& floor = known.floors.try_emplace(std::string{member}, -1).first->second;
+  if (generation < floor) {
+    violated(at, fmt::format("{} was given generation {} of group \"{}\", which had reached {} before it asked", member,
+                             generation, group, floor));
+  }
+  floor = generation;
+}
+
+std::uint64_t GenerationsGrow::generations(std::string_view group) const {
+  const auto known = groups_.find(group);
+  return known == groups_.end() ? 0 : known->second.seen;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,22 @@
+#include "harness/checks/history/one_owner_a_generation.h"
+
+#include <fmt/format.h>
+
+namespace squall::scenarios {
+
+void OneOwnerAGeneration::given(const History& history, std::string_view group, std::string_view member,
+                                std::int32_t generation, std::span<const PartitionId> partitions, Instant at) {
+  if (!history.keeps_group(group)) return;
+  auto& generations = groups_[std::string{group}];
+  Owners& owners = generations[generation];
+  for (const PartitionId partition : partitions) {
+    count();
+    const auto [owner, first] = owners.try_emplace(partition, member);
+    if (first || owner->second == member) continue;
+    violated(at, fmt::format("in generation {} of group \"{}\" {} was given {}, which {} has", generation, group, member,
+                             history.partition(partition).name(), owner->second));
+  }
+  if (generations.size() > generations_kept) generations.erase(generations.begin());
+}
+
+}  // namespace squall::scenarios

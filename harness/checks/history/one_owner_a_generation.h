@@ -1,0 +1,33 @@
+// In one generation of a group, nobody is given a partition that another member was given.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "harness/checks/history/check.h"
+
+namespace squall::scenarios {
+
+class OneOwnerAGeneration final : public Check {
+ public:
+  OneOwnerAGeneration()
+      : Check("one_owner_a_generation", "In one generation of a group a partition belongs to at most one member.") {}
+
+  // `member` has been given all of `partitions` in the generation. A static member stays the same when its process does not.
+  void given(const History& history, std::string_view group, std::string_view member, std::int32_t generation,
+             std::span<const PartitionId> partitions, Instant at);
+
+ private:
+  using Owners = std::map<PartitionId, std::string>;
+  // Slow members may hear of a generation when the group is far ahead.
+  static constexpr std::size_t generations_kept = 64;
+
+  std::map<std::string, std::map<std::int32_t, Owners>, std::less<>> groups_;
+};
+
+}  // namespace squall::scenarios

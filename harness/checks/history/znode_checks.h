@@ -1,0 +1,45 @@
+// The checks of an ensemble, in one place. The CheckSet owns them.
+#pragma once
+
+#include "harness/checks/history/ensemble_recovers.h"
+#include "harness/checks/history/ephemerals_end_with_sessions.h"
+#include "harness/checks/history/no_lost_update.h"
+#include "harness/checks/history/session_order_kept.h"
+#include "harness/checks/history/watches_tell_once.h"
+#include "harness/checks/history/znodes_survive.h"
+#include "harness/checks/history/zxids_in_order.h"
+#include "harness/checks/nodes/one_zab_leader_an_epoch.h"
+#include "harness/checks/nodes/trees_equal.h"
+
+namespace squall::scenarios {
+
+struct ZnodeChecks {
+  ZxidsInOrder* zxids = nullptr;
+  NoLostUpdate* updates = nullptr;
+  SessionOrderKept* sessions = nullptr;
+  ZnodesSurvive* survive = nullptr;
+  EphemeralsEndWithSessions* ephemerals = nullptr;
+  WatchesTellOnce* watches = nullptr;
+  TreesEqual* trees = nullptr;
+  OneZabLeaderAnEpoch* one_leader = nullptr;
+  EnsembleRecovers* recovers = nullptr;
+
+  // A fault destroyed what a server had stored: a majority may know less than was acknowledged.
+  void forget_all() const {
+    zxids->forget_all();
+    updates->forget_all();
+    sessions->forget_all();
+    survive->forget_all();
+    ephemerals->forget_all();
+    watches->forget_all();
+    trees->forget_all();
+    one_leader->forget_all();
+  }
+  // What a server has stored is wrong, and it may refuse to start with it.
+  void damaged() const {
+    forget_all();
+    recovers->forget_all();
+  }
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,25 @@
+#include "harness/checks/history/zxids_in_order.h"
+
+namespace squall::scenarios {
+
+void ZxidsInOrder::wrote(zookeeper::Zxid zxid, zookeeper::Zxid before, Instant at) {
+  if (destroyed()) return;
+  count();
+  if (!written_.insert(zxid).second) {
+    violated(at, fmt::format("two writes have the zxid {}", show(zxid)));
+  } else if (zxid <= before) {
+    violated(at,
+             fmt::format("a write has the zxid {}, but one with {} was answered before it was sent", show(zxid), show(before)));
+  }
+}
+
+void ZxidsInOrder::synced(zookeeper::Zxid shown, zookeeper::Zxid before, Instant at) {
+  if (destroyed()) return;
+  count();
+  if (shown < before) {
+    violated(at, fmt::format("a read behind a sync shows {}, but {} was answered before the sync was sent", show(shown),
+                             show(before)));
+  }
+}
+
+}  // namespace squall::scenarios

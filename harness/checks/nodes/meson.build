@@ -1,0 +1,16 @@
+harness_sources += files(
+  'committed_never_truncated.cc',
+  'high_watermark_monotonic.cc',
+  'identity_kept.cc',
+  'leader_completeness.cc',
+  'log_matching.cc',
+  'migration_ends.cc',
+  'nothing_leaks.cc',
+  'one_leader_an_epoch.cc',
+  'one_zab_leader_an_epoch.cc',
+  'recovers.cc',
+  'replayed_equally.cc',
+  'replica_content.cc',
+  'replicas_equal.cc',
+  'trees_equal.cc',
+)

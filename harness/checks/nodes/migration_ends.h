@@ -1,0 +1,19 @@
+// Once nothing is in its way any more, the migration from ZooKeeper mode comes to its end within a bound; or the way back does.
+#pragma once
+
+#include <string_view>
+
+#include "harness/checks/history/check.h"
+
+namespace squall::scenarios {
+
+class MigrationEnds final : public Check {
+ public:
+  MigrationEnds() : Check("migration_ends", "After the heal a migration to KRaft comes to its end, or is undone.") {}
+
+  void ended() { count(); }
+  // The bound has passed. `step` is what it has come to.
+  void out_of_time(std::string_view step, Instant at);
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,155 @@
+// What the parts of one run share. Belongs to the runner; everything in it is used from its thread alone.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "base/uuid.h"
+#include "client/cluster.h"
+#include "harness/checks/check_set.h"
+#include "harness/context/atlas.h"
+#include "harness/context/serve_check.h"
+#include "harness/context/timeline.h"
+#include "harness/language/scenario.h"
+#include "harness/plan/plan.h"
+#include "harness/plan/zookeeper_mode.h"
+#include "harness/targets/cluster_view.h"
+#include "harness/targets/sim/ensemble_node.h"
+#include "sim/simulation.h"
+
+namespace squall::broker {
+class Broker;
+class BrokerConfig;
+}  // namespace squall::broker
+namespace squall::client {
+class GroupConsumer;
+}
+
+namespace squall::scenarios {
+
+class ImpactMeter;
+
+// A client node and what runs on it.
+struct ClientNode {
+  sim::Node* node = nullptr;
+  std::size_t workload = 0;  // index in the plan
+  std::size_t number = 0;    // within its workload, from 0
+  std::uint32_t incarnations = 0;
+  bool finished = false;                          // its process has ended by itself, as asked
+  bool keep_down = false;                         // it was killed and has not been started again
+  bool goes_on = false;                           // it got an acknowledgement after the heal
+  std::function<std::int64_t()> behind;           // how many records it has yet to read; null while it does not consume
+  std::function<void()> settle;                   // reports acknowledgements that it still holds back; null while nothing runs
+  const client::GroupConsumer* member = nullptr;  // while it is in a group, or about to be
+  Duration stopped{};                             // before the heal: as a member that had let everything go, in all
+  Duration stopped_longest{};
+};
+
+// A broker, a controller, or both, and its process.
+struct ServerNode {
+  sim::Node* node = nullptr;
+  const ServerPlan* plan = nullptr;
+  std::shared_ptr<const broker::BrokerConfig> config;  // of its next start
+  MetadataMode mode = MetadataMode::quorum;            // as that says
+  MetadataMode runs_in = MetadataMode::quorum;         // as that of its last start said
+  bool absent = false;                                 // it is no part of the cluster: not yet, or no more
+  const NodeInsight* insight = nullptr;                // while its process runs and can tell; a cluster of one needs none
+  const broker::Broker* broker = nullptr;              // while its process runs
+  bool serving = false;                                // started and not ended
+  bool wanted = true;                                  // the supervisor starts it again when its process ends
+  bool dir_failed = false;                             // a log directory is offline since its last start
+  bool metadata_damaged = false;                       // its last start was refused for that
+  bool ever_formatted = false;                         // what is formatted again is no first voter
+  bool formatted = false;  // its directories have their identity; a cluster of one needs no formatting
+  bool leaving = false;    // a remove_broker step has begun: it gets no new replicas
+  std::uint32_t failed_starts = 0;
+  std::uint32_t unasked_ends = 0;  // the process ended by itself
+
+  [[nodiscard]] bool is_current_broker() const { return plan->is_broker && !absent; }
+};
+
+struct RunContext {
+  RunContext(const Scenario& the_scenario, Plan the_plan, std::uint64_t the_seed, sim::SimulationOptions options,
+             AvailabilityBounds bounds, bool keep_all_events)
+      : scenario{the_scenario},
+        plan{std::move(the_plan)},
+        seed{the_seed},
+        checks{bounds},
+        timeline{keep_all_events},
+        atlas{plan, checks},
+        simulation{options} {}
+
+  const Scenario& scenario;
+  Plan plan;
+  std::uint64_t seed;
+  CheckSet checks;
+  Timeline timeline;
+  Atlas atlas;
+  std::shared_ptr<ImpactMeter> impact;  // set by the runner; shared, so that this header needs no definition
+  std::vector<ServerNode> servers;      // as in the plan: brokers first
+  std::vector<EnsembleNode> ensemble;
+  bool znodes_decide = in_zookeeper_mode(plan);                     // a broker is the controller, and each is told on its own
+  std::string cluster_id = Uuid{0x53'5155'414c, 0x4c}.to_string();  // as its nodes tell it, or are to be formatted with
+  std::unique_ptr<ClusterView> view;                                // set when the servers are there
+  std::vector<std::unique_ptr<ClientNode>> clients;
+  std::vector<PartitionId> partitions;  // of the declared topics
+  sim::Node* control = nullptr;
+  Instant begun{};        // when the topics were there: faults and workloads count from here
+  bool sending = true;    // workloads go on
+  int voter_changes = 0;  // asked for, and not done
+  bool healed = false;    // members of groups neither come and go any more, nor take their time
+  bool stopping = false;  // clients end
+  // Of members of a group, by the poisonous record that they died of.
+  std::map<std::tuple<std::string, PartitionId, std::int64_t>, int> deaths;
+  ClientId next_client = 0;
+  // Whether the partitions had enough in-sync replicas, when these servers were up and the metadata ended there.
+  struct Served {
+    std::vector<bool> up;
+    Offset metadata_end = no_offset;
+    bool by_all = false;
+  };
+  std::optional<Served> served;
+  std::optional<ServeCheck> serve_check;
+  // Whether these images, of all brokers, say the same.
+  struct Told {
+    std::vector<std::shared_ptr<const raft::MetadataImage>> images;
+    bool alike = false;
+  };
+  mutable Told told;
+  sim::Simulation simulation;  // last: its nodes use all of the above while they are unwound
+
+  [[nodiscard]] Instant now() const { return simulation.now(); }
+  [[nodiscard]] client::ClusterOptions cluster_options(std::string client_id, Duration request_timeout) const;
+  // Up and not frozen.
+  [[nodiscard]] static bool is_up(const ServerNode& server) {
+    return server.node->state() == sim::NodeState::running && !server.node->paused();
+  }
+  // Whether a majority of the voters is up, and so many in-sync replicas of each declared partition as it wants.
+  [[nodiscard]] bool could_serve();
+  // Whether the server runs, and is one of the voters.
+  [[nodiscard]] static bool is_voter(const ServerNode& server, const std::vector<VoterView>& voters) {
+    return server.insight != nullptr && std::ranges::find(voters, server.insight->self()) != voters.end();
+  }
+  [[nodiscard]] bool controllers_suffice() const;    // a majority of them is up
+  [[nodiscard]] bool has_active_controller() const;  // and it is up
+  // One past the last metadata record that the active controller has written; nothing while there is none.
+  [[nodiscard]] std::optional<Offset> metadata_written() const;
+  // Whether every broker that serves has replayed metadata up to `end`; in ZooKeeper mode, where each is told on its own,
+  // whether all have been told the same.
+  [[nodiscard]] bool brokers_have_heard(Offset end) const;
+  [[nodiscard]] bool brokers_told_alike() const;
+  void settle_clients() {
+    for (const auto& one : clients) {
+      if (one->settle) one->settle();
+    }
+  }
+};
+
+}  // namespace squall::scenarios

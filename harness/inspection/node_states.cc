@@ -1,0 +1,106 @@
+#include "harness/inspection/node_states.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <tuple>
+
+#include "broker/broker.h"
+#include "harness/context/context.h"
+#include "harness/targets/sim/message_log.h"
+#include "zookeeper/node.h"
+
+namespace squall::scenarios {
+namespace {
+
+std::string_view process_state(const sim::Node& node, bool serving) {
+  switch (node.state()) {
+    case sim::NodeState::off: return "not running";
+    case sim::NodeState::powered_off: return "without power";
+    case sim::NodeState::running: return node.paused() ? "frozen" : serving ? "running" : "starting";
+  }
+  return "";
+}
+
+std::string ensemble_text(const EnsembleNode& one) {
+  if (one.server == nullptr) return std::string{process_state(*one.node, false)};
+  const zookeeper::Node::Standing standing = one.server->standing();
+  using Role = zookeeper::Node::Role;
+  const std::string role = standing.role == Role::looking ? "looks for a leader"
+                           : standing.role == Role::leading
+                               ? fmt::format("leads epoch {}", standing.epoch)
+                               : fmt::format("follows server {} in epoch {}", standing.leader, standing.epoch);
+  return fmt::format("{}, {}; {:#x} applied, {} sessions, {} connections, {} znodes", process_state(*one.node, standing.serves),
+                     role, standing.applied.value(), standing.sessions, standing.connections, standing.znodes);
+}
+
+std::string quorum_text(const broker::Broker::Standing& standing) {
+  const std::string role = standing.is_active_controller ? fmt::format("active controller of epoch {}", standing.epoch)
+                           : standing.leader == no_node
+                               ? fmt::format("knows no controller in epoch {}", standing.epoch)
+                               : fmt::format("follows controller {} in epoch {}", standing.leader, standing.epoch);
+  return fmt::format("{}; metadata from {} to {}, committed to {}", role, standing.log_start, standing.log_end,
+                     standing.committed);
+}
+
+std::string ids_text(const std::vector<NodeId>& nodes) { return fmt::format("{}", fmt::join(nodes, " ")); }
+
+std::string replica_text(const broker::Broker::ReplicaStanding& replica, const ClusterView& view) {
+  std::string text = fmt::format("{}-{}: {} in epoch {}, from {} to {}, high watermark {}", replica.topic, replica.partition,
+                                 replica.leads ? "leads" : "follows", replica.leader_epoch, replica.log_start, replica.log_end,
+                                 replica.high_watermark);
+  const auto known = replica.leads ? view.partition(replica.topic, replica.partition) : std::nullopt;
+  if (known) text += fmt::format("; in sync {} of {}", ids_text(known->in_sync), ids_text(known->replicas));
+  return text;
+}
+
+std::string_view stage_text(OpenRequest::Stage stage) {
+  switch (stage) {
+    case OpenRequest::Stage::unread: return "has not been read";
+    case OpenRequest::Stage::unanswered: return "was read, and is not answered";
+    case OpenRequest::Stage::answered: return "is answered, and the answer has not been read";
+  }
+  return "";
+}
+
+bool wants_no_answer(const RunContext& run, const OpenRequest& request) {
+  return request.api == "Produce" && std::ranges::any_of(run.clients, [&](const auto& client) {
+           return client->node->index() == request.from && run.plan.workloads[client->workload].acks == "0";
+         });
+}
+
+void add_waits(RunContext& run, std::vector<OpenRequest> requests, std::vector<NodeState>& states) {
+  constexpr Duration usual = std::chrono::seconds{1};  // a Fetch waits for half of it when all is well
+  constexpr std::size_t told_max = 20;
+  std::erase_if(requests, [&](const OpenRequest& one) { return run.now() - one.sent < usual || wants_no_answer(run, one); });
+  std::ranges::sort(requests, {}, [](const OpenRequest& one) { return std::tie(one.sent, one.from, one.to, one.api); });
+  for (std::size_t at = 0; at < std::min(told_max, requests.size()); ++at) {
+    const OpenRequest& one = requests[at];
+    states.push_back({run.simulation.node(one.from).name(),
+                      fmt::format("waits for {}: its {} of {} ago {}", run.simulation.node(one.to).name(), one.api,
+                                  show(run.now() - one.sent), stage_text(one.stage)),
+                      {}});
+  }
+  if (requests.size() > told_max)
+    states.push_back({"others", fmt::format("wait for {} more answers", requests.size() - told_max), {}});
+}
+
+}  // namespace
+
+std::vector<NodeState> node_states(RunContext& run, const MessageLog& messages) {
+  std::vector<NodeState> states;
+  for (const ServerNode& server : run.servers) {
+    NodeState state{server.node->name(), std::string{process_state(*server.node, server.serving)}, {}};
+    if (server.broker != nullptr) {
+      if (const auto standing = server.broker->standing()) state.process += ", " + quorum_text(*standing);
+      for (const auto& replica : server.broker->replicas()) state.replicas.push_back(replica_text(replica, *run.view));
+    }
+    states.push_back(std::move(state));
+  }
+  for (const EnsembleNode& one : run.ensemble) states.push_back({one.node->name(), ensemble_text(one), {}});
+  add_waits(run, messages.open_requests(), states);
+  return states;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,132 @@
+#include "harness/plan/feasibility.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "broker/config/topic_config.h"
+#include "harness/operator/procedures.h"
+
+namespace squall::scenarios {
+namespace {
+
+struct Obstacle {
+  std::string key;
+  std::string message;
+};
+
+// A compacted topic rejects records without a key, such as the writes that probe each partition after the heal.
+constexpr auto no_compaction = R"(scenarios cannot check a compacted topic; use the cleanup policy "delete")";
+bool lists_compaction(const std::string& policy) { return std::ranges::count(broker::parse_list(policy), "compact") > 0; }
+
+std::optional<Obstacle> group_obstacle(const Plan& plan, const GroupPlan& group, const broker::BrokerConfig& config) {
+  const bool classic = group.protocol != "consumer";
+  if (!classic && in_zookeeper_mode(plan) && (!plan.migration || plan.migration->back_at)) {
+    return Obstacle{"protocol", fmt::format(R"(the "consumer" group protocol (KIP-848) needs KRaft; {}, or use "cooperative")",
+                                            plan.migration ? "remove `back_at` from [migration]"
+                                                           : "replace `ensemble` with `controllers` in [cluster]")};
+  }
+  for (const FaultSpec& fault : plan.faults) {
+    // A rolling restart may lift the limits below.
+    if (std::ranges::any_of(fault.step.config, [](const auto& one) { return one.first.starts_with("group."); })) return {};
+  }
+  const Duration least = config.milliseconds("group.min.session.timeout.ms");
+  const Duration most = config.milliseconds("group.max.session.timeout.ms");
+  const Duration session = std::chrono::milliseconds{to_ms(group.session_timeout)};
+  if (classic && (session < least || session > most)) {
+    return Obstacle{
+        "session_timeout",
+        fmt::format("the brokers accept {} to {}, not {}; change it, or set group.{}.session.timeout.ms in [cluster] config",
+                    show(least), show(most), show(session), session < least ? "min" : "max")};
+  }
+  std::int64_t members = 0;
+  for (const WorkloadPlan& other : plan.workloads) {
+    if (!other.group || other.group->name != group.name) continue;
+    if ((other.group->protocol != "consumer") != classic) return {};  // either limit may apply to a mixed group
+    if (!other.stop) members += static_cast<std::int64_t>(other.clients);
+  }
+  const std::string_view limit = classic ? "group.max.size" : "group.consumer.max.size";
+  if (members <= config.integer(limit)) return {};
+  return Obstacle{"clients", fmt::format("the group has {} members, but {} is {}; raise it, or use fewer clients", members,
+                                         limit, config.integer(limit))};
+}
+
+std::optional<std::string> dynamic_setting_error(const StepSpec& step, const std::string& key, const std::string& value) {
+  std::vector<std::string_view> names;
+  if (!step.topic.empty()) {
+    if (broker::find_topic_config_key(key) != nullptr) return broker::check_topic_config(key, value);
+    for (const broker::TopicConfigKey& row : broker::topic_config_keys()) names.push_back(row.key.name);
+    return "no such topic setting" + suggestion(key, names);
+  }
+  if (key == "min.insync.replicas" && step.broker > 0) return "cannot be set for one broker; remove `broker`";
+  if (const broker::ConfigKey* row = broker::find_dynamic_broker_config_key(key)) return broker::check_value(*row, value);
+  if (broker::find_topic_config_key(key) != nullptr) return "can only be changed per topic; name the `topic`";
+  if (broker::find_broker_config_key(key) != nullptr) return "needs a restart; put it in the `config` of a rolling_restart";
+  for (const broker::ConfigKey& row : broker::dynamic_broker_config_keys()) names.push_back(row.name);
+  return "no such dynamic broker setting" + suggestion(key, names);
+}
+
+std::optional<std::string> static_setting_error(const std::string& key, const std::string& value) {
+  if (broker::find_dynamic_broker_config_key(key) != nullptr) return "is a dynamic setting; use an alter_config step";
+  if (key == "offsets.topic.num.partitions") return "cannot change in a running cluster; set it in [cluster] config";
+  if (const broker::ConfigKey* row = broker::find_broker_config_key(key)) return broker::check_value(*row, value);
+  const std::string_view near = broker::nearest_broker_config_key(key);
+  return near.empty() ? "no such broker setting" : fmt::format("no such broker setting; did you mean \"{}\"?", near);
+}
+
+// The offsets topic is created when the first group starts, with at most one replica per broker.
+std::optional<Obstacle> removal_obstacle(const Plan& plan, const broker::BrokerConfig& config) {
+  const auto creates_it = [](const WorkloadPlan& one) { return one.group && one.start == Duration{}; };
+  const std::int64_t needed = std::min(plan.broker_count(), config.integer("offsets.topic.replication.factor"));
+  const std::int64_t left = std::ranges::count_if(plan.servers, &ServerPlan::is_broker) -
+                            std::ranges::count(plan.faults, FaultKind::remove_broker, &FaultSpec::kind);
+  if (left >= needed || std::ranges::none_of(plan.workloads, creates_it)) return {};
+  return Obstacle{
+      "remove_broker",
+      fmt::format("leaves {} of the {} brokers that {} needs; add a broker first, or lower offsets.topic.replication.factor",
+                  left, needed, offsets_topic)};
+}
+
+std::optional<Obstacle> step_obstacle(const Plan& plan, const FaultSpec& fault, const broker::BrokerConfig& config) {
+  if (fault.kind == FaultKind::remove_broker) return removal_obstacle(plan, config);
+  const bool restarts = fault.kind == FaultKind::rolling_restart;
+  for (const auto& [key, value] : fault.step.config) {
+    if (key.ends_with("cleanup.policy") && lists_compaction(value.to_string())) return Obstacle{key, no_compaction};
+    auto wrong =
+        restarts ? static_setting_error(key, value.to_string()) : dynamic_setting_error(fault.step, key, value.to_string());
+    if (wrong) return Obstacle{key, std::move(*wrong)};
+  }
+  if (!restarts) return {};
+  const auto changed = with_settings(config, fault.step.config);
+  return changed ? std::nullopt : std::optional{Obstacle{"config", changed.error()}};
+}
+
+}  // namespace
+
+std::optional<LanguageError> find_impossible_setting(const Scenario& scenario, const Plan& plan,
+                                                     std::span<const broker::BrokerConfig> configs) {
+  if (configs.empty()) return {};
+  for (const TopicSpec& topic : scenario.topics) {
+    if (!lists_compaction(plan.topic_value(topic.name, "cleanup.policy", "log.cleanup.policy").value_or(""))) continue;
+    return LanguageError{scenario.file, find_place(topic.config_places, "cleanup.policy", topic.place),
+                         fmt::format("topic \"{}\".config.cleanup.policy", topic.name), no_compaction};
+  }
+  for (const WorkloadPlan& workload : plan.workloads) {
+    // A member that stops need not ever join: the scenario may be about a misconfigured client.
+    if (!workload.group || workload.stop) continue;
+    if (const auto obstacle = group_obstacle(plan, *workload.group, configs.front())) {
+      const WorkloadSpec& spec = scenario.workloads[workload.index];
+      return LanguageError{scenario.file, find_place(spec.places, obstacle->key, spec.place),
+                           fmt::format("workload[{}].{}", workload.index + 1, obstacle->key), obstacle->message};
+    }
+  }
+  for (const FaultSpec& fault : plan.faults) {
+    if (const auto obstacle = step_obstacle(plan, fault, configs.front())) {
+      return LanguageError{scenario.file, find_place(fault.step.config_places, obstacle->key, fault.place),
+                           fmt::format("fault \"{}\".{}", fault.name, obstacle->key), obstacle->message};
+    }
+  }
+  return {};
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,10 @@
+harness_sources += files(
+  'ensemble_config.cc',
+  'feasibility.cc',
+  'freeze.cc',
+  'node_config.cc',
+  'plan.cc',
+  'rate_schedule.cc',
+  'run_id.cc',
+  'server_config.cc',
+)

@@ -1,0 +1,259 @@
+#include "harness/plan/plan.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cstdlib>
+
+#include "harness/plan/freeze.h"
+
+namespace squall::scenarios {
+namespace {
+
+// Everything that is asked for here has been drawn: a fixed value is its own least.
+DrawnConfig texts(const ConfigEntries& entries) {
+  DrawnConfig drawn;
+  for (const auto& [key, value] : entries) drawn.emplace_back(key, value.to_string());
+  return drawn;
+}
+
+void plan_produce(const WorkloadSpec& spec, WorkloadPlan& plan) {
+  plan.acks = spec.acks.to_string();
+  plan.idempotence = spec.idempotence.to_string() == "true";
+  plan.compression = spec.compression.to_string();
+  plan.record_size = spec.record_size;
+  plan.record_size_max = std::min<std::int64_t>(spec.record_size.greatest(), 16 << 20);
+  plan.keys = spec.keys;
+  plan.partition = spec.partition.to_string();
+  plan.batch_size = spec.batch_size.least();
+  plan.linger = Duration{spec.linger.least()};
+  plan.in_flight = spec.in_flight.least();
+  plan.headers = spec.headers.least();
+  plan.delivery_timeout = Duration{spec.delivery_timeout.least()};
+  plan.records = spec.records.least();
+}
+
+GroupPlan plan_group(const WorkloadSpec& spec) {
+  return {.name = spec.group,
+          .protocol = spec.protocol.to_string(),
+          .assignor = spec.assignor.to_string(),
+          .static_members = spec.instance_ids.to_string() == "true",
+          .auto_commit = spec.commit.to_string() == "auto",
+          .commit_interval = Duration{spec.commit_interval.least()},
+          .session_timeout = Duration{spec.session_timeout.least()},
+          .heartbeat_interval = Duration{spec.heartbeat_interval.least()},
+          .max_poll_interval = Duration{spec.max_poll_interval.least()},
+          .metadata_max_age = Duration{spec.metadata_max_age.least()},
+          .poll_records = spec.poll_records.least(),
+          .poison = spec.poison.least(),
+          .work = spec.work,
+          .stay = spec.stay,
+          .away = spec.away,
+          .partition_work = spec.partition_work};
+}
+
+void plan_consume(const WorkloadSpec& spec, WorkloadPlan& plan) {
+  plan.from_earliest = spec.from.to_string() == "earliest";
+  plan.max_wait = Duration{spec.max_wait.least()};
+  plan.min_bytes = spec.min_bytes.least();
+  plan.max_bytes = spec.max_bytes.least();
+  plan.think = spec.think;
+  plan.rewind = spec.rewind;
+  if (!spec.group.empty()) plan.group = plan_group(spec);
+}
+
+WorkloadPlan plan_workload(const WorkloadSpec& spec, std::size_t index) {
+  WorkloadPlan plan;
+  plan.index = index;
+  plan.kind = spec.kind;
+  plan.name = spec.name;
+  plan.topic = spec.topic;
+  plan.clients = static_cast<std::size_t>(std::max<std::int64_t>(1, spec.clients.least()));
+  plan.start = Duration{spec.start.least()};
+  if (spec.stop) plan.stop = Duration{spec.stop->least()};
+  plan.request_timeout = Duration{spec.request_timeout.least()};
+  if (spec.rate) {
+    // A rate counts per 1,000 seconds, of all clients together.
+    const std::int64_t rate = std::max<std::int64_t>(1, spec.rate->least());
+    plan.interval_ns = std::max<std::int64_t>(1, 1'000'000'000'000 / rate * static_cast<std::int64_t>(plan.clients));
+  }
+  if (spec.rate && !spec.rate_changes.empty()) {
+    plan.schedule.emplace(spec.rate->least(), spec.rate_changes, plan.clients);
+    plan.interval_ns = plan.schedule->final_interval().count();
+  }
+  plan.rack = spec.rack;
+  switch (spec.kind) {
+    case WorkloadKind::produce: plan_produce(spec, plan); break;
+    case WorkloadKind::consume: plan_consume(spec, plan); break;
+    case WorkloadKind::admin:
+      plan.operations = spec.operations;
+      plan.topics = spec.topics.least();
+      if (plan.interval_ns == 0) plan.interval_ns = 200'000'000 * static_cast<std::int64_t>(plan.clients);
+      break;
+    case WorkloadKind::znodes:
+      plan.znode_operations = spec.znode_operations;
+      plan.znodes = spec.znodes.least();
+      plan.data_size = spec.data_size;
+      plan.in_flight = spec.znode_requests.least();
+      plan.session_timeout = Duration{spec.znode_session.least()};
+      if (plan.interval_ns == 0) plan.interval_ns = 10'000'000 * static_cast<std::int64_t>(plan.clients);
+      break;
+  }
+  return plan;
+}
+
+std::optional<std::string> find_key(const DrawnConfig& config, std::string_view key) {
+  const auto found = std::ranges::find(config, key, &std::pair<std::string, std::string>::first);
+  return found == config.end() ? std::nullopt : std::optional{found->second};
+}
+
+Duration broker_time(const Plan& plan, std::string_view key, std::int64_t fallback_ms) {
+  const std::string text = plan.broker_value(key).value_or("");
+  std::int64_t ms = fallback_ms;
+  (void)std::from_chars(text.data(), text.data() + text.size(), ms);
+  return std::chrono::milliseconds{ms};
+}
+
+// Brokers, then the controllers that are nodes of their own; each kind is dealt out to the racks in turn.
+std::vector<ServerPlan> lay_out(const ClusterSpec& cluster, const std::vector<FaultSpec>& faults) {
+  std::vector<ServerPlan> servers;
+  const auto rack = [&](std::int64_t index) { return cluster.racks > 0 ? index % cluster.racks + 1 : 0; };
+  for (std::int64_t index = 0; index < cluster.brokers; ++index) {
+    // Beside an ensemble it has the metadata, unless there are controllers.
+    const bool alone = cluster.controllers == 0 && cluster.ensemble == 0;
+    const bool controls = alone || (cluster.combined && index < cluster.controllers);
+    servers.push_back(
+        {NodeId{static_cast<std::int32_t>(index + 1)}, fmt::format("broker-{}", index + 1), true, controls, rack(index)});
+  }
+  for (const FaultSpec& fault : faults) {
+    if (fault.kind != FaultKind::add_broker) continue;
+    const std::int64_t index = std::ssize(servers);
+    servers.push_back({.id = NodeId{static_cast<std::int32_t>(index + 1)},
+                       .name = fmt::format("broker-{}", index + 1),
+                       .is_controller = false,
+                       .rack = fault.step.rack > 0 ? fault.step.rack : rack(index),
+                       .added = true});
+  }
+  if (!cluster.dedicated_controllers()) return servers;
+  for (std::int64_t index = 0; index < cluster.controllers; ++index) {
+    servers.push_back({NodeId{first_controller_id + static_cast<std::int32_t>(index)}, fmt::format("controller-{}", index + 1),
+                       false, true, rack(index)});
+  }
+  return servers;
+}
+
+// Whether an operator step changes this setting for the topic, at any time.
+bool is_changed_by_step(const Plan& plan, std::string_view topic, std::string_view topic_key, std::string_view broker_key) {
+  return std::ranges::any_of(plan.faults, [&](const FaultSpec& fault) {
+    const std::string_view key = fault.step.topic == topic ? topic_key : broker_key;
+    return std::ranges::count(fault.step.config, key, &ConfigEntries::value_type::first) > 0;
+  });
+}
+
+}  // namespace
+
+std::string rack_name(std::int64_t rack) { return rack > 0 ? fmt::format("rack-{}", rack) : ""; }
+
+std::int64_t Plan::broker_count() const {
+  return std::ranges::count_if(servers, [](const ServerPlan& one) { return one.is_broker && !one.added; });
+}
+std::int64_t Plan::controller_count() const { return std::ranges::count_if(servers, &ServerPlan::is_controller); }
+
+std::optional<std::string> Plan::broker_value(std::string_view key) const {
+  auto value = find_key(broker_config, key);
+  return value ? value : find_key(config, key);
+}
+
+std::optional<std::string> Plan::topic_value(std::string_view topic, std::string_view topic_key,
+                                             std::string_view broker_key) const {
+  const auto found = std::ranges::find(topics, topic, &TopicPlan::name);
+  if (found != topics.end()) {
+    if (auto value = find_key(found->config, topic_key)) return value;
+  }
+  return broker_value(broker_key);
+}
+
+std::vector<const ServerPlan*> Plan::first_voters() const {
+  std::vector<const ServerPlan*> voters;
+  for (const ServerPlan& server : servers) {
+    if (server.is_controller && static_cast<std::int64_t>(voters.size()) < initial_voters) voters.push_back(&server);
+  }
+  return voters;
+}
+
+std::int16_t Plan::replication_of(std::string_view topic) const {
+  const auto found = std::ranges::find(topics, topic, &TopicPlan::name);
+  std::int64_t most = found == topics.end() ? 1 : found->replication;
+  for (const FaultSpec& fault : faults) {
+    const bool moves =
+        fault.kind == FaultKind::remove_broker || std::ranges::count(fault.step.partitions, topic, &PartitionChoice::topic) > 0;
+    if (moves) most = std::max<std::int64_t>({most, 2, std::ssize(fault.step.replicas)});
+  }
+  return static_cast<std::int16_t>(most);
+}
+
+// `abs(String.hashCode()) % partitions`, of the group's name.
+std::int32_t Plan::offsets_partition_of(std::string_view group) const {
+  constexpr std::int64_t partitions_default = 50;
+  std::uint32_t hash = 0;
+  for (const char letter : group) hash = hash * 31 + static_cast<unsigned char>(letter);
+  const std::int64_t positive = std::abs(std::int64_t{static_cast<std::int32_t>(hash)}) & INT32_MAX;
+  const auto wanted = broker_value("offsets.topic.num.partitions");
+  const std::int64_t partitions =
+      wanted ? parse_quantity(*wanted, Unit::count).value_or(partitions_default) : partitions_default;
+  return static_cast<std::int32_t>(positive % partitions);
+}
+
+bool Plan::has_retention(std::string_view topic) const {
+  const auto is_set = [&](std::string_view topic_key, std::string_view broker_key) {
+    return topic_value(topic, topic_key, broker_key).value_or("-1") != "-1" ||
+           is_changed_by_step(*this, topic, topic_key, broker_key);
+  };
+  return is_set("retention.bytes", "log.retention.bytes") || is_set("retention.ms", "log.retention.ms") ||
+         is_set("retention.ms", "log.retention.minutes") || is_set("retention.ms", "log.retention.hours");
+}
+
+bool Plan::keeps_create_time(std::string_view topic) const {
+  if (is_changed_by_step(*this, topic, "message.timestamp.type", "log.message.timestamp.type")) return false;
+  return topic_value(topic, "message.timestamp.type", "log.message.timestamp.type") != "LogAppendTime";
+}
+
+Plan make_plan(const Scenario& written, std::uint64_t seed) {
+  const Scenario scenario = freeze(written, seed);
+  const ClusterSpec& cluster = scenario.cluster;
+  Plan plan;
+  plan.servers = lay_out(cluster, scenario.faults);
+  plan.core_first = scenario.run.core.least() > 0;
+  plan.ensemble = cluster.ensemble;
+  plan.ensemble_config = texts(cluster.ensemble_config);
+  plan.dynamic_voters = cluster.dynamic_voters && plan.is_cluster();
+  plan.initial_voters = cluster.initial_voters > 0 ? cluster.initial_voters : cluster.controller_count();
+  plan.config = texts(cluster.config);
+  plan.broker_config = texts(cluster.broker_config);
+  plan.controller_config = texts(cluster.controller_config);
+  plan.disks = cluster.disks.least();
+  if (cluster.disk_size) plan.disk_size = cluster.disk_size->least();
+  if (cluster.page_cache) plan.page_cache = cluster.page_cache->least();
+  if (cluster.clock_skew) plan.clock_skew = Duration{cluster.clock_skew->least()};
+  for (const TopicSpec& topic : scenario.topics) {
+    plan.topics.push_back({topic.name, static_cast<std::int32_t>(topic.partitions.least()),
+                           static_cast<std::int16_t>(topic.replication), texts(topic.config)});
+  }
+  for (std::size_t at = 0; at < scenario.workloads.size(); ++at) {
+    plan.workloads.push_back(plan_workload(scenario.workloads[at], at));
+  }
+  for (WorkloadPlan& workload : plan.workloads) {
+    if (!workload.group || workload.group->protocol != "consumer") continue;
+    workload.group->session_timeout = broker_time(plan, "group.consumer.session.timeout.ms", 45'000);
+    workload.group->heartbeat_interval = broker_time(plan, "group.consumer.heartbeat.interval.ms", 5'000);
+  }
+  if (scenario.migration) {
+    plan.migration = {.at = Duration{scenario.migration->at.least()}, .back_at = std::nullopt};
+    if (scenario.migration->back_at) plan.migration->back_at = Duration{scenario.migration->back_at->least()};
+  }
+  plan.faults = scenario.faults;
+  return plan;
+}
+
+}  // namespace squall::scenarios

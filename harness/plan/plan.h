@@ -1,0 +1,170 @@
+// A scenario with everything drawn that is drawn before the run: what the cluster is, what each workload does, which faults are
+// in it. What is drawn when a fault fires stays a distribution.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/types.h"
+#include "harness/language/scenario.h"
+#include "harness/plan/rate_schedule.h"
+
+namespace squall::scenarios {
+
+inline constexpr std::string_view offsets_topic = "__consumer_offsets";
+
+using DrawnConfig = std::vector<std::pair<std::string, std::string>>;
+
+// The value of `broker.rack` or `client.rack`; empty for rack 0.
+[[nodiscard]] std::string rack_name(std::int64_t rack);
+
+// A broker, a controller, or both. Brokers have the ids 1, 2, …; controllers that are nodes of their own 101, 102, …
+struct ServerPlan {
+  NodeId id;
+  std::string name;  // of the node, and its host
+  bool is_broker = true;
+  bool is_controller = true;
+  std::int64_t rack = 0;  // from 1; 0: none
+  bool added = false;     // an add_broker step starts it
+};
+inline constexpr std::int32_t first_controller_id = 101;
+
+struct TopicPlan {
+  std::string name;
+  std::int32_t partitions = 1;
+  std::int16_t replication = 1;
+  DrawnConfig config;
+};
+
+// How the clients of a workload are members of a group.
+struct GroupPlan {
+  std::string name;
+  std::string protocol;  // eager, cooperative, consumer
+  std::string assignor;  // empty: the protocol's default
+  bool static_members = false;
+  bool auto_commit = true;
+  Duration commit_interval{};
+  Duration session_timeout{};  // of the consumer protocol this and the next are the brokers'
+  Duration heartbeat_interval{};
+  Duration max_poll_interval{};
+  Duration metadata_max_age{};
+  std::int64_t poll_records = 500;
+  std::int64_t poison = 0;  // parts per million of all records
+  Value work;               // drawn for each record
+  Value stay;               // drawn for each time
+  Value away;
+  PartitionWork partition_work;
+
+  [[nodiscard]] const Value& work_on(PartitionIndex partition) const {
+    const auto found = partition_work.find(partition.value());
+    return found == partition_work.end() ? work : found->second;
+  }
+};
+
+// A workload with its settings drawn. Settings of the other kinds keep their defaults.
+struct WorkloadPlan {
+  std::size_t index = 0;
+  WorkloadKind kind{};
+  std::string name;
+  std::string topic;
+  std::size_t clients = 1;
+  Duration start{};
+  std::optional<Duration> stop;
+  std::int64_t interval_ns = 0;  // of one client, between two records or operations; 0: as fast as it goes
+  Duration request_timeout{};
+  std::int64_t rack = 0;                 // from 1; 0: none
+  std::optional<RateSchedule> schedule;  // if the rate varies; `interval_ns` is then the final interval
+
+  std::string acks;
+  bool idempotence = false;
+  std::string compression;
+  std::int64_t record_size_max = 0;
+  Value record_size;  // drawn for each record
+  Value keys;         // likewise
+  std::string partition;
+  std::int64_t batch_size = 0;
+  Duration linger{};
+  std::int64_t in_flight = 5;
+  std::int64_t headers = 0;
+  Duration delivery_timeout{};
+  std::int64_t records = 0;
+
+  bool from_earliest = true;
+  Duration max_wait{};
+  std::int64_t min_bytes = 1;
+  std::int64_t max_bytes = 0;
+  Value think;
+  Value rewind;
+  std::optional<GroupPlan> group;
+
+  std::vector<AdminOperation> operations;
+  std::int64_t topics = 4;
+
+  std::vector<ZnodeOperation> znode_operations;
+  std::int64_t znodes = 8;
+  Value data_size;  // drawn for each write
+  Duration session_timeout{};
+
+  // The time to a client's next record, after one that was due `elapsed` after the workload's start.
+  [[nodiscard]] Duration interval_after(Duration elapsed) const {
+    return schedule ? schedule->interval_at(start + elapsed) : Duration{interval_ns};
+  }
+};
+
+// Counted from the beginning of the workloads.
+struct MigrationPlan {
+  Duration at{};
+  std::optional<Duration> back_at;
+};
+
+struct Plan {
+  std::vector<ServerPlan> servers;  // brokers first; none beside an ensemble alone
+  std::int64_t ensemble = 0;        // servers of a ZooKeeper ensemble: `zookeeper-1`, …
+  DrawnConfig ensemble_config;      // of all of them
+  bool dynamic_voters = false;
+  std::int64_t initial_voters = 0;  // how many controllers, the first ones, vote from the beginning
+  DrawnConfig config;               // of all servers
+  DrawnConfig broker_config;        // of brokers; wins over `config`
+  DrawnConfig controller_config;    // of controllers; likewise
+  std::int64_t disks = 1;
+  std::optional<std::int64_t> disk_size;
+  std::optional<std::int64_t> page_cache;
+  Duration clock_skew{};
+  std::vector<TopicPlan> topics;
+  std::vector<WorkloadPlan> workloads;
+  std::optional<MigrationPlan> migration;
+  std::vector<FaultSpec> faults;  // those that are in this run, the swarm's included
+  bool core_first = false;        // a core must work before all is healed
+
+  [[nodiscard]] bool is_cluster() const { return servers.size() > 1; }
+  [[nodiscard]] bool has_brokers() const { return !servers.empty(); }
+  [[nodiscard]] std::int64_t broker_count() const;  // at the start
+  [[nodiscard]] std::int64_t controller_count() const;
+  // The controllers that vote from the beginning.
+  [[nodiscard]] std::vector<const ServerPlan*> first_voters() const;
+  // A controller that is no broker has one disk, whatever the brokers have.
+  [[nodiscard]] std::int64_t disks_of(const ServerPlan& server) const { return server.is_broker ? disks : 1; }
+  // What the scenario sets for brokers, or for this topic; nothing if it leaves the default.
+  // Operator steps update the settings that checks depend on: see operator/settings_tracker.h.
+  [[nodiscard]] std::optional<std::string> broker_value(std::string_view key) const;
+  [[nodiscard]] std::optional<std::string> topic_value(std::string_view topic, std::string_view topic_key,
+                                                       std::string_view broker_key) const;
+  // The highest replication factor that the topic is given; at least 2 if an operator step may move it.
+  [[nodiscard]] std::int16_t replication_of(std::string_view topic) const;
+  // The partition of the offsets topic that has what the group is and has committed.
+  [[nodiscard]] std::int32_t offsets_partition_of(std::string_view group) const;
+
+  // Whether the topic's old records are deleted by themselves, as far as the scenario says.
+  [[nodiscard]] bool has_retention(std::string_view topic) const;
+  // Whether the topic keeps the timestamps that its producers give.
+  [[nodiscard]] bool keeps_create_time(std::string_view topic) const;
+};
+
+[[nodiscard]] Plan make_plan(const Scenario& written, std::uint64_t seed);
+
+}  // namespace squall::scenarios

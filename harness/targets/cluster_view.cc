@@ -1,0 +1,64 @@
+#include "harness/targets/cluster_view.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace squall::scenarios {
+
+NodeId NewestView::active_controller() const {
+  LeaderEpoch newest = no_epoch;
+  NodeId leader = no_node;
+  for (const NodeInsight* node : live_()) {
+    // In one epoch there is at most one leader, and not everybody has heard of it.
+    const bool newer = node->quorum_epoch() > newest;
+    if (newer || (node->quorum_epoch() == newest && leader == no_node)) leader = node->quorum_leader();
+    if (newer) newest = node->quorum_epoch();
+  }
+  return leader;
+}
+
+std::vector<VoterView> NewestView::voters() const {
+  const NodeId leader = active_controller();
+  for (const NodeInsight* node : live_()) {
+    if (leader != no_node && node->self().id == leader) return node->voters();
+  }
+  return {};
+}
+
+const NodeInsight* NewestView::newest() const {
+  const NodeInsight* newest = nullptr;
+  for (const NodeInsight* node : live_()) {
+    if (newest == nullptr || node->metadata_end() > newest->metadata_end()) newest = node;
+  }
+  return newest;
+}
+
+Offset NewestView::metadata_end() const {
+  const NodeInsight* node = newest();
+  return node == nullptr ? no_offset : node->metadata_end();
+}
+
+std::optional<PartitionView> NewestView::partition(std::string_view topic, std::int32_t index) const {
+  if (hearing_ == Hearing::one_log) {
+    const NodeInsight* node = newest();
+    return node == nullptr ? std::nullopt : node->partition(topic, index);
+  }
+  std::optional<PartitionView> newest;
+  const auto age = [](const PartitionView& view) { return std::pair{view.leader_epoch, view.partition_epoch}; };
+  for (const NodeInsight* node : live_()) {
+    auto known = node->partition(topic, index);
+    if (known && (!newest || age(*known) > age(*newest))) newest = std::move(known);
+  }
+  return newest;
+}
+
+bool NewestView::has_deposed_leader(std::string_view topic, std::int32_t index) const {
+  const auto now = partition(topic, index);
+  if (!now) return false;
+  return std::ranges::any_of(live_(), [&](const NodeInsight* node) {
+    const auto own = node->partition(topic, index);
+    return own && own->leader_epoch < now->leader_epoch && node->leads(*own);
+  });
+}
+
+}  // namespace squall::scenarios

@@ -226,6 +226,14 @@ class Symbols(CheckTest):
         self.assert_finds("symbols", "squall::sim::disk")
         self.assert_finds("symbols", "tools/squall-broker links sim/libsquall_sim.a")
 
+    def test_find_mutants_in_a_release_program(self):
+        self.write("tools/main.cc", planting.SWITCH_TEXT.replace("#pragma once", "") + 'int main() { return PLANTED("one"); }\n')
+        for program in ("squall", "squall-broker"):
+            subprocess.run(["g++", "-O2", "-s", "main.cc", "-o", program], cwd=self.root / "tools", check=True)
+        self.write("build.ninja", "")
+        self.assert_finds("symbols", "tools/squall contains mutants")
+        self.assert_finds("symbols", "tools/squall-broker contains mutants")
+
 
 class SameHash(CheckTest):
     def program(self, name, body):
@@ -309,11 +317,11 @@ class Patches(CheckTest):
 
     def test_find_those_that_do_not(self):
         self.write("tests/bugs/old.patch", self.PATCH.format("it breaks", self.BODY.replace("{};", "3;")))
-        self.assert_finds("patches", "tests/bugs/old.patch: does not apply to the tree")
+        self.assert_finds("patches", "tests/bugs/old.patch: line 6: does not apply to the tree")
 
     def test_find_those_that_no_switch_can_choose(self):
         self.write("tests/bugs/wide.patch", self.PATCH.format("it breaks", "-int size() {\n+long size() {\n   return 1;\n }\n"))
-        self.assert_finds("patches", "tests/bugs/wide.patch: changes more of log/size.cc than bodies of functions")
+        self.assert_finds("patches", "tests/bugs/wide.patch: changes log/size.cc outside function bodies")
 
     def test_find_those_that_say_nothing(self):
         self.write("tests/bugs/mute.patch", self.PATCH.format("", self.BODY.replace("{};", "1;")))
@@ -346,7 +354,7 @@ char brace() { return '}'; }
             for size, name in ((2, "two"), (3, "three")):
                 (root / f"{name}.patch").write_text(patch.format(size))
             planted = planting.plant(root, [root / "two.patch", root / "three.patch"])["size.cc"]
-        self.assertIn('if (PLANTED("two")) {\n  return 2;\n} else if (PLANTED("three")) {\n  return 3;\n} else {\n  return 1;\n}}', planted)
+        self.assertIn('if (PLANTED("two")) { return 2; } else if (PLANTED("three")) { return 3; } else { return 1; }}', " ".join(planted.split()))
 
 
 if __name__ == "__main__":

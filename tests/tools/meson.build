@@ -5,6 +5,7 @@ foreach check : ['layers', 'words', 'sizes', 'links', 'format', 'patches']
 endforeach
 test('symbols', python, args: [checks / 'symbols.py', meson.project_build_root()], suite: 'checks')
 test('the checks can fail', python, args: files('checks_test.py'), suite: 'checks', timeout: 120)
+test('mutant patches', python, args: files('mutants_test.py'), suite: 'checks', timeout: 120)
 if cpp.get_id() == 'clang'
   test('clang-tidy', python, args: [checks / 'tidy.py', meson.project_build_root()], suite: 'lint', timeout: 600)
 endif

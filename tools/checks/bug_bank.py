@@ -1,13 +1,11 @@
 #!/usr/bin/python3
-"""The bug bank: bug_bank.py BUILD_DIRECTORY [--bugs FOLDER] [--cpu-minutes N] [--only NAME[,NAME...]] [--shrink SECONDS] [--write PAGE] builds one
-`squall` with all planted bugs of tests/bugs in it (planting.py), lets it have one at a time, and wants the shipped scenarios to catch that
-one, by a check, before the runs have cost N minutes of processor time (10). With --shrink the run that caught it is then made as small as
-can be in so many seconds.
+"""Mutation tests: checks that the shipped scenarios catch every mutant in tests/bugs.
 
-A patch begins with lines `Bug: one sentence` and optionally `Tried first: scenarios/x.toml, scenarios/y.toml`. That only orders the search:
-those scenarios with the first seeds, then every scenario with every seed. Without any bug the program must hold in the same runs, or
-catching would mean nothing; and each scenario must have the same trace as in BUILD_DIRECTORY. What is built stays in
-BUILD_DIRECTORY/bug-bank, for the next time.
+Builds one `squall` that contains all mutants, in BUILD/bug-bank, and enables one mutant per process. A mutant is caught when a check
+fails in a run that passes without it. With no mutant enabled, every scenario must pass with the same trace hash as in BUILD.
+
+A mutant is a unified diff that starts with a line `Bug: one sentence`. An optional line `Tried first: scenarios/x.toml, scenarios/y.toml`
+orders the search: those scenarios run with 20 seeds, and then all scenarios run seed by seed.
 """
 
 import argparse
@@ -26,6 +24,7 @@ import tempfile
 import time
 
 import planting
+from mutant_page import MutantPage
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PRODUCT = ("base", "runtime", "protocol", "log", "raft", "client", "zookeeper", "broker", "sim", "harness", "reports", "tools")
@@ -33,7 +32,7 @@ JOBS = os.cpu_count() or 1
 FIRST_SEEDS = 20  # of the scenarios that are tried first
 SEEDS = 100
 RUN_SECONDS = 120  # of processor time, however busy the machine is
-# How eight files are compiled as one for a bug in one of them: the trace is the same.
+# Prepended to unity units that contain a mutant: they compile faster, and the trace hash is the same.
 QUICKLY = "#pragma GCC optimize 1\n"
 
 
@@ -56,9 +55,6 @@ class Shrunk:
     lines: int  # of faults and workloads
     wall_s: float
     same: bool  # it fails the same check, and none without the bug
-
-    def __str__(self):
-        return f"{self.lines}" if self.same else "-"
 
 
 @dataclasses.dataclass
@@ -84,7 +80,7 @@ class Bank:
         self.update(build, planted)
         run = subprocess.run(["ninja", "-C", str(self.build), "tools/squall"], capture_output=True, text=True)
         if run.returncode:
-            raise RuntimeError("does not build:\n" + run.stdout[-5000:])
+            raise RuntimeError("the mutant build failed:\n" + run.stdout[-5000:])
 
     def copy(self, build):
         """The sources and what is built of the product, with their times, so that only what a bug touches is built again."""
@@ -145,8 +141,8 @@ class Bank:
         """What a run says that fails without any bug, or is another one than in the build without bugs; else nothing."""
         run, plain = self.run("", scenario, 1), self.run("", scenario, 1, self.plain)
         if run.code != 0:
-            return f"{scenario} fails: {run.said.get('findings') or run.said}"
-        return None if run.said["trace"] == plain.said.get("trace") else f"{scenario} has another trace with switches"
+            return f"{scenario} fails without a mutant: {run.said.get('findings') or run.said}"
+        return None if run.said["trace"] == plain.said.get("trace") else f"{scenario} has a different trace hash in the mutant build"
 
     def search(self, patch, cpu_s_max):
         """Goes on until a check fails with the bug, and none does without it."""
@@ -194,61 +190,13 @@ def runs_for(patch):
     yield from ((scenario, seed) for scenario, seed in every if scenario not in first or seed > FIRST_SEEDS)
 
 
-COLUMNS = ["Bug", "Caught by", "Scenario", "Seed", "Runs", "CPU", "At", "Shrunk"]
-NOTHING = "**nothing**"
-INTRODUCTION = """# The bug bank
-
-Planted bugs (`tests/bugs/*.patch`), and the first run of the shipped scenarios that caught each. Printed by
-`tools/checks/bug_bank.py build --write docs/internals/mutants.md`; the test `bug bank` wants every one caught by a check, within ten minutes
-of processor time. A patch may name scenarios that are tried first, with twenty seeds; then all scenarios are, seed by seed. "CPU" is
-what all runs until then cost, in seconds; "at" is when in its run the check failed, in virtual seconds. "Shrunk" are the lines of faults and
-workloads in the smallest scenario that `squall shrink` found within its budget (`--shrink SECONDS`; [benchmarks](benchmarks.md#sweeps) has the last), where that was tried; `-`: it does not fail
-the same check, or fails without the bug, too.
-"""
-
-
-def row(patch, search, before):
-    """What the page says of a bug. `before` is what it said until now: to shrink takes long, and is not done each time."""
-    run = search.caught
-    check, scenario, seed, at = NOTHING, "-", "-", "-"
-    if run:
-        check, at = run.finding()["check"], f"{run.finding()['at_s']:.1f}"
-        scenario, seed = pathlib.Path(run.scenario).relative_to("scenarios").with_suffix(""), run.seed
-    shrunk = search.shrunk or (before[-1] if before else "")
-    return [str(cell) for cell in (header(patch, "Bug"), check, scenario, seed, search.runs, f"{search.cpu_s:.1f}", at, shrunk)]
-
-
-def rows_of(page):
-    """The rows of the page as it is, by bug."""
-    lines = page.read_text().splitlines() if page.exists() else []
-    rows = ([cell.strip() for cell in line[1:-1].split("|")] for line in lines if line.startswith("|"))
-    return {cells[0]: cells for cells in rows}
-
-
-def score(rows, planted):
-    """In words; of the `planted` bugs some may have no row yet."""
-    caught = sum(cells[1] != NOTHING for cells in rows)
-    said = f"{len(rows)} bugs, {caught} caught."
-    if planted > len(rows):
-        said += f" {planted - len(rows)} more have not been tried yet."
-    tried = [cells[-1] for cells in rows if cells[-1]]
-    same = [int(lines) for lines in tried if lines != "-"]
-    if same:
-        said += (f" {len(tried)} were shrunk: {len(same)} fail the same check, with a median of {statistics.median(same):g} lines of faults and "
-                 "workloads.")
-    return said
-
-
-def table(rows):
-    lines = [f"| {' | '.join(COLUMNS)} |", "| --- " * len(COLUMNS) + "|"]
-    return "\n".join(lines + [f"| {' | '.join(cells)} |" for cells in rows]) + "\n"
-
-
 def show(patch, search):
-    run = search.caught
+    run, shrunk = search.caught, search.shrunk
     how = f"caught by {run.finding()['check']} in {run.scenario} with seed {run.seed}" if run else "NOT CAUGHT"
-    small = f"; {search.shrunk.lines} lines after {search.shrunk.wall_s:.0f} s{'' if search.shrunk.same else ', BUT NOT THE SAME'}" if search.shrunk else ""
-    return f"{patch.stem}: {how}, after {search.runs} runs and {search.cpu_s:.0f} s{small}"
+    text = f"{patch.stem}: {how}, after {search.runs} runs and {search.cpu_s:.0f} s of CPU time"
+    if shrunk:
+        text += f"; shrunk to {shrunk.lines} lines in {shrunk.wall_s:.0f} s{'' if shrunk.same else ', BUT TO A DIFFERENT FAILURE'}"
+    return text
 
 
 def show_shrunk(rows):
@@ -259,26 +207,10 @@ def show_shrunk(rows):
               f"workloads; the longest took {max(one.wall_s for one in every):.0f} s")
 
 
-class Page:
-    """What is known of each bug; it is written each time, so that who ends the bank early has what it found."""
-
-    def __init__(self, path, patches):
-        self.path = path
-        self.bugs = [header(patch, "Bug") for patch in patches]
-        self.rows = rows_of(path) if path else {}
-
-    def note(self, patch, search):
-        bug = header(patch, "Bug")
-        self.rows[bug] = row(patch, search, self.rows.get(bug))
-        if self.path:
-            there = [self.rows[bug] for bug in self.bugs if bug in self.rows]
-            self.path.write_text(f"{INTRODUCTION}\n{score(there, len(self.bugs))}\n\n{table(there)}")
-
-
 def hold_without_bug(bank):
     with concurrent.futures.ThreadPoolExecutor(JOBS) as pool:
         wrong = [one for one in pool.map(bank.wrong_without_bug, scenarios()) if one]
-    print("\n".join(wrong) or f"without a bug: {len(scenarios())} scenarios hold, with the same traces as ever", flush=True)
+    print("\n".join(wrong) or f"without a mutant: {len(scenarios())} scenarios pass with unchanged trace hashes", flush=True)
     return not wrong and bool(scenarios())
 
 
@@ -291,31 +223,40 @@ def try_bug(bank, patch, cpu_s_max, shrink_s):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("build", type=pathlib.Path)
-    parser.add_argument("--bugs", type=pathlib.Path, default=ROOT / "tests" / "bugs", metavar="FOLDER", help="of patches")
-    parser.add_argument("--cpu-minutes", type=float, default=10)
-    parser.add_argument("--only", type=lambda names: names.split(","), help="names of patches, with commas")
-    parser.add_argument("--shrink", type=float, default=0, metavar="SECONDS")
-    parser.add_argument("--write", type=pathlib.Path)
+    parser.add_argument("build", type=pathlib.Path, metavar="BUILD", help="a release build directory")
+    parser.add_argument("--bugs", type=pathlib.Path, default=ROOT / "tests" / "bugs", metavar="FOLDER", help="directory of patches (default: tests/bugs)")
+    parser.add_argument("--cpu-minutes", type=float, default=10, metavar="N", help="CPU time to search for each mutant; fails if exceeded (default: 10)")
+    parser.add_argument("--only", type=lambda names: names.split(","), metavar="NAME,...", help="test only these patches (file names without .patch)")
+    parser.add_argument("--shrink", type=float, default=0, metavar="SECONDS", help="shrink each failing run for up to this long")
+    parser.add_argument("--write", type=pathlib.Path, metavar="PAGE", help="update this Markdown summary")
     options = parser.parse_args()
     every = sorted(options.bugs.resolve().glob("*.patch"))
     patches = [patch for patch in every if not options.only or patch.stem in options.only]
+    unknown = sorted(set(options.only or []) - {patch.stem for patch in every})
+    if unknown or not every:
+        parser.error(f"{options.bugs} has no patch {', '.join(unknown) or 'files'}")
     begun = time.monotonic()
-    bank = Bank(options.build.resolve(), every)
-    print(f"built after {time.monotonic() - begun:.0f} s", flush=True)
+    try:
+        bank = Bank(options.build.resolve(), every)
+    except (ValueError, RuntimeError) as error:
+        print(error, file=sys.stderr)
+        return 1
+    print(f"built in {time.monotonic() - begun:.0f} s", flush=True)
     if not options.only and not hold_without_bug(bank):
         return 1
-    page = Page(options.write, every)
+    page = MutantPage(options.write, [patch.stem for patch in every]) if options.write else None
     searches = []
     with concurrent.futures.ThreadPoolExecutor(JOBS) as pool:
         tried = [pool.submit(try_bug, bank, patch, options.cpu_minutes * 60, options.shrink) for patch in patches]
         for one in concurrent.futures.as_completed(tried):
-            searches.append(one.result())
-            page.note(*searches[-1])
-            print(show(*searches[-1]), flush=True)
+            patch, search = one.result()
+            searches.append((patch, search))
+            if page:
+                page.record(patch.stem, search.caught and search.caught.finding()["check"])
+            print(show(patch, search), flush=True)
     show_shrunk(searches)
     missed = [patch.stem for patch, search in searches if not search.caught]
-    print(f"bug bank: {len(searches)} bugs, {len(missed)} not caught{': ' + ', '.join(missed) if missed else ''}; "
+    print(f"mutation tests: {len(searches)} mutants, {len(missed)} not caught{': ' + ', '.join(missed) if missed else ''}; "
           f"{time.monotonic() - begun:.0f} s")
     return 1 if missed or not searches else 0
 

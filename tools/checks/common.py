@@ -32,5 +32,5 @@ def tell(findings, checked, what):
     """Prints the findings; the exit code. A check that looked at nothing has failed."""
     for finding in findings:
         print(finding)
-    print(f"{what}: {checked} checked, {len(findings)} findings")
+    print(f"{what}: {checked} checked, {len(findings)} problems")
     return 1 if findings or not checked else 0

@@ -1,20 +1,20 @@
 #!/usr/bin/python3
-"""Patch check: every planted bug of tests/bugs still applies to the tree, changes nothing but bodies of functions, and says in one line
-which bug it is."""
+"""Patch check: every mutant in tests/bugs applies to the tree, changes only function bodies and has a `Bug:` line."""
 
 import re
 import sys
 
 from common import root_from_arguments, tell
+from hunks import read_sources
 from planting import changed_bodies
 
 
-def check(root, patch):
+def check(root, sources, patch):
     name = patch.relative_to(root)
     if not re.search(r"^Bug: \S", patch.read_text(), re.M):
         yield f"{name}: no line `Bug: ...`"
     try:
-        list(changed_bodies(root, patch))
+        list(changed_bodies(sources, patch))
     except ValueError as error:
         yield f"{name}: {error}"
 
@@ -22,7 +22,8 @@ def check(root, patch):
 def main():
     root = root_from_arguments(__doc__)
     patches = sorted((root / "tests" / "bugs").glob("*.patch"))
-    return tell([finding for patch in patches for finding in check(root, patch)], len(patches), "patches")
+    sources = read_sources(root)
+    return tell([finding for patch in patches for finding in check(root, sources, patch)], len(patches), "patches")
 
 
 if __name__ == "__main__":

@@ -1,16 +1,15 @@
-"""All planted bugs in one program: each body of a function that a patch changes is there twice, behind a switch.
+"""Compiles all mutants into one program: each function body that a patch changes is duplicated behind a run-time switch.
 
-    if (PLANTED("ack_before_append")) { the body with the bug } else { the body as it is }
+    if (PLANTED("ack_before_append")) { the mutated body } else { the original body }
 
-The environment variable SQUALL_PLANTED names the one bug that a process has; without it the program is the one that is built
-without any. So a patch may change nothing but bodies of functions.
+The environment variable SQUALL_PLANTED selects the mutant of a process. A patch may therefore change only function bodies.
+The switches exist only in a copy of the tree; symbols.py checks that the release programs have none.
 """
 
 import collections
-import pathlib
 import re
-import subprocess
-import tempfile
+
+from hunks import apply_patch, read_sources, tokens_of
 
 SWITCH = "base/planted.h"
 SWITCH_TEXT = """#pragma once
@@ -49,40 +48,28 @@ def split(text):
     return parts + [text[begin:]]
 
 
-def patched(root, patch):
-    """The files that `patch` changes, as it leaves them, by name. A ValueError says why it cannot be applied."""
-    with tempfile.TemporaryDirectory() as folder:
-        names = re.findall(r"^\+\+\+ b/(\S+)", patch.read_text(), re.M)
-        files = {name: pathlib.Path(folder) / name for name in names}
-        for name, path in files.items():
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text((root / name).read_text())
-        run = subprocess.run(["patch", "-p1", "--batch", "--force", "--no-backup-if-mismatch", "-i", str(patch.resolve())], cwd=folder,
-                             capture_output=True, text=True)
-        if run.returncode:
-            failed = [line for line in run.stdout.splitlines() if "FAILED" in line or "can't find" in line]
-            raise ValueError(f"does not apply to the tree: {'; '.join(failed) or run.stdout.strip()}; make it anew")
-        return {name: path.read_text() for name, path in files.items()}
-
-
-def changed_bodies(root, patch):
-    """Triples of a file's name, a place in what `split` makes of the file, and the body that the patch puts there."""
-    for name, changed in patched(root, patch).items():
-        parts, others = split((root / name).read_text()), split(changed)
-        if parts[::2] != others[::2]:
-            raise ValueError(f"changes more of {name} than bodies of functions: no switch can choose that")
+def changed_bodies(sources, patch):
+    """Yields (file name, index into the file's `split`, mutated body). Raises ValueError if the patch cannot be used."""
+    for name, changed in apply_patch(patch.read_text(), sources).items():
+        parts, others = split(sources[name].text), split(changed)
+        if list(map(tokens_of, parts[::2])) != list(map(tokens_of, others[::2])):
+            raise ValueError(f"changes {name} outside function bodies, which a run-time switch cannot select")
         yield from ((name, at, others[at]) for at in range(1, len(parts), 2) if others[at] != parts[at])
 
 
 def plant(root, patches):
-    """The files of the tree that differ when all of these bugs are in it, by name."""
+    """The text of each file that differs in the mutant build, by name."""
+    sources = read_sources(root)
     bodies = collections.defaultdict(lambda: collections.defaultdict(dict))
     for patch in patches:
-        for name, at, body in changed_bodies(root, patch):
-            bodies[name][at][patch.stem] = body
+        try:
+            for name, at, body in changed_bodies(sources, patch):
+                bodies[name][at][patch.stem] = body
+        except ValueError as error:
+            raise ValueError(f"{patch}: {error}") from None
     planted = {SWITCH: SWITCH_TEXT}
     for name, places in bodies.items():
-        parts = split((root / name).read_text())
+        parts = split(sources[name].text)
         for at, bugs in places.items():
             parts[at] = "".join(f'if (PLANTED("{bug}")) {{{body}}} else ' for bug, body in bugs.items()) + f"{{{parts[at]}}}"
         planted[name] = f'#include "{SWITCH}"\n' + "".join(parts)

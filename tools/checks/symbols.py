@@ -4,6 +4,7 @@
 1. The archives above the seam reference no clock, file, socket, thread, entropy or environment symbol.
 2. squall and squall-broker link the very same archives, apart from the world under them.
 3. No symbol of the virtual world is in squall-broker.
+4. Neither program contains the switch that selects a mutant (planting.py).
 """
 
 import pathlib
@@ -64,6 +65,8 @@ def check_programs(build):
     symbols = subprocess.run(["nm", "-C", str(build / "tools/squall-broker")], capture_output=True, text=True, check=True).stdout
     inside = sorted({line for line in symbols.splitlines() if re.search(r"\bsquall::(sim|scenarios)::", line)})
     findings += [f"tools/squall-broker contains {line}" for line in inside[:5]]
+    findings += [f"tools/{program} contains mutants" for program in ("squall", "squall-broker")
+                 if b"SQUALL_PLANTED" in (build / "tools" / program).read_bytes()]
     return findings
 
 
@@ -78,7 +81,7 @@ def main(arguments):
         checked += 2
     for finding in findings:
         print(finding)
-    print(f"symbols: {checked} checked, {len(findings)} findings")
+    print(f"symbols: {checked} checked, {len(findings)} problems")
     return 1 if findings or not checked else 0
 
 

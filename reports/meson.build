@@ -1,12 +1,41 @@
-pages = []
-foreach page : ['comparison', 'page']
-  pages += custom_target(page + '_template', input: ['embed.py', page + '.html'], output: page + '_template.cc', capture: true,
-    command: [python, '-B', '@INPUT0@', '@INPUT1@'], depend_files: files('shared.css', 'shared.js', 'page_failures.js', 'page_impact.js'))
+reports_sources = files(
+  'compare/comparison.cc',
+  'database/database.cc',
+  'database/database_sweeps.cc',
+  'database/failure_groups.cc',
+  'database/impact_schema.cc',
+  'database/reader.cc',
+  'database/schema.cc',
+  'database/statement.cc',
+  'html/templates.cc',
+  'run/impact_json.cc',
+  'run/impact_text.cc',
+  'run/json.cc',
+  'run/seeds_impact.cc',
+  'run/text.cc',
+  'run_page/run_page.cc',
+  'sweep/impact_summary.cc',
+  'sweep/impact_text.cc',
+  'sweep/junit.cc',
+  'sweep/shards.cc',
+  'sweep_page/page.cc',
+  'sweep_page/page_data.cc',
+)
+
+# The functions of html/templates.h. Each returns its first file, with the others included.
+shared_assets = ['html/shared.css', 'html/shared.js']
+embedded = {
+  'chart_js': ['/usr/share/javascript/chart.js/chart.min.js'],  # Debian's libjs-chart.js
+  'comparison_template': ['compare/comparison.html', shared_assets],
+  'run_page_template': ['run_page/run_page.html', 'run_page/run_page.css', 'run_page/format.js', 'run_page/timeline.js', 'run_page/charts.js',
+    'run_page/impact.js', 'run_page/main.js', shared_assets],
+  'sweep_page_template': ['sweep_page/page.html', 'sweep_page/page_failures.js', 'sweep_page/page_impact.js', shared_assets],
+}
+foreach name, inputs : embedded
+  reports_sources += custom_target(name, input: inputs, output: name + '.cc', capture: true,
+    command: [python, '-B', files('html/embed.py'), name, '@INPUT@'])
 endforeach
-subdir('run')
-subdir('run_page')
-reports_lib = static_library('squall_reports',
-  files('comparison.cc', 'database.cc', 'database_sweeps.cc', 'failure_groups.cc', 'impact_schema.cc', 'junit.cc', 'schema.cc', 'statement.cc',
-    'impact_summary.cc', 'impact_text.cc', 'page.cc', 'page_data.cc', 'reader.cc', 'shards.cc'), pages, run_page_sources, run_report_sources,
+
+reports_lib = static_library('squall_reports', reports_sources,
   implicit_include_directories: false, include_directories: root, dependencies: [base, harness, sqlite, nlohmann_json])
 reports = declare_dependency(link_with: reports_lib, include_directories: root, dependencies: [base, harness, nlohmann_json])

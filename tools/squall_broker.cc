@@ -19,13 +19,13 @@
 #include <vector>
 
 #include "base/text.h"
+#include "base/version.h"
 #include "broker/broker.h"
 #include "broker/config/config.h"
 #include "broker/storage/format.h"
 #include "runtime/linux/linux_world.h"
 #include "runtime/task.h"
 #include "tools/squall_broker_zookeeper.h"
-#include "tools/version/version.h"
 
 namespace {
 

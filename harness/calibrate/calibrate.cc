@@ -9,7 +9,7 @@
 #include <fstream>
 
 #include "harness/calibrate/calibration.h"
-#include "harness/commands/commands.h"
+#include "harness/host/exit_codes.h"
 #include "harness/language/value.h"
 #include "reports/run/json.h"
 #include "runtime/cost.h"

@@ -1,5 +1,4 @@
-// The commands of `squall`. Each returns the program's exit code: 0 all held; 1 a check failed; 2 bad usage or scenario; 3 the
-// harness itself is at fault.
+// The commands `run`, `replay`, `report`, `shrink` and `list`. Each returns an exit code (harness/host/exit_codes.h).
 #pragma once
 
 #include <cstdint>
@@ -7,15 +6,11 @@
 #include <string>
 #include <vector>
 
+#include "harness/host/exit_codes.h"
 #include "harness/language/scenario.h"
 #include "harness/plan/run_id.h"
 
 namespace squall::tools {
-
-inline constexpr int exit_held = 0;
-inline constexpr int exit_failed = 1;
-inline constexpr int exit_usage = 2;
-inline constexpr int exit_harness = 3;
 
 struct ReplaySource;
 
@@ -56,9 +51,5 @@ struct ShrinkArguments {
 // Here 0 means that a smaller scenario fails the same check, 1 that none was found, 2 also that the run fails no check.
 [[nodiscard]] int shrink_command(const ShrinkArguments& arguments);
 [[nodiscard]] int list_command(const std::string& what, bool json);
-
-// One line on standard error, or with `json` one object {"verdict":"error",...} on standard output, with the id of the run that
-// it is about, if it is about one. Returns `code`.
-int complain(const std::string& what, bool json, int code, const std::string& id = {});
 
 }  // namespace squall::tools

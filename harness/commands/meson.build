@@ -4,7 +4,6 @@ command_sources += files(
   'report.cc',
   'run.cc',
   'run_output.cc',
-  'seeds_impact.cc',
   'shrink.cc',
   'step_back.cc',
   'trial.cc',

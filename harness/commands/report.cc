@@ -5,11 +5,11 @@
 #include "base/text.h"
 #include "harness/commands/commands.h"
 #include "harness/host/whole_file.h"
-#include "reports/database.h"
-#include "reports/impact_text.h"
-#include "reports/page.h"
-#include "reports/page_data.h"
-#include "reports/shards.h"
+#include "reports/database/database.h"
+#include "reports/sweep/impact_text.h"
+#include "reports/sweep/shards.h"
+#include "reports/sweep_page/page.h"
+#include "reports/sweep_page/page_data.h"
 
 namespace squall::tools {
 

@@ -9,14 +9,13 @@
 #include "harness/commands/commands.h"
 #include "harness/commands/replay_source.h"
 #include "harness/commands/run_output.h"
-#include "harness/commands/seeds_impact.h"
 #include "harness/commands/step_back.h"
 #include "harness/commands/verify.h"
 #include "harness/host/assert_report.h"
 #include "harness/host/library.h"
 #include "harness/host/output_paths.h"
 #include "harness/targets/sim/run_scenario.h"
-#include "reports/run/json.h"
+#include "reports/run/seeds_impact.h"
 #include "runtime/events.h"
 
 namespace squall::tools {
@@ -202,19 +201,6 @@ std::string nearest_event(const std::string& name) {
 }
 
 }  // namespace
-
-int complain(const std::string& what, bool json, int code, const std::string& id) {
-  if (json) {
-    scenarios::JsonWriter object;
-    object.begin_object().member("verdict", "error");
-    if (!id.empty()) object.member("id", valid_utf8(id));
-    object.member("error", valid_utf8(what)).member("exit_code", code).end_object();
-    fmt::print("{}\n", object.text());
-  } else {
-    fmt::print(stderr, "{}\n", printable(what));
-  }
-  return code;
-}
 
 int run_command(const RunArguments& arguments) {
   const auto scenario = arguments.loaded != nullptr ? *arguments.loaded : load_scenario(arguments.scenario);

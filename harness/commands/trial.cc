@@ -9,7 +9,7 @@
 
 #include "base/assert.h"
 #include "base/text.h"
-#include "harness/commands/commands.h"
+#include "harness/host/exit_codes.h"
 #include "harness/targets/sim/run_scenario.h"
 
 namespace squall::tools {

@@ -17,14 +17,14 @@
 #include <utility>
 
 #include "base/text.h"
-#include "harness/commands/commands.h"
 #include "harness/compare/compare_run.h"
 #include "harness/compare/compare_setup.h"
 #include "harness/compare/grid.h"
 #include "harness/host/child_runs.h"
+#include "harness/host/exit_codes.h"
 #include "harness/host/output_paths.h"
 #include "harness/host/whole_file.h"
-#include "reports/comparison.h"
+#include "reports/compare/comparison.h"
 #include "reports/run/json.h"
 
 namespace squall::tools {

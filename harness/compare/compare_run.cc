@@ -5,8 +5,8 @@
 #include <optional>
 #include <sstream>
 
-#include "harness/commands/commands.h"
 #include "harness/host/assert_report.h"
+#include "harness/host/exit_codes.h"
 #include "harness/targets/sim/run_scenario.h"
 
 namespace squall::tools {

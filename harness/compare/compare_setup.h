@@ -7,7 +7,7 @@
 
 #include "harness/compare/compare.h"
 #include "harness/compare/grid.h"
-#include "reports/comparison.h"
+#include "reports/compare/comparison.h"
 
 namespace squall::tools {
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "harness/commands/commands.h"
+#include "harness/host/exit_codes.h"
 
 namespace squall::tools {
 namespace {

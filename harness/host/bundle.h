@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
+#include "base/version.h"
 #include "harness/language/scenario.h"
 #include "harness/plan/run_id.h"
-#include "tools/version/version.h"
 
 namespace squall::tools {
 

@@ -17,7 +17,7 @@
 #include <cstdlib>
 #include <exception>
 
-#include "harness/commands/commands.h"
+#include "harness/host/exit_codes.h"
 
 namespace squall::tools {
 namespace {

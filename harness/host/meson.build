@@ -2,6 +2,7 @@ command_sources += files(
   'assert_report.cc',
   'bundle.cc',
   'child_runs.cc',
+  'exit_codes.cc',
   'freed_memory.cc',
   'library.cc',
   'output_paths.cc',

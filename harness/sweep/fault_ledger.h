@@ -7,7 +7,7 @@
 
 #include "harness/faults/struck.h"
 #include "harness/sweep/sweep_jobs.h"
-#include "reports/database.h"
+#include "reports/database/database.h"
 
 namespace squall::tools {
 

@@ -26,7 +26,7 @@
 #include "harness/sweep/sweep_report.h"
 #include "harness/sweep/sweep_results.h"
 #include "harness/sweep/sweep_variants.h"
-#include "reports/database.h"
+#include "reports/database/database.h"
 
 namespace squall::tools {
 namespace {

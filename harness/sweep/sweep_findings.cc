@@ -6,7 +6,7 @@
 
 #include "harness/host/bundle.h"
 #include "harness/host/whole_file.h"
-#include "reports/impact_summary.h"
+#include "reports/sweep/impact_summary.h"
 
 namespace squall::tools {
 

@@ -11,8 +11,8 @@
 #include "harness/sweep/sweep.h"
 #include "harness/sweep/sweep_jobs.h"
 #include "harness/sweep/sweep_results.h"
-#include "reports/failure_groups.h"
-#include "reports/reader.h"
+#include "reports/database/failure_groups.h"
+#include "reports/database/reader.h"
 
 namespace squall::tools {
 

@@ -4,7 +4,7 @@
 #include <cmath>
 
 #include "harness/sweep/sweep_report.h"
-#include "reports/impact_summary.h"
+#include "reports/sweep/impact_summary.h"
 
 namespace squall::tools {
 namespace {

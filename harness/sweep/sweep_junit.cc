@@ -3,9 +3,9 @@
 
 #include "harness/host/whole_file.h"
 #include "harness/sweep/sweep_report.h"
-#include "reports/impact_summary.h"
-#include "reports/impact_text.h"
-#include "reports/junit.h"
+#include "reports/sweep/impact_summary.h"
+#include "reports/sweep/impact_text.h"
+#include "reports/sweep/junit.h"
 
 namespace squall::tools {
 namespace {

@@ -8,9 +8,9 @@
 
 #include "base/text.h"
 #include "harness/language/value.h"
-#include "reports/impact_summary.h"
-#include "reports/impact_text.h"
 #include "reports/run/report.h"
+#include "reports/sweep/impact_summary.h"
+#include "reports/sweep/impact_text.h"
 
 namespace squall::tools {
 namespace {

@@ -9,7 +9,7 @@
 #include "harness/sweep/fault_ledger.h"
 #include "harness/sweep/sweep.h"
 #include "harness/sweep/sweep_findings.h"
-#include "reports/database.h"
+#include "reports/database/database.h"
 
 namespace squall::tools {
 

@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "harness/host/bundle.h"
 #include "harness/plan/run_id.h"
-#include "reports/reader.h"
+#include "reports/database/reader.h"
 #include "reports/run/json.h"
 
 namespace squall::tools {

@@ -9,7 +9,7 @@
 
 #include "harness/host/child_runs.h"
 #include "harness/sweep/sweep_jobs.h"
-#include "reports/database.h"
+#include "reports/database/database.h"
 
 namespace squall::tools {
 

@@ -9,7 +9,7 @@
 
 #include "harness/overrides/override.h"
 #include "harness/targets/sim/run_scenario.h"
-#include "reports/reader.h"
+#include "reports/database/reader.h"
 
 namespace squall::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "reports/comparison.h"
+#include "reports/compare/comparison.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "reports/database.h"
+#include "reports/database/database.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

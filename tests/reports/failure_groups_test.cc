@@ -1,4 +1,4 @@
-#include "reports/failure_groups.h"
+#include "reports/database/failure_groups.h"
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,9 @@
-#include "reports/impact_summary.h"
+#include "reports/sweep/impact_summary.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "reports/impact_text.h"
+#include "reports/sweep/impact_text.h"
 
 namespace squall::reports {
 namespace {

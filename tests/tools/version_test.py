@@ -44,7 +44,7 @@ class VersionTest(unittest.TestCase):
         commit = self.commit(self.tree)
         (self.tree / "my-scenario.toml").touch()
         self.assertIn(f'"1.2.3", "{commit}", SourceState::clean', self.stamp())
-        (self.tree / "tools/version/stamp.h").write_text("")
+        (self.tree / "tools/version/meson.build").write_text("")
         self.assertIn(f'"{commit}", SourceState::dirty', self.stamp())
 
     def test_an_unchanged_stamp_is_not_rewritten(self):

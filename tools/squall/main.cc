@@ -14,11 +14,11 @@
 #include <new>
 #include <string_view>
 
+#include "base/version.h"
 #include "harness/calibrate/calibrate.h"
 #include "harness/commands/commands.h"
 #include "harness/compare/compare.h"
 #include "harness/sweep/sweep.h"
-#include "tools/version/version.h"
 
 #pragma weak mi_register_error  // builds with sanitizers use another allocator
 

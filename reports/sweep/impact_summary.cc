@@ -1,0 +1,96 @@
+#include "reports/sweep/impact_summary.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <utility>
+#include <vector>
+
+namespace squall::reports {
+namespace {
+
+constexpr std::string_view totals_sql = R"(
+SELECT COUNT(*) AS runs, COUNT(*) FILTER (WHERE verdict = 'held') AS runs_passed, COUNT(complete) AS runs_measured,
+  SUM(NOT complete) AS runs_incomplete, SUM(records_lost > 0) AS runs_with_loss,
+  SUM(records_acked) AS records_acked, SUM(records_lost) AS records_lost,
+  SUM(records_lost * (verdict = 'held')) AS records_lost_in_passed_runs, SUM(records_duplicated) AS records_duplicated,
+  SUM(records_redelivered) AS records_redelivered, SUM(records_expired) AS records_expired,
+  SUM(records_failed) AS records_failed, MAX(outage_s) AS outage_s, MAX(read_outage_s) AS read_outage_s,
+  MAX(lag_records) AS lag_records, MAX(lag_s) AS lag_s,
+  MAX(produce_p50_s) FILTER (WHERE produce_count > 0) AS produce_p50_s,
+  MAX(produce_p99_s) FILTER (WHERE produce_count > 0) AS produce_p99_s,
+  MAX(produce_max_s) FILTER (WHERE produce_count > 0) AS produce_max_s,
+  MAX(end_to_end_p50_s) FILTER (WHERE end_to_end_count > 0) AS end_to_end_p50_s,
+  MAX(end_to_end_p99_s) FILTER (WHERE end_to_end_count > 0) AS end_to_end_p99_s,
+  MAX(end_to_end_max_s) FILTER (WHERE end_to_end_count > 0) AS end_to_end_max_s
+FROM run_impact)";
+
+// A variant whose runs all belong to a missing shard still gets a row.
+constexpr const char* scenario_runs_sql = R"(
+SELECT scenario, substr(id, -8) AS digest, COALESCE(label, program) AS build, base, settings AS variant,
+  json_group_array(run) FILTER (WHERE run IS NOT NULL) AS numbers
+FROM (SELECT scenario FROM run UNION SELECT scenario FROM variant)
+  LEFT JOIN run USING (scenario) LEFT JOIN program USING (program) LEFT JOIN variant USING (scenario)
+GROUP BY scenario, digest, program ORDER BY COALESCE(base, scenario), nth, scenario, since, MIN(run))";
+
+void parse_member(Json& object, const char* key) {
+  const Json parsed = Json::parse(text_of(object, key), nullptr, false);
+  object[key] = parsed.is_discarded() ? Json{} : parsed;
+}
+
+}  // namespace
+
+Json impact_summary(Reader& reader, std::span<const std::int64_t> runs) {
+  const std::string numbers = fmt::format("[{}]", fmt::join(runs, ","));
+  const auto select = [&](std::string_view head, std::string_view tail) {
+    return reader.rows(fmt::format("{} WHERE run IN (SELECT value FROM json_each(?1)) {}", head, tail), numbers);
+  };
+  Json summary = select(totals_sql, "")[0];
+  summary["runs"] = runs.size();  // includes runs that could not be stored
+  summary["losses"] = select("SELECT cause, SUM(records) AS records, COUNT(DISTINCT run) AS runs FROM impact_loss",
+                             "GROUP BY cause ORDER BY 2 DESC, 1");
+  summary["errors"] =
+      select("SELECT name, client, SUM(count) AS count FROM impact_error", "GROUP BY name, client ORDER BY 3 DESC, 1, 2");
+  summary["rebalances"] = select("SELECT MIN(reason) AS reason, SUM(count) AS count FROM impact_rebalance",
+                                 "GROUP BY message_pattern(reason) ORDER BY 2 DESC, 1");
+  summary["waived"] =
+      select("SELECT checks, reason, COUNT(DISTINCT run) AS runs FROM waiver", "GROUP BY checks, reason ORDER BY 3 DESC, 1, 2");
+  for (Json& waiver : summary["waived"]) parse_member(waiver, "checks");
+  summary["notes"] = select("SELECT MIN(text) AS text, COUNT(DISTINCT run) AS runs FROM impact_note",
+                            "GROUP BY message_pattern(text) ORDER BY 2 DESC, 1");
+  Json worst = select("SELECT run, id, summary FROM impact JOIN run USING (run)",
+                      "ORDER BY records_lost DESC, records_expired DESC, outage_s DESC, records_duplicated DESC, "
+                      "lag_records DESC, seed, id LIMIT 1")[0];
+  if (!worst.is_null()) worst["explanations"] = stored_explanations(reader, integer_of(worst, "run"));
+  summary["worst_run"] = std::move(worst);
+  return summary;
+}
+
+Json impact_by_scenario(Reader& reader) {
+  Json all = reader.rows(scenario_runs_sql);
+  for (Json& one : all) {
+    parse_member(one, "variant");
+    one.update(impact_summary(reader, Json::parse(text_of(one, "numbers")).get<std::vector<std::int64_t>>()));
+    one.erase("numbers");
+  }
+  return all;
+}
+
+Json stored_explanations(Reader& reader, std::int64_t run) {
+  const std::string number = std::to_string(run);
+  Json chains = reader.rows("SELECT subject, summary FROM explanation WHERE run = ?1 ORDER BY nth", number);
+  for (Json& chain : chains) chain["steps"] = Json::array();
+  for (Json& step :
+       reader.rows("SELECT nth, at_s, kind, node, text FROM explanation_step WHERE run = ?1 ORDER BY nth, step", number)) {
+    const auto nth = static_cast<std::size_t>(integer_of(step, "nth"));
+    step.erase("nth");
+    if (nth < chains.size()) chains[nth]["steps"].push_back(std::move(step));
+  }
+  return chains;
+}
+
+std::string stored_bundle(Reader& reader, std::int64_t run) {
+  return text_of(reader.row("SELECT bundle FROM bundle WHERE run = ?1", std::to_string(run)), "bundle");
+}
+
+}  // namespace squall::reports

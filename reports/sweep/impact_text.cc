@@ -1,0 +1,207 @@
+#include "reports/sweep/impact_text.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <map>
+#include <tuple>
+#include <vector>
+
+#include "base/text.h"
+
+namespace squall::reports {
+namespace {
+
+struct ImpactColumn {
+  const char* key;
+  std::string_view heading;
+  bool only_grows;  // a run that stopped early gives a lower bound
+  bool optional;    // left out if it is 0 in every row
+};
+
+constexpr std::array<ImpactColumn, 10> table_columns{{
+    {"records_acked", "acked", true, false},
+    {"records_lost", "lost", true, false},
+    {"records_duplicated", "duplicated", true, false},
+    {"records_expired", "expired", true, true},
+    {"records_failed", "failed sends", true, true},
+    {"outage_s", "write outage", true, false},
+    {"read_outage_s", "read outage", true, false},
+    {"produce_p99_s", "produce p99", false, false},
+    {"end_to_end_p99_s", "e2e p99", false, false},
+    {"lag_records", "lag", true, false},
+}};
+
+using TextRow = std::vector<std::string>;
+
+std::string figure(const Json& summary, const char* key) {
+  if (member_of(summary, key).is_null()) return "-";
+  if (!std::string_view{key}.ends_with("_s")) return std::to_string(integer_of(summary, key));
+  const double seconds = real_of(summary, key);
+  if (seconds == 0) return "0s";
+  return seconds < 0.9995 ? fmt::format("{:.3g}ms", seconds * 1e3) : fmt::format("{:.1f}s", seconds);
+}
+
+std::string aligned(const std::vector<TextRow>& rows) {
+  std::vector<std::size_t> widths(rows.front().size());
+  for (const TextRow& row : rows) {
+    for (std::size_t at = 0; at < row.size(); ++at) widths[at] = std::max(widths[at], row[at].size());
+  }
+  std::string text;
+  for (const TextRow& row : rows) {
+    text += fmt::format("  {:<{}}", row[0], widths[0]);
+    for (std::size_t at = 1; at < row.size(); ++at) text += fmt::format("  {:>{}}", row[at], widths[at]);
+    text += '\n';
+  }
+  return text;
+}
+
+std::string row_label(const Json& summary) {
+  const Json& variant = member_of(summary, "variant");
+  if (!variant.is_object()) return text_of(summary, "scenario");
+  TextRow settings;
+  for (const auto& one : variant.items()) settings.push_back(one.key() + "=" + text_of(variant, one.key().c_str()));
+  return fmt::format("{}", fmt::join(settings, " "));
+}
+
+std::string table_of(const std::string& heading, const std::vector<const Json*>& summaries) {
+  std::vector<TextRow> rows{{heading, "passed"}};
+  std::vector<ImpactColumn> columns;
+  for (const ImpactColumn& column : table_columns) {
+    const auto is_zero = [&](const Json* one) { return integer_of(*one, column.key) == 0; };
+    if (column.optional && std::ranges::all_of(summaries, is_zero)) continue;
+    columns.push_back(column);
+    rows.front().emplace_back(column.heading);
+  }
+  std::map<std::string, int> labels;
+  for (const Json* one : summaries) ++labels[row_label(*one)];
+  for (const Json* one : summaries) {
+    std::string label = row_label(*one);
+    if (labels[label] > 1) label += fmt::format(" #{} ({})", text_of(*one, "digest"), text_of(*one, "build"));
+    TextRow& row = rows.emplace_back();
+    row = {printable(label), fmt::format("{}/{}", integer_of(*one, "runs_passed"), integer_of(*one, "runs"))};
+    if (integer_of(*one, "runs_measured") == 0) {
+      row.emplace_back(integer_of(*one, "runs") == 0 ? "not run" : "not measured");
+      continue;
+    }
+    const bool partial =
+        integer_of(*one, "runs_incomplete") > 0 || integer_of(*one, "runs_measured") < integer_of(*one, "runs");
+    for (const ImpactColumn& column : columns)
+      row.push_back((partial && column.only_grows ? ">=" : "") + figure(*one, column.key));
+  }
+  return aligned(rows);
+}
+
+std::string list_line(std::string_view label, const Json& list, const std::function<std::string(const Json&)>& format) {
+  constexpr std::size_t shown = 5;
+  TextRow parts;
+  for (std::size_t at = 0; at < std::min(shown, list.size()); ++at) parts.push_back(printable(format(list[at])));
+  if (list.size() > shown) parts.push_back(fmt::format("and {} more", list.size() - shown));
+  return parts.empty() ? "" : fmt::format("  {}: {}\n", label, fmt::join(parts, "; "));
+}
+
+std::string list_lines(const Json& summary) {
+  const auto runs = [](const Json& one) { return counted(integer_of(one, "runs"), "run"); };
+  std::string text = list_line("loss by cause", member_of(summary, "losses"), [&](const Json& one) {
+    return fmt::format("{} ({} in {})", text_of(one, "cause"), counted(integer_of(one, "records"), "record"), runs(one));
+  });
+  text += list_line("client errors", member_of(summary, "errors"), [](const Json& one) {
+    return fmt::format("{} {} ({})", integer_of(one, "count"), text_of(one, "name"), text_of(one, "client"));
+  });
+  text += list_line("rebalances", member_of(summary, "rebalances"),
+                    [](const Json& one) { return fmt::format("{} ({})", text_of(one, "reason"), integer_of(one, "count")); });
+  for (const Json& one : member_of(summary, "waived")) {
+    TextRow checks;
+    for (const Json& check : member_of(one, "checks")) {
+      if (check.is_string()) checks.push_back(printable(check.get<std::string>()));
+    }
+    text += fmt::format("  waived in {}: {}: {}\n", runs(one), fmt::join(checks, ", "), printable(text_of(one, "reason")));
+  }
+  return text + list_line("notes", member_of(summary, "notes"), [](const Json& one) { return text_of(one, "text"); });
+}
+
+}  // namespace
+
+std::string counted(std::int64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+std::string loss_clause(const Json& summary) {
+  std::string text;
+  if (const std::int64_t lost = integer_of(summary, "records_lost"); lost > 0) {
+    const std::int64_t permitted = integer_of(summary, "records_lost_in_passed_runs");
+    text = fmt::format("; {} lost in {}", counted(lost, "acknowledged record"),
+                       counted(integer_of(summary, "runs_with_loss"), "run"));
+    if (permitted > 0) text += permitted == lost ? " (permitted loss)" : fmt::format(" ({} in runs that passed)", permitted);
+  }
+  if (const std::int64_t expired = integer_of(summary, "records_expired"); expired > 0) {
+    text += fmt::format("; retention removed {}", counted(expired, "unread record"));
+  }
+  return text;
+}
+
+std::string impact_lines(const Json& summary) {
+  const std::int64_t measured = integer_of(summary, "runs_measured");
+  if (measured == 0) return "impact: not measured\n";
+  const auto show = [&](const char* key) { return figure(summary, key); };
+  std::string text = fmt::format(
+      "impact of {}: {} of {} acknowledged records lost, {} duplicated, {} redelivered, {} expired; {} failed sends\n",
+      counted(measured, "run"), show("records_lost"), show("records_acked"), show("records_duplicated"),
+      show("records_redelivered"), show("records_expired"), show("records_failed"));
+  text +=
+      fmt::format("  max of any run: write outage {}, read outage {}, produce p99 {}, end-to-end p99 {}, lag {} records, {}\n",
+                  show("outage_s"), show("read_outage_s"), show("produce_p99_s"), show("end_to_end_p99_s"), show("lag_records"),
+                  show("lag_s"));
+  if (const std::int64_t early = integer_of(summary, "runs_incomplete"); early > 0) {
+    text += fmt::format("  {} stopped early, so counts, outages and lag are lower bounds; a breach of [expect] ends a run\n",
+                        counted(early, "run"));
+  }
+  if (const std::int64_t others = integer_of(summary, "runs") - measured; others > 0) {
+    text += fmt::format("  not measured in {}\n", counted(others, "other run"));
+  }
+  return text + list_lines(summary);
+}
+
+std::string impact_table(const Json& scenarios) {
+  constexpr std::size_t scenarios_shown = 10;
+  constexpr std::string_view legend = "records: total of all runs; times and lag: max of any run";
+  std::vector<const Json*> plain;
+  std::map<std::string, std::vector<const Json*>> variants;
+  for (const Json& one : scenarios)
+    (member_of(one, "variant").is_null() ? plain : variants[text_of(one, "base")]).push_back(&one);
+  std::string text;
+  if (!plain.empty() && scenarios.size() > 1) {
+    std::ranges::sort(plain, {}, [](const Json* one) {
+      return std::tuple{-real_of(*one, "records_lost"), -real_of(*one, "records_expired"), -real_of(*one, "outage_s"), one};
+    });
+    const std::size_t hidden = plain.size() - std::min(plain.size(), scenarios_shown);
+    plain.resize(plain.size() - hidden);
+    text += fmt::format("by scenario ({})\n{}", legend, table_of("scenario", plain));
+    if (hidden > 0) text += fmt::format("  and {} more with less loss or shorter outages\n", hidden);
+  }
+  for (const auto& [base, summaries] : variants) {
+    text += fmt::format("variants of {} ({})\n{}", printable(base), legend, table_of("variant", summaries));
+  }
+  return text;
+}
+
+std::string explanation_lines(const Json& explanations) {
+  if (explanations.empty()) return "";
+  const Json& chain = explanations.front();
+  const Json& steps = member_of(chain, "steps");
+  const std::string summary = text_of(chain, "summary");
+  const bool is_last_step = !steps.empty() && text_of(steps.back(), "text") == summary;
+  std::string text =
+      fmt::format("  why ({}):{}\n", printable(text_of(chain, "subject")), is_last_step ? "" : " " + printable(summary));
+  for (const Json& step : steps) {
+    const std::string node = text_of(step, "node");
+    text += fmt::format("  {:>10.3f}s  {:<10}  {}\n", real_of(step, "at_s"), printable(text_of(step, "kind")),
+                        printable((node.empty() ? "" : node + ": ") + text_of(step, "text")));
+  }
+  return text;
+}
+
+}  // namespace squall::reports

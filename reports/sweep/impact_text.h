@@ -1,0 +1,27 @@
+// Formats impact summaries (reports/sweep/impact_summary.h) as plain text. All stored text is escaped.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "reports/database/reader.h"
+
+namespace squall::reports {
+
+// "1 run", "2 runs"
+[[nodiscard]] std::string counted(std::int64_t count, std::string_view noun);
+
+// The end of a verdict line, such as "; 12 acknowledged records lost in 2 runs (permitted loss)". Empty without loss.
+[[nodiscard]] std::string loss_clause(const Json& summary);
+
+// A line of totals, then the causes of loss, client errors, rebalances, waived checks and notes.
+[[nodiscard]] std::string impact_lines(const Json& summary);
+
+// Summaries side by side: every variant, and the ten scenarios with the most impact. Empty for one scenario without variants.
+[[nodiscard]] std::string impact_table(const Json& scenarios);
+
+// The first explanation of a run as indented lines. Empty if there is none.
+[[nodiscard]] std::string explanation_lines(const Json& explanations);
+
+}  // namespace squall::reports

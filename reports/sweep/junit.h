@@ -1,0 +1,27 @@
+// JUnit's XML, as CI servers read it: a test case for each scenario, and one for each run that did not hold.
+#pragma once
+
+#include <functional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "reports/database/database.h"
+
+namespace squall::reports {
+
+// The <properties> and <system-out> of a test case.
+struct JunitDetails {
+  std::vector<std::pair<std::string, std::string>> properties;
+  std::string output;
+};
+// Is called with the runs of a test case: all passed runs of a scenario, or one run that did not pass.
+using DescribeCase = std::function<JunitDetails(std::span<const RunRow* const>)>;
+
+// `runs` are in order: by scenario, then by seed. `how_to_replay` gives the text that stands below what was found in a run.
+[[nodiscard]] std::string junit_report(std::span<const RunRow> runs,
+                                       const std::function<std::string(const RunRow&)>& how_to_replay,
+                                       const DescribeCase& describe = {});
+
+}  // namespace squall::reports

@@ -1,0 +1,134 @@
+#include "reports/sweep_page/page_data.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "reports/database/failure_groups.h"
+#include "reports/database/impact_schema.h"
+#include "reports/sweep/impact_summary.h"
+#include "reports/sweep/impact_text.h"
+#include "reports/sweep/shards.h"
+
+namespace squall::reports {
+namespace {
+
+constexpr std::size_t listed_failures_max = 2'000;
+constexpr std::size_t detailed_failures_max = 200;
+constexpr std::size_t detail_rows_max = 50;
+constexpr std::size_t bundle_bytes_max = 16 << 20;
+
+// Runs of the newest build come first, so that one of them represents its group.
+// The message of an inconclusive run lists all its reasons.
+std::vector<RunRow> failed_runs(Database& results) {
+  Statement query = results.prepare(
+      "SELECT id, scenario, seed, verdict, \"check\", IIF(verdict = 'did-nothing', "
+      "(SELECT group_concat(what, '; ') FROM gate WHERE gate.run = failure.run), what), run "
+      "FROM failure ORDER BY scenario, "
+      "(SELECT since FROM run JOIN program USING (program) WHERE run.run = failure.run) DESC, seed, run");
+  std::vector<RunRow> runs;
+  while (query.step().value_or(false)) {
+    const RunKey key{query.text(0), query.text(1), static_cast<std::uint64_t>(query.integer(2))};
+    runs.push_back({key, query.text(3), 0, 0, query.text(4), query.text(5), query.integer(6)});
+  }
+  return runs;
+}
+
+// Collects the runs that the page can show, by run number.
+class PageRuns {
+ public:
+  explicit PageRuns(Reader& reader) : reader_{reader} {}
+
+  void add(std::int64_t number, bool detailed) {
+    const std::string parameter = std::to_string(number);
+    if (runs_.contains(parameter)) return;
+    Json run = reader_.row(
+        "SELECT run.run, id, scenario, seed, verdict, COALESCE(label, program) AS build, base, summary, complete, \"check\", "
+        "what, at_s FROM run LEFT JOIN impact USING (run) LEFT JOIN program USING (program) LEFT JOIN variant USING (scenario) "
+        "LEFT JOIN finding ON finding.run = run.run AND finding.nth = 0 WHERE run.run = ?1",
+        parameter);
+    if (run.is_null()) return;
+    const RunKey key{text_of(run, "id"), text_of(run, "scenario"), static_cast<std::uint64_t>(integer_of(run, "seed"))};
+    run["seed"] = std::to_string(key.seed);  // JavaScript numbers have only 53 bits
+    run["file"] = bundle_file_name(key);
+    run["replay"] = command_line("squall", "replay", run["base"].is_null() ? key.id : bundle_file_name(key));
+    run["reasons"] = reader_.rows("SELECT what FROM gate WHERE run = ?1 ORDER BY nth", parameter);
+    const std::string bundle = stored_bundle(reader_, number);
+    run["bundle_stored"] = !bundle.empty();
+    if (bundle_bytes_ + bundle.size() <= bundle_bytes_max) {
+      bundle_bytes_ += bundle.size();
+      run["bundle"] = bundle;
+    }
+    if (detailed) run["details"] = details(number);
+    runs_[parameter] = std::move(run);
+  }
+
+  [[nodiscard]] const Json& all() const { return runs_; }
+
+ private:
+  Json details(std::int64_t number) {
+    const std::string parameter = std::to_string(number);
+    Json tables;
+    for (const ImpactList& list : impact_lists()) {
+      tables[std::string{list.key}] =
+          reader_.rows(fmt::format("SELECT *, COUNT(*) OVER () AS total FROM {} WHERE run = ?1 ORDER BY {}, nth LIMIT {}",
+                                   list.table, list.order, detail_rows_max),
+                       parameter);
+    }
+    tables["notes"] = reader_.rows("SELECT text FROM impact_note WHERE run = ?1 ORDER BY nth", parameter);
+    tables["explanations"] = stored_explanations(reader_, number);
+    return tables;
+  }
+
+  Reader& reader_;
+  Json runs_ = Json::object();
+  std::size_t bundle_bytes_ = 0;
+};
+
+// Takes runs from the groups in turn, so that a frequent failure cannot push a rare one off the page.
+Json list_groups(const std::vector<FailureGroup>& groups, PageRuns& runs) {
+  Json list = Json::array();
+  for (const FailureGroup& group : groups) list.push_back({{"count", group.size()}, {"seeds", seed_list(group)}});
+  std::size_t listed = 0;
+  for (std::size_t nth = 0; nth < listed_failures_max && listed < listed_failures_max; ++nth) {
+    for (std::size_t at = 0; at < groups.size(); ++at) {
+      if (nth >= groups[at].size()) continue;
+      runs.add(groups[at][nth]->number, listed++ < detailed_failures_max);
+      list[at]["runs"].push_back(groups[at][nth]->number);
+    }
+  }
+  return list;
+}
+
+}  // namespace
+
+std::expected<Json, std::string> page_data(Database& results) {
+  Reader reader{results};
+  PageRuns runs{reader};
+  std::vector<std::int64_t> numbers;
+  for (Statement query = results.prepare("SELECT run FROM run"); query.step().value_or(false);) {
+    numbers.push_back(query.integer(0));
+  }
+  const std::vector<RunRow> failed = failed_runs(results);
+  Json total = impact_summary(reader, numbers);
+  const auto inconclusive = std::ranges::count_if(failed, &RunRow::inconclusive);
+  total["runs_inconclusive"] = inconclusive;
+  total["runs_failed"] = std::ssize(failed) - inconclusive;
+  total["loss_clause"] = loss_clause(total);
+  Json data;
+  data["total"] = std::move(total);
+  data["impact"] = impact_by_scenario(reader);
+  for (const Json& one : data["impact"]) runs.add(integer_of(member_of(one, "worst_run"), "run"), true);
+  data["groups"] = list_groups(group_failures(failed), runs);
+  data["runs"] = runs.all();
+  data["sweeps"] = Json::array();
+  for (const SweepStatus& sweep : sweep_statuses(results.shards())) {
+    data["sweeps"].push_back({{"summary", sweep.summary}, {"problems", sweep.problems}});
+  }
+  if (!reader.error().empty()) return std::unexpected("the results cannot be read: " + reader.error());
+  return data;
+}
+
+}  // namespace squall::reports

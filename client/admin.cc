@@ -68,7 +68,7 @@ Result<void> Admin::know_cluster(Instant deadline) {
     const auto refreshed = cluster_.refresh(deadline);
     if (refreshed && !cluster_.nodes().empty()) return {};
     const Error last =
-        refreshed ? Error{.failure = Failure::timed_out, .detail = "the cluster names no node"} : refreshed.error();
+        refreshed ? Error{.failure = Failure::timed_out, .detail = "the cluster metadata lists no node"} : refreshed.error();
     if (!is_retriable(last) || !cluster_.wait_before_retry(attempts, deadline)) return std::unexpected{last};
   }
 }
@@ -250,7 +250,7 @@ Result<NodeId> Admin::node_for(ConfigResource type, const std::string& name) {
   std::int32_t id = 0;
   for (const char digit : name) {
     if (digit < '0' || digit > '9' || id > 100'000'000) {
-      return std::unexpected{Error{.failure = Failure::invalid, .detail = "a broker is named by its number"}};
+      return std::unexpected{Error{.failure = Failure::invalid, .detail = "a broker resource must be named by its id"}};
     }
     id = id * 10 + (digit - '0');
   }

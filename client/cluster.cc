@@ -294,7 +294,7 @@ Result<std::shared_ptr<Connection>> Cluster::connection_to(NodeId node, Instant 
     if (link.up()) return link.connection;
     const auto info = nodes_.find(node);
     if (info == nodes_.end()) {
-      return std::unexpected{Error{.failure = Failure::disconnected, .detail = "a node that the cluster does not have"}};
+      return std::unexpected{Error{.failure = Failure::disconnected, .detail = "the node is not in the cluster metadata"}};
     }
     if (link.opening) {
       if (changed_.wait_until(deadline) == runtime::Wake::deadline) {
@@ -303,7 +303,7 @@ Result<std::shared_ptr<Connection>> Cluster::connection_to(NodeId node, Instant 
     } else if (world_.now() >= link.not_before) {
       return open_link(link, info->second.endpoint, deadline);
     } else if (link.not_before >= deadline) {
-      return std::unexpected{Error{.failure = Failure::disconnected, .detail = "the node's back-off has not passed"}};
+      return std::unexpected{Error{.failure = Failure::disconnected, .detail = "waiting for the node's reconnect backoff"}};
     } else {
       (void)changed_.wait_until(link.not_before);
     }

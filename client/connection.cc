@@ -163,7 +163,7 @@ bool Connection::State::take_frame() {
   if (filled - parsed < length_bytes) return false;
   const auto length = load_be<std::int32_t>(incoming.data() + parsed);
   if (length < static_cast<std::int32_t>(correlation_bytes) || static_cast<std::size_t>(length) > options.response_bytes_max) {
-    fail({.failure = Failure::malformed, .detail = "a response of an impossible length"});
+    fail({.failure = Failure::malformed, .detail = "invalid response length"});
     return false;
   }
   const std::size_t begin = parsed + length_bytes;
@@ -171,7 +171,7 @@ bool Connection::State::take_frame() {
   if (end > filled) return false;
   protocol::Reader reader{ByteView{incoming}.subspan(begin, end - begin)};
   if (pending.empty() || reader.integer<std::int32_t>() != pending.front().correlation) {
-    fail({.failure = Failure::malformed, .detail = "a response that was not asked for"});
+    fail({.failure = Failure::malformed, .detail = "unexpected response"});
     return false;
   }
   if (pending.front().flexible) reader.skip_tagged_fields();

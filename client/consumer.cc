@@ -125,7 +125,7 @@ void Consumer::Core::visit_fetch_states(const FetchStateVisitor& visit) const {
 std::optional<Error> Consumer::Core::take_error() {
   for (const PartitionPointer& partition : rotation_) {
     if (!partition->position && !partition->needs_reset && !partition->error) {
-      partition->error = Error{.failure = Failure::out_of_range, .detail = "no position, and no policy to choose one"};
+      partition->error = Error{.failure = Failure::out_of_range, .detail = "no position and no offset reset policy"};
     }
     if (!partition->error) continue;
     failed_ = partition->name;

@@ -207,7 +207,7 @@ void Consumer::Core::validate(Fetcher& fetcher, const PartitionPointer& partitio
   if (whole) return;
   reached<"client: a log was cut below what a consumer has read">();
   if (options_.reset == OffsetReset::none) {
-    fail(*partition, {.failure = Failure::out_of_range, .detail = "the log was cut below the position"});
+    fail(*partition, {.failure = Failure::out_of_range, .detail = "the log was truncated below the position"});
     return arrived_.notify_all();
   }
   // The epoch is newer than all that the log knows: it is that of another topic of the same name, and so is the position.

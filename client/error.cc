@@ -13,7 +13,7 @@ std::string_view to_string(Failure failure) {
     case Failure::disconnected: return "disconnected";
     case Failure::timed_out: return "timed out";
     case Failure::closed: return "closed";
-    case Failure::malformed: return "malformed answer";
+    case Failure::malformed: return "malformed response";
     case Failure::unsupported: return "not supported by the peer";
     case Failure::refused: return "refused";
     case Failure::corrupt: return "corrupt records";

@@ -129,7 +129,8 @@ Result<GroupAnswer> GroupChannel::find_coordinator(Instant deadline) {
   };
   if (*version < keys_from) return take(*response);
   if (response->coordinators.size() == 1) return take(response->coordinators.front());
-  return std::unexpected{Error{.failure = Failure::malformed, .detail = "FindCoordinator names not one coordinator"}};
+  return std::unexpected{
+      Error{.failure = Failure::malformed, .detail = "FindCoordinator did not return exactly one coordinator"}};
 }
 
 Result<GroupAnswer> GroupChannel::join(const GroupRequest& request, Connection& connection, Instant deadline) {
@@ -193,7 +194,7 @@ Result<PartitionCounts> GroupChannel::count_partitions(std::span<const MemberSub
 // The leader's work.
 Result<Assignments> GroupChannel::assign(const GroupRequest& request, Instant deadline) {
   const auto assignor = assignor_named(request.protocol);
-  if (!assignor) return std::unexpected{refused_with(ErrorCode::inconsistent_group_protocol, "no such assignor")};
+  if (!assignor) return std::unexpected{refused_with(ErrorCode::inconsistent_group_protocol, "unknown assignor")};
   const std::vector<MemberSubscription> subscriptions = subscriptions_of(*assignor, request.members);
   auto partitions = count_partitions(subscriptions, deadline);
   if (!partitions) return std::unexpected{partitions.error()};
@@ -229,7 +230,7 @@ Result<GroupAnswer> GroupChannel::sync(const GroupRequest& request, Connection& 
   GroupAnswer answer = answer_to(request, response->error_code);
   if (answer.error != ErrorCode::none) return answer;
   auto partitions = read_assignment(response->assignment);
-  if (!partitions) return std::unexpected{refused_with(ErrorCode::inconsistent_group_protocol, "not an assignment")};
+  if (!partitions) return std::unexpected{refused_with(ErrorCode::inconsistent_group_protocol, "malformed assignment")};
   answer.partitions = std::move(*partitions);
   return answer;
 }

@@ -78,7 +78,7 @@ void Producer::Core::InFlight::fail_rest(const Error& error) {
 void Producer::Core::InFlight::on_response(ArrivedResponse& response) {
   protocol::Reader reader{response.body()};
   if (decode(reader, version, core_.response_)) settle(core_.response_);
-  fail_rest({.failure = Failure::malformed, .detail = "a Produce response that leaves a partition out"});
+  fail_rest({.failure = Failure::malformed, .detail = "a partition is missing from the Produce response"});
 }
 
 void Producer::Core::InFlight::on_failure(const Error& error) {

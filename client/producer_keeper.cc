@@ -47,7 +47,7 @@ Instant Producer::Core::expire(Instant now) {
         reached<"client: a batch has waited for longer than it may">();
         std::unique_ptr<Batch> batch = std::move(queue->waiting.front());
         queue->waiting.pop_front();
-        give_up(std::move(batch), {.failure = Failure::timed_out, .detail = "delivery.timeout.ms has passed"});
+        give_up(std::move(batch), {.failure = Failure::timed_out, .detail = "delivery.timeout.ms expired"});
       }
       if (!queue->waiting.empty()) next = std::min(next, queue->waiting.front()->deadline);
     }

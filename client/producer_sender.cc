@@ -113,7 +113,8 @@ bool Producer::Core::reset_identity(PartitionQueue& queue) {
 
 void Producer::Core::give_up_in_doubt(PartitionQueue& queue) {
   const auto in_doubt = [](const std::unique_ptr<Batch>& batch) { return batch->sequenced && batch->maybe_appended; };
-  const Error error = refused_with(queue.reset_code, "the sequence is lost, and these records may have been appended under it");
+  const Error error =
+      refused_with(queue.reset_code, "the producer's sequence was reset; these records may already have been appended");
   for (auto at = std::ranges::find_if(queue.waiting, in_doubt); at != queue.waiting.end();
        at = std::ranges::find_if(queue.waiting, in_doubt)) {
     reached<"client: records are given up that may have been appended">();

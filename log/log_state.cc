@@ -59,7 +59,7 @@ std::expected<void, LogError> LogState::usable() const {
 
 void LogState::quarantine(Offset at, std::string_view reason) {
   if (!std::exchange(quarantined, true)) ++dir->quarantined_logs;
-  quarantined_why.change() = fmt::format("damaged at offset {}: {}", at.value(), reason);
+  quarantined_why.change() = fmt::format("corrupt at offset {}: {}", at.value(), reason);
   world.emit(runtime::EventName::log_quarantined, {{"partition", name()}, {"at", at.value()}, {"reason", reason}});
 }
 

@@ -91,7 +91,7 @@ std::expected<std::optional<MetaProperties>, OpenError> ManagerState::claim_dir(
   auto lock = world.lock(dir.path() + "/" + std::string{lock_name});
   if (!lock && lock.error() == IoError::locked) {
     return std::unexpected(
-        wrong(dir, "another process uses this log directory; end it, or name another directory in log.dirs"));
+        wrong(dir, "another process is using this log directory; stop it, or choose another directory in log.dirs"));
   }
   if (!lock) {
     (void)dir.fail(lock.error(), "lock");
@@ -105,26 +105,24 @@ std::expected<std::optional<MetaProperties>, OpenError> ManagerState::claim_dir(
   }
   if (*bytes) {
     auto theirs = parse_meta_properties(as_text(**bytes));
-    if (!theirs) return std::unexpected(wrong(dir, "meta.properties: " + theirs.error() + "; restore it from a copy"));
+    if (!theirs) return std::unexpected(wrong(dir, "meta.properties: " + theirs.error() + "; restore it from a backup"));
     return *std::move(theirs);
   }
   if (!holds_logs(dir)) return std::nullopt;
-  return std::unexpected(wrong(dir,
-                               "meta.properties is gone, but there are logs; restore it from a copy, or remove the "
-                               "directory to begin anew"));
+  return std::unexpected(wrong(
+      dir, "contains logs but no meta.properties; restore that file from a backup, or delete the directory to start over"));
 }
 
 std::expected<void, OpenError> ManagerState::check_owner(const LogDir& dir, const MetaProperties& theirs) const {
   if (theirs.cluster_id != cluster_id) {
-    return std::unexpected(wrong(dir, fmt::format("meta.properties: belongs to cluster {}, not {} like this node's other "
-                                                  "directories; name only directories of one cluster in log.dirs",
+    return std::unexpected(wrong(dir, fmt::format("meta.properties: belongs to cluster {}, but this node's other directories "
+                                                  "belong to {}; list only one cluster's directories in log.dirs",
                                                   theirs.cluster_id, cluster_id)));
   }
   if (theirs.node_id != options.node_id) {
-    return std::unexpected(wrong(
-        dir, fmt::format("meta.properties: belongs to node {}, not {}; correct node.id, or name this node's own directory in "
-                         "log.dirs (disks may be swapped)",
-                         theirs.node_id, options.node_id)));
+    return std::unexpected(wrong(dir, fmt::format("meta.properties: belongs to node {}, not {}; correct node.id, or list this "
+                                                  "node's own directory in log.dirs (disks may be swapped)",
+                                                  theirs.node_id, options.node_id)));
   }
   return {};
 }
@@ -159,8 +157,8 @@ std::expected<void, OpenError> ManagerState::claim_dirs() {
     if (auto ours = check_owner(*dirs[i], *found[i]); !ours) return ours;
     if (found[i]->directory_id.is_zero() || ids.insert(found[i]->directory_id).second) continue;
     return std::unexpected(wrong(*dirs[i],
-                                 "meta.properties: its directory.id is that of another log directory; it is a copy: "
-                                 "name only one of the two in log.dirs"));
+                                 "meta.properties: another log directory has the same directory.id, so one is a copy; list "
+                                 "only one of them in log.dirs"));
   }
   for (std::size_t i = 0; i < dirs.size(); ++i) {
     if (!dirs[i]->online()) continue;
@@ -230,7 +228,8 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
     const auto partition = parse_directory_name(entry.name);
     if (!partition) continue;
     if (find(*partition) != nullptr || !here.insert(*partition).second) {
-      return std::unexpected(wrong(*dir, fmt::format("{} is in another log directory, too", entry.name)));
+      return std::unexpected(
+          wrong(*dir, fmt::format("{} also exists in another log directory; move one of the copies away", entry.name)));
     }
     found.push_back(*partition);
   }
@@ -289,10 +288,10 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
 OpenError ManagerState::none_usable() const {
   std::string why;
   for (const auto& dir : dirs) why += fmt::format("{}{}: {}", why.empty() ? "" : "; ", dir->path(), dir->failure());
-  return {dirs.empty() ? "" : dirs.front()->path(),
-          fmt::format("no log directory is usable ({}); see to the disk and the permissions, or name another directory in "
-                      "log.dirs",
-                      why)};
+  return {
+      dirs.empty() ? "" : dirs.front()->path(),
+      fmt::format(
+          "no log directory is usable ({}); check the disk and the permissions, or choose another directory in log.dirs", why)};
 }
 
 std::expected<void, OpenError> ManagerState::open() {

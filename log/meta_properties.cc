@@ -43,7 +43,7 @@ std::optional<std::string> set_property(MetaProperties& properties, std::string_
     if (!version || *version < 0 || *version > 1) return fmt::format("version '{}' is neither 0 nor 1", shown(value));
     properties.version = *version;
   } else if (key == "cluster.id") {
-    if (shown(value) != value) return fmt::format("cluster.id '{}' is not an id", shown(value));
+    if (shown(value) != value) return fmt::format("cluster.id '{}' is not a valid id", shown(value));
     properties.cluster_id = value;
   } else if (key == "node.id" || key == "broker.id") {
     const auto id = parse_number<std::int32_t>(value);
@@ -51,7 +51,7 @@ std::optional<std::string> set_property(MetaProperties& properties, std::string_
     properties.node_id = NodeId{*id};
   } else if (key == "directory.id") {
     const auto id = Uuid::parse(value);
-    if (!id) return fmt::format("directory.id '{}' is not an id", shown(value));
+    if (!id) return fmt::format("directory.id '{}' is not a valid id", shown(value));
     properties.directory_id = *id;
   }
   return std::nullopt;
@@ -80,9 +80,9 @@ std::expected<MetaProperties, std::string> parse_meta_properties(std::string_vie
     versioned = versioned || key == "version";
     if (auto wrong = set_property(properties, key, unescaped(trimmed(line.substr(equals + 1))))) return std::unexpected(*wrong);
   }
-  if (!versioned) return std::unexpected("no version");
-  if (properties.cluster_id.empty()) return std::unexpected("no cluster.id");
-  if (properties.node_id == no_node) return std::unexpected("no node.id");
+  if (!versioned) return std::unexpected("version is missing");
+  if (properties.cluster_id.empty()) return std::unexpected("cluster.id is missing");
+  if (properties.node_id == no_node) return std::unexpected("node.id is missing");
   return properties;
 }
 

@@ -62,9 +62,9 @@ std::expected<std::int64_t, AppendError> validate_records(runtime::World& world,
   std::int32_t index = 0;
   for (protocol::RecordView record; reader->next(record); ++index) {
     max_timestamp_ms = std::max(max_timestamp_ms, record.timestamp_ms);
-    if (record.offset_delta != index) return refuse(LogError::invalid_record, "the records' offsets do not follow each other");
+    if (record.offset_delta != index) return refuse(LogError::invalid_record, "record offsets are not consecutive");
     if (need_key && !record.key && !batch.is_control()) {
-      add_record_error(errors, LogError::invalid_record, index, "a compacted topic takes no record without a key");
+      add_record_error(errors, LogError::invalid_record, index, "a compacted topic requires a key in every record");
     }
     const std::int64_t time = record.timestamp_ms;
     if (check_time && time != protocol::no_timestamp && (time < oldest || time > newest)) {
@@ -92,9 +92,9 @@ std::expected<void, AppendError> validate_new(runtime::World& world, const Recor
     return refuse(LogError::message_too_large,
                   fmt::format("a batch of {} bytes; max.message.bytes is {}", batch.size_bytes(), config.max_message_bytes));
   }
-  if (batch.record_count() == 0) return refuse(LogError::invalid_record, "a batch without records");
+  if (batch.record_count() == 0) return refuse(LogError::invalid_record, "the batch has no records");
   if (request.origin == AppendOrigin::client && batch.timestamp_type() == protocol::TimestampType::log_append_time) {
-    return refuse(LogError::invalid_timestamp, "a producer does not set the log-append time");
+    return refuse(LogError::invalid_timestamp, "a producer must not set the timestamp type LogAppendTime");
   }
   world.charge(Cost::record, static_cast<std::uint64_t>(batch.record_count()));
   const auto max_timestamp_ms = validate_records(world, batch, request, compressor, scratch);
@@ -135,7 +135,7 @@ std::expected<void, AppendError> validate(runtime::World& world, MutableBytes by
   Offset next = request.log_end;
   while (cursor.next(batch)) {
     if (request.origin == AppendOrigin::client && !batches.empty()) {
-      return refuse(LogError::invalid_record, "a producer sends one batch per partition");
+      return refuse(LogError::invalid_record, "a request must have exactly one batch per partition");
     }
     const MutableBytes own = bytes.subspan(position, batch.size_bytes());
     auto valid =

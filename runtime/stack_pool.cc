@@ -39,7 +39,8 @@ StackRow take_row(std::size_t stack_bytes) {
     return row;
   }
   void* base = mmap(nullptr, row_bytes(stack_bytes), PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-  if (base == MAP_FAILED) fatal(ExitCode::internal_error, "no address space left for another fiber's stack");
+  if (base == MAP_FAILED)
+    fatal(ExitCode::internal_error, "no address space left for another fiber's stack; check ulimit -v and vm.max_map_count");
   return {static_cast<std::byte*>(base), stack_bytes, 0};
 }
 
@@ -62,7 +63,7 @@ Stack StackPool::take() {
   std::byte* low = row.base + place * (stack_bytes_ + guard_bytes()) + guard_bytes();
   if (place == row.usable) {
     if (mprotect(low, stack_bytes_, PROT_READ | PROT_WRITE) != 0)
-      fatal(ExitCode::internal_error, "no memory left for another fiber's stack");
+      fatal(ExitCode::internal_error, "no memory left for another fiber's stack; check free memory and vm.max_map_count");
     ++row.usable;
   }
   // Stacks that all begin at the same place of a page would share the same few cache sets.

@@ -58,9 +58,9 @@ Problem read_server(std::string_view key, std::string_view text, NodeConfig& con
     return fmt::format("'{}' is not host:port:port", text);
   }
   if (parts.size() == 4 && parts[3] != "participant")
-    return fmt::format("'{}' is no role that is supported; all servers vote", parts[3]);
+    return fmt::format("role '{}' is not supported; remove it, because every server is a participant", parts[3]);
   if (std::ranges::any_of(config.peers, [&](const PeerConfig& peer) { return peer.id.value() == *id; }))
-    return "is given twice";
+    return "is set twice; remove one";
   config.peers.push_back(
       {.id = ServerId{*id}, .host = std::string{parts[0]}, .quorum_port = *quorum_port, .election_port = *election_port});
   return std::nullopt;
@@ -120,7 +120,7 @@ std::expected<ParsedConfig, ConfigProblem> parse_node_config(std::span<const Con
     } else if (const auto reader = readers().find(line.key); reader != readers().end()) {
       problem = reader->second(line.value, parsed.config);
     } else {
-      parsed.warnings.push_back({line.line, fmt::format("{}: is not supported and changes nothing", line.key)});
+      parsed.warnings.push_back({line.line, fmt::format("{}: not supported, ignored", line.key)});
       continue;
     }
     if (problem) return std::unexpected(ConfigProblem{line.line, fmt::format("{}: {}", line.key, *problem)});
@@ -128,9 +128,10 @@ std::expected<ParsedConfig, ConfigProblem> parse_node_config(std::span<const Con
   }
   NodeConfig& config = parsed.config;
   if (!seen.contains("dataDir"))
-    return std::unexpected(ConfigProblem{0, "dataDir is missing: say where to keep log and snapshots"});
+    return std::unexpected(
+        ConfigProblem{0, "dataDir is missing: set it to the directory for the transaction log and snapshots"});
   if (config.timeout_min() > config.timeout_max()) {
-    return std::unexpected(ConfigProblem{seen["minSessionTimeout"], "minSessionTimeout: is above maxSessionTimeout"});
+    return std::unexpected(ConfigProblem{seen["minSessionTimeout"], "minSessionTimeout: must be at most maxSessionTimeout"});
   }
   // As ZooKeeper has it: one server alone is no ensemble.
   if (config.peers.size() == 1) config.peers.clear();
@@ -145,10 +146,10 @@ std::expected<void, std::string> set_server_id(NodeConfig& config, std::string_v
   if (config.peers.empty()) return {};
   const std::size_t end = myid.find_last_not_of(" \r\n");
   const auto id = number_in<std::int64_t>(myid.substr(0, end + 1), 1, 255);
-  if (!id) return std::unexpected("must hold this server's number, N of its line server.N");
+  if (!id) return std::unexpected("must contain this server's id, the N of its server.N line");
   config.id = ServerId{*id};
   const bool is_listed = std::ranges::any_of(config.peers, [&](const PeerConfig& peer) { return peer.id == config.id; });
-  if (!is_listed) return std::unexpected(fmt::format("says {}, but there is no line server.{}", *id, *id));
+  if (!is_listed) return std::unexpected(fmt::format("contains {}, but the configuration has no line server.{}", *id, *id));
   return {};
 }
 

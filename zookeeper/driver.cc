@@ -57,10 +57,10 @@ void NodeState::note(const Seen& before) {
   }
   hand_out(std::exchange(pending.clients, {}));
   if (!server->contradiction().empty()) {
-    return fail(
-        {.code = ExitCode::corrupt_metadata,
-         .message = fmt::format("{}: {}; if the other servers serve without this one, empty dataDir: it will copy theirs",
-                                config.data_dir, server->contradiction())});
+    return fail({.code = ExitCode::corrupt_metadata,
+                 .message = fmt::format(
+                     "{}: {}; if the other servers have a quorum, empty dataDir and restart: this server will resync from them",
+                     config.data_dir, server->contradiction())});
   }
   const ZabEffects& zab = pending.zab;
   if (!zab.disk.empty() || !zab.notifications.empty() || !zab.opens.empty() || !zab.messages.empty() || !zab.closes.empty()) {

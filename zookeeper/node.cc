@@ -13,8 +13,9 @@ NodeResult<std::unique_ptr<runtime::Listener>> listen_on(runtime::World& world, 
                                                          std::string_view key) {
   auto listener = world.listen(endpoint);
   if (listener) return std::move(*listener);
-  return node_error(ExitCode::bad_usage, fmt::format("cannot listen on {} ({}): {}; choose another port or stop what uses it",
-                                                     to_string(endpoint), key, to_string(listener.error())));
+  return node_error(ExitCode::bad_usage,
+                    fmt::format("cannot listen on {} ({}): {}; choose another port, or stop the process that uses it",
+                                to_string(endpoint), key, to_string(listener.error())));
 }
 
 }  // namespace
@@ -53,7 +54,7 @@ NodeResult<void> Node::start() {
     if (!election_port) return std::unexpected(std::move(election_port.error()));
     node.election_port = std::move(*election_port);
   }
-  if (node.stopping) return node_error(ExitCode::internal_error, "it was stopped while it started");
+  if (node.stopping) return node_error(ExitCode::internal_error, "the server was stopped during startup");
 
   for (const PeerConfig& peer : node.config.peers) {
     if (peer.id != node.config.id) node.voices[peer.id] = std::make_shared<Voice>(node.world);

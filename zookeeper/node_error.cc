@@ -9,14 +9,15 @@ std::unexpected<NodeError> node_error(ExitCode code, std::string message) {
 }
 
 std::unexpected<NodeError> disk_error(std::string_view path, std::string_view verb, runtime::IoError error) {
-  return node_error(ExitCode::storage_failed, fmt::format("{}: cannot {} it: {}; check the disk, then start the server again",
-                                                          path, verb, to_string(error)));
+  return node_error(ExitCode::storage_failed,
+                    fmt::format("{}: cannot {} it: {}; check the disk, then restart the server", path, verb, to_string(error)));
 }
 
 std::unexpected<NodeError> broken_file(std::string_view path, std::string_view what) {
   return node_error(
       ExitCode::corrupt_metadata,
-      fmt::format("{}: {}; if the other servers serve without this one, empty dataDir: it will copy theirs", path, what));
+      fmt::format("{}: {}; if the other servers have a quorum, empty dataDir and restart: this server will resync from them",
+                  path, what));
 }
 
 }  // namespace squall::zookeeper

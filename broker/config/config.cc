@@ -65,7 +65,7 @@ struct ConfigBuilder {
     const auto [at, fresh] = properties.try_emplace(property.key, property);
     if (fresh) return;
     if (property.line != 0) {
-      parsed.warnings.push_back(fmt::format("{}: set again, line {} is overridden", where(file, property), at->second.line));
+      parsed.warnings.push_back(fmt::format("{}: duplicate key; overrides line {}", where(file, property), at->second.line));
     }
     at->second = property;
   }
@@ -93,7 +93,7 @@ struct ConfigBuilder {
     config.is_broker = std::ranges::find(roles, "broker") != roles.end();
     config.is_controller = std::ranges::find(roles, "controller") != roles.end();
     if (std::ranges::count(roles, "broker") > 1 || std::ranges::count(roles, "controller") > 1) {
-      return std::unexpected(problem("process.roles", "names a role twice; name each once"));
+      return std::unexpected(problem("process.roles", "lists a role twice; remove the duplicate"));
     }
     return {};
   }
@@ -104,10 +104,10 @@ struct ConfigBuilder {
     const bool migrates = config.boolean(migration_key);
     // What a template left out would make a cluster of its own of a broker.
     if (text && text->empty()) {
-      return std::unexpected(problem("zookeeper.connect", "is empty; name the ensemble, or remove the line"));
+      return std::unexpected(problem("zookeeper.connect", "is empty; list the ZooKeeper servers, or remove the line"));
     }
     if (!text) {
-      if (migrates) return std::unexpected(problem(migration_key, "needs zookeeper.connect, to know where the metadata is"));
+      if (migrates) return std::unexpected(problem(migration_key, "needs zookeeper.connect, the ensemble to migrate from"));
       return {};
     }
     auto address = parse_ensemble(*text);
@@ -118,7 +118,7 @@ struct ConfigBuilder {
     for (const std::string_view key : {"process.roles", "controller.quorum.voters", "controller.quorum.bootstrap.servers"}) {
       if (migrates && key != "process.roles") continue;
       if (config.given().contains(key)) {
-        return std::unexpected(problem(key, "is of a cluster without ZooKeeper; remove it, or zookeeper.connect"));
+        return std::unexpected(problem(key, "is a KRaft setting; remove either it or zookeeper.connect"));
       }
     }
     config.is_controller = false;
@@ -167,7 +167,7 @@ struct ConfigBuilder {
     const std::string_view key = "authorizer.class.name";
     if (parsed.config.text(key)->empty()) return {};
     return std::unexpected(
-        problem(key, "ACLs are not served: everybody could do everything; remove the line if that is right"));
+        problem(key, "ACLs are not supported, so every client would have full access; remove the line to accept that"));
   }
 
   // Times that only make sense together.
@@ -175,21 +175,20 @@ struct ConfigBuilder {
     const BrokerConfig& config = parsed.config;
     if (config.integer("replica.fetch.wait.max.ms") > config.integer("replica.lag.time.max.ms")) {
       return std::unexpected(problem("replica.fetch.wait.max.ms",
-                                     "must be at most replica.lag.time.max.ms, or followers leave the ISR for waiting"));
+                                     "must be at most replica.lag.time.max.ms, or idle followers drop out of the ISR"));
     }
     const std::int64_t heartbeat = config.integer("broker.heartbeat.interval.ms");
     const std::int64_t session = config.integer("broker.session.timeout.ms");
     if (config.boolean(migration_key) && config.integer("zookeeper.session.timeout.ms") <= session) {
       return std::unexpected(problem("zookeeper.session.timeout.ms",
-                                     "must be more than broker.session.timeout.ms while the cluster migrates, or a broker that "
-                                     "lost its power may lead on before the quorum knows"));
+                                     "must be greater than broker.session.timeout.ms during a migration, or a broker that lost "
+                                     "power could remain leader before the quorum notices"));
     }
     if (heartbeat > session / 2) {
-      parsed.warnings.push_back(
-          problem("broker.heartbeat.interval.ms",
-                  fmt::format("{} is more than half of broker.session.timeout.ms, {}: a heartbeat that is "
-                              "late once fences the broker",
-                              heartbeat, session)));
+      parsed.warnings.push_back(problem(
+          "broker.heartbeat.interval.ms",
+          fmt::format("{} is more than half of broker.session.timeout.ms, {}: one late heartbeat would fence the broker",
+                      heartbeat, session)));
     }
     return {};
   }
@@ -207,11 +206,11 @@ struct ConfigBuilder {
     for (const std::string& dir : parse_list(several ? *several : *config.text("log.dir"))) {
       const std::string path = absolute(dir);
       if (std::ranges::find(config.log_dirs, path) != config.log_dirs.end()) {
-        return std::unexpected(problem(key, fmt::format("names '{}' twice; name each directory once", path)));
+        return std::unexpected(problem(key, fmt::format("lists '{}' twice; remove the duplicate", path)));
       }
       config.log_dirs.push_back(path);
     }
-    if (config.log_dirs.empty()) return std::unexpected(problem(key, "names no directory; name at least one"));
+    if (config.log_dirs.empty()) return std::unexpected(problem(key, "is empty; list at least one directory"));
     const auto metadata = config.text("metadata.log.dir");
     config.metadata_log_dir = metadata && !metadata->empty() ? absolute(*metadata) : config.log_dirs.front();
     return {};

@@ -85,9 +85,9 @@ std::optional<std::string> check_words(const ConfigKey& key, std::string_view te
     return fmt::format("must be one of {}, not '{}'", key.choices, quote(text));
   }
   const std::vector<std::string> given = parse_list(text);
-  if (given.empty()) return fmt::format("must name at least one of {}", key.choices);
+  if (given.empty()) return fmt::format("must list at least one of {}", key.choices);
   for (const std::string& word : given) {
-    if (!is_choice(key.choices, word)) return fmt::format("must be words out of {}, not '{}'", key.choices, quote(word));
+    if (!is_choice(key.choices, word)) return fmt::format("must list only values from {}, not '{}'", key.choices, quote(word));
   }
   return std::nullopt;
 }

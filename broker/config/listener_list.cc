@@ -68,8 +68,8 @@ struct ListenerParser {
   Done check_protocol(std::string_view key, const std::string& name) const {
     const auto at = protocol_of.find(name);
     if (at != protocol_of.end() && at->second == "PLAINTEXT") return {};
-    return wrong(key, fmt::format("'{}' has security protocol {}, and PLAINTEXT is what is served; map it in "
-                                  "listener.security.protocol.map",
+    return wrong(key, fmt::format("listener '{}': security protocol {} is not supported; only PLAINTEXT (unencrypted) is "
+                                  "available, so map the listener to it in listener.security.protocol.map",
                                   name, at == protocol_of.end() ? "unknown" : at->second));
   }
 
@@ -82,7 +82,8 @@ struct ListenerParser {
       if (auto served = check_protocol("controller.listener.names", name); !served) return served;
     }
     if (controllers.empty() && !text.is_alone) {
-      return wrong("controller.listener.names", "names no listener; brokers reach the controllers by the first of them");
+      return wrong("controller.listener.names",
+                   "is empty; list at least one listener, because brokers use the first to reach the controllers");
     }
     return {};
   }
@@ -95,7 +96,7 @@ struct ListenerParser {
       const bool twice = std::ranges::any_of(listeners, [&](const ListenerConfig& other) {
         return other.name == address->name || (other.port == address->port && other.port != 0 && other.host == address->host);
       });
-      if (twice) return wrong("listeners", fmt::format("'{}' repeats a name or an address", part));
+      if (twice) return wrong("listeners", fmt::format("'{}' repeats a name or an address; give each listener its own", part));
       advertised.push_back(address->name);
       listeners.push_back({std::move(address->name), std::move(address->host), address->port, {}, 0});
     }
@@ -114,10 +115,11 @@ struct ListenerParser {
                      fmt::format("'{}' is not one of the listeners; add it there or remove it", address->name));
       }
       if (address->host.empty() || address->host == "0.0.0.0" || address->host == "::") {
-        return wrong("advertised.listeners", fmt::format("'{}' names no host that clients could connect to; give one", part));
+        return wrong("advertised.listeners",
+                     fmt::format("'{}' has no host that clients can connect to; give a host name or address", part));
       }
       if (contains(advertised, address->name)) {
-        return wrong("advertised.listeners", fmt::format("names '{}' twice; advertise each listener once", address->name));
+        return wrong("advertised.listeners", fmt::format("lists '{}' twice; advertise each listener once", address->name));
       }
       at->advertised_host = address->host;
       at->advertised_port = address->port;
@@ -130,7 +132,7 @@ struct ListenerParser {
   Done check_roles() const {
     const auto of_controller = [&](const ListenerConfig& listener) { return is_controllers(listener); };
     if (text.is_broker && std::ranges::all_of(listeners, of_controller)) {
-      return wrong("listeners", fmt::format("names no listener of the broker role; try PLAINTEXT://:9092{}",
+      return wrong("listeners", fmt::format("has no broker listener; add one such as PLAINTEXT://:9092{}",
                                             listeners.empty() ? "" : " (perhaps all appear in controller.listener.names?)"));
     }
     if (!text.is_controller && std::ranges::any_of(listeners, of_controller)) {
@@ -148,10 +150,9 @@ struct ListenerParser {
     if (!text.is_controller || text.is_alone) return {};
     for (const std::string& name : controllers) {
       if (std::ranges::find(listeners, name, &ListenerConfig::name) == listeners.end()) {
-        return wrong(
-            "controller.listener.names",
-            fmt::format("'{}' must appear in listeners, for others of the quorum to reach this controller; add {}://:9093",
-                        name, name));
+        return wrong("controller.listener.names",
+                     fmt::format("'{}' must appear in listeners, so that other nodes can reach this controller; add {}://:9093",
+                                 name, name));
       }
     }
     return {};
@@ -161,8 +162,7 @@ struct ListenerParser {
     const std::string name = text.inter_broker.value_or("PLAINTEXT");
     if (!text.is_broker) return std::string{};
     if (contains(controllers, name)) {
-      return wrong("inter.broker.listener.name",
-                   fmt::format("'{}' is a listener of the controller role; name one of the broker role", name));
+      return wrong("inter.broker.listener.name", fmt::format("'{}' is a controller listener; use a broker listener", name));
     }
     if (contains(advertised, name)) return name;
     std::vector<std::string> valid;

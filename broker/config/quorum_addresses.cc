@@ -49,10 +49,10 @@ std::expected<std::vector<QuorumVoter>, std::string> parse_quorum_voters(std::st
   std::vector<QuorumVoter> voters;
   for (const std::string& part : parse_list(text)) {
     auto voter = parse_voter(part);
-    if (!voter) return std::unexpected(fmt::format("'{}' is no voter; write each as id@host:port", quote(part)));
+    if (!voter) return std::unexpected(fmt::format("invalid voter '{}'; write each as id@host:port", quote(part)));
     for (const QuorumVoter& other : voters) {
       if (other.id == voter->id) {
-        return std::unexpected(fmt::format("names voter {} twice; give each controller an id of its own", other.id.value()));
+        return std::unexpected(fmt::format("lists voter {} twice; give each controller a unique id", other.id.value()));
       }
       if (other.endpoint == voter->endpoint) {
         return std::unexpected(fmt::format("voters {} and {} cannot both listen on {}; correct one of them", other.id.value(),
@@ -61,7 +61,7 @@ std::expected<std::vector<QuorumVoter>, std::string> parse_quorum_voters(std::st
     }
     voters.push_back(std::move(*voter));
   }
-  if (voters.empty()) return std::unexpected("names no voter; write each as id@host:port, or remove the line");
+  if (voters.empty()) return std::unexpected("is empty; list the voters as id@host:port, or remove the line");
   std::ranges::sort(voters, {}, &QuorumVoter::id);
   return voters;
 }
@@ -70,10 +70,10 @@ std::expected<std::vector<runtime::Endpoint>, std::string> parse_bootstrap_serve
   std::vector<runtime::Endpoint> servers;
   for (const std::string& part : parse_list(text)) {
     auto endpoint = parse_endpoint(part);
-    if (!endpoint) return std::unexpected(fmt::format("'{}' is no address; write each as host:port", quote(part)));
+    if (!endpoint) return std::unexpected(fmt::format("invalid address '{}'; write each as host:port", quote(part)));
     if (std::ranges::find(servers, *endpoint) == servers.end()) servers.push_back(std::move(*endpoint));
   }
-  if (servers.empty()) return std::unexpected("names no server; write each as host:port, or remove the line");
+  if (servers.empty()) return std::unexpected("is empty; list the servers as host:port, or remove the line");
   return servers;
 }
 
@@ -86,10 +86,10 @@ std::expected<EnsembleAddress, std::string> parse_ensemble(std::string_view text
   // ZooKeeper would have a znode of that name; nobody means it.
   if (chroot.contains(',')) {
     return std::unexpected(
-        fmt::format("'{}': the path stands once, behind the last server, as in a:2181,b:2181/kafka", quote(chroot)));
+        fmt::format("'{}': write the chroot path once, after the last server, as in a:2181,b:2181/kafka", quote(chroot)));
   }
   if (!chroot.empty() && !zookeeper::is_valid_path(chroot)) {
-    return std::unexpected(fmt::format("'{}' is no path of a znode; write it as /kafka, or /kafka/a", quote(chroot)));
+    return std::unexpected(fmt::format("invalid chroot path '{}'; write it as /kafka or /kafka/a", quote(chroot)));
   }
   return EnsembleAddress{.servers = std::move(*servers), .chroot = std::string{chroot == "/" ? "" : chroot}};
 }
@@ -99,13 +99,12 @@ std::expected<void, QuorumProblem> check_quorum(const BrokerConfig& config) {
     return std::unexpected(QuorumProblem{key, std::move(message)});
   };
   if (!config.quorum_voters.empty() && !config.bootstrap_servers.empty()) {
-    return wrong(servers_key, fmt::format("a quorum is static or not: with {} set, remove this line", voters_key));
+    return wrong(servers_key, fmt::format("cannot be combined with {}; remove one of the two", voters_key));
   }
   if (config.is_alone() && !(config.is_broker && config.is_controller)) {
-    return wrong("process.roles",
-                 fmt::format("a node of only one role must know its quorum: either {} must contain the set of bootstrap "
-                             "controllers or {} must contain a parseable set of controllers",
-                             servers_key, voters_key));
+    return wrong("process.roles", fmt::format("a node with a single role needs a quorum: either {} must contain the set of "
+                                              "bootstrap controllers or {} must contain a parseable set of controllers",
+                                              servers_key, voters_key));
   }
   const bool votes = std::ranges::find(config.quorum_voters, config.node_id, &QuorumVoter::id) != config.quorum_voters.end();
   if (config.is_controller && !config.quorum_voters.empty() && !votes) {
@@ -121,8 +120,7 @@ std::expected<void, QuorumProblem> check_quorum(const BrokerConfig& config) {
                              config.node_id.value(), ids_of(config.quorum_voters)));
   }
   if (!config.quorum_voters.empty() && config.boolean("controller.quorum.auto.join.enable")) {
-    return wrong("controller.quorum.auto.join.enable",
-                 fmt::format("only a quorum that keeps its voters in its log can be joined; remove {}", voters_key));
+    return wrong("controller.quorum.auto.join.enable", fmt::format("needs a dynamic quorum; remove {}", voters_key));
   }
   return {};
 }

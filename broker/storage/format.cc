@@ -23,14 +23,14 @@ std::string properties_path(const std::string& dir) { return fmt::format("{}/{}"
 std::expected<std::optional<log::MetaProperties>, StartError> read_properties(runtime::World& world, const std::string& dir) {
   const auto bytes = log::read_file(world, properties_path(dir));
   if (!bytes) {
-    return failed(ExitCode::storage_failed, fmt::format("{}: cannot be read: {}; see to the disk and try again",
+    return failed(ExitCode::storage_failed, fmt::format("{}: cannot be read: {}; check the disk and try again",
                                                         properties_path(dir), runtime::to_string(bytes.error())));
   }
   if (!*bytes) return std::nullopt;
   auto parsed = log::parse_meta_properties(as_text(**bytes));
   if (!parsed) {
     return failed(ExitCode::corrupt_metadata,
-                  fmt::format("{}: {}; restore it from a copy", properties_path(dir), parsed.error()));
+                  fmt::format("{}: {}; restore it from a backup", properties_path(dir), parsed.error()));
   }
   return *parsed;
 }
@@ -50,21 +50,22 @@ std::expected<bool, StartError> check_dir(runtime::World& world, const BrokerCon
     const log::MetaProperties& theirs = **present;
     if (theirs.cluster_id != options.cluster_id || theirs.node_id != config.node_id) {
       return failed(ExitCode::bad_usage,
-                    fmt::format("{}: is of node {} of cluster {}; choose another directory, or remove it to begin anew",
+                    fmt::format("{}: belongs to node {} of cluster {}; choose another directory, or delete it to start over",
                                 properties_path(dir), theirs.node_id, theirs.cluster_id));
     }
     if (options.ignore_formatted) return false;
     return failed(ExitCode::bad_usage,
-                  fmt::format("{}: formatted already; pass --ignore-formatted to leave it as it is", properties_path(dir)));
+                  fmt::format("{}: already formatted; pass --ignore-formatted to skip it", properties_path(dir)));
   }
   const auto entries = world.list(dir);
   const bool logs = entries && std::ranges::any_of(*entries, [](const runtime::DirectoryEntry& entry) {
                       return entry.is_directory && log::parse_directory_name(entry.name).has_value();
                     });
   if (logs) {
-    return failed(ExitCode::bad_usage,
-                  fmt::format("{}: holds logs, but no {}; restore that from a copy, or remove the directory to begin anew", dir,
-                              log::meta_properties_name));
+    return failed(
+        ExitCode::bad_usage,
+        fmt::format("{}: contains logs but no {}; restore that file from a backup, or delete the directory to start over", dir,
+                    log::meta_properties_name));
   }
   return true;
 }
@@ -96,7 +97,7 @@ std::expected<std::vector<std::string>, StartError> format_node(runtime::World& 
                                                                 const FormatOptions& options) {
   if (!Uuid::parse(options.cluster_id)) {
     return failed(ExitCode::bad_usage,
-                  fmt::format("'{}' is no cluster id; take what `squall-broker random-uuid` prints", options.cluster_id));
+                  fmt::format("invalid cluster id '{}'; generate one with `squall-broker random-uuid`", options.cluster_id));
   }
   Random ids = world.fork_random("directory-ids");
   Uuid metadata_directory = Uuid::random(ids);
@@ -131,7 +132,7 @@ std::expected<std::vector<std::string>, StartError> format_node(runtime::World& 
     const log::MetaProperties properties{
         .cluster_id = options.cluster_id, .node_id = config.node_id, .directory_id = directory};
     if (auto written = log::write_file_atomically(world, properties_path(dir), as_bytes(log::to_text(properties))); !written) {
-      return failed(ExitCode::storage_failed, fmt::format("{}: cannot be written: {}; see to the disk and try again",
+      return failed(ExitCode::storage_failed, fmt::format("{}: cannot be written: {}; check the disk and try again",
                                                           properties_path(dir), runtime::to_string(written.error())));
     }
     report.push_back(fmt::format("formatted {} for node {} of cluster {}, directory {}", dir, config.node_id,

@@ -29,14 +29,14 @@ static_assert(releases.size() == raft::metadata_version_max - raft::metadata_ver
 // Where others reach the controller: the first of its listeners, as it advertises itself.
 std::expected<raft::Endpoints, std::string> own_endpoint(const BrokerConfig& config) {
   if (config.controller_listeners.empty()) {
-    return wrong("--standalone: this node has no controller listener; name one in controller.listener.names and listeners");
+    return wrong("--standalone: this node has no controller listener; add one to controller.listener.names and listeners");
   }
   const ListenerConfig& listener = config.controller_listeners.front();
   std::string host = listener.advertised_host.empty() ? listener.host : listener.advertised_host;
   const bool everywhere = host.empty() || host == "0.0.0.0" || host == "::";
   if (everywhere) host = "localhost";
   const std::uint16_t port = listener.advertised_port == 0 ? listener.port : listener.advertised_port;
-  if (port == 0) return wrong("--standalone: the controller listener needs a port of its own; give it one in listeners");
+  if (port == 0) return wrong("--standalone: the controller listener needs a fixed port; set one in listeners");
   return raft::Endpoints{{listener.name, std::move(host), port}};
 }
 
@@ -56,17 +56,18 @@ std::expected<raft::VoterSet, std::string> parse_initial_controllers(std::string
     const std::size_t colon = part.rfind(':');
     const auto directory = colon == std::string::npos ? std::nullopt : Uuid::parse(std::string_view{part}.substr(colon + 1));
     if (!directory || directory->is_zero()) {
-      return refused(fmt::format("'{}' is no controller; write each as id@host:port:directoryId", quote(part)));
+      return refused(fmt::format("invalid controller '{}'; write each as id@host:port:directoryId", quote(part)));
     }
     auto address = parse_quorum_voters(std::string_view{part}.substr(0, colon));
-    if (!address) return refused(fmt::format("'{}' is no controller; write each as id@host:port:directoryId", quote(part)));
+    if (!address) return refused(fmt::format("invalid controller '{}'; write each as id@host:port:directoryId", quote(part)));
     const bool known = std::ranges::find(voters, *directory, [](const auto& one) { return one.key.directory; }) != voters.end();
-    if (known) return refused(fmt::format("names the directory {} twice", directory->to_string()));
+    if (known)
+      return refused(fmt::format("lists the directory id {} twice; give each controller its own", directory->to_string()));
     const QuorumVoter& voter = address->front();
     voters.push_back(voter_of(voter.id, *directory, {{listener, voter.endpoint.host, voter.endpoint.port}}));
     addresses += (addresses.empty() ? "" : ",") + part.substr(0, colon);
   }
-  if (voters.empty()) return refused("names nobody; write each controller as id@host:port:directoryId");
+  if (voters.empty()) return refused("is empty; list the controllers as id@host:port:directoryId");
   // Ids and addresses that come twice.
   if (const auto unique = parse_quorum_voters(addresses); !unique) return refused(unique.error());
   return raft::VoterSet{std::move(voters)};
@@ -77,14 +78,14 @@ std::expected<std::optional<raft::VoterSet>, std::string> first_voters(const Bro
   const FirstVoters said = options.first_voters;
   const bool is_static = !config.quorum_voters.empty();
   if (is_static && said != FirstVoters::unsaid) {
-    return wrong(
-        fmt::format("{} is set: the voters are static, and none can be given; remove that key, or the option", voters_key));
+    return wrong(fmt::format("{} is set, so the voters are static and cannot be chosen here; remove that key or the option",
+                             voters_key));
   }
   if (said == FirstVoters::unsaid) {
     if (is_static || !config.is_controller || config.is_alone()) return std::nullopt;
     return wrong(
-        fmt::format("because {} is not set on this controller, say who votes first: one of --standalone, "
-                    "--initial-controllers and --no-initial-controllers",
+        fmt::format("{} is not set on this controller; choose the initial voters with --standalone, --initial-controllers or "
+                    "--no-initial-controllers",
                     voters_key));
   }
   if (said == FirstVoters::none) return std::nullopt;
@@ -93,7 +94,8 @@ std::expected<std::optional<raft::VoterSet>, std::string> first_voters(const Bro
     if (!voters) return wrong(voters.error());
     return *std::move(voters);
   }
-  if (!config.is_controller) return wrong("--standalone: only a controller can be the first voter; see process.roles");
+  if (!config.is_controller)
+    return wrong("--standalone: only a controller can be the first voter; add controller to process.roles");
   auto endpoint = own_endpoint(config);
   if (!endpoint) return wrong(endpoint.error());
   return raft::VoterSet{{voter_of(config.node_id, directory, *std::move(endpoint))}};
@@ -127,7 +129,7 @@ std::expected<raft::Records, std::string> format_records(const BrokerConfig& con
     if (known == supported.end()) {
       std::string names;
       for (const auto& [other, range] : supported) names += (names.empty() ? "" : ", ") + other;
-      return wrong(fmt::format("--feature {}: no such feature; there are {}", quote(name), names));
+      return wrong(fmt::format("--feature {}: unknown feature; valid: {}", quote(name), names));
     }
     if (!known->second.contains(level)) {
       return wrong(
@@ -138,22 +140,21 @@ std::expected<raft::Records, std::string> format_records(const BrokerConfig& con
   if (options.release) {
     const auto level = metadata_version_of_release(*options.release);
     if (!level) {
-      return wrong(fmt::format("--release-version {}: no such release; there are {} to {}", quote(*options.release),
+      return wrong(fmt::format("--release-version {}: unknown release; valid: {} to {}", quote(*options.release),
                                releases.front(), releases.back()));
     }
     if (!levels.emplace(std::string{raft::metadata_version_feature}, *level).second) {
-      return wrong("--release-version says what metadata.version is; do not give it with --feature too");
+      return wrong("--release-version sets metadata.version; do not also set it with --feature");
     }
   }
   if (const auto kraft = levels.find(std::string{raft::kraft_version_feature}); kraft != levels.end()) {
     if (kraft->second == raft::static_voters_version && dynamic) {
-      return wrong("--feature kraft.version: cannot be 0 where the voters are kept in the log; leave it out");
+      return wrong("--feature kraft.version: cannot be 0 with dynamic voters; omit it");
     }
     if (kraft->second != raft::static_voters_version && !dynamic) {
-      return wrong(
-          fmt::format("--feature kraft.version: cannot be {} with static voters; leave it out, and raise it when the "
-                      "cluster runs",
-                      kraft->second));
+      return wrong(fmt::format(
+          "--feature kraft.version: cannot be {} with static voters; omit it, and upgrade it once the cluster is running",
+          kraft->second));
     }
   }
   // As in Kafka, clusters begin with the consumer protocol from 4.0 on (KIP-848), and with eligible leader replicas from 4.1 on

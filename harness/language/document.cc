@@ -16,16 +16,16 @@ namespace {
 std::string_view type_name(const toml::node& node) {
   if (node.is_table()) return "a table";
   if (node.is_array()) return "an array";
-  if (node.is_string()) return "a text";
+  if (node.is_string()) return "a string";
   if (node.is_integer()) return "a number";
-  if (node.is_floating_point()) return "a fraction";
+  if (node.is_floating_point()) return "a decimal number";
   if (node.is_boolean()) return "true or false";
   return "a date";
 }
 
 std::expected<Value, std::string> number_value(std::int64_t number, Unit unit, std::span<const std::string_view> words) {
   if (unit == Unit::word) return Value::parse(fmt::format("{}", number), unit, words);
-  if (unit == Unit::rate) return std::unexpected(fmt::format("{} lacks its unit; write \"{}/s\"", number, number));
+  if (unit == Unit::rate) return std::unexpected(fmt::format("{} has no unit; write \"{}/s\"", number, number));
   const auto parsed = parse_quantity(fmt::format("{}", number), unit);
   if (!parsed) return std::unexpected(parsed.error());
   return Value::fixed(*parsed, unit);
@@ -60,7 +60,7 @@ std::expected<Value, std::string> value_of(const toml::node& node, Unit unit, st
   if (const auto* number = node.as_integer()) return number_value(number->get(), unit, words);
   if (const auto* number = node.as_floating_point()) {
     // A fraction is decimal text to us: six digits hold every fraction that a scenario means.
-    if (!std::isfinite(number->get())) return std::unexpected(std::string{"it is not finite"});
+    if (!std::isfinite(number->get())) return std::unexpected(std::string{"must be a finite number"});
     std::string text = fmt::format("{:.6f}", number->get());
     if (text.ends_with(".000000")) {
       // TOML reads 1.000 as one, and its author may mean a thousand.
@@ -73,7 +73,7 @@ std::expected<Value, std::string> value_of(const toml::node& node, Unit unit, st
   if (const auto* truth = node.as_boolean(); truth != nullptr && unit == Unit::word) {
     return Value::parse(truth->get() ? "true" : "false", unit, words);
   }
-  return std::unexpected(fmt::format("it is {}, but must be {}", type_name(node), unit_example(unit)));
+  return std::unexpected(fmt::format("is {}, but must be {}", type_name(node), unit_example(unit)));
 }
 
 Section::Section(const toml::table& table, std::string path, ErrorSink& errors)
@@ -146,7 +146,7 @@ std::optional<std::string> Section::text(std::string_view key) {
   if (KnownKeys* keys = errors_->keys()) keys->at(path_of(key)).is_text = true;
   if (at == nullptr) return std::nullopt;
   if (const auto* text = at->as_string()) return text->get();
-  fail(key, fmt::format("it is {}, but must be a text", type_name(*at)));
+  fail(key, fmt::format("is {}, but must be a string", type_name(*at)));
   return std::nullopt;
 }
 
@@ -155,7 +155,7 @@ std::optional<bool> Section::flag(std::string_view key) {
   if (at == nullptr) return std::nullopt;
   if (const auto* truth = at->as_boolean()) return truth->get();
   if (const auto word = value_of(*at, Unit::word, truths); word && word->is_fixed()) return word->to_string() == "true";
-  fail(key, fmt::format("it is {}, but must be true or false", type_name(*at)));
+  fail(key, fmt::format("is {}, but must be true or false", type_name(*at)));
   return std::nullopt;
 }
 
@@ -171,7 +171,7 @@ const toml::table* Section::table(std::string_view key) {
   const toml::node* at = node(key);
   if (at == nullptr) return nullptr;
   if (const toml::table* found = at->as_table()) return found;
-  fail(key, fmt::format("it is {}, but must be a table", type_name(*at)));
+  fail(key, fmt::format("is {}, but must be a table", type_name(*at)));
   return nullptr;
 }
 

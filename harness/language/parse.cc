@@ -21,7 +21,7 @@ void for_each_table(Section& document, std::string_view key, ErrorSink& errors, 
   const toml::array* array = node->as_array();
   if (array != nullptr && array->empty()) return;
   if (array == nullptr || !array->is_homogeneous(toml::node_type::table)) {
-    errors.report(place_of(*node), std::string{key}, fmt::format("write each one as a table of its own: [[{}]]", key));
+    errors.report(place_of(*node), std::string{key}, fmt::format("write each one as its own table: [[{}]]", key));
     return;
   }
   for (std::size_t at = 0; at < array->size(); ++at) {
@@ -53,7 +53,7 @@ void parse_document(const toml::table& table, Scenario& scenario, ErrorSink& err
   }
   document.finish();
   // Last: what is missing stands at the start of the file, and would hide every other error, a misspelt title among them.
-  if (!errors.first()) document.require("title", "what this scenario shows, in one line");
+  if (!errors.first()) document.require("title", "a one-line description of the scenario");
 }
 
 // Returns the number of keys below `node`. An array counts as one, and each of its tables is checked separately.
@@ -98,11 +98,11 @@ std::string syntax_remedy(std::string_view what, std::string_view text, std::uin
 std::string explained(std::string_view what) {
   for (const std::string_view key : {"topic", "workload", "fault"}) {
     if (what.ends_with(fmt::format("cannot redefine existing table '{}'", key))) {
-      return fmt::format("{}; write each one as a table of its own: [[{}]]", what, key);
+      return fmt::format("{}; write each one as its own table: [[{}]]", what, key);
     }
   }
   const bool open_string = what.starts_with("Error while parsing string: unescaped control characters");
-  return std::string{what} + (open_string ? "; does the text end with a quote?" : "");
+  return std::string{what} + (open_string ? "; is the closing quote missing?" : "");
 }
 
 }  // namespace

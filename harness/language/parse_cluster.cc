@@ -49,7 +49,7 @@ void read_fixed_duration(Section& section, std::string_view key, Duration& into,
   if (value->is_fixed()) {
     into = Duration{value->least()};
   } else {
-    section.fail(key, "must be one time, not a distribution");
+    section.fail(key, "must be a fixed time, not a distribution");
   }
 }
 
@@ -59,7 +59,7 @@ std::int64_t read_node_count(Section& section, std::string_view key, std::int64_
   const auto count = section.value(key, Unit::count, {least, most});
   if (!count) return least;
   if (count->is_fixed()) return count->least();
-  if (count->least() < 1) section.fail(key, fmt::format("must draw from 1 to {}, as \"choice(3, 5)\" does", most));
+  if (count->least() < 1) section.fail(key, fmt::format("must sample values from 1 to {}, such as \"choice(3, 5)\"", most));
   drawn = count;
   return count->least();
 }
@@ -74,14 +74,14 @@ void parse_nodes(Section& section, ClusterSpec& into) {
   into.racks = section.integer("racks", {1, 64}).value_or(0);
   const bool none = !section.has("controllers") || (section.raw().at("controllers").value<std::int64_t>() == 0);
   if (into.brokers == 0 && !none) {
-    section.fail("controllers", "needs `brokers`: an ensemble alone has none to control");
+    section.fail("controllers", "needs `brokers`, such as brokers = 3; with an ensemble the default is 0");
   } else if (into.combined && none) {
-    section.fail("combined", "needs `controllers`: so many of the brokers are controllers too");
+    section.fail("combined", "needs `controllers`, the number of brokers that are also controllers");
   } else if (brokers_max > 1 && none && into.ensemble == 0) {
     section.fail("brokers", "needs `controllers` for more than one broker, such as controllers = 3");
   }
   if (into.combined && controllers_max > into.brokers) {
-    section.fail("controllers", fmt::format("must be at most {}: controllers that are combined are brokers", into.brokers));
+    section.fail("controllers", fmt::format("must be at most {}, the number of brokers, if combined = true", into.brokers));
   }
   if (into.racks > into.brokers) {
     section.fail("racks", fmt::format("must be at most {}, the number of brokers", into.brokers));
@@ -95,7 +95,7 @@ void parse_voters(Section& section, ClusterSpec& into) {
   }
   into.initial_voters = section.integer("initial_voters", {1, 9}).value_or(0);
   if (into.initial_voters > 0 && !into.dynamic_voters) {
-    section.fail("initial_voters", "needs voters = \"dynamic\": static voters are all of the controllers");
+    section.fail("initial_voters", "needs voters = \"dynamic\"; in a static quorum every controller is a voter");
   } else if (into.initial_voters > into.controllers) {
     section.fail("initial_voters", fmt::format("must be at most {}, the number of controllers", into.controllers));
   }
@@ -133,7 +133,7 @@ void parse_expected_events(Section section, std::vector<EventExpectation>& into)
     section.know(key.str());
     const auto event = runtime::event_named(key.str());
     if (!event) {
-      section.fail(key.str(), fmt::format("\"{}\" is no event{}", key.str(), suggestion(key.str(), names)));
+      section.fail(key.str(), fmt::format("unknown event \"{}\"{}", key.str(), suggestion(key.str(), names)));
       continue;
     }
     EventExpectation expected{.event = *event};
@@ -141,7 +141,7 @@ void parse_expected_events(Section section, std::vector<EventExpectation>& into)
                              : node.is_integer() ? fmt::format("{}", node.as_integer()->get())
                                                  : "";
     if (text.empty() || !read_count_bounds(text, expected.least, expected.most)) {
-      section.fail(key.str(), "must be a count, or bounds of one such as \">= 2\", \"<= 5\" or \"2..5\"");
+      section.fail(key.str(), "must be a count or a range, such as \">= 2\", \"<= 5\" or \"2..5\"");
     }
     into.push_back(expected);
   }
@@ -165,7 +165,7 @@ void refuse_own_keys(Section& section, std::string_view name, const std::vector<
   for (const auto& [key, place] : places) {
     if (std::ranges::find(own_keys, key) == own_keys.end()) continue;
     section.errors().report(place, section.path_of(fmt::format("{}.{}", name, key)),
-                            "is set for each node by what else [cluster] says");
+                            "is set by the simulator for each node; remove it");
   }
 }
 
@@ -271,7 +271,7 @@ void parse_expect(Section section, ExpectSpec& into) {
     if (text.starts_with(sign)) text.erase(0, 1);
     auto value = node->is_string() ? Value::parse(text, Unit::duration) : value_of(*node, Unit::duration);
     if (!value || !value->is_fixed()) {
-      section.fail(key, value ? fmt::format("must be one bound such as \"{} 5s\"", sign) : value.error());
+      section.fail(key, value ? fmt::format("must be a fixed bound such as \"{} 5s\"", sign) : value.error());
       return;
     }
     target = std::move(*value);

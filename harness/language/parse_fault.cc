@@ -17,14 +17,14 @@ std::vector<std::string_view> event_names() {
 
 void parse_event(Section section, FaultSpec& into) {
   bool event_known = false;
-  section.require("event", "the name of a product event, as `squall list events` shows them");
+  section.require("event", "the name of a server event from `squall list events`");
   if (const auto name = section.text("event")) {
     const auto event = runtime::event_named(*name);
     if (event) {
       event_known = true;
       into.event = *event;
     } else {
-      section.fail("event", fmt::format("\"{}\" is no event{}", *name, suggestion(*name, event_names())));
+      section.fail("event", fmt::format("unknown event \"{}\"{}", *name, suggestion(*name, event_names())));
     }
   }
   section.read("count", Unit::count, into.event_count, {1, INT64_MAX});
@@ -51,8 +51,8 @@ void parse_event(Section section, FaultSpec& into) {
 
 void parse_trigger(Section& section, FaultSpec& into) {
   const int triggers = (section.has("at") ? 1 : 0) + (section.has("on") ? 1 : 0) + (section.has("after") ? 1 : 0);
-  if (triggers > 1) section.fail("", "has more than one of `at`, `on` and `after`");
-  if (triggers == 0 && !section.has("every")) section.fail("", "never fires: give it `at`, `on`, `after` or `every`");
+  if (triggers > 1) section.fail("", "has more than one of `at`, `on` and `after`; keep one");
+  if (triggers == 0 && !section.has("every")) section.fail("", "has no trigger; add `at`, `on`, `after` or `every`");
   section.read("at", Unit::duration, into.at, {0, INT64_MAX});
   if (const toml::node* at = section.node("at")) into.at_place = place_of(*at);
   if (const toml::table* on = section.table("on")) {
@@ -84,12 +84,14 @@ std::optional<Selector> parse_selector(Section& section, const ParameterInfo& in
     return std::nullopt;
   }
   if (info.kind == ParameterKind::broker && !selector->is_server()) {
-    section.fail(info.name, fmt::format("\"{}\" may name a client, but this fault strikes brokers and controllers",
-                                        selector->to_string()));
+    section.fail(info.name,
+                 fmt::format("\"{}\" may select a client, but this fault targets servers; use a selector such as any.broker",
+                             selector->to_string()));
   }
   if (info.kind == ParameterKind::client && !selector->is_client()) {
     section.fail(info.name,
-                 fmt::format("\"{}\" may name a broker or controller, but this fault strikes clients", selector->to_string()));
+                 fmt::format("\"{}\" may select a server, but this fault targets clients; use a selector such as any.client",
+                             selector->to_string()));
   }
   return *selector;
 }
@@ -131,7 +133,8 @@ void parse_action(Section& section, FaultSpec& into) {
     if (!section.raw().contains(name)) continue;
     section.know(name);
     if (chosen != nullptr) {
-      return section.fail(name, fmt::format("a [[fault]] does one thing, and this one does \"{}\" already", chosen->name));
+      return section.fail(
+          name, fmt::format("this [[fault]] already has the action \"{}\"; write one [[fault]] per action", chosen->name));
     }
     chosen = fault_named(name);
   }
@@ -157,7 +160,7 @@ void finish_fault(Section& section) {
     unknown = unknown || (fault_named(key.str()) == nullptr && std::ranges::find(others, key.str()) == others.end());
   }
   section.finish();
-  if (!any_action && !unknown) section.fail("", "does nothing: give it a fault such as pause = { for = \"2s\" }");
+  if (!any_action && !unknown) section.fail("", "has no action; add one such as pause = { for = \"2s\" }");
 }
 
 }  // namespace
@@ -180,8 +183,8 @@ FaultSpec parse_fault(Section section) {
 
 SwarmSpec parse_swarm(Section section) {
   SwarmSpec swarm;
-  section.require("count", "how many faults to draw, such as \"uniform(2, 6)\"");
-  section.require("between", "the pause before each fault, such as \"exponential(3s)\"");
+  section.require("count", "the number of faults, such as \"uniform(2, 6)\"");
+  section.require("between", "the delay before each fault, such as \"exponential(3s)\"");
   section.read("count", Unit::count, swarm.count, {0, 10'000});
   section.read("between", Unit::duration, swarm.between, {0, INT64_MAX});
   section.read("kinds", Unit::count, swarm.kinds_on, {1, INT64_MAX});
@@ -190,14 +193,14 @@ SwarmSpec parse_swarm(Section section) {
   const toml::node* node = section.node("faults");
   const toml::array* array = node == nullptr ? nullptr : node->as_array();
   if (array == nullptr || array->empty()) {
-    section.fail("faults", "must be an array of kinds of faults, such as [\"pause\", \"crash\"]");
+    section.fail("faults", "must be an array of fault names, such as [\"pause\", \"crash\"]");
   } else {
     for (const toml::node& element : *array) {
       const std::string word = element.is_string() ? element.as_string()->get() : "";
       const FaultInfo* info = fault_named(word);
       if (info == nullptr) {
         section.errors().report(place_of(element), section.path_of("faults"),
-                                fmt::format("\"{}\" is no fault{}", word, suggestion(word, fault_names())));
+                                fmt::format("unknown fault \"{}\"{}", word, suggestion(word, fault_names())));
         break;
       }
       if (is_operator_step(info->kind)) {
@@ -206,8 +209,10 @@ SwarmSpec parse_swarm(Section section) {
       }
       const auto needed = std::ranges::find_if(info->parameters, [](const auto& one) { return one.fallback.empty(); });
       if (needed != info->parameters.end()) {
-        section.errors().report(place_of(element), section.path_of("faults"),
-                                fmt::format("\"{}\" cannot be drawn: its `{}` has no default", word, needed->name));
+        section.errors().report(
+            place_of(element), section.path_of("faults"),
+            fmt::format("\"{}\" cannot be used in a swarm, because its `{}` has no default; write it as a [[fault]]", word,
+                        needed->name));
       }
       swarm.kinds.push_back(info->kind);
     }

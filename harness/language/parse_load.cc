@@ -53,7 +53,7 @@ std::optional<Value> read_record_rate(Section& section, std::string_view key, st
 
 RateChange parse_rate_change(Section section, std::int64_t record_size, Duration earliest) {
   const auto fixed = [&](std::string_view key, const std::optional<Value>& value) {
-    if (value && !value->is_fixed()) section.fail(key, "must be one value, not a distribution");
+    if (value && !value->is_fixed()) section.fail(key, "must be a fixed value, not a distribution");
     return value ? value->least() : 0;
   };
   constexpr Bounds times{0, INT64_MAX / 4};

@@ -59,13 +59,13 @@ void parse_protocol(Section& section, WorkloadSpec& into) {
   section.read("assignor", Unit::word, into.assignor, {},
                consumer ? std::span<const std::string_view>{server_assignors} : assignors);
   if (section.has("assignor") && protocol == "cooperative") {
-    section.fail("assignor", "is always cooperative-sticky where protocol = \"cooperative\"");
+    section.fail("assignor", "is always cooperative-sticky with protocol = \"cooperative\"; remove it");
   }
   for (const std::string_view key : {"session_timeout", "heartbeat_interval"}) {
     if (!consumer || !section.has(key)) continue;
     section.fail(key,
-                 "is the brokers' where protocol = \"consumer\": group.consumer.session.timeout.ms and "
-                 "group.consumer.heartbeat.interval.ms in [cluster]");
+                 "is a broker setting with protocol = \"consumer\"; set group.consumer.session.timeout.ms or "
+                 "group.consumer.heartbeat.interval.ms in cluster.config");
   }
 }
 
@@ -73,13 +73,13 @@ void parse_group(Section& section, WorkloadSpec& into) {
   if (const auto group = section.text("group")) {
     into.group = *group;
     into.group_place = place_of(*section.node("group"));
-    if (group->empty()) section.fail("group", "names nothing");
+    if (group->empty()) section.fail("group", "must not be empty");
     for (const std::string_view key : {"mode", "rewind", "think"}) {
-      if (section.has(key)) section.fail(key, "is for consumers without a group");
+      if (section.has(key)) section.fail(key, "applies only to consumers without a group; remove it, or remove `group`");
     }
   } else if (!section.has("group")) {
     for (const std::string_view key : group_keys) {
-      if (section.has(key)) section.fail(key, "is for members of a group: group = \"billing\"");
+      if (section.has(key)) section.fail(key, "needs a consumer group, such as group = \"billing\"");
     }
   }
   constexpr std::int64_t second = 1'000'000'000;
@@ -115,7 +115,7 @@ template <class Operation>
 void parse_operations(Section& section, std::span<const std::string_view> known, std::vector<Operation>& into) {
   const toml::node* node = section.node("operations");
   if (node == nullptr) {
-    return section.fail("operations", fmt::format("is missing: which operations, such as [\"{}\"]", known.front()));
+    return section.fail("operations", fmt::format("is missing: an array of operations, such as [\"{}\"]", known.front()));
   }
   const toml::array* array = node->as_array();
   if (array == nullptr || array->empty()) return section.fail("operations", "must be an array of operations");
@@ -124,7 +124,7 @@ void parse_operations(Section& section, std::span<const std::string_view> known,
     const auto found = std::ranges::find(known, word);
     if (found == known.end()) {
       section.errors().report(place_of(element), section.path_of("operations"),
-                              fmt::format("\"{}\" is no operation{}", word, suggestion(word, known)));
+                              fmt::format("unknown operation \"{}\"{}", word, suggestion(word, known)));
       return;
     }
     into.push_back(static_cast<Operation>(found - known.begin()));
@@ -166,14 +166,13 @@ WorkloadSpec parse_workload(Section section) {
     if (!topic) continue;
     workload.kind = static_cast<WorkloadKind>(at);
     workload.topic = *topic;
-    if (topic->empty()) section.fail(kinds[at], "names nothing");
+    if (topic->empty()) section.fail(kinds[at], "must not be empty");
     ++found;
   }
   if (found == 0 && !section.misspells(kinds)) {
-    section.fail("",
-                 "says not what it does: produce = \"topic\", consume = \"topic\", admin = \"prefix\" or znodes = \"/path\"");
+    section.fail("", "needs one of produce = \"topic\", consume = \"topic\", admin = \"prefix\" or znodes = \"/path\"");
   } else if (found > 1) {
-    section.fail("", "does more than one thing; write a [[workload]] for each of produce, consume, admin and znodes");
+    section.fail("", "has more than one of produce, consume, admin and znodes; write one [[workload]] for each");
   }
   workload.name =
       section.text("name").value_or(fmt::format("{} {}", kinds[static_cast<std::size_t>(workload.kind)], workload.topic));

@@ -18,7 +18,7 @@ void check_topics(const Scenario& scenario, ErrorSink& errors) {
   std::set<std::string_view> seen;
   for (const TopicSpec& topic : scenario.topics) {
     if (!seen.insert(topic.name).second) {
-      errors.report(topic.place, "topic", fmt::format("\"{}\" is described twice", topic.name));
+      errors.report(topic.place, "topic", fmt::format("\"{}\" is defined twice; remove or rename one", topic.name));
     }
     if (topic.replication > scenario.cluster.brokers) {
       errors.report(topic.replication_place, fmt::format("topic \"{}\".replication", topic.name),
@@ -41,7 +41,7 @@ void check_servers(const Scenario& scenario, ErrorSink& errors) {
     if (workload.kind == WorkloadKind::znodes && scenario.cluster.ensemble == 0) {
       errors.report(workload.place, "workload", "needs `ensemble` in [cluster], such as ensemble = 3");
     } else if (workload.kind != WorkloadKind::znodes && scenario.cluster.brokers == 0) {
-      errors.report(workload.place, "workload", "needs `brokers` in [cluster]: beside an ensemble there are none by default");
+      errors.report(workload.place, "workload", "needs `brokers` in [cluster]; with an ensemble the default is 0");
     }
   }
 }
@@ -61,7 +61,7 @@ void check_workload_names(const Scenario& scenario, ErrorSink& errors) {
       const bool given = first.name_place.line > 0 || second.name_place.line > 0;
       if (!given || first.name != second.name) continue;
       errors.report(second.name_place.line > 0 ? second.name_place : second.place, fmt::format("workload[{}].name", at + 1),
-                    fmt::format("there are two workloads of the name \"{}\"", second.name));
+                    fmt::format("two workloads are named \"{}\"; give each a different `name`", second.name));
     }
   }
 }
@@ -78,10 +78,8 @@ void check_groups(const Scenario& scenario, ErrorSink& errors) {
         scenario.workloads, [&](const WorkloadSpec& one) { return is_classic(one) && one.group == workload.group; });
     // Each workload draws for itself.
     if (&*first == &workload || (first->protocol == workload.protocol && workload.protocol.is_fixed())) continue;
-    errors.report(
-        workload.group_place, fmt::format("workload[{}].group", at + 1),
-        fmt::format("the members of \"{}\" must all be eager, or all cooperative, beside those of the consumer protocol",
-                    workload.group));
+    errors.report(workload.group_place, fmt::format("workload[{}].group", at + 1),
+                  fmt::format("group \"{}\" mixes the eager and cooperative protocols; use only one of them", workload.group));
   }
 }
 
@@ -96,7 +94,7 @@ void check_workload_times(const Scenario& scenario, ErrorSink& errors) {
     }
     if (workload.stop && workload.stop->greatest() <= workload.start.least()) {
       errors.report(workload.stop_place, fmt::format("workload[{}].stop", at + 1),
-                    fmt::format("{} is not after its start, {}", workload.stop->to_string(), workload.start.to_string()));
+                    fmt::format("{} must be after `start`, {}", workload.stop->to_string(), workload.start.to_string()));
     }
   }
 }
@@ -123,7 +121,8 @@ void check_chains(const Scenario& scenario, ErrorSink& errors) {
     }
     if (steps < scenario.faults.size() || at == scenario.faults.end()) continue;
     if (at->trigger != TriggerKind::after_fault) continue;
-    errors.report(fault.place, fmt::format("fault \"{}\".after", fault.name), "never fires: it waits for itself");
+    errors.report(fault.place, fmt::format("fault \"{}\".after", fault.name),
+                  "never fires, because its `after` chain leads back to itself; use `at` in one of these faults");
   }
 }
 
@@ -217,11 +216,12 @@ void check_migration(const Scenario& scenario, ErrorSink& errors) {
   const ClusterSpec& cluster = scenario.cluster;
   const auto needs = [&](std::string what) { errors.report(migration.place, "migration", std::move(what)); };
   if (cluster.ensemble == 0 || cluster.brokers == 0) {
-    needs("needs `ensemble` and `brokers` in [cluster], such as ensemble = 3, brokers = 3: the metadata is there at first");
+    needs(
+        "needs `ensemble` and `brokers` in [cluster], such as ensemble = 3, brokers = 3, because it starts in ZooKeeper mode");
   } else if (!cluster.dedicated_controllers()) {
-    needs("needs `controllers` in [cluster] that are nodes of their own, such as controllers = 3 without `combined`");
+    needs("needs dedicated `controllers` in [cluster], such as controllers = 3 without `combined`");
   } else if (cluster.dynamic_voters) {
-    needs("needs static voters: take `voters` out of [cluster]");
+    needs("needs static voters; remove `voters` from [cluster]");
   }
   const std::int64_t end = scenario.run.duration.count();
   if (migration.at.least() >= end) {
@@ -232,7 +232,7 @@ void check_migration(const Scenario& scenario, ErrorSink& errors) {
   if (!migration.back_at) return;
   if (migration.back_at->greatest() <= migration.at.least()) {
     errors.report(migration.back_place, "migration.back_at",
-                  fmt::format("{} is not after `at`, {}", migration.back_at->to_string(), migration.at.to_string()));
+                  fmt::format("{} must be after `at`, {}", migration.back_at->to_string(), migration.at.to_string()));
   } else if (migration.back_at->least() >= end) {
     errors.report(migration.back_place, "migration.back_at",
                   fmt::format("{} is never reached: the run lasts {}", migration.back_at->to_string(),
@@ -243,8 +243,8 @@ void check_migration(const Scenario& scenario, ErrorSink& errors) {
 void check_core(const Scenario& scenario, ErrorSink& errors) {
   if (scenario.run.core.greatest() == 0 || (!scenario.expect.unavailable_max && !scenario.expect.produce_latency_max)) return;
   errors.report({}, "run.core",
-                "cuts a server off, which `unavailable_max` and `produce_latency_max` would take for a failure; leave out one "
-                "or the other");
+                "isolates a server, which `unavailable_max` and `produce_latency_max` would count as a failure; remove "
+                "run.core or those keys");
 }
 
 void name_faults(Scenario& scenario) {
@@ -266,7 +266,7 @@ void check_references(Scenario& scenario, ErrorSink& errors) {
   std::vector<std::string_view> names;
   for (const FaultSpec& fault : scenario.faults) {
     if (std::ranges::find(names, fault.name) != names.end()) {
-      errors.report(fault.place, "fault", fmt::format("there are two faults of the name \"{}\"", fault.name));
+      errors.report(fault.place, "fault", fmt::format("two faults are named \"{}\"; give each a different `name`", fault.name));
     }
     names.emplace_back(fault.name);
   }

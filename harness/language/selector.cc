@@ -124,7 +124,7 @@ std::expected<Selector, std::string> Selector::parse(std::string_view text) {
     const std::string_view inside = text.substr(prefix.size(), text.size() - prefix.size() - 1);
     const std::size_t slash = inside.rfind('/');
     const auto partition = slash == std::string_view::npos ? std::nullopt : number_in(inside.substr(slash + 1));
-    if (!partition) return std::unexpected(fmt::format("\"{}\" must name a partition, as {}orders/0) does", text, prefix));
+    if (!partition) return std::unexpected(fmt::format("\"{}\" must name a partition, such as {}orders/0)", text, prefix));
     selector.kind = kind;
     selector.topic = inside.substr(0, slash);
     selector.partition = *partition;
@@ -136,7 +136,7 @@ std::expected<Selector, std::string> Selector::parse(std::string_view text) {
     selector.topic = text.substr(prefix.size(), text.size() - prefix.size() - 1);
     return selector;
   }
-  return std::unexpected(fmt::format("\"{}\" names no node{}", text, nearest_form(text)));
+  return std::unexpected(fmt::format("unknown selector \"{}\"{}", text, nearest_form(text)));
 }
 
 std::string Selector::to_string() const {

@@ -105,7 +105,7 @@ std::expected<Value, std::string> Value::parse_call(std::string_view name, std::
                                                     std::span<const std::string_view> words) {
   const auto found = std::ranges::find(shape_words, name);
   if (found == shape_words.end()) {
-    return std::unexpected(fmt::format("\"{}\" is no distribution{}", name, suggestion(name, shape_words)));
+    return std::unexpected(fmt::format("unknown distribution \"{}\"{}", name, suggestion(name, shape_words)));
   }
   Value value;
   value.shape_ = static_cast<Shape>(1 + (found - shape_words.begin()));
@@ -127,7 +127,7 @@ std::expected<Value, std::string> Value::parse_call(std::string_view name, std::
       value.words_.push_back(word->to_string());
       continue;
     }
-    if (unit == Unit::word && !words.empty()) return std::unexpected(fmt::format("words can only be drawn by choice(...)"));
+    if (unit == Unit::word && !words.empty()) return std::unexpected(fmt::format("only choice(...) can sample words"));
     const auto quantity = parse_quantity(part, unit == Unit::word ? Unit::count : unit);
     if (!quantity) return std::unexpected(quantity.error());
     value.arguments_.push_back(*quantity);
@@ -146,7 +146,7 @@ std::expected<Value, std::string> Value::parse_call(std::string_view name, std::
   }
   const bool ordered = value.shape_ != Shape::uniform && value.shape_ != Shape::zipf;
   if (!ordered && value.arguments_[0] > value.arguments_[1]) {
-    return std::unexpected(fmt::format("{}({}) has its bounds the wrong way round", name, inside));
+    return std::unexpected(fmt::format("{}({}) has its bounds reversed; put the lower one first", name, inside));
   }
   return value;
 }

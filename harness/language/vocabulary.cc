@@ -7,18 +7,18 @@
 namespace squall::scenarios {
 namespace {
 
-constexpr ParameterInfo broker{"node", ParameterKind::broker, Unit::word, "any.broker", "the broker or controller it strikes"};
-constexpr ParameterInfo node{"node", ParameterKind::node, Unit::word, "any.broker", "the nodes it strikes"};
-constexpr ParameterInfo client{"node", ParameterKind::client, Unit::word, "any.client", "the client it strikes"};
-constexpr ParameterInfo from{"from", ParameterKind::node, Unit::word, "any.client", "the nodes at one end"};
-constexpr ParameterInfo to{"to", ParameterKind::node, Unit::word, "any.broker", "those at the other"};
-constexpr ParameterInfo one_way{"one_way", ParameterKind::flag, Unit::word, "false", "only from `from` to `to`"};
+constexpr ParameterInfo broker{"node", ParameterKind::broker, Unit::word, "any.broker", "target server"};
+constexpr ParameterInfo node{"node", ParameterKind::node, Unit::word, "any.broker", "target nodes"};
+constexpr ParameterInfo client{"node", ParameterKind::client, Unit::word, "any.client", "target client"};
+constexpr ParameterInfo from{"from", ParameterKind::node, Unit::word, "any.client", "nodes at one end of the links"};
+constexpr ParameterInfo to{"to", ParameterKind::node, Unit::word, "any.broker", "nodes at the other end"};
+constexpr ParameterInfo one_way{"one_way", ParameterKind::flag, Unit::word, "false", "affect only traffic from `from` to `to`"};
 
 constexpr ParameterInfo lasts(std::string_view fallback) {
-  return {"for", ParameterKind::value, Unit::duration, fallback, "how long it lasts"};
+  return {"for", ParameterKind::value, Unit::duration, fallback, "duration of the fault"};
 }
 constexpr ParameterInfo down(std::string_view fallback) {
-  return {"for", ParameterKind::value, Unit::duration, fallback, "how long the node stays down"};
+  return {"for", ParameterKind::value, Unit::duration, fallback, "downtime"};
 }
 
 constexpr std::array<std::string_view, 2> partition_modes{"black_hole", "refuse"};
@@ -30,61 +30,64 @@ constexpr ParameterInfo weight(std::string_view name, std::string_view fallback,
   return {name, ParameterKind::value, Unit::count, fallback, help};
 }
 constexpr std::array power_cut{broker, down("1s"), weight("kept", "1", "weight of unsynced changes that survive"),
-                               weight("dropped", "1", "weight of those that vanish"),
-                               weight("torn", "1", "weight of writes of which some sectors survive")};
-constexpr std::array slow_cpu{node, ParameterInfo{"factor", ParameterKind::value, Unit::factor, "10x", "how much slower"},
+                               weight("dropped", "1", "weight of unsynced changes that are lost"),
+                               weight("torn", "1", "weight of torn writes, of which only some sectors survive")};
+constexpr std::array slow_cpu{node, ParameterInfo{"factor", ParameterKind::value, Unit::factor, "10x", "slowdown factor"},
                               lasts("2s")};
-constexpr std::array partition{
-    from, to, one_way,
-    ParameterInfo{"mode", ParameterKind::value, Unit::word, "black_hole", "what becomes of what is sent", partition_modes},
+constexpr std::array partition{from, to, one_way,
+                               ParameterInfo{"mode", ParameterKind::value, Unit::word, "black_hole",
+                                             "black_hole drops traffic silently; refuse rejects connections", partition_modes},
+                               lasts("2s")};
+constexpr std::array latency{
+    from,
+    to,
+    one_way,
+    ParameterInfo{"add", ParameterKind::value, Unit::duration, "50ms", "extra latency in each direction"},
+    ParameterInfo{"jitter", ParameterKind::value, Unit::duration, "0s", "maximum random extra latency"},
     lasts("2s")};
-constexpr std::array latency{from,
-                             to,
-                             one_way,
-                             ParameterInfo{"add", ParameterKind::value, Unit::duration, "50ms", "added to each way"},
-                             ParameterInfo{"jitter", ParameterKind::value, Unit::duration, "0s", "drawn on top, up to this"},
-                             lasts("2s")};
 constexpr std::array loss{from, to, one_way,
-                          ParameterInfo{"rate", ParameterKind::value, Unit::probability, "5%", "of packets, sent again later"},
+                          ParameterInfo{"rate", ParameterKind::value, Unit::probability, "5%", "share of packets lost"},
                           lasts("2s")};
 constexpr std::array link{from, to};
 constexpr std::array clog{from, to, one_way, lasts("1s")};
-constexpr std::array bandwidth{node, ParameterInfo{"limit", ParameterKind::value, Unit::bytes, "1MB", "bytes a second"},
+constexpr std::array bandwidth{node, ParameterInfo{"limit", ParameterKind::value, Unit::bytes, "1MB", "bytes per second"},
                                lasts("2s")};
 constexpr std::array flapping{from,
                               to,
                               one_way,
-                              ParameterInfo{"up", ParameterKind::value, Unit::duration, "200ms", "up for"},
-                              ParameterInfo{"down", ParameterKind::value, Unit::duration, "200ms", "down for"},
+                              ParameterInfo{"up", ParameterKind::value, Unit::duration, "200ms", "time up per cycle"},
+                              ParameterInfo{"down", ParameterKind::value, Unit::duration, "200ms", "time down per cycle"},
                               lasts("3s")};
 constexpr std::array disk_stall{broker, lasts("1s")};
-constexpr std::array disk_slow{broker, ParameterInfo{"factor", ParameterKind::value, Unit::factor, "10x", "how much slower"},
+constexpr std::array disk_slow{broker, ParameterInfo{"factor", ParameterKind::value, Unit::factor, "10x", "slowdown factor"},
                                lasts("2s")};
 constexpr std::array disk_limit{
-    broker, ParameterInfo{"iops", ParameterKind::value, Unit::count, "0", "requests a second; 0: any"},
-    ParameterInfo{"limit", ParameterKind::value, Unit::bytes, "0", "bytes a second; 0: any"}, lasts("2s")};
+    broker, ParameterInfo{"iops", ParameterKind::value, Unit::count, "0", "requests per second; 0: the profile's limit"},
+    ParameterInfo{"limit", ParameterKind::value, Unit::bytes, "0", "bytes per second; 0: the profile's limit"}, lasts("2s")};
 constexpr std::array disk_eio{
-    broker, weight("one_in", "1", "one in so many requests fails"), weight("times", "1", "until so many have failed"),
-    ParameterInfo{"op", ParameterKind::value, Unit::word, "write", "which requests", disk_operations}};
+    broker, weight("one_in", "1", "one in this many requests fails"), weight("times", "1", "number of failures"),
+    ParameterInfo{"op", ParameterKind::value, Unit::word, "write",
+                  "failing operation: read, write, sync, or name (create, rename, delete)", disk_operations}};
 constexpr std::array disk_full{broker, lasts("2s")};
-constexpr std::array disk_fail_sync{broker, weight("syncs", "1", "how many syncs fail")};
-constexpr std::array disk_capacity{broker, ParameterInfo{"bytes", ParameterKind::value, Unit::bytes, "", "the new size"}};
-constexpr std::array bit_rot{broker, ParameterInfo{"flips", ParameterKind::value, Unit::count, "1", "how many bits flip"}};
-constexpr std::array bad_write{broker, weight("writes", "1", "how many writes")};
-constexpr std::array page_cache{broker, ParameterInfo{"bytes", ParameterKind::value, Unit::bytes, "", "its new size"}};
+constexpr std::array disk_fail_sync{broker, weight("syncs", "1", "number of failing syncs")};
+constexpr std::array disk_capacity{broker, ParameterInfo{"bytes", ParameterKind::value, Unit::bytes, "", "new size"}};
+constexpr std::array bit_rot{broker, ParameterInfo{"flips", ParameterKind::value, Unit::count, "1", "number of flipped bits"}};
+constexpr std::array bad_write{broker, weight("writes", "1", "number of writes")};
+constexpr std::array page_cache{broker, ParameterInfo{"bytes", ParameterKind::value, Unit::bytes, "", "new size"}};
 constexpr std::array only_broker{broker};
 constexpr std::array clock_drift{
-    node, ParameterInfo{"ppm", ParameterKind::value, Unit::count, "", "parts per million too fast; negative: too slow"},
+    node, ParameterInfo{"ppm", ParameterKind::value, Unit::count, "", "drift in parts per million; negative is slower"},
     lasts("10s")};
-constexpr std::array clock_jump{node,
-                                ParameterInfo{"by", ParameterKind::value, Unit::duration, "", "how far; may be negative"}};
-constexpr std::array storm{ParameterInfo{"node", ParameterKind::client, Unit::word, "all.clients", "which clients reconnect"},
-                           ParameterInfo{"rounds", ParameterKind::value, Unit::count, "1", "how often, 100 ms apart"}};
+constexpr std::array clock_jump{
+    node, ParameterInfo{"by", ParameterKind::value, Unit::duration, "", "size of the step; may be negative"}};
+constexpr std::array storm{
+    ParameterInfo{"node", ParameterKind::client, Unit::word, "all.clients", "target clients"},
+    ParameterInfo{"rounds", ParameterKind::value, Unit::count, "1", "number of reconnects, 100 ms apart"}};
 constexpr std::array zombie{client, lasts("3s")};
 constexpr std::array kill{client, down("1s")};
 
-constexpr ParameterInfo standby{"node", ParameterKind::broker, Unit::word, "controller.standby", "the controller"};
-constexpr std::array newcomer{ParameterInfo{"node", ParameterKind::broker, Unit::word, "any.controller", "the controller"}};
+constexpr ParameterInfo standby{"node", ParameterKind::broker, Unit::word, "controller.standby", "target controller"};
+constexpr std::array newcomer{ParameterInfo{"node", ParameterKind::broker, Unit::word, "any.controller", "target controller"}};
 constexpr std::array voter{standby};
 constexpr std::array lost_voter{standby, down("1s")};
 
@@ -113,47 +116,46 @@ constexpr std::array rolling_restart_parameters{
 
 constexpr std::array<FaultInfo, fault_kind_count> faults{{
     {FaultKind::pause, "pause", Harm::none, "the node freezes, as in a long GC pause; its sockets keep accepting bytes", pause},
-    {FaultKind::crash, "crash", Harm::none, "the process dies and starts again; the page cache survives", crash},
-    {FaultKind::power_cut, "power_cut", Harm::unsynced, "power is lost: unsynced writes and names survive, tear or vanish",
-     power_cut},
-    {FaultKind::restart, "restart", Harm::none, "a clean stop, then a start", crash},
-    {FaultKind::slow_cpu, "slow_cpu", Harm::none, "all work takes longer", slow_cpu},
-    {FaultKind::partition, "partition", Harm::none, "nothing passes between two nodes, or two sets of nodes", partition},
-    {FaultKind::latency, "latency", Harm::none, "the link becomes slower", latency},
-    {FaultKind::loss, "loss", Harm::none, "packets are lost and sent again: late, not gone", loss},
+    {FaultKind::crash, "crash", Harm::none, "the process is killed and restarted; the page cache survives", crash},
+    {FaultKind::power_cut, "power_cut", Harm::unsynced,
+     "power is lost: unsynced writes and directory entries are kept, dropped or torn", power_cut},
+    {FaultKind::restart, "restart", Harm::none, "the server restarts after a controlled shutdown", crash},
+    {FaultKind::slow_cpu, "slow_cpu", Harm::none, "all CPU work takes longer", slow_cpu},
+    {FaultKind::partition, "partition", Harm::none, "no traffic passes between two sets of nodes", partition},
+    {FaultKind::latency, "latency", Harm::none, "packets are delayed", latency},
+    {FaultKind::loss, "loss", Harm::none, "packets are lost and retransmitted", loss},
     {FaultKind::reset, "reset", Harm::none, "all connections between two nodes are reset", link},
-    {FaultKind::forget, "forget", Harm::none, "all connections between two nodes go silent for ever; new ones work", link},
-    {FaultKind::clog, "clog", Harm::none, "bytes between two nodes wait until it ends, then all arrive", clog},
-    {FaultKind::bandwidth, "bandwidth", Harm::none, "the node's network card becomes slower", bandwidth},
-    {FaultKind::flapping, "flapping", Harm::none, "the link goes down and up again and again", flapping},
-    {FaultKind::disk_stall, "disk_stall", Harm::none, "no disk request finishes until it ends", disk_stall},
+    {FaultKind::forget, "forget", Harm::none, "existing connections go silent, as if a firewall lost its state; new ones work",
+     link},
+    {FaultKind::clog, "clog", Harm::none, "bytes between two nodes are held, then delivered together", clog},
+    {FaultKind::bandwidth, "bandwidth", Harm::none, "the node's network bandwidth is limited", bandwidth},
+    {FaultKind::flapping, "flapping", Harm::none, "the link repeatedly goes down and up", flapping},
+    {FaultKind::disk_stall, "disk_stall", Harm::none, "all disk requests block", disk_stall},
     {FaultKind::disk_slow, "disk_slow", Harm::none, "every disk request takes longer", disk_slow},
-    {FaultKind::disk_limit, "disk_limit", Harm::none, "the disk serves no more than this", disk_limit},
+    {FaultKind::disk_limit, "disk_limit", Harm::none, "the disk's IOPS and throughput are limited", disk_limit},
     {FaultKind::disk_eio, "disk_eio", Harm::unsynced, "disk requests fail with EIO", disk_eio},
-    {FaultKind::disk_full, "disk_full", Harm::none, "writes that need room fail with ENOSPC", disk_full},
-    {FaultKind::disk_fail_sync, "disk_fail_sync", Harm::unsynced, "syncs fail, and what they should have saved may be lost",
+    {FaultKind::disk_full, "disk_full", Harm::none, "writes that need space fail with ENOSPC", disk_full},
+    {FaultKind::disk_fail_sync, "disk_fail_sync", Harm::unsynced, "fsync fails; the data survives only in the page cache",
      disk_fail_sync},
-    {FaultKind::disk_capacity, "disk_capacity", Harm::none, "the disk has another size from now on", disk_capacity},
-    {FaultKind::bit_rot, "bit_rot", Harm::stored, "bits flip in what is stored", bit_rot},
-    {FaultKind::misdirected_write, "misdirected_write", Harm::stored, "writes land elsewhere in the file", bad_write},
-    {FaultKind::phantom_write, "phantom_write", Harm::stored, "writes report success and never land", bad_write},
-    {FaultKind::wipe, "wipe", Harm::stored, "the node loses power and returns with an empty disk", crash},
-    {FaultKind::page_cache, "page_cache", Harm::none, "the page cache has another size from now on", page_cache},
-    {FaultKind::drop_cache, "drop_cache", Harm::none, "what is clean in the page cache must be read from disk again",
-     only_broker},
+    {FaultKind::disk_capacity, "disk_capacity", Harm::none, "the disk is resized", disk_capacity},
+    {FaultKind::bit_rot, "bit_rot", Harm::stored, "stored bits flip", bit_rot},
+    {FaultKind::misdirected_write, "misdirected_write", Harm::stored, "writes land at the wrong position in the file",
+     bad_write},
+    {FaultKind::phantom_write, "phantom_write", Harm::stored, "writes report success but are not stored", bad_write},
+    {FaultKind::wipe, "wipe", Harm::stored, "the node loses power and restarts with empty disks", crash},
+    {FaultKind::page_cache, "page_cache", Harm::none, "the page cache is resized", page_cache},
+    {FaultKind::drop_cache, "drop_cache", Harm::none, "clean pages are evicted from the page cache", only_broker},
     {FaultKind::clock_drift, "clock_drift", Harm::none, "the node's clocks run too fast or too slow", clock_drift},
     {FaultKind::clock_jump, "clock_jump", Harm::none, "the wall clock jumps", clock_jump},
-    {FaultKind::reconnect_storm, "reconnect_storm", Harm::none, "clients drop all their connections and come back at once",
+    {FaultKind::reconnect_storm, "reconnect_storm", Harm::none, "clients drop all connections and reconnect simultaneously",
      storm},
     {FaultKind::zombie_producer, "zombie_producer", Harm::none,
-     "a client freezes with requests under way and wakes long after its sessions and timeouts have passed", zombie},
-    {FaultKind::kill_client, "kill_client", Harm::none, "the client dies with requests under way, and starts again", kill},
-    {FaultKind::add_voter, "add_voter", Harm::none, "an operator makes the controller a voter, asking until it is one",
-     newcomer},
-    {FaultKind::remove_voter, "remove_voter", Harm::none, "an operator takes the controller's vote, asking until it has none",
-     voter},
+     "a client freezes with requests in flight, and wakes after its timeouts have expired", zombie},
+    {FaultKind::kill_client, "kill_client", Harm::none, "a client is killed with requests in flight, and restarted", kill},
+    {FaultKind::add_voter, "add_voter", Harm::none, "an operator adds a controller to the voters", newcomer},
+    {FaultKind::remove_voter, "remove_voter", Harm::none, "an operator removes a voter, which may be the leader", voter},
     {FaultKind::replace_voter, "replace_voter", Harm::stored,
-     "the controller loses its disk and is formatted anew; an operator removes the old voter and adds the new one", lost_voter},
+     "a controller is wiped and reformatted; an operator removes the old voter and adds the new one", lost_voter},
     {FaultKind::add_broker, "add_broker", Harm::none, "an operator starts a new, empty broker with the next free id",
      add_broker_parameters},
     {FaultKind::remove_broker, "remove_broker", Harm::none,

@@ -85,7 +85,8 @@ std::expected<OverrideTargets, std::string> resolve_override(toml::table& docume
   if (key == "title") return std::unexpected("has no effect on a run; change it in the file");
   if (key == "seeds" || key == "run.seeds") return std::unexpected("has no effect on a run; use --seeds");
   if (key == "properties" || key.starts_with("cluster.properties")) {
-    return std::unexpected("the properties file is read on load; name one of its settings, such as min.insync.replicas");
+    return std::unexpected(
+        "the properties file is read on load; override one of its settings instead, such as min.insync.replicas");
   }
   if (OverrideTargets targets = config_targets(document, key); !targets.empty()) return targets;
   return find_override_targets(document, key);

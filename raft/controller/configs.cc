@@ -102,7 +102,7 @@ Verdict new_value(const Target& target, const Alteration& change, std::string& v
 Verdict check_minimum(const Target& target, bool remove) {
   if (target.resource != ConfigResource::broker) return std::nullopt;
   if (!target.name.empty()) {
-    return Refusal{ErrorCode::invalid_config, "min.insync.replicas can be altered for all brokers alone, not for one."};
+    return Refusal{ErrorCode::invalid_config, "min.insync.replicas can only be altered cluster-wide, not for a single broker."};
   }
   if (!remove || !elr_enabled(target.context.image)) return std::nullopt;
   return Refusal{ErrorCode::invalid_config, "Cluster-level min.insync.replicas cannot be removed while ELR is enabled."};
@@ -180,7 +180,7 @@ Verdict check_broker_resource(const MetadataImage& image, const std::string& nam
   const auto parsed = std::from_chars(name.data(), name.data() + name.size(), id);
   if (parsed.ec != std::errc{} || parsed.ptr != name.data() + name.size() || id < 0) {
     return Refusal{ErrorCode::invalid_request,
-                   fmt::format("Invalid broker name {}: it has to be a number, or empty for the default", quote(name))};
+                   fmt::format("Invalid broker name {}: it must be a number, or empty for the cluster default", quote(name))};
   }
   if (image.brokers.contains(NodeId{id}) || image.controllers.contains(NodeId{id})) return std::nullopt;
   return Refusal{ErrorCode::broker_id_not_registered, fmt::format("No node with id {} found.", id)};

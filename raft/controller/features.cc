@@ -92,9 +92,9 @@ Verdict check_update(const DecisionContext& context, const Update& update, Metad
       update.feature == elr_version_feature && update.max_version_level > 0 && !version.has_eligible_replicas();
   // What is eligible has no place in a znode (KIP-966): who went back to ZooKeeper mode would find empty ISRs.
   if (update.feature == elr_version_feature && update.max_version_level > 0 && context.settings.migrates) {
-    return invalid(fmt::format("{} has to wait until the migration from ZooKeeper is over.", elr_version_feature));
+    return invalid(fmt::format("{} cannot be updated until the migration from ZooKeeper is complete.", elr_version_feature));
   }
-  if (elr_too_early) return invalid(fmt::format("{} needs a metadata.version of 23 at least.", elr_version_feature));
+  if (elr_too_early) return invalid(fmt::format("{} requires metadata.version 23 or later.", elr_version_feature));
   return std::nullopt;
 }
 

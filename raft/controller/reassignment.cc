@@ -120,7 +120,7 @@ Decision<protocol::AlterPartitionReassignmentsResponse> decide_reassignments(con
       }
       const PartitionKey key{image->id, wanted.partition_index};
       if (!seen.insert(key).second) {
-        note(answer, Refusal{ErrorCode::invalid_request, "The partition stands in the request twice."});
+        note(answer, Refusal{ErrorCode::invalid_request, "Duplicate partition in the request."});
       } else if (!wanted.replicas) {
         note(answer, cancel(context, *image, key, decision.records));
       } else {

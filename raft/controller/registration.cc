@@ -92,7 +92,7 @@ Verdict check_registration(const DecisionContext& context, const Sessions& sessi
     return Refusal{ErrorCode::inconsistent_cluster_id, fmt::format("Expected cluster ID {}, but got cluster ID {}",
                                                                    context.settings.cluster_id, quote(request.cluster_id))};
   }
-  if (request.broker_id < 0) return Refusal{ErrorCode::invalid_registration, "A broker id is not negative."};
+  if (request.broker_id < 0) return Refusal{ErrorCode::invalid_registration, "The broker id must not be negative."};
   if (request.listeners.empty()) {
     return Refusal{ErrorCode::invalid_registration, "No listeners specified in request"};
   }

@@ -55,17 +55,17 @@ Wrong wrong_leader(const MetadataImage& image, const PartitionImage& partition) 
 Wrong wrong_with(const PartitionImage& partition) {
   if (partition.replicas.empty()) return "it has no replicas";
   for (const NodeList* list : {&partition.replicas, &partition.in_sync_replicas, &partition.eligible_leader_replicas()}) {
-    if (!differ(*list)) return "a node stands in one of its lists twice";
+    if (!differ(*list)) return "one of its replica lists has a duplicate";
   }
   if (!within(partition.in_sync_replicas, partition.replicas)) return "its ISR is not within its replicas";
   if (!within(partition.eligible_leader_replicas(), partition.replicas)) return "its ELR is not within its replicas";
-  if (!within(partition.adding_replicas(), partition.replicas)) return "a replica is added that is none";
-  if (!within(partition.removing_replicas(), partition.replicas)) return "a replica is removed that is none";
+  if (!within(partition.adding_replicas(), partition.replicas)) return "an adding replica is not among its replicas";
+  if (!within(partition.removing_replicas(), partition.replicas)) return "a removing replica is not among its replicas";
   for (const NodeId node : partition.eligible_leader_replicas()) {
     if (partition.in_sync_replicas.contains(node)) return "a replica is in the ISR and in the ELR";
   }
   if (!partition.directories.empty() && partition.directories.size() != partition.replicas.size()) {
-    return "its directories are not as many as its replicas";
+    return "its numbers of directories and replicas differ";
   }
   if (partition.leader != no_node && !partition.in_sync_replicas.contains(partition.leader)) {
     return fmt::format("its leader {} is not in its ISR", partition.leader);
@@ -76,7 +76,8 @@ Wrong wrong_with(const PartitionImage& partition) {
 Wrong wrong_with(const MetadataImage& image) {
   Derived derived;
   for (const auto& [name, topic] : image.topics) {
-    if (name != topic->name || image.find(topic->id) != topic) return fmt::format("topic {}: two topics of one id", name);
+    if (name != topic->name || image.find(topic->id) != topic)
+      return fmt::format("topic {}: two topics have the same id", name);
     for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
       const PartitionImage& partition = topic->partitions[i];
       derived.add({topic->id, static_cast<std::int32_t>(i)}, partition);
@@ -85,7 +86,7 @@ Wrong wrong_with(const MetadataImage& image) {
       if (wrong) return fmt::format("{}-{}: {}", name, i, *wrong);
     }
   }
-  if (image.topics.size() != image.topics_by_id.size()) return "names and ids of topics are not as many";
+  if (image.topics.size() != image.topics_by_id.size()) return "the numbers of topic names and topic ids differ";
   if (!(derived.index == image.index)) return "the index differs from the partitions";
   if (!(derived.reassigning == image.reassigning)) return "the set of reassigned partitions differs from the partitions";
   return std::nullopt;

@@ -56,8 +56,8 @@ bool Quorum::truncate_diverging(OffsetAndEpoch diverging) {
   if (point < committed) {
     reached<"quorum: a leader asks to cut what was committed">();
     out_->fatal = fmt::format(
-        "the leader of epoch {} asks to cut the log at {}, below the high watermark {}: a majority of the "
-        "voters has lost what was committed; stop them, and restore their directories from copies",
+        "the leader of epoch {} requests truncation to offset {}, below the high watermark {}: a majority of the voters has "
+        "lost committed records; stop them and restore their directories from backups",
         epoch_, point, committed);
     return false;
   }
@@ -84,8 +84,8 @@ void Quorum::compare_electorate(const Electorate& electorate) {
   };
   is_stranger_ = true;
   out_->fatal = fmt::format(
-      "the leader of epoch {} was elected among the voters {}, but controller.quorum.voters names {} here; give all nodes the "
-      "same voters",
+      "the leader of epoch {} was elected by the voters {}, but this node's controller.quorum.voters lists {}; configure the "
+      "same voters on all nodes",
       epoch_, ids(electorate.voters, [](NodeId id) { return id; }),
       ids(voters().voters(), [](const Voter& voter) { return voter.key.id; }));
 }

@@ -139,8 +139,9 @@ void Quorum::refuse_strangers() {
   if (static_cast<std::size_t>(std::ranges::count_if(strangers_, counts)) * 2 <= all) return;
   is_stranger_ = true;
   out_->fatal =
-      "a majority of the voters belongs to another cluster than this node; point controller.quorum.voters or "
-      "controller.quorum.bootstrap.servers at its own cluster, or empty its log directories and format it for theirs";
+      "a majority of the voters belongs to a different cluster; point controller.quorum.voters or "
+      "controller.quorum.bootstrap.servers at this node's cluster, or empty its log directories and format it with their "
+      "cluster id";
 }
 
 void Quorum::respond(RequestToken token, ResponseBody body) { out_->responses.push_back({token, std::move(body)}); }

@@ -62,7 +62,7 @@ class Json {
       Value value;
       if (!read(key) || !take(':') || !read(value)) return false;
       if (!object.emplace(key, std::move(value)).second) {
-        error_ = fmt::format("'{}' is there twice", key);
+        error_ = fmt::format("duplicate key '{}'", key);
         return false;
       }
     } while (take(','));
@@ -106,7 +106,7 @@ std::expected<std::int32_t, std::string> number(const Object& object, std::strin
   const Value& value = found->second;
   if (value.kind != Value::Kind::number) return std::unexpected{fmt::format("'{}' is not a whole number", key)};
   if (value.number < min || value.number > std::numeric_limits<std::int32_t>::max()) {
-    return std::unexpected{fmt::format("'{}' is {}, which cannot be", key, value.number)};
+    return std::unexpected{fmt::format("'{}' is {}, which is out of range", key, value.number)};
   }
   return static_cast<std::int32_t>(value.number);
 }
@@ -152,11 +152,10 @@ std::string encode_quorum_state(const ElectionState& election, std::int16_t kraf
 std::expected<QuorumStateFile, std::string> parse_quorum_state(std::string_view text) {
   Json json{text};
   const auto object = json.document();
-  if (!object)
-    return std::unexpected{json.error().empty() ? "not a JSON object of the kind that quorum-state is" : json.error()};
+  if (!object) return std::unexpected{json.error().empty() ? "not a valid quorum-state JSON object" : json.error()};
   const auto version = number(*object, "data_version", 0);
   if (!version) return std::unexpected{version.error()};
-  if (*version > 1) return std::unexpected{fmt::format("data_version {} is not known; 0 and 1 are", *version)};
+  if (*version > 1) return std::unexpected{fmt::format("data_version {} is not supported; expected 0 or 1", *version)};
   const auto leader = number(*object, "leaderId", -1);
   if (!leader) return std::unexpected{leader.error()};
   const auto epoch = number(*object, "leaderEpoch", 0);

@@ -63,7 +63,7 @@ Offset Quorum::append_voters(VoterSet voters, std::optional<std::int16_t> versio
 void Quorum::on_add_voter(Instant now, RequestToken token, const AddVoterRequest& request) {
   const auto refuse = [&](ErrorCode error, std::string why) { respond(token, AddVoterResponse{error, std::move(why)}); };
   if (is_leader() && (request.voter.id < NodeId{0} || !request.voter.has_directory() || request.endpoints.empty())) {
-    return refuse(ErrorCode::invalid_request, "a voter has an id, a directory id and an endpoint");
+    return refuse(ErrorCode::invalid_request, "a voter needs an id, a directory id and an endpoint");
   }
   std::string why;
   if (const ErrorCode error = check_voter_change(why); error != ErrorCode::none) return refuse(error, std::move(why));

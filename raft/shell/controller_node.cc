@@ -120,7 +120,7 @@ ErrorCode ControllerNode::State::log_records(const Records& records, bool atomic
     end = *at + batch.count;
   }
   if (core.replay(records, base)) return ErrorCode::none;
-  fail(fmt::format("what the controller decided contradicts its own image at offset {} of the metadata log", base));
+  fail(fmt::format("the controller's records conflict with its own metadata image at offset {} of the metadata log", base));
   return ErrorCode::unknown_server_error;
 }
 
@@ -209,7 +209,7 @@ bool ControllerNode::State::take(const LogFollower::Next& next) {
   for (const CommittedBatch& batch : std::get<std::vector<CommittedBatch>>(next)) {
     if (batch.records.empty()) continue;
     if (!core.replay(batch.records, batch.base)) {
-      fail(fmt::format("a record at offset {} or behind it in the metadata log contradicts those before it", batch.base));
+      fail(fmt::format("a record at or after offset {} of the metadata log conflicts with earlier records", batch.base));
       return false;
     }
     count += batch.records.size();
@@ -238,7 +238,7 @@ void ControllerNode::State::activate() {
     const ErrorCode logged = log_records(first, true, IfDamaged::redo);
     if (logged == ErrorCode::not_controller) return;
     if (logged != ErrorCode::none)
-      return fail("the first records of a new controller do not fit one batch of the metadata log");
+      return fail("the activation records of the new controller do not fit in one batch of the metadata log");
   }
   if (on_active) on_active();
 }
@@ -248,7 +248,7 @@ void ControllerNode::State::activate() {
 void ControllerNode::State::pass_control_records() {
   const Offset end = quorum.core().log().end();
   if (core.image()->end_offset >= end) return;
-  if (!core.replay({}, end)) return fail("an image cannot pass the quorum's own records");
+  if (!core.replay({}, end)) return fail("the metadata image cannot advance past the quorum's control records");
   core.committed(settled_end);
 }
 
@@ -280,7 +280,7 @@ void ControllerNode::State::tick() {
     if (!records.empty()) {
       const ErrorCode logged = log_records(records, false, if_damaged(records));
       if (logged == ErrorCode::not_controller) return;
-      if (logged != ErrorCode::none) return fail("a periodic decision of the controller does not fit the metadata log");
+      if (logged != ErrorCode::none) return fail("the records of a periodic controller task do not fit in the metadata log");
       world.charge(runtime::Cost::metadata_record, records.size());
     }
     // One thing at a time: requests are not to wait for all of it.

@@ -152,7 +152,7 @@ bool MetadataLoader::State::take(const CommittedBatch& batch) {
   Offset offset = batch.base;
   for (const protocol::MetadataRecord& record : batch.records) {
     if (!builder.replay(record, offset)) {
-      fail("the record at offset " + std::to_string(offset.value()) + " of the metadata log contradicts those before it");
+      fail("the record at offset " + std::to_string(offset.value()) + " of the metadata log conflicts with earlier records");
       return false;
     }
     change.brokers = change.brokers || touches_brokers(record);

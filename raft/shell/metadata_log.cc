@@ -108,8 +108,8 @@ MetadataLogResult<bool> MetadataLog::store(const ElectionState& election, std::i
 MetadataLogResult<std::size_t> MetadataLog::append(MutableBytes batches) {
   State& state = *state_;
   const auto refuse = [&](std::string_view why) {
-    return std::unexpected(
-        fmt::format("{}: cannot append to the metadata log: {}; this is a defect, report it", state.options.dir, why));
+    return std::unexpected(fmt::format("{}: cannot append to the metadata log: {}; this is a bug in Squall, please report it",
+                                       state.options.dir, why));
   };
   Offset next = state.log->log_end_offset();
   LeaderEpoch epoch = state.log->latest_epoch();
@@ -120,10 +120,10 @@ MetadataLogResult<std::size_t> MetadataLog::append(MutableBytes batches) {
   RecordBatchView batch;
   while (cursor.next(batch)) {
     if (batch.base_offset() != next)
-      return refuse(fmt::format("a batch at offset {}, where {} is next", batch.base_offset(), next));
+      return refuse(fmt::format("a batch starts at offset {}, expected {}", batch.base_offset(), next));
     if (batch.last_offset_delta() < 0) return refuse(fmt::format("the batch at offset {} has no records", next));
     if (batch.partition_leader_epoch() < epoch) {
-      return refuse(fmt::format("a batch of epoch {} behind epoch {}", batch.partition_leader_epoch(), epoch));
+      return refuse(fmt::format("a batch of epoch {} follows epoch {}", batch.partition_leader_epoch(), epoch));
     }
     if (piece > 0 && piece + batch.size_bytes() > segment_bytes) {
       pieces.emplace_back(piece, epoch);
@@ -154,8 +154,8 @@ MetadataLogResult<void> MetadataLog::truncate(Offset end) {
   const auto cut = state.log->truncate_to(end);
   if (!cut) return state.failed("truncate", cut.error());
   if (*cut == end) return {};
-  return std::unexpected(fmt::format("{}: the metadata log was to be cut at offset {}, which is inside of a batch; {}",
-                                     state.options.dir, end, "restore the directory from a copy, or format the node anew"));
+  return std::unexpected(fmt::format("{}: cannot truncate the metadata log to offset {}, which is inside a batch; {}",
+                                     state.options.dir, end, "restore the directory from a backup, or reformat the node"));
 }
 
 MetadataLogResult<Offset> MetadataLog::flush(RecoveryPoint recovery_point) {
@@ -198,7 +198,7 @@ MetadataLogResult<std::vector<CommittedBatch>> MetadataLog::read_records(Offset 
   ByteBuffer scratch;
   const auto broken = [&](std::string_view why) {
     return std::unexpected(
-        fmt::format("{}: the batch at offset {} is bad: {}; restore the directory from a copy, or format the node anew",
+        fmt::format("{}: the batch at offset {} is corrupt: {}; restore the directory from a backup, or reformat the node",
                     state.options.dir, batch.base_offset(), why));
   };
   while (cursor.next(batch)) {

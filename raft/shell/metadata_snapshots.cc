@@ -23,7 +23,8 @@ MetadataLogResult<void> MetadataLog::write_part(OffsetAndEpoch id, std::int64_t 
   const auto part = state.parts.find(id);
   if (part == state.parts.end() || part->second.size != position) {
     return std::unexpected(
-        fmt::format("{}: a piece at byte {} does not follow what is there; this is a defect, report it", path, position));
+        fmt::format("{}: the chunk at byte {} does not follow the previous one; this is a bug in Squall, please report it",
+                    path, position));
   }
   // By a copy: a discard may come while this waits.
   const std::shared_ptr<runtime::File> file = part->second.file;
@@ -43,7 +44,7 @@ MetadataLogResult<std::optional<SnapshotHead>> MetadataLog::finish_part(OffsetAn
   const std::string path = state.path(id, part_suffix);
   const auto part = state.parts.find(id);
   if (part == state.parts.end())
-    return std::unexpected(fmt::format("{}: nothing of it was fetched; this is a defect, report it", path));
+    return std::unexpected(fmt::format("{}: no chunk was fetched; this is a bug in Squall, please report it", path));
   const std::shared_ptr<runtime::File> file = part->second.file;
   if (const auto synced = file->sync(); !synced) return std::unexpected(disk_failure(path, "sync", synced.error()));
   auto head = read_snapshot_file(state.world, *file, path, id.epoch, {});

@@ -18,7 +18,7 @@ namespace {
 using protocol::RecordBatchView;
 
 constexpr std::uint64_t piece_bytes = std::uint64_t{1} << 18;
-constexpr std::string_view restore_or_format = "restore the directory from a copy, or format the node anew";
+constexpr std::string_view restore_or_format = "restore the directory from a backup, or reformat the node";
 
 std::string ids_of(std::vector<NodeId> ids) {
   std::ranges::sort(ids);
@@ -36,16 +36,16 @@ MetadataLogResult<std::optional<ElectionState>> read_election(runtime::World& wo
   if (!*bytes) return std::nullopt;
   const auto file = parse_quorum_state(as_text(**bytes));
   if (!file) {
-    return std::unexpected(
-        fmt::format("{}: {}; restore the file from a copy: a node that guesses its vote may vote twice", path, file.error()));
+    return std::unexpected(fmt::format(
+        "{}: {}; restore the file from a backup, because a node that has lost its vote could vote twice", path, file.error()));
   }
   if (file->data_version == 0 && !file->voters.empty() && !options.static_voters.empty()) {
     std::vector<NodeId> configured;
     for (const Voter& voter : options.static_voters.voters()) configured.push_back(voter.key.id);
     if (ids_of(configured) != ids_of(file->voters)) {
       return std::unexpected(fmt::format(
-          "{}: the voters are {}, but controller.quorum.voters names {}; set it to what it was. A broker that is no controller "
-          "may remove {} instead, if it is left from a start by mistake or from a quorum that is gone",
+          "{}: the voters are {}, but controller.quorum.voters lists {}; restore the previous setting. On a node that is only "
+          "a broker you may instead delete {}, if it is left over from a mistaken start or an old quorum",
           path, ids_of(file->voters), ids_of(configured), options.dir));
     }
   }
@@ -73,7 +73,7 @@ MetadataLogResult<std::vector<OffsetAndEpoch>> tidy(runtime::World& world, const
       const auto id = parse_snapshot_file_name(entry.name);
       if (!id) {
         return std::unexpected(fmt::format(
-            "{}: a snapshot is named <20-digit offset>-<10-digit epoch>.checkpoint; give it its name back, or move it away",
+            "{}: a snapshot must be named <20-digit offset>-<10-digit epoch>.checkpoint; restore its name, or move it away",
             path));
       }
       ids.push_back(*id);
@@ -82,8 +82,9 @@ MetadataLogResult<std::vector<OffsetAndEpoch>> tidy(runtime::World& world, const
   std::ranges::sort(ids, {}, &OffsetAndEpoch::offset);
   for (std::size_t i = 1; i < ids.size(); ++i) {
     if (ids[i - 1].offset < ids[i].offset && ids[i - 1].epoch <= ids[i].epoch) continue;
-    return std::unexpected(fmt::format("{}/{}: contradicts the snapshot {}; move away the one that is not of this log", dir,
-                                       snapshot_file_name(ids[i]), snapshot_file_name(ids[i - 1])));
+    return std::unexpected(
+        fmt::format("{}/{}: conflicts with the snapshot {}; move away the one that does not belong to this log", dir,
+                    snapshot_file_name(ids[i]), snapshot_file_name(ids[i - 1])));
   }
   return ids;
 }
@@ -147,15 +148,16 @@ MetadataLogResult<void> settle_log(log::Log& log, const std::string& dir, std::o
   if (newest && newest->offset > log.log_start_offset()) {
     const LeaderEpoch last = log.epoch_at(newest->offset - 1);
     if (last != no_epoch && last != newest->epoch) {
-      return std::unexpected(fmt::format(
-          "{}/{}: its name says epoch {}, but the log has epoch {} there; move away the file, if it is not of this log", dir,
-          snapshot_file_name(*newest), newest->epoch, last));
+      return std::unexpected(
+          fmt::format("{}/{}: its name has epoch {}, but the log has epoch {} at that offset; move the file away if it does "
+                      "not belong to this log",
+                      dir, snapshot_file_name(*newest), newest->epoch, last));
     }
   }
   const Offset start = log.log_start_offset();
   if (start > Offset{0} && (!newest || newest->offset < start)) {
-    return std::unexpected(
-        fmt::format("{}: the log begins at offset {}, and no snapshot reaches it; {}", dir, start, restore_or_format));
+    return std::unexpected(fmt::format("{}: the log starts at offset {}, and no snapshot covers the earlier records; {}", dir,
+                                       start, restore_or_format));
   }
   if (const auto flushed = log.flush(); !flushed) return std::unexpected(log_failure(dir, "flush", flushed.error()));
   return {};
@@ -172,16 +174,15 @@ MetadataLogResult<std::vector<EpochStart>> epochs_of(const log::Log& log, const 
     epochs.push_back({entry.epoch, std::max(entry.start, start)});
   }
   if (!epochs.empty() && epochs.front().start == start) return epochs;
-  return std::unexpected(
-      fmt::format("{}/{}: does not say which epoch wrote offset {}; remove it, and it is made anew from the log", dir,
-                  log::epoch_checkpoint_name, start));
+  return std::unexpected(fmt::format("{}/{}: has no epoch for offset {}; delete it, and it will be rebuilt from the log", dir,
+                                     log::epoch_checkpoint_name, start));
 }
 
 // Appends what one control batch says of the voters.
 MetadataLogResult<void> read_batch(const RecordBatchView& batch, const std::string& dir, VoterHistory& voters) {
   const auto broken = [&](std::string_view why) {
     return std::unexpected(
-        fmt::format("{}: the batch at offset {} is bad: {}; {}", dir, batch.base_offset(), why, restore_or_format));
+        fmt::format("{}: the batch at offset {} is corrupt: {}; {}", dir, batch.base_offset(), why, restore_or_format));
   };
   if (const auto valid = batch.validate(); !valid) return broken(to_string(valid.error()));
   std::vector<VoterChange> changes;
@@ -234,15 +235,15 @@ void take_snapshot(const ReadSnapshot& newest, VoterHistory& voters) {
 }  // namespace
 
 std::string log_failure(std::string_view dir, std::string_view verb, log::LogError error) {
-  return fmt::format("{}: cannot {} the metadata log: {}; check the disk and the events of the log, then start the node again",
-                     dir, verb, log::to_string(error));
+  return fmt::format("{}: cannot {} the metadata log: {}; check the disk and the node's log output, then restart the node", dir,
+                     verb, log::to_string(error));
 }
 
 MetadataLogResult<FoundOnDisk> restore(runtime::World& world, log::Log& log, const MetadataLogOptions& options) {
   if (log.quarantined()) {
     return std::unexpected(
-        fmt::format("{}: the metadata log is {}: what was flushed before cannot be read, and nothing of it was "
-                    "changed; {}, if other voters hold the metadata",
+        fmt::format("{}: the metadata log is {}: flushed records cannot be read, and the log was left unchanged; {}, if other "
+                    "voters have the metadata",
                     options.dir, log.quarantined_why(), restore_or_format));
   }
   // A crash may have come between a rename and the sync of the directory: what is read below must not be lost again.

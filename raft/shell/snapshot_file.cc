@@ -43,7 +43,7 @@ using SnapshotResult = std::expected<T, UnreadableSnapshot>;
 std::unexpected<UnreadableSnapshot> broken(std::string_view path, std::string_view what) {
   return std::unexpected(
       UnreadableSnapshot{.cause = UnreadableSnapshot::Cause::content,
-                         .what = fmt::format("{}: {}; restore the file from a copy, or format the node anew", path, what)});
+                         .what = fmt::format("{}: {}; restore the file from a backup, or reformat the node", path, what)});
 }
 
 std::unexpected<UnreadableSnapshot> refused_by_disk(std::string_view path, std::string_view verb, runtime::IoError error) {
@@ -76,9 +76,9 @@ class BatchFile {
  private:
   [[nodiscard]] ByteView rest() const { return ByteView{window_}.subspan(used_); }
   [[nodiscard]] std::uint64_t position() const { return read_ - rest().size(); }
-  [[nodiscard]] std::string cut() const { return fmt::format("it ends inside of the batch at byte {}", position()); }
+  [[nodiscard]] std::string cut() const { return fmt::format("it is truncated inside the batch at byte {}", position()); }
   [[nodiscard]] std::string bad(std::string_view why) const {
-    return fmt::format("the batch at byte {} is bad: {}", position(), why);
+    return fmt::format("the batch at byte {} is corrupt: {}", position(), why);
   }
 
   // Sees to it that `bytes` are there, if the file has them.
@@ -125,7 +125,7 @@ class HeadReader {
     while (reader.next(record)) {
       auto parsed = parse_control_record(record);
       if (!parsed) return std::unexpected(std::string{parsed.error()});
-      if (whole_) return std::unexpected("there are records behind its footer");
+      if (whole_) return std::unexpected("there are records after its footer");
       if (!*parsed) continue;
       if (auto added = add(**parsed); !added) return added;
     }
@@ -174,7 +174,7 @@ std::expected<void, std::string> visit_batch(const RecordBatchView& batch, proto
 }  // namespace
 
 std::string disk_failure(std::string_view path, std::string_view verb, runtime::IoError error) {
-  return fmt::format("{}: cannot {} it: {}; check the disk, then start the node again", path, verb, runtime::to_string(error));
+  return fmt::format("{}: cannot {} it: {}; check the disk, then restart the node", path, verb, runtime::to_string(error));
 }
 
 MetadataLogResult<void> rename_durably(runtime::World& world, const std::string& from, const std::string& to) {
@@ -240,7 +240,8 @@ void SnapshotWriter::add(const protocol::MetadataRecord& record, std::int16_t ve
     protocol::Writer writer{record_};
     const auto framed = protocol::encode_metadata_record(writer, version, record);
     if (!framed)
-      return fail(fmt::format("a metadata record does not fit its version {}; this is a defect, report it", version));
+      return fail(fmt::format(
+          "a metadata record cannot be encoded in its version {}; this is a bug in Squall, please report it", version));
   }
   const std::size_t bytes = protocol::RecordBatchBuilder::record_bytes_max(std::nullopt, ByteView{record_});
   if (batch_.record_count() == batch_records_max || batch_.size_bytes() + bytes > batch_bytes_max) end_batch();
@@ -291,12 +292,13 @@ std::expected<SnapshotHead, UnreadableSnapshot> read_snapshot_file(runtime::Worl
     const auto more = batches.next(batch);
     if (!more) return std::unexpected(more.error());
     if (!*more) break;
-    if (head.whole()) return broken(path, "there are records behind its footer");
+    if (head.whole()) return broken(path, "there are records after its footer");
     if (batch.base_offset() != next) {
-      return broken(path, fmt::format("a batch at offset {}, where {} is next", batch.base_offset(), next));
+      return broken(path, fmt::format("a batch starts at offset {}, expected {}", batch.base_offset(), next));
     }
     if (batch.partition_leader_epoch() != epoch) {
-      return broken(path, fmt::format("its name says epoch {}, a batch in it {}", epoch, batch.partition_leader_epoch()));
+      return broken(
+          path, fmt::format("its name has epoch {}, but a batch in it has epoch {}", epoch, batch.partition_leader_epoch()));
     }
     if (batch.is_control()) {
       if (const auto added = head.add(batch); !added) return broken(path, added.error());
@@ -310,7 +312,7 @@ std::expected<SnapshotHead, UnreadableSnapshot> read_snapshot_file(runtime::Worl
     next = batch.next_offset();
   }
   if (!head.begun()) return broken(path, "it is empty");
-  if (!head.whole()) return broken(path, "it has no footer: it is not whole");
+  if (!head.whole()) return broken(path, "it is incomplete: the footer is missing");
   return std::move(head.head());
 }
 

@@ -15,7 +15,7 @@ constexpr int rounds_per_poll = 16;  // of all ready fibers, before the kernel i
 std::uint64_t entropy() {
   std::uint64_t seed = 0;
   if (getrandom(&seed, sizeof seed, 0) != static_cast<ssize_t>(sizeof seed))
-    fatal(ExitCode::internal_error, "the kernel gives no randomness");
+    fatal(ExitCode::internal_error, "cannot read random bytes from the kernel; check that getrandom is permitted");
   return seed;
 }
 

@@ -48,9 +48,10 @@ Result<std::vector<SocketAddress>> look_up(const Endpoint& endpoint, int flags) 
 LookUps::LookUps(Scheduler& scheduler, Reactor& reactor, const Clock& clock, Ask ask)
     : scheduler_{scheduler}, clock_{clock}, ask_{std::move(ask)}, ended_{std::make_shared<Ended>()} {
   ended_->wake.reset(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
-  if (!ended_->wake) fatal(ExitCode::internal_error, "the kernel gives no eventfd descriptor");
+  if (!ended_->wake) fatal(ExitCode::internal_error, "cannot create an eventfd; check the limit of open files (ulimit -n)");
   watch_.on_ready = [this] { collect(); };
-  if (!reactor.add(ended_->wake.get(), watch_)) fatal(ExitCode::internal_error, "epoll refuses the eventfd");
+  if (!reactor.add(ended_->wake.get(), watch_))
+    fatal(ExitCode::internal_error, "cannot add an eventfd to epoll; check fs.epoll.max_user_watches");
 }
 
 LookUps::~LookUps() {

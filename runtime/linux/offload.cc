@@ -11,9 +11,10 @@ namespace squall::runtime {
 Offload::Offload(Scheduler& scheduler, Reactor& reactor, std::size_t threads)
     : scheduler_{scheduler}, wake_{eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)}, thread_count_{threads} {
   SQUALL_ASSERT(threads > 0, "blocking calls need at least one thread");
-  if (!wake_) fatal(ExitCode::internal_error, "the kernel gives no eventfd descriptor");
+  if (!wake_) fatal(ExitCode::internal_error, "cannot create an eventfd; check the limit of open files (ulimit -n)");
   watch_.on_ready = [this] { collect(); };
-  if (!reactor.add(wake_.get(), watch_)) fatal(ExitCode::internal_error, "epoll refuses the eventfd");
+  if (!reactor.add(wake_.get(), watch_))
+    fatal(ExitCode::internal_error, "cannot add an eventfd to epoll; check fs.epoll.max_user_watches");
 }
 
 Offload::~Offload() {

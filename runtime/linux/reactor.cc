@@ -20,7 +20,7 @@ void tell(Scheduler& scheduler, Watch::Direction& direction) {
 
 Reactor::Reactor(Scheduler& scheduler, std::size_t events_per_poll)
     : scheduler_{scheduler}, epoll_{epoll_create1(EPOLL_CLOEXEC)}, events_(events_per_poll * sizeof(epoll_event)) {
-  if (!epoll_) fatal(ExitCode::internal_error, "the kernel gives no epoll descriptor");
+  if (!epoll_) fatal(ExitCode::internal_error, "cannot create an epoll descriptor; check the limit of open files (ulimit -n)");
 }
 
 Result<void> Reactor::add(int fd, Watch& watch) {

@@ -15,9 +15,10 @@ StopSignals::StopSignals(Reactor& reactor, std::function<void(int)> on_signal) :
   if (sigaction(SIGHUP, nullptr, &at_hangup) == 0 && at_hangup.sa_handler != SIG_IGN) sigaddset(&stops, SIGHUP);
   pthread_sigmask(SIG_BLOCK, &stops, &before_);
   fd_.reset(signalfd(-1, &stops, SFD_NONBLOCK | SFD_CLOEXEC));
-  if (!fd_) fatal(ExitCode::internal_error, "the kernel gives no signal descriptor");
+  if (!fd_) fatal(ExitCode::internal_error, "cannot create a signalfd; check the limit of open files (ulimit -n)");
   watch_.on_ready = [this] { take(); };
-  if (!reactor.add(fd_.get(), watch_)) fatal(ExitCode::internal_error, "epoll refuses the signal descriptor");
+  if (!reactor.add(fd_.get(), watch_))
+    fatal(ExitCode::internal_error, "cannot add a signalfd to epoll; check fs.epoll.max_user_watches");
 }
 
 StopSignals::~StopSignals() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }

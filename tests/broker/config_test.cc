@@ -43,7 +43,7 @@ TEST(Config, TheReferencePageIsThatOfTheTables) {
   std::ostringstream text;
   text << page.rdbuf();
   EXPECT_TRUE(text.str() == config_reference_page())
-      << "docs/reference/configuration.md: make it anew with squall-broker --print-config-reference";
+      << "docs/reference/configuration.md: regenerate it with squall-broker --print-config-reference";
 }
 
 TEST(Properties, FollowJavasRules) {
@@ -142,8 +142,8 @@ TEST(Config, ABadValueIsAnErrorWithFileLineKeyAndRemedy) {
 TEST(Config, BadListenersAreErrors) {
   EXPECT_THAT(error_of("listeners=localhost:9092"), HasSubstr("PLAINTEXT://host:port"));
   EXPECT_THAT(error_of("listeners=PLAINTEXT://:99999"), HasSubstr("no valid port"));
-  EXPECT_THAT(error_of("listeners=SSL://:9092"), HasSubstr("PLAINTEXT is what is served"));
-  EXPECT_THAT(error_of("listeners=CONTROLLER://:9092"), HasSubstr("no listener of the broker role"));
+  EXPECT_THAT(error_of("listeners=SSL://:9092"), HasSubstr("only PLAINTEXT (unencrypted) is available"));
+  EXPECT_THAT(error_of("listeners=CONTROLLER://:9092"), HasSubstr("has no broker listener"));
   EXPECT_THAT(error_of("advertised.listeners=FOO://h:1"), HasSubstr("not one of the listeners"));
   EXPECT_THAT(error_of("listeners=PLAINTEXT://:1,PLAINTEXT://:2"), HasSubstr("repeats"));
 }
@@ -209,17 +209,17 @@ TEST(EnsembleAddress, HasAChrootBehindTheLastServer) {
 }
 
 TEST(EnsembleAddress, AnEmptyOneIsRefused) {
-  EXPECT_THAT(error_of("zookeeper.connect=\n"), HasSubstr("zookeeper.connect: is empty; name the ensemble"));
+  EXPECT_THAT(error_of("zookeeper.connect=\n"), HasSubstr("zookeeper.connect: is empty; list the ZooKeeper servers"));
 }
 
 TEST(EnsembleAddress, AChrootThatIsNoPathIsRefused) {
   const std::string key = "zookeeper.connect";
   const std::pair<std::string_view, std::string_view> rows[] = {
-      {"a:2181/kafka/", "'/kafka/' is no path of a znode; write it as /kafka, or /kafka/a"},
-      {"a:2181//kafka", "is no path"},
-      {"a:2181/kafka/../other", "is no path"},
-      {"a:2181/kafka,b:2181/kafka", "'/kafka,b:2181/kafka': the path stands once, behind the last server"},
-      {"/kafka", "names no server"},
+      {"a:2181/kafka/", "invalid chroot path '/kafka/'; write it as /kafka or /kafka/a"},
+      {"a:2181//kafka", "invalid chroot path"},
+      {"a:2181/kafka/../other", "invalid chroot path"},
+      {"a:2181/kafka,b:2181/kafka", "'/kafka,b:2181/kafka': write the chroot path once, after the last server"},
+      {"/kafka", "is empty; list the servers"},
   };
   for (const auto& [value, expected] : rows) {
     EXPECT_THAT(error_of(fmt::format("{}={}\n", key, value)), AllOf(HasSubstr(key), HasSubstr(expected)));
@@ -231,43 +231,44 @@ TEST(NodeRoles, WhatCannotFormAClusterIsRefused) {
   const std::string broker = "process.roles=broker\n";
   const std::string controller = "process.roles=controller\nlisteners=CONTROLLER://:9093\n";
   const std::pair<std::string, std::string_view> rows[] = {
-      {"process.roles=", "process.roles: must name at least one of"},
-      {"process.roles=broker,zookeeper", "process.roles: must be words out of"},
-      {"process.roles=broker,broker", "process.roles: names a role twice"},
-      {broker, "process.roles: a node of only one role must know its quorum"},
-      {controller, "process.roles: a node of only one role must know its quorum"},
-      {both + "controller.quorum.voters=1@a:1\ncontroller.quorum.bootstrap.servers=a:1", "a quorum is static or not"},
-      {both + "controller.quorum.voters=1", "'1' is no voter; write each as id@host:port"},
-      {both + "controller.quorum.voters=a@b:1", "is no voter"},
-      {both + "controller.quorum.voters=-1@b:1", "is no voter"},
-      {both + "controller.quorum.voters=1@b", "is no voter"},
-      {both + "controller.quorum.voters=1@:9093", "is no voter"},
-      {both + "controller.quorum.voters=1@b:0", "is no voter"},
-      {both + "controller.quorum.voters=1@b:70000", "is no voter"},
-      {both + "controller.quorum.voters=1@::1:9093", "is no voter"},
-      {both + "controller.quorum.voters=1@a:1,1@b:1", "names voter 1 twice"},
+      {"process.roles=", "process.roles: must list at least one of"},
+      {"process.roles=broker,zookeeper", "process.roles: must list only values from"},
+      {"process.roles=broker,broker", "process.roles: lists a role twice"},
+      {broker, "process.roles: a node with a single role needs a quorum"},
+      {controller, "process.roles: a node with a single role needs a quorum"},
+      {both + "controller.quorum.voters=1@a:1\ncontroller.quorum.bootstrap.servers=a:1",
+       "cannot be combined with controller.quorum.voters"},
+      {both + "controller.quorum.voters=1", "invalid voter '1'; write each as id@host:port"},
+      {both + "controller.quorum.voters=a@b:1", "invalid voter"},
+      {both + "controller.quorum.voters=-1@b:1", "invalid voter"},
+      {both + "controller.quorum.voters=1@b", "invalid voter"},
+      {both + "controller.quorum.voters=1@:9093", "invalid voter"},
+      {both + "controller.quorum.voters=1@b:0", "invalid voter"},
+      {both + "controller.quorum.voters=1@b:70000", "invalid voter"},
+      {both + "controller.quorum.voters=1@::1:9093", "invalid voter"},
+      {both + "controller.quorum.voters=1@a:1,1@b:1", "lists voter 1 twice"},
       {both + "controller.quorum.voters=1@a:1,2@a:1", "voters 1 and 2 cannot both listen on a:1"},
       {both + "controller.quorum.voters=2@a:1,3@b:1", "the node id 1 must be included in the set of voters 2,3"},
-      {both + "controller.quorum.voters=1@a:1\ncontroller.quorum.auto.join.enable=true", "only a quorum that keeps its voters"},
+      {both + "controller.quorum.voters=1@a:1\ncontroller.quorum.auto.join.enable=true", "needs a dynamic quorum"},
       {broker + "controller.quorum.voters=1@a:1,2@b:1", "the node id 1 must not be included in the set of voters 1,2"},
-      {broker + "controller.quorum.bootstrap.servers=a", "'a' is no address; write each as host:port"},
-      {broker + "controller.quorum.bootstrap.servers=,", "names no server"},
+      {broker + "controller.quorum.bootstrap.servers=a", "invalid address 'a'; write each as host:port"},
+      {broker + "controller.quorum.bootstrap.servers=,", "is empty; list the servers"},
       {broker + both + "controller.quorum.bootstrap.servers=a:1", "must not contain a listener of controller.listener.names"},
-      {broker + "controller.listener.names=\ncontroller.quorum.bootstrap.servers=a:1", "controller.listener.names: names no"},
+      {broker + "controller.listener.names=\ncontroller.quorum.bootstrap.servers=a:1", "controller.listener.names: is empty"},
       {broker + "listener.security.protocol.map=PLAINTEXT:PLAINTEXT\ncontroller.quorum.bootstrap.servers=a:1",
        "controller.listener.names: 'CONTROLLER' has security protocol unknown"},
       {"process.roles=controller\ncontroller.quorum.voters=1@a:1", "listeners: must only contain listeners of controller"},
       {"process.roles=controller\n" + both + "controller.quorum.voters=1@a:1", "must only contain listeners of controller"},
       {"controller.quorum.voters=1@a:1,2@b:1", "'CONTROLLER' must appear in listeners"},
       {"controller.quorum.bootstrap.servers=a:1", "'CONTROLLER' must appear in listeners"},
-      {"inter.broker.listener.name=CONTROLLER\n" + both, "is a listener of the controller role"},
+      {"inter.broker.listener.name=CONTROLLER\n" + both, "is a controller listener"},
       {"inter.broker.listener.name=INTERNAL\n" + both,
        "'INTERNAL' must be a listener name defined in advertised.listeners; the "
        "valid options based on currently configured listeners are PLAINTEXT"},
-      {"advertised.listeners=PLAINTEXT://0.0.0.0:9092", "names no host that clients could connect to"},
-      {"advertised.listeners=PLAINTEXT://a:1,PLAINTEXT://b:1", "names 'PLAINTEXT' twice"},
+      {"advertised.listeners=PLAINTEXT://0.0.0.0:9092", "has no host that clients can connect to"},
+      {"advertised.listeners=PLAINTEXT://a:1,PLAINTEXT://b:1", "lists 'PLAINTEXT' twice"},
       {"replica.lag.time.max.ms=100", "replica.fetch.wait.max.ms: must be at most replica.lag.time.max.ms"},
-      {"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "ACLs are not served"},
+      {"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "ACLs are not supported"},
   };
   for (const auto& [text, error] : rows) EXPECT_THAT(error_of(text), HasSubstr(error)) << text;
 }

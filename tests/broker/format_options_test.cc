@@ -54,7 +54,7 @@ TEST(FirstVotersOfAQuorum, AreWhatTheOptionsSayByKafkasRules) {
       {"standalone", controller, FirstVoters::standalone, "1:AAAAAAAAAAAAAAAAAAAABw", ""},
       {"named", controller, FirstVoters::named, "1:AAAAAAAAQACAAAAAAAAAAQ,2:AAAAAAAAQACAAAAAAAAAAg", ""},
       {"to be added", controller, FirstVoters::none, "none", ""},
-      {"nothing said", controller, FirstVoters::unsaid, "", "say who votes first"},
+      {"nothing said", controller, FirstVoters::unsaid, "", "choose the initial voters"},
       {"static", with_static_voters(), FirstVoters::unsaid, "none", ""},
       {"static and standalone", with_static_voters(), FirstVoters::standalone, "", "the voters are static"},
       {"static and named", with_static_voters(), FirstVoters::named, "", "the voters are static"},
@@ -84,7 +84,7 @@ TEST(FirstVotersOfAQuorum, AreWrittenWithTheirDirectories) {
     const char* text;
     const char* refusal;
   };
-  const std::vector<Case> cases{{"", "names nobody"},
+  const std::vector<Case> cases{{"", "is empty"},
                                 {"1@c1:9093", "directoryId"},
                                 {"c1:9093:AAAAAAAAQACAAAAAAAAAAQ", "directoryId"},
                                 {"1@c1:9093:short", "directoryId"},
@@ -113,13 +113,13 @@ TEST(FirstFeatures, HaveTheLevelsThatAreAskedFor) {
       {"by level", {{"metadata.version", 20}}, std::nullopt, false, 20, ""},
       {"by release", {}, "4.0", false, 25, ""},
       {"by its step", {}, "3.7-IV2", false, 17, ""},
-      {"by both", {{"metadata.version", 20}}, "3.9", false, 0, "do not give it"},
-      {"no such release", {}, "2.8", false, 0, "no such release"},
-      {"part of a name", {}, "4", false, 0, "no such release"},
-      {"no such feature", {{"metadata.versoin", 1}}, std::nullopt, false, 0, "no such feature"},
+      {"by both", {{"metadata.version", 20}}, "3.9", false, 0, "do not also set it"},
+      {"no such release", {}, "2.8", false, 0, "unknown release"},
+      {"part of a name", {}, "4", false, 0, "unknown release"},
+      {"no such feature", {{"metadata.versoin", 1}}, std::nullopt, false, 0, "unknown feature"},
       {"no such level", {{"metadata.version", 31}}, std::nullopt, false, 0, "7 to 29"},
       {"dynamic", {{"kraft.version", 1}}, std::nullopt, true, 29, ""},
-      {"dynamic and static", {{"kraft.version", 0}}, std::nullopt, true, 0, "kept in the log"},
+      {"dynamic and static", {{"kraft.version", 0}}, std::nullopt, true, 0, "with dynamic voters"},
       {"static and dynamic", {{"kraft.version", 1}}, std::nullopt, false, 0, "static voters"},
   };
   for (const Case& one : cases) {

@@ -94,18 +94,18 @@ TEST_F(FormatTest, WhatCannotBeFormattedIsLeftAsItWas) {
   const FormatOptions again{.cluster_id = std::string{this_cluster}, .ignore_formatted = true};
   const Prepare nothing = [](runtime::World&) {};
   const std::vector<Row> rows{
-      {"an id that is none", nothing, {.cluster_id = "my cluster"}, ExitCode::bad_usage, "'my cluster' is no cluster id"},
-      {"no id", nothing, {}, ExitCode::bad_usage, "'' is no cluster id"},
+      {"an id that is none", nothing, {.cluster_id = "my cluster"}, ExitCode::bad_usage, "invalid cluster id 'my cluster'"},
+      {"no id", nothing, {}, ExitCode::bad_usage, "invalid cluster id ''"},
       {"formatted", properties("/b", this_cluster, 1), plain, ExitCode::bad_usage,
-       "/b/meta.properties: formatted already; pass --"},
+       "/b/meta.properties: already formatted; pass --"},
       {"another cluster", properties("/b", other_cluster, 1), again, ExitCode::bad_usage,
-       "/b/meta.properties: is of node 1 of cluster AAAAAAAAAAAAAAAAAAAAfA"},
+       "/b/meta.properties: belongs to node 1 of cluster AAAAAAAAAAAAAAAAAAAAfA"},
       {"another node", properties("/b", this_cluster, 2), again, ExitCode::bad_usage,
-       "/b/meta.properties: is of node 2 of cluster"},
+       "/b/meta.properties: belongs to node 2 of cluster"},
       {"logs that are nobody's", [](runtime::World& world) { create_dirs(world, "/b/orders-0"); }, again, ExitCode::bad_usage,
-       "/b: holds logs, but no meta.properties"},
+       "/b: contains logs but no meta.properties"},
       {"metadata that is nobody's", [](runtime::World& world) { create_dirs(world, "/b/__cluster_metadata-0"); }, again,
-       ExitCode::bad_usage, "/b: holds logs, but no meta.properties"},
+       ExitCode::bad_usage, "/b: contains logs but no meta.properties"},
       {"properties that make no sense", [](runtime::World& world) { put(world, "/b/meta.properties", "version=9\n"); }, again,
        ExitCode::corrupt_metadata, "/b/meta.properties: "},
   };

@@ -115,7 +115,7 @@ class BrokenFiles(BrokerTest):
     def test_garbage_is_shown_without_what_a_terminal_would_obey(self):
         broker = self.filled(clean=True)
         (broker.log_dir / "meta.properties").write_bytes(b"\x1b[31m\x07 garbage")
-        self.assert_refuses(broker, CORRUPT_METADATA, "\\x1b[31m\\x07 garbage", "restore it from a copy")
+        self.assert_refuses(broker, CORRUPT_METADATA, "\\x1b[31m\\x07 garbage", "restore it from a backup")
         self.assertNotIn("\x1b", broker.output())
 
     def test_damaged_metadata_is_told_as_what_it_is(self):
@@ -128,8 +128,8 @@ class BrokenFiles(BrokerTest):
         def cut(data):
             del data[len(data) // 2:]
 
-        cases = [(flip, ["the batch at offset", "the CRC does not match"]), (break_chain, ["the metadata log is damaged at offset 0", "broken-chain"]),
-                 (cut, ["the metadata log is damaged at offset"])]
+        cases = [(flip, ["the batch at offset", "the CRC does not match"]), (break_chain, ["the metadata log is corrupt at offset 0", "broken-chain"]),
+                 (cut, ["the metadata log is corrupt at offset"])]
         broker = self.filled(clean=True)
         segment = sorted((broker.log_dir / "__cluster_metadata-0").glob("*.log"))[-1]
         (broker.log_dir / ".kafka_cleanshutdown").unlink()

@@ -185,7 +185,7 @@ class BadNodes(unittest.TestCase):
         other = self.stranger(9, cluster_id=random_id())
         other.start()
         self.assertEqual(other.wait(30), NOT_ADMITTED, other.output()[-2000:])
-        self.assertRegex(other.output(), r"squall-broker: a majority of the voters belongs to another cluster")
+        self.assertRegex(other.output(), r"squall-broker: a majority of the voters belongs to a different cluster")
         self.cluster.wait_whole()
         self.assertNotIn(9, self.cluster.metadata().brokers)
 
@@ -195,7 +195,7 @@ class BadNodes(unittest.TestCase):
             properties.write_text(properties.read_text().replace(self.cluster.cluster_id, random_id()))
             node.start()
             self.assertEqual(node.wait(30), NOT_ADMITTED, node.output()[-2000:])
-            self.assertRegex(node.output(), r"squall-broker: a majority of the voters belongs to another cluster")
+            self.assertRegex(node.output(), r"squall-broker: a majority of the voters belongs to a different cluster")
 
     def test_voters_that_do_not_agree_who_votes_do_not_go_on_together(self):
         directory = pathlib.Path(tempfile.mkdtemp(dir=self.directory))
@@ -211,7 +211,7 @@ class BadNodes(unittest.TestCase):
             node.start()
         for node in others:
             self.assertEqual(node.wait(30), NOT_ADMITTED, node.output()[-2000:])
-            self.assertRegex(node.output(), rf"squall-broker: the leader of epoch \d+ was elected among the voters {alone.id}, but")
+            self.assertRegex(node.output(), rf"squall-broker: the leader of epoch \d+ was elected by the voters {alone.id}, but")
 
     def test_a_broker_without_a_quorum_says_so_and_stops_when_it_is_told_to(self):
         port = free_ports(1)[0]
@@ -273,7 +273,7 @@ class Format(unittest.TestCase):
         self.assertEqual(self.node.format(None, "--ignore-formatted").returncode, 0)
         other = self.node.format(random_id(), "--ignore-formatted")
         self.assertEqual(other.returncode, BAD_USAGE)
-        self.assertIn(f"is of node 1 of cluster {self.cluster.cluster_id}", other.stderr)
+        self.assertIn(f"belongs to node 1 of cluster {self.cluster.cluster_id}", other.stderr)
 
     def test_a_bad_cluster_id_is_refused(self):
         bad = self.node.format("not an id")

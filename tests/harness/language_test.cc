@@ -115,7 +115,7 @@ TEST(Language, SinglePricesOfTheHardwareMayBeSet) {
   EXPECT_EQ(parse(print_scenario(*scenario))->cluster.costs, scenario->cluster.costs);
 
   EXPECT_THAT(error_of(with("[cluster]\ncosts.requst = \"7us\"\n")), HasSubstr("did you mean \"request\"?"));
-  EXPECT_THAT(error_of(with("[cluster]\ncosts.request = \"uniform(1us, 2us)\"\n")), HasSubstr("must be one time"));
+  EXPECT_THAT(error_of(with("[cluster]\ncosts.request = \"uniform(1us, 2us)\"\n")), HasSubstr("must be a fixed time"));
 }
 
 TEST(Language, DigestChangesWithTheText) {
@@ -139,8 +139,8 @@ TEST(Language, AnErrorSaysWhereAndWhatWouldBeRight) {
 TEST(Language, AWorkloadWhoseOwnKeyIsMisspeltIsToldWhichOneIsMeant) {
   EXPECT_EQ(error_of(with("[[workload]]\nrate = \"5/s\"\nprodce = \"orders\"\n")),
             "x.toml:8:1: workload[2].prodce: no such key; did you mean \"produce\"?");
-  EXPECT_THAT(error_of(with("[[workload]]\nrate = \"5/s\"\n")), HasSubstr("says not what it does"));
-  EXPECT_EQ(error_of(with("[[workload]]\nconsume = \"\"\n")), "x.toml:7:11: workload[2].consume: names nothing");
+  EXPECT_THAT(error_of(with("[[workload]]\nrate = \"5/s\"\n")), HasSubstr("needs one of produce"));
+  EXPECT_EQ(error_of(with("[[workload]]\nconsume = \"\"\n")), "x.toml:7:11: workload[2].consume: must not be empty");
 }
 
 TEST(Language, ABoundLacksItsUnitWhetherItIsATextOrANumber) {
@@ -151,14 +151,14 @@ TEST(Language, ABoundLacksItsUnitWhetherItIsATextOrANumber) {
 
 TEST(Language, RefusesWhatIsNoToml) {
   EXPECT_THAT(error_of("title = \n"), StartsWith("x.toml:1:"));
-  EXPECT_THAT(error_of("title = \"t\n"), HasSubstr("does the text end with a quote?"));
+  EXPECT_THAT(error_of("title = \"t\n"), HasSubstr("is the closing quote missing?"));
   EXPECT_THAT(error_of(with("[fault]\nat = \"1s\"\npause = {}\n[fault]\nat = \"2s\"\npause = {}\n")),
-              AllOf(StartsWith("x.toml:9:"), HasSubstr("write each one as a table of its own: [[fault]]")));
+              AllOf(StartsWith("x.toml:9:"), HasSubstr("write each one as its own table: [[fault]]")));
 }
 
 TEST(Language, RefusesBoundsThatTheCutOfACoreWouldMiss) {
   EXPECT_THAT(error_of(with("[expect]\nunavailable_max = \"< 2s\"\n[run]\ncore = \"10%\"\n")),
-              HasSubstr("run.core: cuts a server off"));
+              HasSubstr("run.core: isolates a server"));
 }
 
 TEST(Language, RefusesClustersThatCannotBe) {
@@ -173,13 +173,13 @@ TEST(Language, RefusesClustersThatCannotBe) {
       {"brokers = 3\ncombined = true\n", "cluster.combined: needs `controllers`"},
       {"brokers = 3\ncontrollers = 5\ncombined = true\n", "x.toml:8:15: cluster.controllers: must be at most 3"},
       {"brokers = 3\ncontrollers = 3\nracks = 4\n", "cluster.racks: must be at most 3"},
-      {"config = { \"node.id\" = 7 }\n", "x.toml:7:24: cluster.config.node.id: is set for each node"},
+      {"config = { \"node.id\" = 7 }\n", "x.toml:7:24: cluster.config.node.id: is set by the simulator for each node"},
       {"broker_config = { \"process.roles\" = \"broker\" }\n", "cluster.broker_config.process.roles: is set"},
       {"controller_config = { \"controller.quorum.voters\" = \"1@a:1\" }\n", "controller.quorum.voters: is set"},
       {"config = { \"log.dirs\" = \"/tmp\" }\n", "cluster.config.log.dirs: is set"},
       {"config = { listeners = \"PLAINTEXT://:9092\" }\n", "cluster.config.listeners: is set"},
       {"brokers = \"uniform(1, 3)\"\n", "cluster.brokers: needs `controllers`"},
-      {"controllers = \"choice(0, 3)\"\n", "cluster.controllers: must draw from 1 to 9"},
+      {"controllers = \"choice(0, 3)\"\n", "cluster.controllers: must sample values from 1 to 9"},
       {"brokers = \"choice(3, 5)\"\ncontrollers = \"choice(3, 5)\"\ncombined = true\n",
        "cluster.controllers: must be at most 3"},
       {"combined = 1\n", "cluster.combined"},
@@ -206,17 +206,17 @@ stay = "exponential(20s)"
 
 TEST(Language, TellsWhatIsWrongWithAGroup) {
   const std::vector<std::pair<std::string, std::string>> rows{
-      {"work = \"5ms\"\n", "workload[2].work: is for members of a group"},
-      {"group = \"\"\n", "workload[2].group: names nothing"},
-      {"group = \"g\"\nrewind = 0.5\n", "workload[2].rewind: is for consumers without a group"},
+      {"work = \"5ms\"\n", "workload[2].work: needs a consumer group"},
+      {"group = \"\"\n", "workload[2].group: must not be empty"},
+      {"group = \"g\"\nrewind = 0.5\n", "workload[2].rewind: applies only to consumers without a group"},
       {"group = \"g\"\nprotocol = \"coperative\"\n", "did you mean \"cooperative\"?"},
       {"group = \"g\"\nprotocol = \"cooperative\"\nassignor = \"range\"\n", "is always cooperative-sticky"},
       {"group = \"g\"\n[[workload]]\nconsume = \"orders\"\nname = \"w\"\ngroup = \"g\"\nprotocol = \"cooperative\"\n",
-       "must all be eager, or all cooperative"},
+       "mixes the eager and cooperative protocols"},
       {"group = \"g\"\nprotocol = \"choice(eager, cooperative)\"\n[[workload]]\nconsume = \"orders\"\nname = \"w\"\ngroup = "
        "\"g\"\n"
        "protocol = \"choice(eager, cooperative)\"\n",
-       "must all be eager, or all cooperative"},
+       "mixes the eager and cooperative protocols"},
       {"group = \"g\"\nprotocol = \"consumer\"\nassignor = \"sticky\"\n", "\"sticky\" is not valid"},
       {"group = \"g\"\nprotocol = \"consumer\"\nsession_timeout = \"9s\"\n", "group.consumer.session.timeout.ms"},
   };
@@ -319,15 +319,15 @@ TEST(Language, ChangesVotersOnlyWhereTheLogKeepsThem) {
 }
 
 TEST(Language, RefusesFaultsThatNeverFireOrDoNothing) {
-  EXPECT_THAT(error_of(with("[[fault]]\npause = { for = \"1s\" }\n")), HasSubstr("never fires"));
-  EXPECT_THAT(error_of(with("[[fault]]\nat = \"1s\"\n")), HasSubstr("does nothing"));
+  EXPECT_THAT(error_of(with("[[fault]]\npause = { for = \"1s\" }\n")), HasSubstr("has no trigger"));
+  EXPECT_THAT(error_of(with("[[fault]]\nat = \"1s\"\n")), HasSubstr("has no action"));
   EXPECT_THAT(error_of(with("[[fault]]\nat = \"1s\"\npause = {}\ncrash = {}\n")), HasSubstr("does \"pause\" already"));
   EXPECT_THAT(error_of(with("[[fault]]\nat = \"1s\"\nafter = \"x\"\npause = {}\n")), HasSubstr("more than one of"));
   EXPECT_THAT(error_of(with("[[fault]]\nname = \"a\"\nafter = \"a\"\npause = {}\n")),
-              HasSubstr("fault \"a\".after: never fires: it waits for itself"));
+              HasSubstr("fault \"a\".after: never fires, because its `after` chain leads back to itself"));
   EXPECT_THAT(error_of(with("[[fault]]\nname = \"a\"\nafter = \"b\"\npause = {}\n"
                             "[[fault]]\nname = \"b\"\nafter = \"a\"\npause = {}\n")),
-              HasSubstr("it waits for itself"));
+              HasSubstr("leads back to itself"));
   EXPECT_EQ(error_of(with("[[fault]]\nname = \"a\"\nat = \"1s\"\npause = {}\n"
                           "[[fault]]\nname = \"b\"\nafter = \"a\"\npause = {}\n")),
             "no error");
@@ -339,7 +339,7 @@ TEST(Language, RefusesNamesOfNothing) {
   EXPECT_THAT(error_of(with("[[fault]]\nat = \"1s\"\npause = { node = \"broker.4\" }\n")), HasSubstr("there is no broker.4"));
   EXPECT_THAT(error_of(with("[[fault]]\non = { event = \"segment-roled\" }\npause = {}\n")),
               HasSubstr("did you mean \"segment-rolled\"?"));
-  EXPECT_THAT(error_of(with("[[fault]]\nat = \"1s\"\ncrash = { node = \"any.client\" }\n")), HasSubstr("strikes brokers"));
+  EXPECT_THAT(error_of(with("[[fault]]\nat = \"1s\"\ncrash = { node = \"any.client\" }\n")), HasSubstr("targets servers"));
 }
 
 TEST(Language, WhatWouldSilentlyDoNothingIsALocatedError) {
@@ -351,9 +351,9 @@ TEST(Language, WhatWouldSilentlyDoNothingIsALocatedError) {
        "x.toml:7:55: fault[1].on.where.partiton: the event segment-rolled has no such field; did you mean \"partition\"?"},
       {on + "partition = \"orders-0\", node = \"broker-1\" } }\npause = {}\n", "no error"},
       {"name = \"w\"\n[[workload]]\nconsume = \"orders\"\nname = \"w\"\n",
-       "x.toml:9:8: workload[2].name: there are two workloads of the name \"w\""},
+       "x.toml:9:8: workload[2].name: two workloads are named \"w\"; give each a different `name`"},
       {"[[workload]]\nconsume = \"orders\"\nname = \"produce orders\"\n",
-       "x.toml:8:8: workload[2].name: there are two workloads of the name \"produce orders\""},
+       "x.toml:8:8: workload[2].name: two workloads are named \"produce orders\"; give each a different `name`"},
       {"[[workload]]\nproduce = \"orders\"\n", "no error"},
       {"[[fault]]\nat = \"8s\"\npause = {}\n[run]\nduration = \"8s\"\n",
        "x.toml:7:6: fault \"pause#1\".at: 8s is never reached: the run lasts 8s"},
@@ -362,11 +362,11 @@ TEST(Language, WhatWouldSilentlyDoNothingIsALocatedError) {
       {"[[fault]]\nat = \"uniform(7s, 9s)\"\npause = {}\n[run]\nduration = \"8s\"\n", "no error"},
       {"start = \"90s\"\n", "x.toml:6:9: workload[1].start: 90s is never reached: the run lasts 60s"},
       {"start = \"uniform(50s, 90s)\"\n", "no error"},
-      {"start = \"5s\"\nstop = \"3s\"\n", "x.toml:7:8: workload[1].stop: 3s is not after its start, 5s"},
-      {"stop = \"0s\"\n", "x.toml:6:8: workload[1].stop: 0s is not after its start, 0s"},
+      {"start = \"5s\"\nstop = \"3s\"\n", "x.toml:7:8: workload[1].stop: 3s must be after `start`, 5s"},
+      {"stop = \"0s\"\n", "x.toml:6:8: workload[1].stop: 0s must be after `start`, 0s"},
       {"start = \"5s\"\nstop = \"uniform(3s, 6s)\"\n", "no error"},
       {"[[fault]]\nat = \"1s\"\npause = { node = \"brokr.1\" }\n",
-       "x.toml:8:18: fault[1].pause.node: \"brokr.1\" names no node; did you mean \"broker.1\"?"},
+       "x.toml:8:18: fault[1].pause.node: unknown selector \"brokr.1\"; did you mean \"broker.1\"?"},
       {"[[fault]]\nat = \"1s\"\npause = { node = \"client.9\" }\n",
        "x.toml:8:18: fault \"pause#1\".node: there is no client.9: the workloads have 1 clients"},
       {"[[fault]]\nat = \"1s\"\nreset = { from = \"client(nobody)\", to = \"leader(ordrs/0)\" }\n",

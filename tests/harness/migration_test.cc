@@ -26,15 +26,14 @@ TEST(MigrationLanguage, WhatItLacksIsToldWithItsPlaceAndRemedy) {
   const std::tuple<std::string, std::string, std::string> rows[] = {
       {"brokers = 3\ncontrollers = 3", "", "x.toml:5:1: migration: needs `ensemble` and `brokers` in [cluster]"},
       {"ensemble = 3", "", "x.toml:4:1: migration: needs `ensemble` and `brokers`"},
-      {"ensemble = 3\nbrokers = 3", "", "x.toml:5:1: migration: needs `controllers`"},
+      {"ensemble = 3\nbrokers = 3", "", "x.toml:5:1: migration: needs dedicated `controllers`"},
       {"ensemble = 3\nbrokers = 3\ncontrollers = 3\ncombined = true", "", "such as controllers = 3 without `combined`"},
-      {"ensemble = 3\nbrokers = 3\ncontrollers = 3\nvoters = \"dynamic\"", "", "take `voters` out of [cluster]"},
+      {"ensemble = 3\nbrokers = 3\ncontrollers = 3\nvoters = \"dynamic\"", "", "remove `voters` from [cluster]"},
       {whole_cluster, "at = \"2m\"", "x.toml:7:6: migration.at: "},
       {whole_cluster, "back_at = \"uniform(60s, 70s)\"", "is never reached"},
-      {whole_cluster, "at = \"9s\"\nback_at = \"8s\"", "migration.back_at: 8s is not after `at`, 9s"},
+      {whole_cluster, "at = \"9s\"\nback_at = \"8s\"", "migration.back_at: 8s must be after `at`, 9s"},
       {whole_cluster, "bak_at = \"8s\"", "did you mean \"back_at\"?"},
-      {whole_cluster + "\nconfig = { \"zookeeper.connect\" = \"a:1\" }", "",
-       "is set for each node by what else [cluster] says"},
+      {whole_cluster + "\nconfig = { \"zookeeper.connect\" = \"a:1\" }", "", "is set by the simulator for each node"},
   };
   for (const auto& [cluster, migration, message] : rows) {
     const auto scenario = parsed(cluster, migration);

@@ -175,7 +175,7 @@ TEST(Selector, WritesItselfAsItWasRead) {
 TEST(Selector, NamesTheNearestForm) {
   EXPECT_THAT(Selector::parse("brokr.1").error(), HasSubstr("did you mean \"broker.1\"?"));
   EXPECT_THAT(Selector::parse("leader(orders)").error(), HasSubstr("must name a partition"));
-  EXPECT_THAT(Selector::parse("follower(orders)").error(), HasSubstr("as follower(orders/0) does"));
+  EXPECT_THAT(Selector::parse("follower(orders)").error(), HasSubstr("such as follower(orders/0)"));
   EXPECT_THAT(Selector::parse("controller.actve").error(), HasSubstr("did you mean \"controller.active\"?"));
   EXPECT_THAT(Selector::parse("brokers.2").error(), HasSubstr("did you mean \"broker.2\"?"));
   EXPECT_EQ(Selector::parse("controller-12").value().to_string(), "controller.12");

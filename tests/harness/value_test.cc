@@ -125,7 +125,7 @@ TEST(Value, ChoiceDrawsWordsOfItsListOnly) {
 
 TEST(Value, NamesTheNearestDistribution) {
   EXPECT_THAT(error_of("unifrom(1s, 2s)", Unit::duration), HasSubstr("did you mean \"uniform\"?"));
-  EXPECT_THAT(error_of("uniform(2s, 1s)", Unit::duration), HasSubstr("wrong way round"));
+  EXPECT_THAT(error_of("uniform(2s, 1s)", Unit::duration), HasSubstr("bounds reversed"));
   EXPECT_THAT(error_of("uniform(2s)", Unit::duration), HasSubstr("takes 2 arguments, not 1"));
 }
 

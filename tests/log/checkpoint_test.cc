@@ -50,14 +50,14 @@ TEST(MetaProperties, ReadsWhatJavaWrites) {
 }
 
 TEST(MetaProperties, SaysWhatIsWrong) {
-  EXPECT_EQ(parse_meta_properties("").error(), "no version");
-  EXPECT_EQ(parse_meta_properties("version=1\nnode.id=1\n").error(), "no cluster.id");
-  EXPECT_EQ(parse_meta_properties("version=1\ncluster.id=x\n").error(), "no node.id");
+  EXPECT_EQ(parse_meta_properties("").error(), "version is missing");
+  EXPECT_EQ(parse_meta_properties("version=1\nnode.id=1\n").error(), "cluster.id is missing");
+  EXPECT_EQ(parse_meta_properties("version=1\ncluster.id=x\n").error(), "node.id is missing");
   EXPECT_EQ(parse_meta_properties("version=9\n").error(), "version '9' is neither 0 nor 1");
   EXPECT_EQ(parse_meta_properties("version=1\nnode.id=-4\n").error(), "node.id '-4' is not a node id");
   EXPECT_EQ(parse_meta_properties("garbage\n").error(), "'garbage' is not key=value");
   EXPECT_EQ(parse_meta_properties("\x1b[31mred\x7f\n").error(), "'\\x1b[31mred\\x7f' is not key=value");
-  EXPECT_EQ(parse_meta_properties("cluster.id=\x1b[2J\n").error(), "cluster.id '\\x1b[2J' is not an id");
+  EXPECT_EQ(parse_meta_properties("cluster.id=\x1b[2J\n").error(), "cluster.id '\\x1b[2J' is not a valid id");
   EXPECT_EQ(parse_meta_properties(std::string(1000, 'x')).error(), "'" + std::string(80, 'x') + "...' is not key=value");
 }
 

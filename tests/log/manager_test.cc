@@ -56,7 +56,7 @@ TEST_F(ManagerTest, ADirectoryWithLogsAndNoIdentityIsNotGivenANewOne) {
   boot([&](LogManager& manager) { ASSERT_TRUE(manager.create_log(orders, orders_id).has_value()); });
   disk_.erase("/d1/meta.properties");
   boot([&](LogManager&) { FAIL(); });
-  EXPECT_TRUE(open_error_->reason.starts_with("meta.properties is gone, but there are logs")) << open_error_->reason;
+  EXPECT_TRUE(open_error_->reason.starts_with("contains logs but no meta.properties")) << open_error_->reason;
   EXPECT_EQ(disk_.file("/d1/meta.properties"), nullptr);
 }
 
@@ -88,7 +88,7 @@ TEST_F(ManagerTest, ADirectoryIsLocked) {
     LogManager second{*world_, options()};
     const auto opened = second.open();
     ASSERT_FALSE(opened.has_value());
-    EXPECT_TRUE(opened.error().reason.starts_with("another process uses this log directory")) << opened.error().reason;
+    EXPECT_TRUE(opened.error().reason.starts_with("another process is using this log directory")) << opened.error().reason;
   });
 }
 
@@ -200,7 +200,7 @@ TEST_F(ManagerTest, ALogInTwoDirectoriesIsRefused) {
   second->directories["orders-0"] = second->durable_directories["orders-0"] = std::make_shared<tests::MemoryDirectory>();
   disk_.put("/d2/orders-0/00000000000000000000.log", {});
   boot([&](LogManager&) { FAIL(); });
-  EXPECT_EQ(open_error_->reason, "orders-0 is in another log directory, too");
+  EXPECT_EQ(open_error_->reason, "orders-0 also exists in another log directory; move one of the copies away");
 }
 
 TEST_F(ManagerTest, AHalfMadeLogGivesWayToTheOneInAnotherDirectory) {
@@ -442,7 +442,7 @@ TEST_F(ManagerTest, WithoutAnyDirectoryItDoesNotOpen) {
          world.fault = [](std::string_view, const std::string&) { return std::optional{runtime::IoError::read_only}; };
        });
   EXPECT_TRUE(open_error_->reason.starts_with("no log directory is usable (/d1: ")) << open_error_->reason;
-  EXPECT_TRUE(open_error_->reason.contains("see to the disk")) << open_error_->reason;
+  EXPECT_TRUE(open_error_->reason.contains("check the disk")) << open_error_->reason;
 }
 
 TEST_F(ManagerTest, ARemovedLogIsGoneAtOnceAndItsFilesLater) {

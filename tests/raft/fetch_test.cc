@@ -73,10 +73,10 @@ TEST(Kip595Fetch, ACutBelowTheHighWatermarkEndsTheNode) {
   node.answered(2, records(node, {batch(1, 4, 3)}, 4));
   node.flushed();
   ASSERT_EQ(node.high_watermark(), 4);
-  EXPECT_EQ(
-      node.answered(2, FetchResponse{.current = node.led_by(2, 3), .diverging = at(1, 1)}),
-      "fatal: the leader of epoch 3 asks to cut the log at 1, below the high watermark 4: a majority of the voters has lost "
-      "what was committed; stop them, and restore their directories from copies\n");
+  EXPECT_EQ(node.answered(2, FetchResponse{.current = node.led_by(2, 3), .diverging = at(1, 1)}),
+            "fatal: the leader of epoch 3 requests truncation to offset 1, below the high watermark 4: a majority of the "
+            "voters has lost "
+            "committed records; stop them and restore their directories from backups\n");
   EXPECT_EQ(node.pass(std::chrono::hours{1}), "") << "nothing more is done";
 }
 
@@ -96,8 +96,7 @@ TEST(StaticVoters, ALeaderThatOthersElectedIsNotFollowed) {
     Script node = follower({.kraft_version = one.version});
     FetchResponse response = records(node, {batch(1, 2, 3)}, 1);
     response.elected_by = {LeaderEpoch{one.epoch}, one.electorate};
-    EXPECT_EQ(node.answered(2, response).find("fatal: the leader of epoch 3 was elected among") != std::string::npos,
-              one.fatal);
+    EXPECT_EQ(node.answered(2, response).find("fatal: the leader of epoch 3 was elected by") != std::string::npos, one.fatal);
   }
 }
 

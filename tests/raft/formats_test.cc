@@ -83,7 +83,7 @@ TEST(QuorumState, ABrokenFileIsToldInWords) {
     const char* text;
     const char* error;
   };
-  const char* shape = "not a JSON object of the kind that quorum-state is";
+  const char* shape = "not a valid quorum-state JSON object";
   const Case cases[] = {
       {"", shape},
       {"{", shape},
@@ -95,15 +95,15 @@ TEST(QuorumState, ABrokenFileIsToldInWords) {
       {"{\"a\":[[1]]}", shape},
       {"{\"a\":[{\"b\":[{\"c\":1}]}]}", shape},
       {"{\"leaderId", shape},
-      {"{\"leaderId\":1,\"leaderId\":2}", "'leaderId' is there twice"},
+      {"{\"leaderId\":1,\"leaderId\":2}", "duplicate key 'leaderId'"},
       {"{}", "'data_version' is missing"},
-      {"{\"data_version\":2}", "data_version 2 is not known; 0 and 1 are"},
-      {"{\"data_version\":-1}", "'data_version' is -1, which cannot be"},
+      {"{\"data_version\":2}", "data_version 2 is not supported; expected 0 or 1"},
+      {"{\"data_version\":-1}", "'data_version' is -1, which is out of range"},
       {"{\"data_version\":\"0\"}", "'data_version' is not a whole number"},
       {"{\"data_version\":0,\"leaderEpoch\":1,\"votedId\":1}", "'leaderId' is missing"},
-      {"{\"data_version\":0,\"leaderId\":1,\"leaderEpoch\":-1,\"votedId\":1}", "'leaderEpoch' is -1, which cannot be"},
+      {"{\"data_version\":0,\"leaderId\":1,\"leaderEpoch\":-1,\"votedId\":1}", "'leaderEpoch' is -1, which is out of range"},
       {"{\"data_version\":0,\"leaderId\":1,\"leaderEpoch\":2147483648,\"votedId\":1}",
-       "'leaderEpoch' is 2147483648, which cannot be"},
+       "'leaderEpoch' is 2147483648, which is out of range"},
       {"{\"data_version\":0,\"leaderId\":1,\"leaderEpoch\":1}", "'votedId' is missing"},
       {"{\"data_version\":0,\"leaderId\":1,\"leaderEpoch\":1,\"votedId\":1,\"currentVoters\":7}",
        "'currentVoters' is not an array"},

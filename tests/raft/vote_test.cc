@@ -313,7 +313,7 @@ TEST(Clusters, ANodeWhoseVotersAreOfAnotherClusterEnds) {
   Script node{{.election = election(3, -1, -1)}};
   node.until_prospective();
   EXPECT_EQ(node.answered(2, stranger).find("fatal"), std::string::npos) << "it may be the stranger itself";
-  EXPECT_TRUE(node.answered(3, stranger).starts_with("fatal: a majority of the voters belongs to another cluster"));
+  EXPECT_TRUE(node.answered(3, stranger).starts_with("fatal: a majority of the voters belongs to a different cluster"));
 }
 
 TEST(Clusters, ALeaderKnownFromBeforeTheStartDoesNotHideThat) {

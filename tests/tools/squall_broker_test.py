@@ -57,7 +57,7 @@ class SquallBrokerTest(unittest.TestCase):
         before = self.properties("one")
         again = self.format()
         self.assertEqual(again.returncode, BAD_USAGE)
-        self.assertRegex(again.stderr, r"^squall-broker: .*one/meta.properties: formatted already; pass --ignore-formatted")
+        self.assertRegex(again.stderr, r"^squall-broker: .*one/meta.properties: already formatted; pass --ignore-formatted")
         left = self.format("--ignore-formatted")
         self.assertEqual((left.returncode, left.stdout), (0, "everything is formatted already\n"))
         self.assertEqual(self.properties("one"), before)
@@ -66,9 +66,9 @@ class SquallBrokerTest(unittest.TestCase):
         self.assertEqual(self.format().returncode, 0)
         for arguments, error in (
             (("format", "--config", "server.properties"), "--cluster-id is required"),
-            (("format", "--config", "server.properties", "--cluster-id", "mine"), "'mine' is no cluster id"),
+            (("format", "--config", "server.properties", "--cluster-id", "mine"), "invalid cluster id 'mine'"),
             (("format", "--config", "nope", "--cluster-id", CLUSTER), "cannot read nope"),
-            (("format", "--config", "server.properties", "--cluster-id", "AAAAAAAAAAAAAAAAAAAAew"), "is of node 3 of cluster"),
+            (("format", "--config", "server.properties", "--cluster-id", "AAAAAAAAAAAAAAAAAAAAew"), "belongs to node 3 of cluster"),
             (("nonsense",), "nonsense"),
         ):
             with self.subTest(arguments=arguments):

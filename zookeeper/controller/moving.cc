@@ -59,11 +59,11 @@ std::expected<Nodes, MoveRefusal> judge_move(const Cluster& cluster, const Assig
   Nodes target;
   for (const std::int32_t id : *asked.replicas) {
     const NodeId node{id};
-    if (has(target, node)) return refused(invalid_replica_assignment, "A replica is named twice.");
+    if (has(target, node)) return refused(invalid_replica_assignment, "Duplicate replica in the assignment.");
     if (!has(origin, node) && !cluster.is_live(node)) return refused(invalid_replica_assignment, "A new replica is not alive.");
     target.push_back(node);
   }
-  if (target.empty()) return refused(invalid_replica_assignment, "No replica is named.");
+  if (target.empty()) return refused(invalid_replica_assignment, "The replica list is empty.");
   if (!factor_may_change && target.size() != origin.size()) {
     return refused(invalid_replication_factor, "The replication factor would change.");
   }
@@ -91,7 +91,7 @@ Wishes sort_out_moves(const Cluster& cluster, const AlterPartitionReassignmentsR
       if (known == nullptr || known->deletion || cluster.find(ref) == nullptr) {
         note_refusal(result, {protocol::ErrorCode::unknown_topic_or_partition, "The partition does not exist."});
       } else if (wishes.contains(ref)) {
-        note_refusal(result, {protocol::ErrorCode::invalid_request, "The partition stands in the request twice."});
+        note_refusal(result, {protocol::ErrorCode::invalid_request, "Duplicate partition in the request."});
       } else if (auto target =
                      judge_move(cluster, cluster.find(ref)->assignment, asked, request.allow_replication_factor_change)) {
         wishes.emplace(ref, Wish{std::move(*target), &result});

@@ -20,7 +20,7 @@ struct Tagged {
   void read(JuteReader& reader) {
     std::int32_t tag = 0;
     reader.value(tag);
-    if (!read_if(reader, tag, std::index_sequence_for<Records...>{})) reader.fail("a record of no known kind");
+    if (!read_if(reader, tag, std::index_sequence_for<Records...>{})) reader.fail("unknown record type");
   }
 
  private:

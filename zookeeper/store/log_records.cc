@@ -74,7 +74,7 @@ std::expected<LogScan, std::string> scan_log(ByteView bytes) {
   if (bytes.size() <= log_head_bytes && !as_text(bytes).starts_with(magic)) return scan;
   if (bytes.size() < log_head_bytes || !as_text(bytes).starts_with(magic) ||
       load_be<std::uint32_t>(bytes.data() + magic.size()) != format_version) {
-    return std::unexpected("it does not begin as a log of this version does");
+    return std::unexpected("it does not start with a supported log header");
   }
   scan.salt = load_be<std::uint32_t>(bytes.data() + magic.size() + sizeof format_version);
   scan.end = log_head_bytes;
@@ -91,7 +91,7 @@ std::expected<LogScan, std::string> scan_log(ByteView bytes) {
   for (std::uint64_t at = scan.end + log_alignment; at < bytes.size(); at += log_alignment) {
     const auto found = record_at(bytes.subspan(at), scan.salt);
     if (found && found->durable > scan.end) {
-      return std::unexpected(fmt::format("the record at byte {} is broken, though it was safely on disk", scan.end));
+      return std::unexpected(fmt::format("the record at byte {} is corrupt, although it had been synced", scan.end));
     }
   }
   return scan;

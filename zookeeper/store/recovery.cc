@@ -57,7 +57,7 @@ NodeResult<std::unique_ptr<Store>> Store::open(runtime::World& world, std::strin
   if (!lock) {
     if (lock.error() != runtime::IoError::locked) return disk_error(directory, "lock", lock.error());
     return node_error(ExitCode::storage_failed,
-                      fmt::format("{}: another server uses it; give each its own dataDir", directory));
+                      fmt::format("{}: another server is using it; give each its own dataDir", directory));
   }
   std::unique_ptr<Store> store{new Store{world, std::move(directory), std::move(*lock)}};
   if (const auto recovered = store->recover(restored); !recovered) return std::unexpected(recovered.error());
@@ -92,12 +92,12 @@ NodeResult<void> Store::recover_epochs(Epochs& epochs) {
   if (!*bytes) {
     // The first file of all: where there are others, this one has been lost.
     if (logs_.empty() && snapshots_.empty()) return store(epochs);
-    return broken_file(path, "it is missing, though there are logs or snapshots");
+    return broken_file(path, "it is missing, although there are logs or snapshots");
   }
   const auto accepted = epoch_in(as_text(**bytes), "accepted=");
   const auto current = epoch_in(as_text(**bytes), "current=");
   if (!accepted || !current || *current > *accepted || *current < Epoch{}) {
-    return broken_file(path, "it does not say accepted=N and current=M, M not above N");
+    return broken_file(path, "it must contain accepted=N and current=M, with M at most N");
   }
   epochs = {.accepted = *accepted, .current = *current};
   return {};
@@ -112,7 +112,7 @@ NodeResult<void> Store::recover_image(ServerRestored& restored) {
       restored.image = std::move(*image);
       return {};
     }
-    if (image) return broken_file(path, "it holds the state of another transaction than its name says");
+    if (image) return broken_file(path, "its zxid differs from the one in its name");
     if (snapshots_.size() == 1 || image.error().code == ExitCode::storage_failed)
       return std::unexpected(std::move(image.error()));
     reached<"ensemble store: a damaged snapshot is passed over">();

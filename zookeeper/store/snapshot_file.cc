@@ -55,11 +55,11 @@ NodeResult<std::shared_ptr<const TreeImage>> read_snapshot(runtime::World& world
   std::uint64_t at = 0;
   ByteBuffer bytes;
   const auto read = [&](std::uint64_t count) -> NodeResult<void> {
-    if (count > *size - at) return broken_file(path, "it ends too early");
+    if (count > *size - at) return broken_file(path, "it is truncated");
     bytes.resize(count);
     const auto got = runtime::pread_full(**file, bytes, at);
     if (!got) return disk_error(path, "read", got.error());
-    if (*got < count) return broken_file(path, "it ends too early");
+    if (*got < count) return broken_file(path, "it is truncated");
     at += count;
     return {};
   };
@@ -67,7 +67,7 @@ NodeResult<std::shared_ptr<const TreeImage>> read_snapshot(runtime::World& world
   if (const auto head = read(snapshot_head_bytes); !head) return std::unexpected(head.error());
   if (!as_text(bytes).starts_with(snapshot_magic) ||
       load_be<std::uint32_t>(bytes.data() + snapshot_magic.size()) != snapshot_version) {
-    return broken_file(path, "it does not begin as a snapshot of this version does");
+    return broken_file(path, "it does not start with a supported snapshot header");
   }
   ImageReader reader;
   while (!reader.is_whole()) {
@@ -77,9 +77,9 @@ NodeResult<std::shared_ptr<const TreeImage>> read_snapshot(runtime::World& world
     const auto checksum = load_be<std::uint32_t>(bytes.data() + sizeof(std::uint32_t));
     if (const auto piece = read(length); !piece) return std::unexpected(piece.error());
     world.charge(runtime::Cost::checksummed_byte, length);
-    if (crc32c(bytes) != checksum) return broken_file(path, fmt::format("the piece at byte {} is damaged", begin));
+    if (crc32c(bytes) != checksum) return broken_file(path, fmt::format("the chunk at byte {} is corrupt", begin));
     if (const std::string_view wrong = reader.add(bytes); !wrong.empty()) {
-      return broken_file(path, fmt::format("the piece at byte {} cannot be read: {}", begin, wrong));
+      return broken_file(path, fmt::format("the chunk at byte {} cannot be read: {}", begin, wrong));
     }
   }
   return std::make_shared<const TreeImage>(reader.image());

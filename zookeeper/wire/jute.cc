@@ -31,7 +31,7 @@ ByteView JuteReader::take(std::int32_t length) {
 
 void JuteReader::value(std::string& out) {
   const std::int32_t size = length();
-  if (size < 0) fail("null where there must be text");
+  if (size < 0) fail("a required string is null");
   out = as_text(take(size));
 }
 

@@ -43,7 +43,7 @@ void read_headed(JuteReader& reader, const ReadOne& read_one) {
   MultiHeader header;
   reader.value(header);
   while (!header.done && !reader.failed()) {
-    if (!read_one(header.op)) reader.fail("an operation that a multi cannot hold");
+    if (!read_one(header.op)) reader.fail("an operation that is not allowed in a multi");
     reader.value(header);
   }
 }

@@ -89,7 +89,7 @@ TEST(Migration, ACopyThatIsRefusedIsToldOnceWithItsRemedy) {
   model.elect(*model.nodes[0]);
   model.settle();
   EXPECT_THAT(model.phases, ElementsAre("claimed", "refused"));
-  EXPECT_THAT(model.why, AllOf(HasSubstr("'orders'"), HasSubstr("format the controllers anew")));
+  EXPECT_THAT(model.why, AllOf(HasSubstr("'orders'"), HasSubstr("reformat the controllers")));
 }
 
 TEST(Migration, LeadersThatAreGoneAreReplacedWhenTheZnodesAreCopied) {

@@ -73,12 +73,12 @@ TEST_F(FormatTest, TheInitialVotersAreThoseOfTheFirstStart) {
 
 TEST_F(FormatTest, WhatWasFormattedOrUsedIsNotFormattedAgain) {
   ASSERT_TRUE(format(voters_of({1})).has_value());
-  EXPECT_THAT(format(voters_of({2})).error(), HasSubstr("/m: is formatted already; remove the directory"));
+  EXPECT_THAT(format(voters_of({2})).error(), HasSubstr("/m: already formatted; delete the directory"));
   disk_.erase("/m/bootstrap.checkpoint");
   EXPECT_TRUE(format(voters_of({1})).has_value()) << "one that was cut short may be done again";
   disk_.erase("/m/bootstrap.checkpoint");
   with_log([&](MetadataLog& log) { append(log, records_batch(0, 1)); });
-  EXPECT_THAT(format(voters_of({2})).error(), HasSubstr("holds a metadata log"));
+  EXPECT_THAT(format(voters_of({2})).error(), HasSubstr("contains a metadata log"));
 }
 
 TEST_F(FormatTest, BootstrapRecordsBeginWithTheMetadataVersion) {
@@ -87,7 +87,8 @@ TEST_F(FormatTest, BootstrapRecordsBeginWithTheMetadataVersion) {
   disk_.put("/m/bootstrap.checkpoint", snapshot_bytes(0, 1));
   EXPECT_THAT(read().error(), HasSubstr("/m/bootstrap.checkpoint: its first record is not metadata.version"));
   disk_.put("/m/bootstrap.checkpoint", as_bytes("junk"));
-  EXPECT_THAT(read().error(), HasSubstr("/m/bootstrap.checkpoint: it ends inside of the batch at byte 0; restore the file"));
+  EXPECT_THAT(read().error(),
+              HasSubstr("/m/bootstrap.checkpoint: it is truncated inside the batch at byte 0; restore the file"));
 }
 
 TEST_F(FormatTest, APowerCutLeavesADirectoryThatIsFormattedOrCanBe) {

@@ -77,10 +77,10 @@ TEST_F(MetadataLogTest, AnAppendThatDoesNotFollowTheLogIsRefused) {
   flipped.back() ^= 1;
   ByteBuffer cut = records_batch(3, 2);
   cut.pop_back();
-  const std::vector<Row> rows{{records_batch(4, 2), "a batch at offset 4, where 3 is next"},
-                              {records_batch(2, 2), "a batch at offset 2, where 3 is next"},
-                              {records_batch(3, 1), "a batch of epoch 1 behind epoch 2"},
-                              {joined({records_batch(3, 2), records_batch(5, 2)}), "a batch at offset 5, where 4 is next"},
+  const std::vector<Row> rows{{records_batch(4, 2), "a batch starts at offset 4, expected 3"},
+                              {records_batch(2, 2), "a batch starts at offset 2, expected 3"},
+                              {records_batch(3, 1), "a batch of epoch 1 follows epoch 2"},
+                              {joined({records_batch(3, 2), records_batch(5, 2)}), "a batch starts at offset 5, expected 4"},
                               {flipped, "crc"},
                               {cut, "truncated"}};
   with_log([&](MetadataLog& log) {
@@ -132,7 +132,7 @@ TEST_F(MetadataLogTest, ACutInsideOfABatchIsAnError) {
     append(log, records_batch(0, 1, 5));
     const auto cut = log.truncate(Offset{3});
     ASSERT_FALSE(cut.has_value());
-    EXPECT_THAT(cut.error(), HasSubstr("inside of a batch"));
+    EXPECT_THAT(cut.error(), HasSubstr("inside a batch"));
   });
 }
 

@@ -160,43 +160,44 @@ TEST_F(RestoreTest, WhatIsBrokenIsRefusedWithTheFileAndTheRemedy) {
   };
   const std::vector<Row> rows{
       {"half a quorum-state", put("quorum-state", text(R"({"leaderId":1,"leaderEpoch")")), "quorum-state", "JSON",
-       "from a copy"},
-      {"an empty quorum-state", put("quorum-state", {}), "quorum-state", "JSON", "from a copy"},
+       "from a backup"},
+      {"an empty quorum-state", put("quorum-state", {}), "quorum-state", "JSON", "from a backup"},
       {"no epoch", put("quorum-state", text(R"({"leaderId":1,"votedId":-1,"data_version":0})")), "quorum-state",
-       "'leaderEpoch' is missing", "from a copy"},
+       "'leaderEpoch' is missing", "from a backup"},
       {"other static voters",
        put("quorum-state", text(R"({"clusterId":"","leaderId":1,"leaderEpoch":5,"votedId":-1,"appliedOffset":0,)"
                                 R"("currentVoters":[{"voterId":4},{"voterId":1}],"data_version":0})")),
-       "quorum-state", "the voters are 1,4, but controller.quorum.voters names 1,2,3; set it to what it was",
-       "if it is left from a start by mistake"},
-      {"an empty snapshot", put(name, {}), name, "it is empty", "from a copy"},
-      {"no footer", put(name, cut), name, "no footer", "from a copy"},
-      {"bytes behind the footer", put(name, long_one), name, "ends inside of the batch", "from a copy"},
-      {"records behind the footer", put(name, joined({good, records_batch(12, 3)})), name, "behind its footer", "from a copy"},
-      {"a flipped bit", put(name, flipped), name, "is bad", "from a copy"},
-      {"half a batch", put(name, ByteBuffer{good.begin(), good.end() - 3}), name, "ends inside of the batch", "from a copy"},
-      {"no header", put(name, joined({records_batch(0, 3), footer})), name, "header", "from a copy"},
-      {"a gap", put(name, joined({cut, build_snapshot_end(Offset{12}, LeaderEpoch{3}, 0)})), name, "where 11 is next",
-       "from a copy"},
-      {"a name with another epoch", put(snapshot_file_name(at(50, 4)), good), "-0000000004", "its name says epoch 4",
-       "from a copy"},
+       "quorum-state", "the voters are 1,4, but controller.quorum.voters lists 1,2,3; restore the previous setting",
+       "if it is left over from a mistaken start"},
+      {"an empty snapshot", put(name, {}), name, "it is empty", "from a backup"},
+      {"no footer", put(name, cut), name, "the footer is missing", "from a backup"},
+      {"bytes behind the footer", put(name, long_one), name, "truncated inside the batch", "from a backup"},
+      {"records behind the footer", put(name, joined({good, records_batch(12, 3)})), name, "after its footer", "from a backup"},
+      {"a flipped bit", put(name, flipped), name, "is corrupt", "from a backup"},
+      {"half a batch", put(name, ByteBuffer{good.begin(), good.end() - 3}), name, "truncated inside the batch",
+       "from a backup"},
+      {"no header", put(name, joined({records_batch(0, 3), footer})), name, "header", "from a backup"},
+      {"a gap", put(name, joined({cut, build_snapshot_end(Offset{12}, LeaderEpoch{3}, 0)})), name, "expected 11",
+       "from a backup"},
+      {"a name with another epoch", put(snapshot_file_name(at(50, 4)), good), "-0000000004", "its name has epoch 4",
+       "from a backup"},
       {"a name with another epoch than the log", put(snapshot_file_name(at(4, 2)), snapshot_bytes(2, 1)), "-0000000002",
-       "its name says epoch 2, but the log has epoch 1 there", "move away"},
-      {"a name that is none", put("50-3.checkpoint", good), "50-3.checkpoint", "is named", "give it its name back"},
+       "its name has epoch 2, but the log has epoch 1 at that offset", "move the file away"},
+      {"a name that is none", put("50-3.checkpoint", good), "50-3.checkpoint", "must be named", "restore its name"},
       {"two of one offset",
        [&] {
          disk_.put(path(name), good);
          disk_.put(path(snapshot_file_name(at(50, 4))), snapshot_bytes(4, 1));
        },
-       "-0000000004", "contradicts", "move away"},
+       "-0000000004", "conflicts with", "move away"},
       {"epochs that fall",
        [&] {
          disk_.put(path(name), good);
          disk_.put(path(snapshot_file_name(at(60, 2))), snapshot_bytes(2, 1));
        },
-       "-0000000002", "contradicts", "move away"},
-      {"no epochs", put("leader-epoch-checkpoint", text("0\n1\n2 4\n")), "leader-epoch-checkpoint",
-       "which epoch wrote offset 0", "remove it"},
+       "-0000000002", "conflicts with", "move away"},
+      {"no epochs", put("leader-epoch-checkpoint", text("0\n1\n2 4\n")), "leader-epoch-checkpoint", "no epoch for offset 0",
+       "delete it"},
   };
   for (const Row& row : rows) {
     SCOPED_TRACE(row.what);
@@ -218,7 +219,7 @@ TEST_F(RestoreTest, ALogThatBeginsBehindItsSnapshotsIsRefused) {
     append(log, records_batch(50, 3, 2));
   });
   disk_.erase(path(snapshot_file_name(at(50, 3))));
-  EXPECT_THAT(refusal(), HasSubstr("the log begins at offset 50, and no snapshot reaches it"));
+  EXPECT_THAT(refusal(), HasSubstr("the log starts at offset 50, and no snapshot covers the earlier records"));
 }
 
 TEST_F(RestoreTest, ABrokenControlBatchIsRefused) {
@@ -229,8 +230,8 @@ TEST_F(RestoreTest, ABrokenControlBatchIsRefused) {
   file->cached[records_batch(0, 1, 4).size() + 80] ^= 1;
   file->durable = file->cached;
   const std::string why = refusal();
-  EXPECT_THAT(why, HasSubstr("the batch at offset 4 is bad"));
-  EXPECT_THAT(why, HasSubstr("format the node anew"));
+  EXPECT_THAT(why, HasSubstr("the batch at offset 4 is corrupt"));
+  EXPECT_THAT(why, HasSubstr("reformat the node"));
 }
 
 TEST_F(RestoreTest, StaticVotersMayChangeOnceTheyAreInTheLog) {

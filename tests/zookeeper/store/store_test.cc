@@ -220,7 +220,7 @@ TEST_F(DamagedStore, AHoleInWhatWasDurableIsNotTakenForTheEnd) {
     }
   });
   flip("/data/log.0000000000000000", log_head_bytes + 30);
-  EXPECT_NE(open().find("safely on disk"), std::string::npos) << open();
+  EXPECT_NE(open().find("although it had been synced"), std::string::npos) << open();
 }
 
 TEST_F(DamagedStore, ABrokenEndIsCutOff) {

@@ -54,7 +54,8 @@ std::string_view ImageReader::add(ByteView piece) {
     ImageRecord record;
     reader.value(record);
     if (reader.failed()) return reader.failure();
-    if (std::holds_alternative<ImageHead>(record.record) == begun_) return "a head that is not the first record";
+    if (std::holds_alternative<ImageHead>(record.record) == begun_)
+      return "the header must be the first record, and appear once";
     std::visit(Overloaded{[&](const ImageHead& head) {
                             begun_ = true;
                             image_.zxid = head.zxid;
@@ -76,7 +77,7 @@ std::string_view ImageReader::add(ByteView piece) {
                             image_.znodes.push_back(std::move(znode));
                           }},
                record.record);
-    if (znodes_left_ < 0 || sessions_left_ < 0) return "more records than its head says";
+    if (znodes_left_ < 0 || sessions_left_ < 0) return "more records than the header declares";
   }
   return {};
 }

@@ -8,6 +8,7 @@
 #include "harness/checks/check_set.h"
 #include "harness/commands/commands.h"
 #include "harness/host/library.h"
+#include "harness/language/key_reference.h"
 #include "harness/language/value.h"
 #include "reports/run/json.h"
 #include "runtime/events.h"
@@ -95,16 +96,39 @@ std::vector<Line> list_events() {
   return lines;
 }
 
+std::vector<Line> list_keys() {
+  std::vector<Line> lines;
+  for (const scenarios::KeyTable& table : scenarios::all_key_tables()) {
+    Line line{std::string{table.name}, std::string{table.help}, {}};
+    for (const scenarios::KeyInfo& key : table.keys) {
+      line.details.push_back(fmt::format("{:<18} {}{}", key.name, key.help,
+                                         key.default_value.empty() ? "" : fmt::format(" (default {})", key.default_value)));
+    }
+    lines.push_back(std::move(line));
+  }
+  return lines;
+}
+
+std::vector<Line> list_selectors() {
+  std::vector<Line> lines;
+  for (const scenarios::SelectorInfo& selector : scenarios::all_selectors()) {
+    lines.push_back({std::string{selector.form}, std::string{selector.help}, {}});
+  }
+  return lines;
+}
+
 struct Kind {
   std::string_view name;
   std::vector<Line> (*list)();
 };
-constexpr std::array<Kind, 6> kinds{{{"scenarios", list_scenarios},
+constexpr std::array<Kind, 8> kinds{{{"scenarios", list_scenarios},
                                      {"faults", list_faults},
                                      {"checks", list_checks},
                                      {"profiles", list_profiles},
                                      {"costs", list_costs},
-                                     {"events", list_events}}};
+                                     {"events", list_events},
+                                     {"keys", list_keys},
+                                     {"selectors", list_selectors}}};
 
 void print_text(const Kind& kind) {
   fmt::print("{}\n", kind.name);
@@ -132,7 +156,8 @@ int list_command(const std::string& what, bool json) {
   object.begin_object();
   for (const Kind& kind : kinds) {
     // Without a word: what a newcomer looks for.
-    const bool wanted = what.empty() ? kind.name != "events" && kind.name != "costs" : kind.name == what;
+    const bool basic = kind.name == "scenarios" || kind.name == "faults" || kind.name == "checks" || kind.name == "profiles";
+    const bool wanted = what.empty() ? basic : kind.name == what;
     if (!wanted) continue;
     if (json) {
       write_json(object, kind);

@@ -3,6 +3,7 @@ harness_sources += files(
   'error.cc',
   'impact_bounds.cc',
   'kafka_settings.cc',
+  'key_reference.cc',
   'limits.cc',
   'parse.cc',
   'parse_cluster.cc',

@@ -212,9 +212,9 @@ int main(int argc, char** argv) {
 
   std::string what;
   bool list_json = false;
-  CLI::App* list_app = app.add_subcommand("list", "scenarios, faults, checks, hardware profiles, events");
+  CLI::App* list_app = app.add_subcommand("list", "list scenarios, faults, checks, profiles, costs, events, keys or selectors");
   list_app->add_option("what", what, "only these")
-      ->check(CLI::IsMember({"scenarios", "faults", "checks", "profiles", "costs", "events"}));
+      ->check(CLI::IsMember({"scenarios", "faults", "checks", "profiles", "costs", "events", "keys", "selectors"}));
   list_app->add_flag("--json", list_json, "one JSON object on standard output");
 
   try {

@@ -1,0 +1,273 @@
+#include "harness/language/key_reference.h"
+
+#include <array>
+
+namespace squall::scenarios {
+namespace {
+
+constexpr auto cluster_key_help = std::to_array<KeyInfo>({
+    {"brokers", "1", "up to 64, named broker-1 and so on, with ids from 1 and port 9092. With an ensemble the default is 0"},
+    {"controllers", "0",
+     "up to 9, named controller-1 and so on, with ids from 101 and port 9093. With 0, the single broker is also the "
+     "controller"},
+    {"combined", "false", "the first brokers are also the controllers"},
+    {"voters", R"("static")", R"("dynamic" allows voter changes (KIP-853))"},
+    {"initial_voters", "", "with dynamic voters, the number of controllers that start as voters (default: all)"},
+    {"ensemble", "0",
+     "up to 9 ZooKeeper servers, named zookeeper-1 and so on, with port 2181. Brokers without `controllers` then run in "
+     "ZooKeeper mode"},
+    {"ensemble_config", "",
+     "zoo.cfg keys: tickTime, initLimit, syncLimit, minSessionTimeout, maxSessionTimeout, snapCount, maxClientCnxns"},
+    {"racks", "", "number of racks, named rack-1 and so on. Brokers and dedicated controllers are each assigned round-robin"},
+    {"config", "",
+     "server.properties settings for every node, except the ids, roles, listeners, directories, quorum and ZooKeeper addresses "
+     "and migration flag that the simulator sets"},
+    {"broker_config", "", "settings for the brokers; on a combined node they override `controller_config`"},
+    {"controller_config", "", "settings for the controllers"},
+    {"properties", "", "a server.properties file to import, relative to the scenario file"},
+    {"hardware", R"("nvme-10g")", "a cost profile from `squall list profiles`"},
+    {"costs", "", R"(overrides of single costs from `squall list costs`, such as costs.replica_role = "20us")"},
+    {"disks", "1", "log directories per broker, each on its own disk. A dedicated controller has one"},
+    {"disk_size", "", "size of each disk (default: the profile's)"},
+    {"page_cache", "", "size of the page cache (default: the profile's)"},
+    {"clock_skew", "", "initial error of the servers' wall clocks (default: none)"},
+});
+
+constexpr auto topic_key_help = std::to_array<KeyInfo>({
+    {"name", "", "required"},
+    {"partitions", "1", "number of partitions"},
+    {"replication", "1", "replication factor, at most the number of brokers"},
+    {"config", "", R"(topic settings, such as { retention.ms = "7d" })"},
+});
+
+constexpr auto workload_key_help = std::to_array<KeyInfo>({
+    {"produce", "", "the topic to write to"},
+    {"consume", "", "the topic to read"},
+    {"admin", "", "a prefix for the topics that admin clients create, and the name of the topic that they operate on"},
+    {"znodes", "", R"(the znode path under which ZooKeeper clients work, such as "/app")"},
+    {"name", "", "used in selectors and reports (default: the kind and topic)"},
+    {"clients", "1", "number of clients; they share the workload's `rate`"},
+    {"start", R"("0s")", "when the workload starts"},
+    {"stop", "", "when it stops (default: never)"},
+    {"request_timeout", R"("5s")", "request.timeout.ms"},
+    {"rack", "",
+     "the clients' rack, such as \"rack-2\". Consumers send it as client.rack. With RackAwareReplicaSelector they fetch from "
+     "that rack's replica until an error, a leader change or `metadata_max_age`"},
+});
+
+constexpr auto producer_key_help = std::to_array<KeyInfo>({
+    {"rate", "", R"(records ("500/s") or bytes ("1MB/s", divided by the mean `record_size`) (default: unlimited))"},
+    {"rate_changes", "",
+     "up to 1,000 changes in time order, such as [{ at = \"10s\", to = \"2k/s\", over = \"5s\" }]. The optional `over` makes a "
+     "linear ramp. Values must be fixed, and `to` positive"},
+    {"acks", R"("all")", "all, 1 or 0"},
+    {"idempotence", "true", R"(requires acks = "all" and at most 5 requests in flight; otherwise it is off by default)"},
+    {"compression", R"("none")", "none, gzip, snappy, lz4 or zstd"},
+    {"record_size", "128", "value bytes, at least 40; sampled per record"},
+    {"keys", "0", "the key, sampled per record; 0: no key"},
+    {"partition", R"("round-robin")", "round-robin, random, key or sticky"},
+    {"batch_size", "16384", "batch.size"},
+    {"linger", R"("0s")", "linger.ms"},
+    {"in_flight", "5", "max.in.flight.requests.per.connection"},
+    {"delivery_timeout", R"("30s")", "delivery.timeout.ms"},
+    {"headers", "0", "headers per record"},
+    {"records", "0", "number of records to send; 0: unlimited"},
+});
+
+constexpr auto consumer_key_help = std::to_array<KeyInfo>({
+    {"group", "", "a consumer group, which several workloads may share"},
+    {"mode", R"("assign")", "without a group, the partitions are divided among the clients"},
+    {"from", R"("earliest")", "earliest or latest"},
+    {"max_wait", R"("500ms")", "fetch.max.wait.ms"},
+    {"min_bytes", "1", "fetch.min.bytes"},
+    {"max_bytes", "1048576", "maximum bytes per fetch"},
+    {"think", R"("0s")", "without a group, the delay between polls; sampled per poll"},
+    {"rewind", "0", "without a group, the probability per poll of seeking to a partition's log start"},
+});
+
+constexpr auto member_key_help = std::to_array<KeyInfo>({
+    {"protocol", R"("eager")",
+     "eager, cooperative (KIP-429) or consumer (KIP-848). Consumer members can share a group with either of the others"},
+    {"assignor", "",
+     "eager: range (the default, and the fallback if members disagree), roundrobin or sticky. KIP-848: uniform (the default) "
+     "or range"},
+    {"instance_ids", "false", "static membership (KIP-345)"},
+    {"session_timeout", R"("45s")", "session.timeout.ms; KIP-848 uses the brokers' setting instead"},
+    {"heartbeat_interval", R"("3s")", "heartbeat.interval.ms; KIP-848 uses the brokers' setting instead"},
+    {"max_poll_interval", R"("5m")", "max.poll.interval.ms"},
+    {"metadata_max_age", R"("5m")", "metadata.max.age.ms"},
+    {"commit", R"("auto")", "auto, or manual to commit after each poll"},
+    {"commit_interval", R"("5s")", "auto.commit.interval.ms"},
+    {"poll_records", "500", "max.poll.records"},
+    {"work", R"("0s")", "processing time, sampled per record"},
+    {"partition_work", "", R"(`work` for single partitions, such as { 0 = "50ms" })"},
+    {"poison", "0", "probability that a record crashes its consumer. The record is skipped after three crashes"},
+    {"stay", R"("0s")",
+     "time until a member leaves, sampled at each use; 0s: never. A fixed time restarts all members together"},
+    {"away", R"("1s")", "time until it rejoins, sampled at each use"},
+});
+
+constexpr auto admin_key_help = std::to_array<KeyInfo>({
+    {"operations", "",
+     "required. On the clients' own topics: create-topic, delete-topic, add-partitions, alter-config, describe, recreate-topic "
+     "(creates a deleted or existing topic). On the named topic: delete-records, list-offsets (at or near a record's "
+     "timestamp), reassign (starts or cancels a random reassignment), elect-leader (preferred), widen-topic (adds a "
+     "partition)"},
+    {"rate", "", "mean rate of operations, with exponential intervals (default: 5/s)"},
+    {"topics", "4", "maximum number of own topics, each with up to three replicas"},
+});
+
+constexpr auto znode_key_help = std::to_array<KeyInfo>({
+    {"operations", "",
+     "on the shared znodes: create, set, delete, read, watch (getData or exists), sync (then a read). Also sequential and "
+     "ephemeral (create a client's own znodes), list (all ephemeral ones) and multi (like a controller, writes conditionally "
+     "on the version of the znode `epoch`, or increments it). Listing one twice doubles its frequency (default: all)"},
+    {"rate", "", "mean rate of operations, with exponential intervals (default: 100/s)"},
+    {"paths", "8", "number of shared znodes"},
+    {"data_size", "64", "bytes, at least 40; sampled per write"},
+    {"in_flight", "10", "concurrent requests per client"},
+    {"session_timeout", R"("6s")", "the ensemble grants 2 to 20 ticks. An expired session is replaced"},
+});
+
+constexpr auto fault_key_help = std::to_array<KeyInfo>({
+    {"name", "", "used by `after` and in reports"},
+    {"at", "", "triggers at this time"},
+    {"on", "",
+     "triggers at the Nth matching event, such as { event = \"segment-rolled\", count = 3, where = { partition = \"orders-0\" "
+     "} }. `where` takes the fields from `squall list events` and the emitting `node`"},
+    {"after", "", R"(triggers when another fault starts ("NAME") or ends ("end of NAME"))"},
+    {"every", "", "triggers repeatedly, alone or after another trigger"},
+    {"delay", R"("0s")", "time from the trigger to the action"},
+    {"times", "", "maximum number of injections (default: 1, or unlimited with `every`)"},
+    {"chance", "1", "probability that a run includes the fault"},
+    {"spare_last_copy", "false", "a destructive fault skips a server that holds the last good copy of some data"},
+});
+
+constexpr auto swarm_key_help = std::to_array<KeyInfo>({
+    {"faults", "", R"(required: the fault actions to sample from, such as ["pause", "crash"])"},
+    {"count", "", "required: number of faults"},
+    {"between", "", "required: delay before each fault"},
+    {"kinds", "", "size of the random subset of `faults` that a run uses (default: all)"},
+    {"for", "", "duration of each fault (default: the action's own)"},
+    {"spare_last_copy", "true", "as in [[fault]]"},
+});
+
+constexpr auto migration_key_help = std::to_array<KeyInfo>({
+    {"at", R"("0s")", "start time"},
+    {"back_at", "", "rollback time. If it is set, the irreversible last step is never taken"},
+});
+
+constexpr auto impact_key_help = std::to_array<KeyInfo>({
+    {"lost_max", "",
+     "lost acknowledged records; checked when a loss is detected, or for acks = 0 and corruption at the final read"},
+    {"duplicates_max", "", "duplicated records; checked when a copy is read"},
+    {"expired_max", "", "records that retention removed before they were read; checked when a consumer skips them or stops"},
+    {"outage_max", "", R"(longest write outage, such as "< 5s"; checked every 100 ms)"},
+    {"lag_max", "", "consumer lag, as a time or a record count; checked every 100 ms"},
+    {"latency_p99_max", "", "p99 produce latency; checked when the producers have finished"},
+});
+
+constexpr auto recovery_key_help = std::to_array<KeyInfo>({
+    {"available_after_heal", "", "time until every partition accepts and returns a write (default: run.heal)"},
+    {"full_isr_after_heal", "",
+     "time until all brokers are unfenced and each partition has had a leader and a full ISR (default: replica.lag.time.max.ms "
+     "+ broker.session.timeout.ms)"},
+    {"groups_settle_after_heal", "",
+     "time until every group is in one generation with all partitions assigned (default: derived from the group's timeouts)"},
+    {"migrated_after_heal", "", R"(time until the migration or rollback ends; "0s": before the heal (default: 2 minutes))"},
+    {"produce_latency_max", "", "latency of one batch, in every acks mode"},
+    {"unavailable_max", "", "time between two acknowledgements of a workload"},
+    {"controller_failover", "", "time without a running active controller, sampled every 100 ms"},
+    {"events", "",
+     "event counts from workload start to the heal, such as { controller-elected = \">= 2\", isr-shrunk = 0 }; also \"<= 5\" "
+     "or \"2..5\". Too many fail the run; too few make it inconclusive"},
+});
+
+constexpr auto activity_key_help = std::to_array<KeyInfo>({
+    {"acked_min", "1", "records acknowledged"},
+    {"read_min", "1", "records read"},
+    {"faults_min", "", "faults that had an effect (default: 1 if there are faults)"},
+    {"operations_min", "", "successful admin operations (default: 1 with an admin workload)"},
+    {"produce_latency_min", "", R"(longest produce latency, such as "> 2s")"},
+    {"unavailable_min", "", "longest time between two acknowledgements"},
+    {"expired_min", "0", "records that retention removed before they were read"},
+});
+
+constexpr auto run_key_help = std::to_array<KeyInfo>({
+    {"duration", R"("60s")", "length of the fault phase"},
+    {"heal", R"("30s")",
+     "time allowed for recovery. After a power cut, a broker first waits for its old session (9 s) to expire"},
+    {"seeds", "1", R"(a sweep's seeds, such as "1..200". A single run uses the first)"},
+    {"core", "0", R"(share of runs with a partial heal, such as "20%")"},
+});
+
+constexpr auto key_tables = std::to_array<KeyTable>({
+    {"cluster",
+     "[cluster]: the servers. Node counts may be distributions that start at 1 or more; the scenario must be valid for the "
+     "smallest value",
+     cluster_key_help},
+    {"topic", "[[topic]]: a topic that is created at startup", topic_key_help},
+    {"workload", "[[workload]]: clients of one kind. Set exactly one of `produce`, `consume`, `admin` and `znodes`",
+     workload_key_help},
+    {"producer", "[[workload]] with `produce`", producer_key_help},
+    {"consumer", "[[workload]] with `consume`", consumer_key_help},
+    {"group member", "[[workload]] with `consume` and `group`. After the heal, members stay and process without delay",
+     member_key_help},
+    {"admin client",
+     "[[workload]] with `admin`. A multi-node cluster's topic listings are checked only at the end, because a broker's "
+     "metadata may be stale",
+     admin_key_help},
+    {"znode client", "[[workload]] with `znodes`", znode_key_help},
+    {"fault", "[[fault]]: a trigger and exactly one action from `squall list faults`", fault_key_help},
+    {"swarm",
+     "[swarm]: random faults with their default parameters. In a multi-node cluster they target any.server, and links from "
+     "any.node to any.server",
+     swarm_key_help},
+    {"migration",
+     "[migration]: a cluster with `ensemble`, `brokers` and `controllers` starts in ZooKeeper mode and migrates to KRaft",
+     migration_key_help},
+    {"impact bounds", "[expect]: limits on what clients experience. A breach fails the check with the key's name",
+     impact_key_help},
+    {"recovery bounds", R"([expect]: limits on recovery and availability, with times such as "< 10s")", recovery_key_help},
+    {"minimum activity",
+     "[expect]: a run that misses one of these is inconclusive. The simulator's own probe writes do not count",
+     activity_key_help},
+    {"run", "[run]", run_key_help},
+});
+
+constexpr auto selector_help = std::to_array<SelectorInfo>({
+    {"broker.1", "the broker with this id"},
+    {"any.broker", "a random broker"},
+    {"all.brokers", "all brokers"},
+    {"controller.1", "one KRaft controller, counted from 1"},
+    {"any.controller", "a random controller"},
+    {"all.controllers", "all controllers"},
+    {"controller.active", "the active controller, if there is one; in ZooKeeper mode it is a broker"},
+    {"controller.standby", "a random running controller that is not active"},
+    {"zookeeper.1", "one ZooKeeper server, counted from 1"},
+    {"any.zookeeper", "a random ZooKeeper server"},
+    {"all.zookeepers", "all ZooKeeper servers"},
+    {"zookeeper.leader", "the ensemble's leader, if there is one"},
+    {"zookeeper.follower", "a random running ZooKeeper server that is not the leader"},
+    {"any.server", "a random node that is not a client"},
+    {"all.servers", "all nodes except clients"},
+    {"client.1", "one client, counted from 1 in workload order"},
+    {"any.client", "a random client"},
+    {"all.clients", "all clients"},
+    {"client(NAME)", "a random client of the workload with this name"},
+    {"clients(NAME)", "all clients of that workload"},
+    {"any.node", "a random server or client"},
+    {"all.nodes", "all servers and clients"},
+    {"rack.1", "the rack's servers and clients; server faults such as `crash` skip the clients"},
+    {"leader(orders/0)", "the partition's leader, if there is one"},
+    {"follower(orders/0)", "a random follower of the partition"},
+    {"in_sync_follower(orders/0)", "a random follower in its ISR"},
+    {"coordinator(GROUP)", "the group's coordinator"},
+});
+
+}  // namespace
+
+std::span<const KeyTable> all_key_tables() { return key_tables; }
+std::span<const SelectorInfo> all_selectors() { return selector_help; }
+
+}  // namespace squall::scenarios

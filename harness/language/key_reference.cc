@@ -184,10 +184,10 @@ constexpr auto recovery_key_help = std::to_array<KeyInfo>({
 });
 
 constexpr auto activity_key_help = std::to_array<KeyInfo>({
-    {"acked_min", "1", "records acknowledged"},
-    {"read_min", "1", "records read"},
+    {"acked_min", "1", "records acknowledged, if there is a producer"},
+    {"read_min", "1", "records read, if there is a consumer"},
     {"faults_min", "", "faults that had an effect (default: 1 if there are faults)"},
-    {"operations_min", "", "successful admin operations (default: 1 with an admin workload)"},
+    {"operations_min", "", "successful admin or znode operations; at least 1 if there is such a workload"},
     {"produce_latency_min", "", R"(longest produce latency, such as "> 2s")"},
     {"unavailable_min", "", "longest time between two acknowledgements"},
     {"expired_min", "0", "records that retention removed before they were read"},

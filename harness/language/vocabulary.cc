@@ -100,9 +100,10 @@ constexpr std::array<std::string_view, 3> restart_waits{"isr", "started", "none"
 constexpr std::array add_broker_parameters{step_parameter("rack", "its rack (default: the next in turn)")};
 constexpr std::array remove_broker_parameters{
     ParameterInfo{"node", ParameterKind::broker, Unit::word, "any.broker", "the brokers to remove"}, copy_throttle};
-constexpr std::array reassign_parameters{step_parameter("partition", "a partition (orders/0), a topic, or an array of these"),
-                                         step_parameter("to", "the new replicas as broker ids, preferred leader first"),
-                                         copy_throttle};
+constexpr std::array reassign_parameters{
+    step_parameter("partition", "a partition (orders/0), a topic, or an array of these"),
+    step_parameter("to", "the new replicas as broker ids, preferred leader first; their number is the new replication factor"),
+    copy_throttle};
 constexpr std::array alter_config_parameters{
     step_parameter("topic", "the topic to configure"),
     step_parameter("broker", "or the id of a broker; with neither, the cluster default"),
@@ -110,8 +111,10 @@ constexpr std::array alter_config_parameters{
 constexpr std::array rolling_restart_parameters{
     ParameterInfo{"node", ParameterKind::broker, Unit::word, "all.brokers", "the servers to restart"}, down("1s"),
     ParameterInfo{"wait", ParameterKind::value, Unit::word, "isr",
-                  "condition for stopping the next server: isr, started or none", restart_waits},
-    ParameterInfo{"pause", ParameterKind::value, Unit::duration, "0s", "extra time before the next server"},
+                  "when the next server stops: isr (the previous one serves and no partition is under-replicated), started "
+                  "(its process has started) or none (its process has exited)",
+                  restart_waits},
+    ParameterInfo{"pause", ParameterKind::value, Unit::duration, "0s", "extra delay after that condition holds"},
     step_parameter("config", "server.properties settings to restart with (default: unchanged)")};
 
 constexpr std::array<FaultInfo, fault_kind_count> faults{{
@@ -125,8 +128,8 @@ constexpr std::array<FaultInfo, fault_kind_count> faults{{
     {FaultKind::latency, "latency", Harm::none, "packets are delayed", latency},
     {FaultKind::loss, "loss", Harm::none, "packets are lost and retransmitted", loss},
     {FaultKind::reset, "reset", Harm::none, "all connections between two nodes are reset", link},
-    {FaultKind::forget, "forget", Harm::none, "existing connections go silent, as if a firewall lost its state; new ones work",
-     link},
+    {FaultKind::forget, "forget", Harm::none,
+     "existing connections go silent until the heal, as if a firewall lost its state; new ones work", link},
     {FaultKind::clog, "clog", Harm::none, "bytes between two nodes are held, then delivered together", clog},
     {FaultKind::bandwidth, "bandwidth", Harm::none, "the node's network bandwidth is limited", bandwidth},
     {FaultKind::flapping, "flapping", Harm::none, "the link repeatedly goes down and up", flapping},

@@ -75,8 +75,7 @@ TEST(Kip595Fetch, ACutBelowTheHighWatermarkEndsTheNode) {
   ASSERT_EQ(node.high_watermark(), 4);
   EXPECT_EQ(node.answered(2, FetchResponse{.current = node.led_by(2, 3), .diverging = at(1, 1)}),
             "fatal: the leader of epoch 3 requests truncation to offset 1, below the high watermark 4: a majority of the "
-            "voters has lost "
-            "committed records; stop them and restore their directories from backups\n");
+            "voters has lost committed records; stop them and restore their directories from backups\n");
   EXPECT_EQ(node.pass(std::chrono::hours{1}), "") << "nothing more is done";
 }
 

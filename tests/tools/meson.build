@@ -18,6 +18,8 @@ test('version', python, args: [files('version_test.py'), squall, squall_broker],
 test('replay bundles', python, args: [files('bundle_test.py'), squall], suite: 'clients', timeout: 300)
 test('run page', python, args: [files('run_page_test.py'), squall], suite: 'clients', timeout: 300)
 test('manual', python, args: [files('manual_test.py'), squall, squall_broker], suite: 'clients', timeout: 600)
+test('generated reference', python, suite: 'unit', timeout: 120, depends: [squall, squall_broker],
+  args: [meson.project_source_root() / 'tools/docs/generate.py', '--check', meson.project_build_root()])
 test('squall sweep', python, args: [files('sweep_test.py'), squall], suite: 'unit', timeout: 600)
 test('squall compare', python, args: [files('compare_test.py'), squall], suite: 'unit', timeout: 600)
 test('squall calibrate', python, args: [files('calibrate_test.py'), squall], suite: 'clients', timeout: 600)

@@ -46,7 +46,7 @@ TableExample table_example(std::string_view name) {
 
 // The scenario with every default left out, or the error.
 std::string canonical_text(const std::string& text) {
-  const auto scenario = parse_scenario(text, "x.toml");
+  const auto scenario = parse_scenario(text, "x.toml", "x");
   return scenario ? print_scenario(*scenario) : scenario.error().to_string();
 }
 
@@ -70,7 +70,7 @@ TEST(KeyReference, DescribesExactlyTheKeysThatTheParserReads) {
 TEST(KeyReference, WritingADescribedDefaultChangesNothing) {
   for (const KeyTable& table : all_key_tables()) {
     const std::string text = table_example(table.name).text;
-    ASSERT_TRUE(parse_scenario(text, "x.toml")) << canonical_text(text);
+    ASSERT_TRUE(parse_scenario(text, "x.toml", "x")) << canonical_text(text);
     for (const KeyInfo& key : table.keys) {
       if (key.default_value.empty()) continue;
       EXPECT_EQ(canonical_text(fmt::format("{}{} = {}\n", text, key.name, key.default_value)), canonical_text(text))

@@ -4,6 +4,8 @@
 
 #include <iterator>
 
+#include "base/json.h"
+
 namespace squall::log {
 
 std::optional<std::string_view> CheckpointReader::next() {
@@ -83,15 +85,11 @@ std::optional<std::string_view> parse_partition_metadata(std::string_view text) 
 }
 
 std::string clean_shutdown_text(std::int64_t broker_epoch) {
-  return fmt::format("{{\"version\":0,\"brokerEpoch\":{}}}", broker_epoch);
+  return Json::object({{"version", 0}, {"brokerEpoch", broker_epoch}}).dump();
 }
 
 std::optional<std::int64_t> parse_clean_shutdown(std::string_view text) {
-  constexpr std::string_view key = "\"brokerEpoch\":";
-  const std::size_t at = text.find(key);
-  if (at == std::string_view::npos) return std::nullopt;
-  text.remove_prefix(at + key.size());
-  return parse_number<std::int64_t>(text.substr(0, text.find_first_of(",} \n")));
+  return Json::parse(text).value_or(Json{})["brokerEpoch"].integer();
 }
 
 }  // namespace squall::log

@@ -1,5 +1,10 @@
 reports_sources = files(
+  'commands/calibration_report.cc',
+  'commands/error.cc',
+  'commands/listing.cc',
+  'commands/shrink_report.cc',
   'compare/comparison.cc',
+  'compare/comparison_json.cc',
   'database/database.cc',
   'database/database_sweeps.cc',
   'database/failure_groups.cc',
@@ -11,6 +16,7 @@ reports_sources = files(
   'run/impact_json.cc',
   'run/impact_text.cc',
   'run/json.cc',
+  'run/perfetto.cc',
   'run/seeds_impact.cc',
   'run/text.cc',
   'run_page/run_page.cc',
@@ -18,6 +24,9 @@ reports_sources = files(
   'sweep/impact_text.cc',
   'sweep/junit.cc',
   'sweep/shards.cc',
+  'sweep/sweep_json.cc',
+  'sweep/sweep_junit.cc',
+  'sweep/sweep_report.cc',
   'sweep_page/page.cc',
   'sweep_page/page_data.cc',
 )
@@ -37,5 +46,5 @@ foreach name, inputs : embedded
 endforeach
 
 reports_lib = static_library('squall_reports', reports_sources,
-  implicit_include_directories: false, include_directories: root, dependencies: [base, harness, sqlite, nlohmann_json])
-reports = declare_dependency(link_with: reports_lib, include_directories: root, dependencies: [base, harness, nlohmann_json])
+  implicit_include_directories: false, include_directories: root, dependencies: [base, harness, sqlite])
+reports = declare_dependency(link_with: reports_lib, include_directories: root, dependencies: [base, harness])

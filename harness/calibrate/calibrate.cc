@@ -11,7 +11,7 @@
 #include "harness/calibrate/calibration.h"
 #include "harness/host/exit_codes.h"
 #include "harness/language/value.h"
-#include "reports/run/json.h"
+#include "reports/commands/calibration_report.h"
 #include "runtime/cost.h"
 #include "sim/prices.h"
 
@@ -53,47 +53,25 @@ std::expected<Measured, std::string> measured_in(const std::string& folder) {
   return Measured{calibration.measured, calibration.known};
 }
 
-std::string cluster_lines(const Measured& measured) {
-  std::string text = fmt::format("# Measured by `squall calibrate`.\nhardware = \"{}\"\n", reference);
+std::vector<reports::CalibratedCost> costs_of(const Measured& measured) {
+  std::vector<reports::CalibratedCost> costs;
   for (std::size_t price = 0; price < sim::all_prices().size(); ++price) {
-    if (!measured.knows(price)) continue;  // `hardware` has it
-    const std::string value =
-        scenarios::write_quantity(sim::price_of(measured.profile, price).count(), scenarios::Unit::duration);
-    text += fmt::format("costs.{} = \"{}\"\n", sim::all_prices()[price].name, value);
+    costs.push_back({sim::all_prices()[price].name, sim::all_prices()[price].help,
+                     measured.knows(price) ? std::optional{sim::price_of(measured.profile, price)} : std::nullopt,
+                     sim::price_of(*sim::profile_named(reference), price)});
   }
-  return text;
+  return costs;
 }
 
-void warn_of_unknown(const Measured& measured) {
-  for (std::size_t price = 0; price < sim::all_prices().size(); ++price) {
-    if (measured.knows(price)) continue;
-    fmt::print(stderr,
-               "{} is not measured: beside the other prices no time is left for it. That of the profile {} stays, {}. "
-               "Calibrate again while nothing else runs; if that does not help, report it\n",
-               sim::all_prices()[price].name, reference, scenarios::show(sim::price_of(measured.profile, price)));
+void warn_of_unknown(const std::vector<reports::CalibratedCost>& costs) {
+  for (const reports::CalibratedCost& cost : costs) {
+    if (cost.measured) continue;
+    fmt::print(
+        stderr,
+        "{} could not be measured: the other costs account for all of the CPU time. It keeps the value of profile {}, {}. "
+        "Calibrate again on an idle machine; if that does not help, report it\n",
+        cost.name, reference, scenarios::show(cost.in_profile));
   }
-}
-
-void print_prices(const Measured& measured) {
-  const sim::HardwareProfile& known = *sim::profile_named(reference);
-  fmt::print("{:<18}{:>12}{:>12}\n", "cost", "measured", reference);
-  for (std::size_t price = 0; price < sim::all_prices().size(); ++price) {
-    const std::string value = measured.knows(price) ? scenarios::show(sim::price_of(measured.profile, price)) : "-";
-    fmt::print("{:<18}{:>12}{:>12}  {}\n", sim::all_prices()[price].name, value, scenarios::show(sim::price_of(known, price)),
-               sim::all_prices()[price].help);
-  }
-}
-
-void print_prices_json(const Measured& measured) {
-  const sim::HardwareProfile& known = *sim::profile_named(reference);
-  scenarios::JsonWriter json;
-  json.begin_object().member("verdict", "held").key("costs").begin_object();
-  for (std::size_t price = 0; price < sim::all_prices().size(); ++price) {
-    json.key(sim::all_prices()[price].name).begin_object();
-    if (measured.knows(price)) json.member("measured_ns", sim::price_of(measured.profile, price).count());
-    json.member("profile_ns", sim::price_of(known, price).count()).end_object();
-  }
-  fmt::print("{}\n", json.end_object().end_object().text());
 }
 
 }  // namespace
@@ -101,17 +79,14 @@ void print_prices_json(const Measured& measured) {
 int calibrate_command(const CalibrateArguments& arguments) {
   const auto measured = measured_in(arguments.folder);
   if (!measured) return complain(measured.error(), arguments.json, exit_usage);
-  warn_of_unknown(*measured);
+  const std::vector<reports::CalibratedCost> costs = costs_of(*measured);
+  warn_of_unknown(costs);
   if (!arguments.write.empty()) {
     std::ofstream file{arguments.write, std::ios::binary};
-    file << cluster_lines(*measured);
+    file << reports::calibration_toml(costs, reference);
     if (!file.flush()) return complain(arguments.write + " cannot be written", arguments.json, exit_usage);
   }
-  if (arguments.json) {
-    print_prices_json(*measured);
-  } else {
-    print_prices(*measured);
-  }
+  fmt::print("{}", arguments.json ? reports::calibration_json(costs) : reports::calibration_text(costs, reference));
   return exit_held;
 }
 

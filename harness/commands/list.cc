@@ -1,16 +1,14 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <algorithm>
 #include <array>
 
-#include "base/text.h"
 #include "harness/checks/check_set.h"
 #include "harness/commands/commands.h"
 #include "harness/host/library.h"
 #include "harness/language/key_reference.h"
 #include "harness/language/value.h"
-#include "reports/run/json.h"
+#include "reports/commands/listing.h"
 #include "runtime/events.h"
 #include "sim/prices.h"
 #include "sim/profile.h"
@@ -18,13 +16,7 @@
 namespace squall::tools {
 namespace {
 
-using scenarios::JsonWriter;
-
-struct Line {
-  std::string name;
-  std::string help;
-  std::vector<std::string> details;
-};
+using Line = reports::ListEntry;
 
 std::vector<Line> list_scenarios() {
   std::vector<Line> lines;
@@ -130,42 +122,17 @@ constexpr std::array<Kind, 8> kinds{{{"scenarios", list_scenarios},
                                      {"keys", list_keys},
                                      {"selectors", list_selectors}}};
 
-void print_text(const Kind& kind) {
-  fmt::print("{}\n", kind.name);
-  const std::vector<Line> lines = kind.list();
-  std::size_t width = 0;
-  for (const Line& line : lines) width = std::max(width, printable(line.name).size());
-  for (const Line& line : lines) {
-    fmt::print("  {:<{}}  {}\n", printable(line.name), width, printable(line.help));
-    for (const std::string& detail : line.details) fmt::print("      {}\n", detail);
-  }
-}
-
-void write_json(JsonWriter& json, const Kind& kind) {
-  json.key(kind.name).begin_array();
-  for (const Line& line : kind.list()) {
-    json.begin_object().member("name", line.name).member("help", line.help).end_object();
-  }
-  json.end_array();
-}
-
 }  // namespace
 
 int list_command(const std::string& what, bool json) {
-  JsonWriter object;
-  object.begin_object();
+  std::vector<reports::Listing> listings;
   for (const Kind& kind : kinds) {
     // Without a word: what a newcomer looks for.
     const bool basic = kind.name == "scenarios" || kind.name == "faults" || kind.name == "checks" || kind.name == "profiles";
     const bool wanted = what.empty() ? basic : kind.name == what;
-    if (!wanted) continue;
-    if (json) {
-      write_json(object, kind);
-    } else {
-      print_text(kind);
-    }
+    if (wanted) listings.push_back({kind.name, kind.list()});
   }
-  if (json) fmt::print("{}\n", object.end_object().text());
+  fmt::print("{}", json ? reports::listing_json(listings) : reports::listing_text(listings));
   return exit_held;
 }
 

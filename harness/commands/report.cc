@@ -6,8 +6,6 @@
 #include "harness/commands/commands.h"
 #include "harness/host/whole_file.h"
 #include "reports/database/database.h"
-#include "reports/sweep/impact_text.h"
-#include "reports/sweep/shards.h"
 #include "reports/sweep_page/page.h"
 #include "reports/sweep_page/page_data.h"
 
@@ -29,18 +27,7 @@ int report_command(const std::vector<std::string>& databases, const std::string&
   const auto text = reports::html_page(*results, *data);
   if (!text) return reject(text.error());
   if (!write_whole(page, *text)) return reject(page + " cannot be written");
-  const reports::Json& total = data->at("total");
-  fmt::print("{}{}", reports::impact_lines(total), reports::impact_table(data->at("impact")));
-  bool incomplete = false;
-  for (const reports::SweepStatus& sweep : reports::sweep_statuses(results->shards())) {
-    fmt::print("sweep of {}\n", sweep.summary);
-    for (const std::string& problem : sweep.problems) fmt::print("  {}\n", problem);
-    incomplete = incomplete || !sweep.problems.empty();
-  }
-  fmt::print("wrote {}: {}, {} failed, {} inconclusive{}{}\n", printable(page),
-             reports::counted(reports::integer_of(total, "runs"), "run"), reports::integer_of(total, "runs_failed"),
-             reports::integer_of(total, "runs_inconclusive"), reports::loss_clause(total),
-             incomplete ? "; results are incomplete" : "");
+  fmt::print("{}", reports::page_summary(*data, page));
   return exit_held;
 }
 

@@ -8,7 +8,6 @@
 #include "harness/commands/replay_source.h"
 #include "harness/host/output_paths.h"
 #include "harness/host/whole_file.h"
-#include "reports/run/json.h"
 #include "reports/run/report.h"
 #include "reports/run_page/run_page.h"
 
@@ -33,7 +32,9 @@ class RunOutput {
     if (arguments_.bundle.empty() && arguments_.page.empty()) return;
     const std::string bundle = bundle_text(scenario_, run_.result.id, whole_trace());
     wrote_bundle_ = !arguments_.bundle.empty() && write(arguments_.bundle, bundle);
-    wrote_page_ = !arguments_.page.empty() && write(arguments_.page, reports::run_page(run_json(), bundle));
+    if (arguments_.page.empty()) return;
+    wrote_page_ =
+        write(arguments_.page, reports::run_page(scenarios::json_report(scenario_, run_.result, report_options()), bundle));
   }
 
   void print_text() const {
@@ -53,19 +54,15 @@ class RunOutput {
     if (check_ && check_->nondeterministic) return fail(check_->message, exit_harness);
     if (!unwritten_.empty()) return fail(unwritten_ + " cannot be written", exit_usage);
     if (arguments_.json) {
-      std::string json = run_json();
-      if (wrote_bundle_) add_member(json, "bundle", scenarios::json_quoted(valid_utf8(arguments_.bundle)));
-      if (wrote_page_) add_member(json, "page", scenarios::json_quoted(valid_utf8(arguments_.page)));
-      fmt::print("{}", json);
+      scenarios::ReportOptions options = report_options();
+      if (wrote_bundle_) options.bundle_file = arguments_.bundle;
+      if (wrote_page_) options.page_file = arguments_.page;
+      fmt::print("{}", scenarios::json_report(scenario_, run_.result, options));
     }
     return failed() ? exit_failed : exit_held;
   }
 
  private:
-  static void add_member(std::string& object, std::string_view key, std::string_view value) {
-    object.insert(object.rfind('}'), fmt::format(",\"{}\":{}", key, value));
-  }
-
   [[nodiscard]] int fail(const std::string& what, int code) const {
     std::fflush(stdout);
     return complain(what, arguments_.json, code, run_.result.id);
@@ -89,19 +86,13 @@ class RunOutput {
   }
 
   [[nodiscard]] scenarios::ReportOptions report_options() const {
-    return {run_.wall_seconds, arguments_.verbose, arguments_.command, arguments_.brief, path_as_operand(replay_target())};
-  }
-
-  [[nodiscard]] std::string run_json() const {
-    std::string json = scenarios::json_report(scenario_, run_.result, report_options());
-    if (!check_) return json;
-    const Bundle& bundle = *arguments_.replayed->bundle;
-    scenarios::JsonWriter replay;
-    replay.begin_object().member("trace", check_->result).member("message", check_->message);
-    replay.member("bundle_trace", bundle.trace).member("bundle_commit", bundle.build.commit);
-    replay.member("same_build", bundle.build == this_build()).end_object();
-    add_member(json, "replay", replay.text());
-    return json;
+    scenarios::ReportOptions options{run_.wall_seconds, arguments_.verbose, arguments_.command, arguments_.brief,
+                                     path_as_operand(replay_target())};
+    if (check_) {
+      const Bundle& bundle = *arguments_.replayed->bundle;
+      options.replay = {check_->result, check_->message, bundle.trace, bundle.build.commit, bundle.build == this_build()};
+    }
+    return options;
   }
 
   const RunArguments& arguments_;

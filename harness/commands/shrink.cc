@@ -3,12 +3,11 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <nlohmann/json.hpp>
-
 #include <bit>
 #include <chrono>
 #include <cstdio>
 
+#include "base/json.h"
 #include "base/text.h"
 #include "harness/commands/commands.h"
 #include "harness/commands/replay_source.h"
@@ -18,7 +17,7 @@
 #include "harness/host/whole_file.h"
 #include "harness/language/print.h"
 #include "harness/runner/runner.h"
-#include "reports/run/json.h"
+#include "reports/commands/shrink_report.h"
 
 namespace squall::tools {
 namespace {
@@ -26,33 +25,11 @@ namespace {
 using scenarios::Failure;
 using scenarios::Scenario;
 using scenarios::Shrunk;
-using scenarios::Size;
 using std::chrono::steady_clock;
 
-// How much there is to read, and to wait for.
-struct Measure {
-  Size size;
-  std::size_t faults = 0;  // that struck before the check failed
-  Duration at{};           // when it failed
-};
-
-Measure measure(const Scenario& scenario, const Failure& failure) {
+reports::ShrinkMeasure measure(const Scenario& scenario, const Failure& failure) {
   return {scenarios::size_of(scenario, failure.seed), failure.firings.size(), failure.at};
 }
-
-struct Outcome {
-  std::string id;  // of the original run
-  Measure before;
-  Measure after;
-  Shrunk shrunk;
-  std::string text;
-  std::size_t runs = 0;
-  std::chrono::duration<double> wall{};
-
-  [[nodiscard]] bool smaller() const {
-    return after.size.lines < before.size.lines || after.size.nodes < before.size.nodes || after.faults < before.faults;
-  }
-};
 
 // The scenario as it is written out: it says where it comes from, and has one seed.
 Scenario finished(const Shrunk& shrunk, const std::string& id) {
@@ -70,28 +47,14 @@ std::string with_controls_escaped(std::string_view toml) {
     const int length = std::max(1, std::countl_one(static_cast<unsigned char>(toml.front())));
     const std::string_view character = toml.substr(0, static_cast<std::size_t>(length));
     const bool is_control = length > 1 && printable(character) != character;
-    escaped +=
-        is_control ? nlohmann::json(character).dump(-1, ' ', /*ensure_ascii=*/true).substr(1, 6) : std::string{character};
+    escaped += is_control ? Json{character}.dump({.ascii = true}).substr(1, 6) : std::string{character};
     toml.remove_prefix(character.size());
   }
   return escaped;
 }
 
-void show_text(const Outcome& outcome, const ShrinkArguments& arguments) {
-  const Failure& failure = outcome.shrunk.failure;
-  fmt::print(stderr, "{} still fails, at {}: {}\n", failure.check, scenarios::show_time(Instant{failure.at}),
-             printable(failure.what));
-  const auto row = [](std::string_view what, auto before, auto after) {
-    fmt::print(stderr, "  {:<16}{:>8} -> {}\n", what, before, after);
-  };
-  const auto seconds = [](Duration time) { return fmt::format("{:.1f}", static_cast<double>(time.count()) / 1e9); };
-  row("lines", outcome.before.size.lines, outcome.after.size.lines);
-  row("faults", outcome.before.faults, outcome.after.faults);
-  row("nodes", outcome.before.size.nodes, outcome.after.size.nodes);
-  row("virtual seconds", seconds(outcome.before.at), seconds(outcome.after.at));
-  fmt::print(stderr, "{} runs in {:.0f} s{}\n", outcome.runs, outcome.wall.count(),
-             outcome.shrunk.complete ? "; nothing more can be left out" : "; with more --seconds it may become smaller");
-  if (!outcome.smaller()) fmt::print(stderr, "it is no smaller than it was\n");
+void show_text(const reports::ShrinkOutcome& outcome, const ShrinkArguments& arguments) {
+  fmt::print(stderr, "{}", reports::shrink_text(outcome));
   if (arguments.out.empty()) {
     fmt::print(stderr, "run: {} run FILE (what is on standard output)\n", shell_quoted(arguments.command));
   } else {
@@ -99,24 +62,6 @@ void show_text(const Outcome& outcome, const ShrinkArguments& arguments) {
   }
   if (!arguments.bundle.empty())
     fmt::print(stderr, "replay: {}\n", pasteable_command(arguments.command, "replay", arguments.bundle));
-}
-
-void show_json(const Outcome& outcome, const ShrinkArguments& arguments) {
-  const Failure& failure = outcome.shrunk.failure;
-  scenarios::JsonWriter json;
-  json.begin_object().member("verdict", outcome.smaller() ? "shrunk" : "no-smaller").member("id", valid_utf8(outcome.id));
-  json.member("check", failure.check).member("what", failure.what).member("seed", failure.seed);
-  for (const auto& [name, one] : {std::pair{"before", &outcome.before}, std::pair{"after", &outcome.after}}) {
-    json.key(name).begin_object().member("lines", one->size.lines);
-    json.member("lines_of_faults_and_workloads", one->size.lines_of_faults_and_workloads).member("faults", one->faults);
-    json.member("nodes", one->size.nodes).key("virtual_s").seconds(one->at.count()).end_object();
-  }
-  json.member("complete", outcome.shrunk.complete).member("runs", outcome.runs);
-  json.key("wall_s").seconds(std::chrono::duration_cast<Duration>(outcome.wall).count());
-  json.member("scenario", outcome.text);
-  if (!arguments.bundle.empty()) json.member("bundle", valid_utf8(arguments.bundle));
-  json.end_object();
-  fmt::print("{}\n", json.text());
 }
 
 // On a terminal one line that is written over; in a pipe nothing.
@@ -140,11 +85,11 @@ std::string trace_of_shrunk(const Scenario& scenario, std::uint64_t seed) {
   if (!child.start({0, seed})) return {};
   std::vector<EndedRun> ended;
   while (ended.empty()) ended = child.wait(std::chrono::seconds{1});
-  const auto report = nlohmann::json::parse(ended.front().output, nullptr, /*allow_exceptions=*/false);
-  return report.is_object() ? report.value("trace", "") : "";
+  const Json report = Json::parse(ended.front().output).value_or(Json{});
+  return std::string{report["trace"].string().value_or("")};
 }
 
-int write_shrunk_bundle(const Outcome& outcome, const ShrinkArguments& arguments) {
+int write_shrunk_bundle(const reports::ShrinkOutcome& outcome, const ShrinkArguments& arguments) {
   const std::string name = arguments.out.empty() ? "shrunk" : arguments.out;
   const auto scenario = scenarios::parse_scenario(outcome.text, name, name);
   if (!scenario) return complain("internal error: " + scenario.error().to_string(), arguments.json, exit_harness);
@@ -154,7 +99,7 @@ int write_shrunk_bundle(const Outcome& outcome, const ShrinkArguments& arguments
   return complain(arguments.bundle + " cannot be written", arguments.json, exit_usage);
 }
 
-int write_out(const Outcome& outcome, const ShrinkArguments& arguments) {
+int write_out(const reports::ShrinkOutcome& outcome, const ShrinkArguments& arguments) {
   if (!arguments.out.empty()) {
     if (!write_whole(arguments.out, outcome.text)) {
       return complain(arguments.out + " cannot be written", arguments.json, exit_usage);
@@ -165,7 +110,7 @@ int write_out(const Outcome& outcome, const ShrinkArguments& arguments) {
   if (!arguments.bundle.empty()) {
     if (const int code = write_shrunk_bundle(outcome, arguments); code != exit_held) return code;
   }
-  arguments.json ? show_json(outcome, arguments) : show_text(outcome, arguments);
+  arguments.json ? fmt::print("{}", reports::shrink_json(outcome, arguments.bundle)) : show_text(outcome, arguments);
   return outcome.smaller() ? exit_held : exit_failed;
 }
 
@@ -190,7 +135,7 @@ int shrink_command(const ShrinkArguments& arguments) {
                                             : "fails no check: there is nothing to shrink";
     return complain(fmt::format("{} {}", arguments.id, why), arguments.json, exit_usage);
   }
-  Outcome outcome;
+  reports::ShrinkOutcome outcome;
   outcome.id = run.to_string();
   outcome.before = measure(scenario, *failure);
   outcome.shrunk = shrink(scenario, *failure, trials, [&](std::string_view step, const Shrunk& shrunk) {

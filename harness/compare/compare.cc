@@ -16,7 +16,6 @@
 #include <tuple>
 #include <utility>
 
-#include "base/text.h"
 #include "harness/compare/compare_run.h"
 #include "harness/compare/compare_setup.h"
 #include "harness/compare/grid.h"
@@ -25,7 +24,6 @@
 #include "harness/host/output_paths.h"
 #include "harness/host/whole_file.h"
 #include "reports/compare/comparison.h"
-#include "reports/run/json.h"
 
 namespace squall::tools {
 namespace {
@@ -217,48 +215,6 @@ class Comparison {
   std::map<std::string, std::string> failures_;  // by what runs them again
 };
 
-void write_comparison_setup(scenarios::JsonWriter& json, const reports::ComparisonSetup& setup) {
-  json.member("profile", valid_utf8(setup.profile)).member("hardware", setup.hardware);
-  json.member("equal_timeouts", setup.equal_timeouts).key("timeouts").begin_object();
-  for (const auto& [mode, timeouts] : setup.timeouts) {
-    json.key(mode).begin_object();
-    for (const auto& [key, value] : timeouts) value ? json.member(key, *value) : json.member(key, "random");
-    json.end_object();
-  }
-  json.end_object().member("p99_runs_min", reports::p99_runs_min);
-}
-
-void print_compared_json(const Comparison& comparison, const reports::ComparisonSetup& setup,
-                         const std::vector<ComparedPoint>& points, double wall_s) {
-  scenarios::JsonWriter json;
-  const auto seconds = [&](std::string_view name, double value) {
-    json.key(name).seconds(static_cast<std::int64_t>(value * 1e9));
-  };
-  json.begin_object().member("verdict", comparison.failures().empty() ? "held" : "failed").member("runs", comparison.runs());
-  seconds("wall_s", wall_s);
-  json.key("points").begin_array();
-  for (const ComparedPoint& point : points) {
-    json.begin_object().member("plane", point.plane).member("fault", point.fault).member("brokers", point.brokers);
-    json.member("partitions", point.partitions).member("topics", point.topics);
-    json.member("runs", point.runs).member("false_elections", point.false_elections);
-    json.key("phases").begin_object();
-    for (const reports::ComparedPhase& phase : point.phases) {
-      json.key(phase.name).begin_object();
-      seconds("median_s", phase.median_s);
-      seconds("p99_s", phase.p99_s);
-      seconds("worst_s", phase.worst_s);
-      json.end_object();
-    }
-    json.end_object().end_object();
-  }
-  json.end_array().key("failures").begin_array();
-  for (const auto& [run, what] : comparison.failures()) {
-    json.begin_object().member("run", run).member("what", what).end_object();
-  }
-  write_comparison_setup(json.end_array(), setup);
-  fmt::print("{}\n", json.end_object().text());
-}
-
 int write_scenarios(const Grid& grid, const CompareArguments& arguments) {
   std::error_code error;
   std::filesystem::create_directories(arguments.write, error);
@@ -294,17 +250,8 @@ int compare_command(const CompareArguments& arguments) {
                                    {arguments.page, reports::comparison_page(*setup, points)}}) {
     if (!path.empty() && !write_whole(path, text)) return complain(path + " cannot be written", arguments.json, exit_usage);
   }
-  if (arguments.json) {
-    print_compared_json(comparison, *setup, points, wall.count());
-  } else {
-    fmt::print("{}\n", reports::comparison_header(*setup, points));
-    fmt::print("{}\n{} runs in {:.0f} s\n", reports::comparison_table(points), comparison.runs(), wall.count());
-    for (const auto& [run, what] : comparison.failures()) fmt::print("not measured: {}: {}\n", run, printable(what));
-    if (!arguments.page.empty()) fmt::print("page: {}\n", printable(arguments.page));
-    if (!comparison.failures().empty()) {
-      fmt::print("`squall compare --write DIR` writes the scenarios, `squall run DIR/…` runs one again\n");
-    }
-  }
+  const reports::ComparisonOutcome outcome{*setup, points, comparison.runs(), wall.count(), comparison.failures()};
+  fmt::print("{}", arguments.json ? reports::comparison_json(outcome) : reports::comparison_text(outcome, arguments.page));
   return comparison.failures().empty() ? exit_held : exit_failed;
 }
 

@@ -2,25 +2,21 @@
 
 #include <fmt/format.h>
 
-#include <nlohmann/json.hpp>
-
 #include <stdexcept>
 
 #include "base/assert.h"
+#include "base/json.h"
 
 namespace squall::tools {
 namespace {
 
-using BundleJson = nlohmann::ordered_json;
-using BundleType = BundleJson::value_t;
-
 constexpr const char* bundle_format = "squall-bundle";
 constexpr std::uint64_t bundle_version = 1;
-constexpr int bundle_depth_max = 16;
-constexpr int bundle_elements_max = 10'000;
+constexpr std::size_t bundle_depth_max = 16;
+constexpr std::size_t bundle_elements_max = 10'000;
 constexpr std::size_t bundle_id_bytes_max = std::size_t{64} << 10U;
 
-// Caught in parse_bundle(). The JSON parser's callback can only abort by throwing.
+// Caught in parse_bundle().
 struct InvalidBundle : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
@@ -42,39 +38,38 @@ std::string without_windows_encoding(std::string_view text) {
   return narrow;
 }
 
-BundleJson parse_bundle_json(const std::string& text) {
+Json parse_bundle_json(const std::string& text) {
   const std::size_t first = text.find_first_not_of(" \t\r\n");
   if (first == std::string::npos || text[first] != '{' || !text.contains(bundle_format)) throw not_a_bundle();
-  int elements = 0;
-  const auto enforce_limits = [&](int depth, BundleJson::parse_event_t, BundleJson&) {
-    if (depth > bundle_depth_max) throw corrupt_bundle(fmt::format("nested more than {} levels deep", bundle_depth_max));
-    if (++elements > bundle_elements_max) throw corrupt_bundle(fmt::format("more than {} JSON elements", bundle_elements_max));
-    return true;
-  };
-  try {
-    return BundleJson::parse(text, enforce_limits);
-  } catch (const BundleJson::parse_error& error) {
-    throw corrupt_bundle(error.byte > text.size() ? "the file is truncated"
-                                                  : fmt::format("invalid JSON at byte {}", error.byte));
-  } catch (const BundleJson::out_of_range&) {
-    throw corrupt_bundle("a number is too large");
+  auto json = Json::parse(text, {.depth_max = bundle_depth_max, .values_max = bundle_elements_max});
+  if (json) return std::move(*json);
+  switch (json.error().kind) {
+    case JsonError::Kind::truncated: throw corrupt_bundle("the file is truncated");
+    case JsonError::Kind::too_deep: throw corrupt_bundle(fmt::format("nested more than {} levels deep", bundle_depth_max));
+    case JsonError::Kind::too_many_values: throw corrupt_bundle(fmt::format("more than {} JSON elements", bundle_elements_max));
+    case JsonError::Kind::bad_number: throw corrupt_bundle("a number is too large");
+    case JsonError::Kind::syntax: break;
   }
+  throw corrupt_bundle(fmt::format("invalid JSON at byte {}", json.error().byte));
 }
 
-const BundleJson& bundle_field(const BundleJson& object, const char* key, BundleType type) {
-  if (!object.contains(key)) throw corrupt_bundle(fmt::format("\"{}\" is missing", key));
-  if (object[key].type() != type) throw corrupt_bundle(fmt::format("\"{}\" has the wrong type", key));
-  return object[key];
+// `read` is the accessor or the predicate of the type that the member must have.
+template <class Result>
+Result bundle_field(JsonView object, const char* key, Result (JsonView::*read)() const) {
+  if (!object[key].exists()) throw corrupt_bundle(fmt::format("\"{}\" is missing", key));
+  Result result = (object[key].*read)();
+  if (!result) throw corrupt_bundle(fmt::format("\"{}\" has the wrong type", key));
+  return result;
 }
 
-std::string bundle_string(const BundleJson& object, const char* key, std::size_t size_max) {
-  auto text = bundle_field(object, key, BundleType::string).get<std::string>();
+std::string bundle_string(JsonView object, const char* key, std::size_t size_max) {
+  const std::string_view text = *bundle_field(object, key, &JsonView::string);
   if (text.size() > size_max) throw corrupt_bundle(fmt::format("\"{}\" is too long", key));
-  return text;
+  return std::string{text};
 }
 
 // An empty hash is valid: it means unknown.
-std::string bundle_hash(const BundleJson& object, const char* key, std::size_t digits_min, std::size_t digits_max) {
+std::string bundle_hash(JsonView object, const char* key, std::size_t digits_min, std::size_t digits_max) {
   std::string hash = bundle_string(object, key, digits_max);
   if (!hash.empty() && (hash.size() < digits_min || hash.find_first_not_of("0123456789abcdef") != std::string::npos)) {
     throw corrupt_bundle(fmt::format("\"{}\" is not a hash", key));
@@ -82,20 +77,13 @@ std::string bundle_hash(const BundleJson& object, const char* key, std::size_t d
   return hash;
 }
 
-BundleJson bundle_branches(const scenarios::RunId& id) {
-  BundleJson branches = BundleJson::array();
-  for (const scenarios::Branch& branch : id.branches) branches.push_back({{"step", branch.step}, {"seed", branch.seed}});
-  return branches;
-}
-
-scenarios::RunId read_bundle_id(const BundleJson& json) {
-  const auto number = [](const BundleJson& object, const char* key) {
-    return bundle_field(object, key, BundleType::number_unsigned).get<std::uint64_t>();
-  };
+scenarios::RunId read_bundle_id(JsonView json) {
+  const auto number = [](JsonView object, const char* key) { return *bundle_field(object, key, &JsonView::unsigned_integer); };
   const auto id = scenarios::RunId::parse(bundle_string(json, "id", bundle_id_bytes_max));
   if (!id) throw corrupt_bundle("\"id\" is not a run id");
   std::vector<scenarios::Branch> branches;
-  for (const BundleJson& branch : bundle_field(json, "branches", BundleType::array)) {
+  bundle_field(json, "branches", &JsonView::is_array);
+  for (const JsonView branch : json["branches"].elements()) {
     branches.push_back({number(branch, "step"), number(branch, "seed")});
   }
   if (number(json, "seed") != id->seed) throw corrupt_bundle(R"("seed" does not match "id")");
@@ -103,16 +91,16 @@ scenarios::RunId read_bundle_id(const BundleJson& json) {
   return *id;
 }
 
-BuildInfo read_bundle_build(const BundleJson& json) {
+BuildInfo read_bundle_build(JsonView json) {
   BuildInfo build{bundle_string(json, "version", 64), bundle_hash(json, "commit", 7, 64), SourceState::unverified};
-  if (json.contains("dirty") && json["dirty"].is_null()) return build;
-  build.source = bundle_field(json, "dirty", BundleType::boolean).get<bool>() ? SourceState::dirty : SourceState::clean;
+  if (json["dirty"].exists() && json["dirty"].is_null()) return build;
+  build.source = *bundle_field(json, "dirty", &JsonView::boolean) ? SourceState::dirty : SourceState::clean;
   return build;
 }
 
-void check_bundle_format(const BundleJson& json) {
-  if (!json.contains("format") || json["format"] != bundle_format) throw not_a_bundle();
-  const auto version = bundle_field(json, "format_version", BundleType::number_unsigned).get<std::uint64_t>();
+void check_bundle_format(JsonView json) {
+  if (json["format"].string() != bundle_format) throw not_a_bundle();
+  const auto version = *bundle_field(json, "format_version", &JsonView::unsigned_integer);
   if (version == 0) throw corrupt_bundle("\"format_version\" is 0");
   if (version > bundle_version) {
     throw InvalidBundle{fmt::format("the bundle has format version {}, and this build reads up to {}; use a newer squall",
@@ -126,18 +114,20 @@ std::string bundle_text(const scenarios::Scenario& scenario, std::string_view ru
   const auto id = scenarios::RunId::parse(run_id);
   SQUALL_ASSERT(id.has_value(), "a bundle needs a valid run id");
   const BuildInfo build = this_build();
-  BundleJson dirty;
-  if (build.source != SourceState::unverified) dirty = build.source == SourceState::dirty;
-  const BundleJson json{{"format", bundle_format},
-                        {"format_version", bundle_version},
-                        {"id", run_id},
-                        {"seed", id->seed},
-                        {"branches", bundle_branches(*id)},
-                        {"build", {{"version", build.version}, {"commit", build.commit}, {"dirty", dirty}}},
-                        {"trace", trace},
-                        {"scenario", scenario.text}};
-  // The id holds a file name, which need not be valid UTF-8.
-  return json.dump(2, ' ', /*ensure_ascii=*/true, BundleJson::error_handler_t::replace) + "\n";
+  const Json dirty = build.source == SourceState::unverified ? Json{} : Json{build.source == SourceState::dirty};
+  const auto branch_json = [](const scenarios::Branch& branch) {
+    return Json::object({{"step", branch.step}, {"seed", branch.seed}});
+  };
+  const Json json =
+      Json::object({{"format", bundle_format},
+                    {"format_version", bundle_version},
+                    {"id", run_id},
+                    {"seed", id->seed},
+                    {"branches", Json::array(id->branches, branch_json)},
+                    {"build", Json::object({{"version", build.version}, {"commit", build.commit}, {"dirty", dirty}})},
+                    {"trace", trace},
+                    {"scenario", scenario.text}});
+  return json.dump({.ascii = true, .indent = 2}) + "\n";
 }
 
 std::expected<Bundle, std::string> parse_bundle(std::string_view text) {
@@ -146,12 +136,13 @@ std::expected<Bundle, std::string> parse_bundle(std::string_view text) {
         fmt::format("too large for a replay bundle (over {} MiB); check the file name", bundle_bytes_max >> 20U));
   }
   try {
-    const BundleJson json = parse_bundle_json(without_windows_encoding(text));
+    const Json json = parse_bundle_json(without_windows_encoding(text));
     check_bundle_format(json);
     Bundle bundle;
     bundle.id = read_bundle_id(json);
     bundle.scenario_text = bundle_string(json, "scenario", bundle_bytes_max);
-    bundle.build = read_bundle_build(bundle_field(json, "build", BundleType::object));
+    bundle_field(json, "build", &JsonView::is_object);
+    bundle.build = read_bundle_build(json["build"]);
     bundle.trace = bundle_hash(json, "trace", 32, 32);
     return bundle;
   } catch (const InvalidBundle& error) {

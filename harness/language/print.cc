@@ -5,12 +5,14 @@
 
 #include <algorithm>
 
+#include "base/json.h"
 #include "harness/language/settings.h"
-#include "reports/run/json.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {
 namespace {
+
+std::string toml_string(std::string_view text) { return Json{text}.dump(); }
 
 bool is_bare_key(std::string_view key) {
   return !key.empty() && std::ranges::all_of(key, [](char c) {
@@ -18,14 +20,14 @@ bool is_bare_key(std::string_view key) {
   });
 }
 
-std::string key_text(std::string_view key) { return is_bare_key(key) ? std::string{key} : json_quoted(key); }
+std::string key_text(std::string_view key) { return is_bare_key(key) ? std::string{key} : toml_string(key); }
 
 // A number or a truth needs no quotes, unless a number would come back as another text.
 std::string word_text(std::string_view text) {
   if (text == "true" || text == "false") return std::string{text};
   const bool digits =
       !text.empty() && text.size() <= 18 && std::ranges::all_of(text, [](char c) { return c >= '0' && c <= '9'; });
-  return digits && (text.size() == 1 || text[0] != '0') ? std::string{text} : json_quoted(text);
+  return digits && (text.size() == 1 || text[0] != '0') ? std::string{text} : toml_string(text);
 }
 
 std::string value_text(const Value& value) { return word_text(value.to_string()); }
@@ -75,7 +77,7 @@ std::string cluster_text(const ClusterSpec& cluster) {
   if (cluster.dynamic_voters) lines.add("voters", "\"dynamic\"");
   lines.add("initial_voters", cluster.initial_voters, defaults.initial_voters);
   lines.add("racks", cluster.racks, defaults.racks);
-  if (cluster.hardware != defaults.hardware) lines.add("hardware", json_quoted(cluster.hardware));
+  if (cluster.hardware != defaults.hardware) lines.add("hardware", toml_string(cluster.hardware));
   lines.add("costs", cluster.costs);
   lines.add("disks", cluster.disks, defaults.disks);
   lines.add("disk_size", cluster.disk_size);
@@ -91,7 +93,7 @@ std::string cluster_text(const ClusterSpec& cluster) {
 std::string topic_text(const TopicSpec& topic) {
   const TopicSpec defaults;
   Lines lines;
-  lines.add("name", json_quoted(topic.name));
+  lines.add("name", toml_string(topic.name));
   lines.add("partitions", topic.partitions, defaults.partitions);
   lines.add("replication", topic.replication, defaults.replication);
   lines.add("config", topic.config);
@@ -102,7 +104,7 @@ std::string topic_text(const TopicSpec& topic) {
 template <class Operation>
 std::string operations_text(const std::vector<Operation>& operations, std::span<const std::string_view> known) {
   std::vector<std::string> names;
-  for (const Operation one : operations) names.push_back(json_quoted(known[static_cast<std::size_t>(one)]));
+  for (const Operation one : operations) names.push_back(toml_string(known[static_cast<std::size_t>(one)]));
   return fmt::format("[{}]", fmt::join(names, ", "));
 }
 
@@ -129,10 +131,10 @@ void add_step(const StepSpec& step, Lines& lines) {
   add_rack(step.rack, lines);
   std::vector<std::string> names;
   for (const auto& [topic, index] : step.partitions)
-    names.push_back(json_quoted(index ? fmt::format("{}/{}", topic, *index) : topic));
+    names.push_back(toml_string(index ? fmt::format("{}/{}", topic, *index) : topic));
   if (!names.empty()) lines.add("partition", names.size() == 1 ? names.front() : fmt::format("[{}]", fmt::join(names, ", ")));
   if (!step.replicas.empty()) lines.add("to", fmt::format("[{}]", fmt::join(step.replicas, ", ")));
-  if (!step.topic.empty()) lines.add("topic", json_quoted(step.topic));
+  if (!step.topic.empty()) lines.add("topic", toml_string(step.topic));
   lines.add("broker", step.broker, 0);
   lines.add("config", step.config);
 }
@@ -141,15 +143,15 @@ std::string workload_text(const WorkloadSpec& workload) {
   constexpr std::array<std::string_view, 4> kinds{"produce", "consume", "admin", "znodes"};
   const std::string_view kind = kinds[static_cast<std::size_t>(workload.kind)];
   Lines lines;
-  lines.add(kind, json_quoted(workload.topic));
+  lines.add(kind, toml_string(workload.topic));
   const bool named = !workload.name.empty() && workload.name != fmt::format("{} {}", kind, workload.topic);
-  if (named) lines.add("name", json_quoted(workload.name));
+  if (named) lines.add("name", toml_string(workload.name));
   if (workload.kind == WorkloadKind::admin) {
     lines.add("operations", operations_text(workload.operations, admin_operation_names()));
   }
   const bool some = workload.kind == WorkloadKind::znodes && workload.znode_operations.size() < znode_operation_count;
   if (some) lines.add("operations", operations_text(workload.znode_operations, znode_operation_names()));
-  if (!workload.group.empty()) lines.add("group", json_quoted(workload.group));
+  if (!workload.group.empty()) lines.add("group", toml_string(workload.group));
   lines.add("rate", workload.rate);
   add_load(workload, lines);
   add_rack(workload.rack, lines);
@@ -168,7 +170,7 @@ void add_trigger(const FaultSpec& fault, Lines& lines) {
       break;
     case TriggerKind::on_event: {
       Lines event;
-      event.add("event", json_quoted(runtime::to_string(fault.event)));
+      event.add("event", toml_string(runtime::to_string(fault.event)));
       event.add("count", fault.event_count, defaults.event_count);
       Lines where;
       for (const auto& [field, text] : fault.where) where.add(field, word_text(text));
@@ -176,7 +178,7 @@ void add_trigger(const FaultSpec& fault, Lines& lines) {
       lines.add("on", event.inline_table());
       break;
     }
-    case TriggerKind::after_fault: lines.add("after", json_quoted((fault.after_end ? "end of " : "") + fault.after)); break;
+    case TriggerKind::after_fault: lines.add("after", toml_string((fault.after_end ? "end of " : "") + fault.after)); break;
   }
   lines.add("delay", fault.delay, defaults.delay);
   lines.add("every", fault.every);
@@ -188,7 +190,7 @@ void add_trigger(const FaultSpec& fault, Lines& lines) {
 std::string fault_text(const FaultSpec& fault, std::size_t number) {
   const FaultInfo& info = fault_info(fault.kind);
   Lines lines;
-  if (!fault.name.empty() && fault.name != fmt::format("{}#{}", info.name, number)) lines.add("name", json_quoted(fault.name));
+  if (!fault.name.empty() && fault.name != fmt::format("{}#{}", info.name, number)) lines.add("name", toml_string(fault.name));
   add_trigger(fault, lines);
   Lines action;
   add_step(fault.step, action);
@@ -200,7 +202,7 @@ std::string fault_text(const FaultSpec& fault, std::size_t number) {
       continue;
     }
     const auto& selector = parameter.name == "from" ? fault.from : parameter.name == "to" ? fault.to : fault.node;
-    if (selector && selector->to_string() != parameter.fallback) action.add(parameter.name, json_quoted(selector->to_string()));
+    if (selector && selector->to_string() != parameter.fallback) action.add(parameter.name, toml_string(selector->to_string()));
   }
   lines.add(info.name, action.inline_table());
   return lines.table("[[fault]]");
@@ -214,7 +216,7 @@ std::string swarm_text(const SwarmSpec& swarm) {
   lines.add("for", swarm.lasts);
   if (!swarm.spare_last_copy) lines.add("spare_last_copy", "false");
   std::vector<std::string> names;
-  for (const FaultKind kind : swarm.kinds) names.push_back(json_quoted(fault_info(kind).name));
+  for (const FaultKind kind : swarm.kinds) names.push_back(toml_string(fault_info(kind).name));
   lines.add("faults", fmt::format("[{}]", fmt::join(names, ", ")));
   return lines.table("[swarm]");
 }
@@ -266,8 +268,8 @@ std::string run_text(const RunSpec& run) {
   const RunSpec defaults;
   Lines lines;
   if (run.duration != defaults.duration)
-    lines.add("duration", json_quoted(write_quantity(run.duration.count(), Unit::duration)));
-  if (run.heal != defaults.heal) lines.add("heal", json_quoted(write_quantity(run.heal.count(), Unit::duration)));
+    lines.add("duration", toml_string(write_quantity(run.duration.count(), Unit::duration)));
+  if (run.heal != defaults.heal) lines.add("heal", toml_string(write_quantity(run.heal.count(), Unit::duration)));
   lines.add("core", run.core, defaults.core);
   if (run.first_seed != run.last_seed) {
     lines.add("seeds", fmt::format("\"{}..{}\"", run.first_seed, run.last_seed));
@@ -280,7 +282,7 @@ std::string run_text(const RunSpec& run) {
 }  // namespace
 
 std::string print_scenario(const Scenario& scenario) {
-  std::string text = fmt::format("title = {}\n", json_quoted(scenario.title)) + cluster_text(scenario.cluster);
+  std::string text = fmt::format("title = {}\n", toml_string(scenario.title)) + cluster_text(scenario.cluster);
   for (const TopicSpec& topic : scenario.topics) text += topic_text(topic);
   for (const WorkloadSpec& workload : scenario.workloads) text += workload_text(workload);
   for (std::size_t at = 0; at < scenario.faults.size(); ++at) text += fault_text(scenario.faults[at], at + 1);

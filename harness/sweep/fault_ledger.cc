@@ -8,8 +8,8 @@
 
 namespace squall::tools {
 
-FaultLedger ledger_of(reports::Database& results, const std::vector<SweepScenario>& scenarios) {
-  FaultLedger ledger;
+reports::FaultLedger ledger_of(reports::Database& results, const std::vector<SweepScenario>& scenarios) {
+  reports::FaultLedger ledger;
   for (reports::StruckRow& row : results.struck()) {
     ledger.struck.push_back({std::move(row.fault), std::move(row.what), row.injected, row.changed, row.effects});
   }

@@ -4,9 +4,6 @@ command_sources += files(
   'sweep.cc',
   'sweep_findings.cc',
   'sweep_jobs.cc',
-  'sweep_json.cc',
-  'sweep_junit.cc',
-  'sweep_report.cc',
   'sweep_results.cc',
   'sweep_variants.cc',
 )

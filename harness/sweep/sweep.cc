@@ -22,11 +22,13 @@
 #include "harness/host/whole_file.h"
 #include "harness/runner/runner.h"
 #include "harness/sweep/explorer.h"
+#include "harness/sweep/fault_ledger.h"
+#include "harness/sweep/sweep_findings.h"
 #include "harness/sweep/sweep_jobs.h"
-#include "harness/sweep/sweep_report.h"
 #include "harness/sweep/sweep_results.h"
 #include "harness/sweep/sweep_variants.h"
 #include "reports/database/database.h"
+#include "reports/sweep/sweep_report.h"
 
 namespace squall::tools {
 namespace {
@@ -249,22 +251,28 @@ class Sweep {
   int report() {
     std::ranges::sort(results_.runs(), {},
                       [](const reports::RunRow& one) { return std::tie(one.key.scenario, one.key.seed, one.key.id); });
-    const SweepOutcome outcome{.runs = results_.runs(),
-                               .scenarios = settings_.scenarios.size(),
-                               .branches = results_.runs().size() - results_.ended(),
-                               .known = results_.known(),
-                               .verified = verified_,
-                               .left = left(),
-                               .reached = reached_of(results_.database()),
-                               .reach_wanted = settings_.reach,
-                               .faults = ledger_of(results_.database(), settings_.scenarios),
-                               .wall = elapsed(),
-                               .runs_a_second = runs_a_second(),
-                               .interrupted = interrupted != 0};
-    SweepFindings findings{results_, settings_.scenarios, arguments_};
-    arguments_.json ? print_sweep_json(outcome, findings) : print_sweep_text(outcome, findings, arguments_);
-    const bool written = arguments_.junit.empty() || write_junit(outcome, findings, arguments_.junit);
-    const std::string& problem = error().empty() ? findings.error() : error();
+    const reports::SweepOutcome outcome{.runs = results_.runs(),
+                                        .scenarios = settings_.scenarios.size(),
+                                        .branches = results_.runs().size() - results_.ended(),
+                                        .known = results_.known(),
+                                        .verified = verified_,
+                                        .left = left(),
+                                        .reached = reports::reached_of(results_.database()),
+                                        .reach_wanted = settings_.reach,
+                                        .faults = ledger_of(results_.database(), settings_.scenarios),
+                                        .wall = elapsed(),
+                                        .runs_a_second = runs_a_second(),
+                                        .interrupted = interrupted != 0};
+    FindingsCollector collector{results_, settings_.scenarios, arguments_};
+    const reports::SweepFindings& findings = collector.findings();
+    const reports::SweepTextOptions options{.varied = !arguments_.vary.empty(),
+                                            .fault_statistics = arguments_.faults,
+                                            .github_annotations = std::getenv("GITHUB_ACTIONS") != nullptr};
+    fmt::print("{}", arguments_.json ? reports::sweep_json(outcome, findings, collector.reader())
+                                     : reports::sweep_text(outcome, findings, collector.reader(), options));
+    const bool written =
+        arguments_.junit.empty() || write_whole(arguments_.junit, reports::sweep_junit(outcome, findings, collector.reader()));
+    const std::string& problem = error().empty() ? collector.error() : error();
     if (!written) complain(printable(arguments_.junit) + " cannot be written", false, exit_usage);
     if (!problem.empty()) complain(printable(problem), false, exit_usage);
     if (!written || !problem.empty()) return exit_usage;

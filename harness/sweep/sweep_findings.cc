@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <utility>
 
 #include "harness/host/bundle.h"
@@ -10,48 +11,43 @@
 
 namespace squall::tools {
 
-SweepFindings::SweepFindings(SweepResults& results, const std::vector<SweepScenario>& scenarios,
-                             const SweepArguments& arguments)
+FindingsCollector::FindingsCollector(SweepResults& results, const std::vector<SweepScenario>& scenarios,
+                                     const SweepArguments& arguments)
     : reader_{results.database()},
-      program_{arguments.command},
       bundle_folder_{std::filesystem::path{arguments.results}.parent_path() / "squall-bundles"},
-      total_(summarize(results.runs())),
-      groups_{reports::group_failures(results.runs())} {
+      findings_{summarize(results.runs()), Json::array(), reports::group_failures(results.runs()), arguments.command, {}} {
   std::map<std::int64_t, std::string> worst_bundles;
   for (const SweepScenario& one : scenarios) {
     const auto own = std::ranges::equal_range(results.runs(), one.scenario.name, {},
                                               [](const reports::RunRow& run) { return run.key.scenario; });
-    reports::Json summary;
-    summary["scenario"] = one.scenario.name;
-    if (one.variant) {
-      summary["base"] = one.variant->base;
-      summary["variant"] = reports::Json::parse(one.variant->settings);
-    }
-    summary.update(summarize({own.begin(), own.end()}));
+    Json summary = Json::object({{"scenario", one.scenario.name}});
+    if (one.variant) summary.add({{"base", one.variant->base}, {"variant", Json::parse(one.variant->settings).value()}});
+    const Json impact = summarize({own.begin(), own.end()});
+    for (const auto& [key, value] : impact.members()) summary.add(key, value);
     const std::int64_t worst = reports::integer_of(summary["worst_run"], "run");
     for (const reports::RunRow& run : own) {
       if (worst != 0 && run.number == worst) worst_bundles[worst] = bundle_of(one.scenario, run);
       if (one.variant && !run.held()) write_bundle_file(one.scenario, run);
     }
-    by_scenario_.push_back(std::move(summary));
+    findings_.by_scenario.push_back(std::move(summary));
   }
   // Stored last, so that other sweeps do not wait for the write lock during the queries above.
   for (const auto& [run, bundle] : worst_bundles) results.add_bundle(run, bundle);
   results.commit();
 }
 
-reports::Json SweepFindings::summarize(std::span<const reports::RunRow> runs) {
+Json FindingsCollector::summarize(std::span<const reports::RunRow> runs) {
   std::vector<std::int64_t> numbers;
   for (const reports::RunRow& run : runs) numbers.push_back(run.number);
   return reports::impact_summary(reader_, numbers);
 }
 
-std::string SweepFindings::bundle_of(const scenarios::Scenario& scenario, const reports::RunRow& run) {
-  const reports::Json row = reader_.row("SELECT trace FROM run WHERE run = ?1", std::to_string(run.number));
+std::string FindingsCollector::bundle_of(const scenarios::Scenario& scenario, const reports::RunRow& run) {
+  const Json row = reader_.row("SELECT trace FROM run WHERE run = ?1", std::to_string(run.number));
   return bundle_text(scenario, run.key.id, reports::text_of(row, "trace"));
 }
 
-void SweepFindings::write_bundle_file(const scenarios::Scenario& scenario, const reports::RunRow& run) {
+void FindingsCollector::write_bundle_file(const scenarios::Scenario& scenario, const reports::RunRow& run) {
   if (!error_.empty()) return;
   const std::string name = reports::bundle_file_name(run.key);
   const std::string text = bundle_of(scenario, run);
@@ -66,19 +62,7 @@ void SweepFindings::write_bundle_file(const scenarios::Scenario& scenario, const
     }
     bundle_folder_ = temporary;
   }
-  bundle_files_[run.key.id] = bundle_folder_ / name;
-}
-
-reports::Json SweepFindings::variant_of(const reports::RunRow& run) const {
-  for (const reports::Json& one : by_scenario_) {
-    if (reports::text_of(one, "scenario") == run.key.scenario) return reports::member_of(one, "variant");
-  }
-  return nullptr;
-}
-
-std::string SweepFindings::command(std::string_view subcommand, const reports::RunRow& run) const {
-  const auto file = bundle_files_.find(run.key.id);
-  return reports::command_line(program_, subcommand, file == bundle_files_.end() ? run.key.id : file->second);
+  findings_.bundle_files[run.key.id] = bundle_folder_ / name;
 }
 
 }  // namespace squall::tools

@@ -3,41 +3,21 @@
 #include <sstream>
 #include <utility>
 
-#include "base/text.h"
 #include "harness/host/bundle.h"
 #include "harness/plan/run_id.h"
 #include "reports/database/reader.h"
-#include "reports/run/json.h"
+#include "reports/run/report.h"
 
 namespace squall::tools {
 namespace {
 
-constexpr std::string_view lost_begins = R"({"verdict":"lost")";
-
-// Decodes the first string that follows `mark`, which ends with the opening quote, without parsing the whole object.
-std::string member_text(std::string_view object, std::string_view mark) {
-  const std::size_t at = object.find(mark);
-  if (at == std::string_view::npos) return {};
-  object.remove_prefix(at + mark.size() - 1);
-  std::size_t end = 1;
-  while (end < object.size() && object[end] != '"') end += object[end] == '\\' ? 2U : 1U;
-  const reports::Json text = reports::Json::parse(valid_utf8(object.substr(0, end + 1)), nullptr, false);
-  return text.is_string() ? text.get<std::string>() : std::string{};
-}
+JsonView first_element(JsonView array) { return array.elements().empty() ? JsonView{} : array.elements().front(); }
 
 }  // namespace
 
 std::string death_report(const std::string& death, const std::string& id) {
   const bool is_lost = death == killed || death == silent;
-  scenarios::JsonWriter json;
-  json.begin_object()
-      .member("verdict", is_lost ? "lost" : "failed")
-      .member("id", id)
-      .key("findings")
-      .begin_array()
-      .begin_object();
-  json.member("check", "process_ends").member("what", "the run's process: " + death).end_object().end_array().end_object();
-  return json.text();
+  return scenarios::death_json(is_lost ? "lost" : "failed", id, "the run's process: " + death);
 }
 
 bool SweepResults::take_known(const reports::RunKey& run) {
@@ -66,22 +46,23 @@ void SweepResults::take(const scenarios::Scenario& scenario, const reports::RunK
 
 void SweepResults::take_line(const scenarios::Scenario& scenario, const reports::RunKey& run, const std::string& said) {
   reports::RunKey key = run;
-  const auto id = scenarios::RunId::parse(member_text(said, R"("id":")"));
+  // The members before "checks" are all that is needed here, and a small part of the line.
+  const Json head = Json::parse(said, {.replace_invalid_utf8 = true, .stop_at_key = "checks"}).value_or(Json{});
+  const std::string verdict = reports::text_of(head, "verdict");
+  const JsonView finding = first_element(head["findings"]);
+  const auto id = scenarios::RunId::parse(reports::text_of(head, "id"));
   if (id && !id->branches.empty())
     key.id = scenarios::RunId{scenario.name, run.seed, scenario.digest, id->branches}.to_string();
-  if (said.starts_with(lost_begins)) {
-    return note({key, "lost", 0, 0, "process_ends", member_text(said, R"("what":")")});
-  }
-  const std::string verdict = member_text(said, R"("verdict":")");
-  const std::string bundle = verdict == "held" ? "" : bundle_text(scenario, key.id, member_text(said, R"("trace":")"));
+  if (verdict == "lost") return note({key, "lost", 0, 0, "process_ends", reports::text_of(finding, "what")});
+  const std::string bundle = verdict == "held" ? "" : bundle_text(scenario, key.id, reports::text_of(head, "trace"));
   if (error_.empty() && works(database_.add(key, said, timelines_, bundle))) {
     if (key.id == run.id) ++stored_;
     if (auto row = database_.find(key); works(row)) return note(std::move(**row));
   }
   // What cannot be kept is told all the same.
-  const std::string check = member_text(said, R"("check":")");
-  const std::string what = member_text(said, check.empty() ? R"("gates":[")" : R"("what":")");
-  note({key, verdict, 0, 0, check.empty() ? "gate" : check, what});
+  if (finding.exists())
+    return note({key, verdict, 0, 0, reports::text_of(finding, "check"), reports::text_of(finding, "what")});
+  note({key, verdict, 0, 0, "gate", std::string{first_element(head["gates"]).string().value_or("")}});
 }
 
 void SweepResults::note(reports::RunRow row) {

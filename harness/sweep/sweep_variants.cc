@@ -90,8 +90,8 @@ std::expected<SweepScenario, std::string> make_variant(const scenarios::Scenario
   options.until = Duration{0};
   if (const auto built = scenarios::run_scenario(*scenario, options); !built)
     return std::unexpected(scenario->name + ": " + built.error().to_string());
-  reports::Json settings;
-  for (const auto& [key, value] : combination) settings[key] = value;
+  Json settings = Json::object();
+  for (const auto& [key, value] : combination) settings.add(key, value);
   return SweepScenario{std::move(*scenario), range, SweepVariant{base.name, reports::json_line(settings)}};
 }
 

@@ -89,6 +89,17 @@ std::string comparison_table(std::span<const ComparedPoint> points) {
   return text;
 }
 
+std::string comparison_text(const ComparisonOutcome& outcome, std::string_view page_file) {
+  std::string text = fmt::format("{}\n{}\n{} runs in {:.0f} s\n", comparison_header(outcome.setup, outcome.points),
+                                 comparison_table(outcome.points), outcome.runs, outcome.wall_s);
+  for (const auto& [run, why] : outcome.failures) text += fmt::format("not measured: {}: {}\n", run, printable(why));
+  if (!page_file.empty()) text += fmt::format("page: {}\n", printable(page_file));
+  if (!outcome.failures.empty()) {
+    text += "to repeat a run, write the scenarios with `squall compare --write DIR`, then use `squall run DIR/FILE --seed N`\n";
+  }
+  return text;
+}
+
 std::string comparison_csv(std::span<const ComparedPoint> points) {
   std::string text = "plane,fault,brokers,partitions,topics,runs,false_elections,phase,median_s,p99_s,worst_s\n";
   for (const ComparedPoint& point : points) {

@@ -47,6 +47,18 @@ struct ComparisonSetup {
   std::map<std::string, ComparedTimeouts> timeouts;  // by metadata mode
 };
 
+struct ComparisonOutcome {
+  const ComparisonSetup& setup;
+  std::span<const ComparedPoint> points;
+  std::size_t runs = 0;
+  double wall_s = 0;
+  const std::map<std::string, std::string>& failures;  // why a run was not measured, by the arguments that repeat it
+};
+
+// Everything that the command prints. `page_file` is empty if no HTML report was written.
+[[nodiscard]] std::string comparison_text(const ComparisonOutcome& outcome, std::string_view page_file);
+[[nodiscard]] std::string comparison_json(const ComparisonOutcome& outcome);
+
 // Lines that name the profile and the timeouts, and say how to read the numbers.
 [[nodiscard]] std::string comparison_header(const ComparisonSetup& setup, std::span<const ComparedPoint> points);
 [[nodiscard]] std::string comparison_table(std::span<const ComparedPoint> points);

@@ -1,11 +1,10 @@
 // The impact of a run and its explanations, as text and as JSON.
 #pragma once
 
-#include <span>
 #include <string>
 
+#include "base/json.h"
 #include "harness/impact/impact.h"
-#include "reports/run/json.h"
 
 namespace squall::scenarios {
 
@@ -16,7 +15,7 @@ enum class Detail : std::uint8_t { brief, normal, full };
 [[nodiscard]] std::string impact_text(const Impact& impact, Detail detail);
 [[nodiscard]] std::string explanation_text(const Explanation& explanation);
 
-// Writes the members `impact` and `explanations`.
-void write_impact(JsonWriter& json, const Impact& impact, std::span<const Explanation> explanations);
+[[nodiscard]] Json impact_json(const Impact& impact);
+[[nodiscard]] Json explanation_json(const Explanation& explanation);
 
 }  // namespace squall::scenarios

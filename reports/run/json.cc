@@ -1,59 +1,47 @@
 #include "reports/run/json.h"
 
-#include <algorithm>
+#include <fmt/core.h>
+
 #include <cmath>
 
-#include "base/text.h"
 #include "reports/run/impact_report.h"
 #include "reports/run/report.h"
-#include "runtime/events.h"
 
 namespace squall::scenarios {
 namespace {
 
-void write_checks(JsonWriter& json, const RunResult& result) {
-  json.key("checks").begin_array();
-  for (const CheckResult& check : result.checks) {
-    json.begin_object().member("name", check.name).member("compared", check.compared);
-    json.member("violations", check.violations).end_object();
-  }
-  json.end_array();
+Json check_json(const CheckResult& check) {
+  return Json::object({{"name", check.name}, {"compared", check.compared}, {"violations", check.violations}});
 }
 
-void write_findings(JsonWriter& json, const RunResult& result) {
-  json.key("findings").begin_array();
-  for (const Finding& finding : result.findings) {
-    json.begin_object().member("check", finding.check).member("what", finding.what);
-    json.key("at_s").seconds(finding.at.time_since_epoch().count()).end_object();
-  }
-  json.end_array();
-  json.key("gates").begin_array();
-  for (const std::string& gate : result.gates) json.value(gate);
-  json.end_array();
+Json finding_json(const Finding& finding) {
+  return Json::object({{"check", finding.check}, {"what", finding.what}, {"at_s", seconds_json(finding.at)}});
 }
 
-void write_counts(JsonWriter& json, const RunResult& result) {
+Json counts_json(const RunResult& result) {
   const Tally& tally = result.tally;
-  json.key("counts").begin_object();
-  json.member("records_sent", tally.records_sent).member("records_acked", tally.records_acked);
-  json.member("records_failed", tally.records_failed).member("records_read", tally.records_read);
-  json.member("records_swept", tally.records_swept).member("records_excused", tally.records_excused);
-  json.member("batches_acked", tally.batches_acked).member("operations", tally.operations);
-  json.member("client_errors", tally.client_errors).member("corruption_detected", tally.corruption_detected);
-  json.member("faults_injected", result.faults.size()).member("faults_that_hit", result.faults_that_hit);
-  json.end_object();
+  return Json::object({{"records_sent", tally.records_sent},
+                       {"records_acked", tally.records_acked},
+                       {"records_failed", tally.records_failed},
+                       {"records_read", tally.records_read},
+                       {"records_swept", tally.records_swept},
+                       {"records_excused", tally.records_excused},
+                       {"batches_acked", tally.batches_acked},
+                       {"operations", tally.operations},
+                       {"client_errors", tally.client_errors},
+                       {"corruption_detected", tally.corruption_detected},
+                       {"faults_injected", result.faults.size()},
+                       {"faults_that_hit", result.faults_that_hit}});
 }
 
-void write_faults(JsonWriter& json, const RunResult& result) {
-  json.key("faults").begin_array();
-  for (const sim::FaultEntry& fault : result.faults) {
-    json.begin_object().member("kind", fault.kind).member("target", fault.target);
-    json.key("at_s").seconds(fault.injected_at.time_since_epoch().count());
-    json.member("effects", fault.effects).key("struck").begin_object();
-    for (const sim::Struck& struck : fault.struck) json.member(struck.what, struck.effects);
-    json.end_object().end_object();
-  }
-  json.end_array();
+Json fault_json(const sim::FaultEntry& fault) {
+  Json targets = Json::object();
+  for (const sim::Struck& struck : fault.struck) targets.add(struck.what, struck.effects);
+  return Json::object({{"kind", fault.kind},
+                       {"target", fault.target},
+                       {"at_s", seconds_json(fault.injected_at)},
+                       {"effects", fault.effects},
+                       {"struck", std::move(targets)}});
 }
 
 std::string_view kind_text(EntryKind kind) {
@@ -67,171 +55,136 @@ std::string_view kind_text(EntryKind kind) {
   return "";
 }
 
-void write_timeline(JsonWriter& json, const RunResult& result) {
-  json.key("timeline").begin_array();
-  for (const TimelineEntry& entry : result.timeline) {
-    json.begin_object().key("at_s").seconds(entry.at.time_since_epoch().count());
-    if (entry.lasts.count() > 0) json.key("lasts_s").seconds(entry.lasts.count());
-    json.member("kind", kind_text(entry.kind)).member("node", entry.node).member("text", entry.text).end_object();
+Json timeline_entry_json(const TimelineEntry& entry) {
+  Json json = Json::object();
+  json.add("at_s", seconds_json(entry.at));
+  if (entry.lasts.count() > 0) json.add("lasts_s", seconds_json(entry.lasts));
+  json.add({{"kind", kind_text(entry.kind)}, {"node", entry.node}, {"text", entry.text}});
+  return json;
+}
+
+Json messages_json(const RunResult& result) {
+  return Json::array(result.last_messages, [&](const Message& message) {
+    Json json = Json::object();
+    json.add("sent_s", seconds_json(message.sent));
+    if (message.read != end_of_time) json.add("read_s", seconds_json(message.read));
+    json.add({{"from", result.nodes[message.from]},
+              {"to", result.nodes[message.to]},
+              {"what", fmt::format("{}{}", message.api, message.is_answer ? " answer" : "")},
+              {"bytes", message.bytes}});
+    return json;
+  });
+}
+
+Json state_json(const NodeState& state) {
+  return Json::object({{"node", state.node}, {"process", state.process}, {"replicas", Json::array(state.replicas)}});
+}
+
+Json times_json(const RunResult& result) {
+  return Json::object({{"mean_s", seconds_json(result.latencies.mean())},
+                       {"longest_s", seconds_json(result.latencies.longest)},
+                       {"unavailable_s", seconds_json(result.longest_gap)},
+                       {"failover_s", seconds_json(result.longest_failover)},
+                       {"available_after_heal_s", seconds_json(result.available_after_heal)}});
+}
+
+Json histogram_json(const Histogram& histogram) {
+  Json buckets = Json::array();
+  for (const auto& [below_us, count] : histogram.counts()) {
+    Json bucket = Json::array();
+    bucket.push_back(below_us);
+    bucket.push_back(count);
+    buckets.push_back(std::move(bucket));
   }
-  json.end_array();
+  return buckets;
 }
 
-void write_messages(JsonWriter& json, const RunResult& result) {
-  if (result.last_messages.empty()) return;
-  json.key("messages").begin_array();
-  for (const Message& message : result.last_messages) {
-    json.begin_object().key("sent_s").seconds(message.sent.time_since_epoch().count());
-    if (message.read != end_of_time) json.key("read_s").seconds(message.read.time_since_epoch().count());
-    json.member("from", result.nodes[message.from]).member("to", result.nodes[message.to]);
-    json.member("what", fmt::format("{}{}", message.api, message.is_answer ? " answer" : ""))
-        .member("bytes", message.bytes)
-        .end_object();
-  }
-  json.end_array();
-}
-
-void write_states(JsonWriter& json, const RunResult& result) {
-  if (result.states.empty()) return;
-  json.key("states").begin_array();
-  for (const NodeState& state : result.states) {
-    json.begin_object().member("node", state.node).member("process", state.process).key("replicas").begin_array();
-    for (const std::string& replica : state.replicas) json.value(replica);
-    json.end_array().end_object();
-  }
-  json.end_array();
-}
-
-void write_times(JsonWriter& json, const RunResult& result) {
-  json.key("latency").begin_object();
-  json.key("mean_s").seconds(result.latencies.mean().count());
-  json.key("longest_s").seconds(result.latencies.longest.count());
-  json.key("unavailable_s").seconds(result.longest_gap.count());
-  json.key("failover_s").seconds(result.longest_failover.count());
-  json.key("available_after_heal_s").seconds(result.available_after_heal.count());
-  json.end_object();
-}
-
-void write_histogram(JsonWriter& json, std::string_view name, const Histogram& histogram) {
-  json.key(name).begin_array();
-  for (const auto& [below_us, count] : histogram.counts()) json.begin_array().value(below_us).value(count).end_array();
-  json.end_array();
-}
-
-void write_series(JsonWriter& json, const RunResult& result) {
-  json.key("histograms").begin_object();
-  write_histogram(json, "acknowledgement", result.latencies.histogram);
-  write_histogram(json, "without leader", result.without_leader);
-  json.end_object().key("series").begin_array();
+Json series_json(const RunResult& result) {
   const std::int64_t step_s = result.series.step() / std::chrono::seconds{1};
-  for (const Series& one : result.series.all()) {
-    json.begin_object().member("name", one.name).member("of", one.of);
-    json.key("begin_s").seconds(result.series.begun().time_since_epoch().count()).member("step_s", step_s);
-    json.key("points").begin_array();
-    // Of what is summed so much a second; a little is not nothing.
-    for (const std::int64_t point : one.points) {
-      json.value(one.joined == Joined::summed ? (point + step_s - 1) / step_s : point);
-    }
-    json.end_array().end_object();
-  }
-  json.end_array();
+  return Json::array(result.series.all(), [&](const Series& one) {
+    // Sums become rates per second, rounded up so that a small rate is not shown as zero.
+    const auto value = [&](std::int64_t point) { return one.joined == Joined::summed ? (point + step_s - 1) / step_s : point; };
+    return Json::object({{"name", one.name},
+                         {"of", one.of},
+                         {"begin_s", seconds_json(result.series.begun())},
+                         {"step_s", step_s},
+                         {"points", Json::array(one.points, value)}});
+  });
 }
 
-void write_groups(JsonWriter& json, const RunResult& result) {
-  json.key("groups").begin_array();
-  for (const GroupMeasures& group : result.groups) {
-    json.begin_object().member("name", group.name).member("protocol", group.protocol);
-    json.member("generations", group.generations);
-    json.key("watched_s").seconds(group.watched.count());
-    json.key("rebalancing_s").seconds(group.rebalancing.count());
-    json.key("unowned_s").seconds(group.unowned.count());
-    json.key("stopped_mean_s").seconds(group.stopped_mean.count());
-    json.key("stopped_longest_s").seconds(group.stopped_longest.count());
-    json.member("lag_records", group.lag_records).key("lag_s").seconds(group.lag_time.count());
-    json.key("drain_s").seconds(group.drain.count()).member("repeated", group.repeated).end_object();
-  }
-  json.end_array();
+Json group_json(const GroupMeasures& group) {
+  return Json::object({{"name", group.name},
+                       {"protocol", group.protocol},
+                       {"generations", group.generations},
+                       {"watched_s", seconds_json(group.watched)},
+                       {"rebalancing_s", seconds_json(group.rebalancing)},
+                       {"unowned_s", seconds_json(group.unowned)},
+                       {"stopped_mean_s", seconds_json(group.stopped_mean)},
+                       {"stopped_longest_s", seconds_json(group.stopped_longest)},
+                       {"lag_records", group.lag_records},
+                       {"lag_s", seconds_json(group.lag_time)},
+                       {"drain_s", seconds_json(group.drain)},
+                       {"repeated", group.repeated}});
+}
+
+template <class Counts>
+Json named_counts_json(const Counts& counts) {
+  Json json = Json::object();
+  for (const auto& [name, count] : counts) json.add(name, count);
+  return json;
 }
 
 }  // namespace
 
-std::string json_quoted(std::string_view text) {
-  std::string out = "\"";
-  for (const char c : text) {
-    switch (c) {
-      case '"': out += "\\\""; break;
-      case '\\': out += "\\\\"; break;
-      case '\n': out += "\\n"; break;
-      default:
-        if (static_cast<unsigned char>(c) < 0x20 || c == 0x7F) {
-          out += fmt::format("\\u{:04x}", static_cast<unsigned>(static_cast<unsigned char>(c)));
-        } else {
-          out += c;
-        }
-    }
-  }
-  out += '"';
-  return std::ranges::all_of(out, [](char c) { return static_cast<unsigned char>(c) < 0x80; }) ? out : valid_utf8(out);
+Json seconds_json(Duration time) {
+  const std::int64_t microseconds = time.count() / 1'000;
+  return static_cast<double>(microseconds) / 1e6;
 }
 
 std::string json_report(const Scenario& scenario, const RunResult& result, const ReportOptions& options) {
-  JsonWriter json;
-  json.begin_object();
-  json.member("verdict", to_string(result.verdict)).member("id", result.id).member("scenario", scenario.name);
-  json.member("title", scenario.title).member("seed", result.seed).member("trace", result.trace);
-  json.key("virtual_s").seconds(result.virtual_time.count());
-  json.key("wall_s").seconds(std::llround(options.wall_seconds * 1e9));
-  json.member("events", result.events).member("crossings", result.crossings);
-  write_findings(json, result);
-  write_checks(json, result);
-  write_counts(json, result);
-  write_faults(json, result);
-  write_times(json, result);
-  write_groups(json, result);
-  write_impact(json, result.impact, result.explanations);
-  json.key("product_events").begin_object();
-  for (const auto& [name, count] : result.event_counts) json.member(name, count);
-  json.end_object().key("reached").begin_object();
-  for (const auto& [name, times] : result.reached) json.member(name, times);
-  json.end_object();
-  write_series(json, result);
-  write_timeline(json, result);
-  write_messages(json, result);
-  write_states(json, result);
-  json.end_object();
-  return json.text() + "\n";
+  Json json = Json::object({{"verdict", to_string(result.verdict)},
+                            {"id", result.id},
+                            {"scenario", scenario.name},
+                            {"title", scenario.title},
+                            {"seed", result.seed},
+                            {"trace", result.trace},
+                            {"virtual_s", seconds_json(result.virtual_time)},
+                            {"wall_s", seconds_json(Duration{std::llround(options.wall_seconds * 1e9)})},
+                            {"events", result.events},
+                            {"crossings", result.crossings},
+                            {"findings", Json::array(result.findings, finding_json)},
+                            {"gates", Json::array(result.gates)},
+                            {"checks", Json::array(result.checks, check_json)},
+                            {"counts", counts_json(result)},
+                            {"faults", Json::array(result.faults, fault_json)},
+                            {"latency", times_json(result)},
+                            {"groups", Json::array(result.groups, group_json)},
+                            {"impact", impact_json(result.impact)},
+                            {"explanations", Json::array(result.explanations, explanation_json)},
+                            {"product_events", named_counts_json(result.event_counts)},
+                            {"reached", named_counts_json(result.reached)},
+                            {"histograms", Json::object({{"acknowledgement", histogram_json(result.latencies.histogram)},
+                                                         {"without leader", histogram_json(result.without_leader)}})},
+                            {"series", series_json(result)},
+                            {"timeline", Json::array(result.timeline, timeline_entry_json)}});
+  if (!result.last_messages.empty()) json.add("messages", messages_json(result));
+  if (!result.states.empty()) json.add("states", Json::array(result.states, state_json));
+  if (const auto& replay = options.replay) {
+    json.add("replay", Json::object({{"trace", replay->result},
+                                     {"message", replay->message},
+                                     {"bundle_trace", replay->bundle_trace},
+                                     {"bundle_commit", replay->bundle_commit},
+                                     {"same_build", replay->same_build}}));
+  }
+  if (!options.bundle_file.empty()) json.add("bundle", options.bundle_file);
+  if (!options.page_file.empty()) json.add("page", options.page_file);
+  return json.dump() + "\n";
 }
 
-std::string trace_report(const RunResult& result) {
-  JsonWriter json;
-  json.begin_object().member("displayTimeUnit", "ms").key("traceEvents").begin_array();
-  const auto us = [](std::int64_t nanoseconds) { return nanoseconds / 1'000; };
-  const std::size_t faults_track = result.nodes.size();
-  for (std::size_t node = 0; node <= faults_track; ++node) {
-    json.begin_object().member("ph", "M").member("name", "process_name").member("pid", node);
-    json.key("args").begin_object().member("name", node == faults_track ? std::string{"faults"} : result.nodes[node]);
-    json.end_object().end_object();
-  }
-  std::size_t row = 0;
-  for (const TimelineEntry& entry : result.timeline) {
-    if (entry.kind == EntryKind::event) continue;
-    json.begin_object().member("name", entry.text).member("ph", entry.lasts.count() > 0 ? "X" : "i");
-    json.member("ts", us(entry.at.time_since_epoch().count())).member("pid", faults_track).member("tid", row++ % 8);
-    if (entry.lasts.count() > 0) {
-      json.member("dur", us(entry.lasts.count()));
-    } else {
-      json.member("s", "g");
-    }
-    json.end_object();
-  }
-  for (const TracedEvent& event : result.traced) {
-    json.begin_object().member("name", runtime::to_string(event.name)).member("ph", "i").member("s", "t");
-    json.member("ts", us(event.at.time_since_epoch().count())).member("pid", event.node);
-    json.member("tid", static_cast<std::int64_t>(event.name));
-    json.key("args").begin_object().member("event", event.text).end_object().end_object();
-  }
-  json.end_array().end_object();
-  return json.text() + "\n";
+std::string death_json(std::string_view verdict, std::string_view id, std::string_view what) {
+  Json findings = Json::array();
+  findings.push_back(Json::object({{"check", "process_ends"}, {"what", what}}));
+  return Json::object({{"verdict", verdict}, {"id", id}, {"findings", std::move(findings)}}).dump();
 }
 
 }  // namespace squall::scenarios

@@ -1,6 +1,7 @@
 // The result of a run as text for people, as one JSON object with stable keys, and as a trace for Perfetto.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string>
 
@@ -9,12 +10,25 @@
 
 namespace squall::scenarios {
 
+// How a replay compares with its bundle.
+struct ReplayComparison {
+  std::string_view result;  // "matches", "differs" or "not-compared"
+  std::string message;
+  std::string bundle_trace;
+  std::string bundle_commit;
+  bool same_build = false;
+};
+
 struct ReportOptions {
   double wall_seconds = 0;
   bool verbose = false;            // everything of the timeline, every check
   std::string command = "squall";  // how this program was called, for the replay line
   bool brief = false;              // one screen: faults, impact and verdict
   std::string replay_target{};     // argument of the printed replay and shrink commands; empty: the run id
+  // For the JSON only:
+  std::optional<ReplayComparison> replay{};
+  std::string bundle_file{};  // files that were written
+  std::string page_file{};
 };
 
 // Verdict, timeline, counts; for a failure what broke, when, the id, the replay command and the last events before it.
@@ -27,6 +41,9 @@ struct ReportOptions {
 // counts, faults, latency, groups, impact, explanations, product_events, reached, histograms, series, timeline; and, unless it
 // held, messages and states.
 [[nodiscard]] std::string json_report(const Scenario& scenario, const RunResult& result, const ReportOptions& options);
+
+// Stands in for json_report() when the run's process died. One line, without a newline.
+[[nodiscard]] std::string death_json(std::string_view verdict, std::string_view id, std::string_view what);
 
 // Chrome's trace format, which Perfetto opens: a track per node, faults as spans, product events as moments.
 [[nodiscard]] std::string trace_report(const RunResult& result);

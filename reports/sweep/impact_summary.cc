@@ -1,7 +1,6 @@
 #include "reports/sweep/impact_summary.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <utility>
 #include <vector>
@@ -33,60 +32,66 @@ FROM (SELECT scenario FROM run UNION SELECT scenario FROM variant)
   LEFT JOIN run USING (scenario) LEFT JOIN program USING (program) LEFT JOIN variant USING (scenario)
 GROUP BY scenario, digest, program ORDER BY COALESCE(base, scenario), nth, scenario, since, MIN(run))";
 
-void parse_member(Json& object, const char* key) {
-  const Json parsed = Json::parse(text_of(object, key), nullptr, false);
-  object[key] = parsed.is_discarded() ? Json{} : parsed;
-}
+void parse_member(Json& object, const char* key) { object.set(key, Json::parse(text_of(object, key)).value_or(Json{})); }
 
 }  // namespace
 
 Json impact_summary(Reader& reader, std::span<const std::int64_t> runs) {
-  const std::string numbers = fmt::format("[{}]", fmt::join(runs, ","));
+  const std::string numbers = Json::array(runs).dump();
   const auto select = [&](std::string_view head, std::string_view tail) {
     return reader.rows(fmt::format("{} WHERE run IN (SELECT value FROM json_each(?1)) {}", head, tail), numbers);
   };
-  Json summary = select(totals_sql, "")[0];
-  summary["runs"] = runs.size();  // includes runs that could not be stored
-  summary["losses"] = select("SELECT cause, SUM(records) AS records, COUNT(DISTINCT run) AS runs FROM impact_loss",
-                             "GROUP BY cause ORDER BY 2 DESC, 1");
-  summary["errors"] =
-      select("SELECT name, client, SUM(count) AS count FROM impact_error", "GROUP BY name, client ORDER BY 3 DESC, 1, 2");
-  summary["rebalances"] = select("SELECT MIN(reason) AS reason, SUM(count) AS count FROM impact_rebalance",
-                                 "GROUP BY message_pattern(reason) ORDER BY 2 DESC, 1");
-  summary["waived"] =
+  std::vector<Json> totals = select(totals_sql, "");
+  Json summary = totals.empty() ? Json::object() : std::move(totals.front());
+  summary.set("runs", runs.size());  // includes runs that could not be stored
+  summary.add("losses",
+              Json::array(select("SELECT cause, SUM(records) AS records, COUNT(DISTINCT run) AS runs FROM impact_loss",
+                                 "GROUP BY cause ORDER BY 2 DESC, 1")));
+  summary.add("errors", Json::array(select("SELECT name, client, SUM(count) AS count FROM impact_error",
+                                           "GROUP BY name, client ORDER BY 3 DESC, 1, 2")));
+  summary.add("rebalances", Json::array(select("SELECT MIN(reason) AS reason, SUM(count) AS count FROM impact_rebalance",
+                                               "GROUP BY message_pattern(reason) ORDER BY 2 DESC, 1")));
+  std::vector<Json> waived =
       select("SELECT checks, reason, COUNT(DISTINCT run) AS runs FROM waiver", "GROUP BY checks, reason ORDER BY 3 DESC, 1, 2");
-  for (Json& waiver : summary["waived"]) parse_member(waiver, "checks");
-  summary["notes"] = select("SELECT MIN(text) AS text, COUNT(DISTINCT run) AS runs FROM impact_note",
-                            "GROUP BY message_pattern(text) ORDER BY 2 DESC, 1");
-  Json worst = select("SELECT run, id, summary FROM impact JOIN run USING (run)",
-                      "ORDER BY records_lost DESC, records_expired DESC, outage_s DESC, records_duplicated DESC, "
-                      "lag_records DESC, seed, id LIMIT 1")[0];
-  if (!worst.is_null()) worst["explanations"] = stored_explanations(reader, integer_of(worst, "run"));
-  summary["worst_run"] = std::move(worst);
+  for (Json& waiver : waived) parse_member(waiver, "checks");
+  summary.add("waived", Json::array(waived));
+  summary.add("notes", Json::array(select("SELECT MIN(text) AS text, COUNT(DISTINCT run) AS runs FROM impact_note",
+                                          "GROUP BY message_pattern(text) ORDER BY 2 DESC, 1")));
+  std::vector<Json> worst = select("SELECT run, id, summary FROM impact JOIN run USING (run)",
+                                   "ORDER BY records_lost DESC, records_expired DESC, outage_s DESC, records_duplicated DESC, "
+                                   "lag_records DESC, seed, id LIMIT 1");
+  for (Json& run : worst) run.add("explanations", stored_explanations(reader, integer_of(run, "run")));
+  summary.add("worst_run", worst.empty() ? Json{} : std::move(worst.front()));
   return summary;
 }
 
 Json impact_by_scenario(Reader& reader) {
-  Json all = reader.rows(scenario_runs_sql);
-  for (Json& one : all) {
+  Json all = Json::array();
+  for (Json& one : reader.rows(scenario_runs_sql)) {
     parse_member(one, "variant");
-    one.update(impact_summary(reader, Json::parse(text_of(one, "numbers")).get<std::vector<std::int64_t>>()));
+    parse_member(one, "numbers");
+    std::vector<std::int64_t> runs;
+    for (const JsonView run : one["numbers"].elements()) runs.push_back(run.integer().value_or(0));
     one.erase("numbers");
+    const Json summary = impact_summary(reader, runs);
+    for (const auto& [key, value] : summary.members()) one.add(key, value);
+    all.push_back(std::move(one));
   }
   return all;
 }
 
 Json stored_explanations(Reader& reader, std::int64_t run) {
   const std::string number = std::to_string(run);
-  Json chains = reader.rows("SELECT subject, summary FROM explanation WHERE run = ?1 ORDER BY nth", number);
-  for (Json& chain : chains) chain["steps"] = Json::array();
+  std::vector<Json> chains = reader.rows("SELECT subject, summary FROM explanation WHERE run = ?1 ORDER BY nth", number);
+  std::vector<Json> steps(chains.size(), Json::array());
   for (Json& step :
        reader.rows("SELECT nth, at_s, kind, node, text FROM explanation_step WHERE run = ?1 ORDER BY nth, step", number)) {
     const auto nth = static_cast<std::size_t>(integer_of(step, "nth"));
     step.erase("nth");
-    if (nth < chains.size()) chains[nth]["steps"].push_back(std::move(step));
+    if (nth < steps.size()) steps[nth].push_back(std::move(step));
   }
-  return chains;
+  for (std::size_t nth = 0; nth < chains.size(); ++nth) chains[nth].add("steps", std::move(steps[nth]));
+  return Json::array(chains);
 }
 
 std::string stored_bundle(Reader& reader, std::int64_t run) {

@@ -10,6 +10,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/sort.h"
 #include "base/text.h"
 
 namespace squall::reports {
@@ -37,8 +38,8 @@ constexpr std::array<ImpactColumn, 10> table_columns{{
 
 using TextRow = std::vector<std::string>;
 
-std::string figure(const Json& summary, const char* key) {
-  if (member_of(summary, key).is_null()) return "-";
+std::string figure(JsonView summary, const char* key) {
+  if (summary[key].is_null()) return "-";
   if (!std::string_view{key}.ends_with("_s")) return std::to_string(integer_of(summary, key));
   const double seconds = real_of(summary, key);
   if (seconds == 0) return "0s";
@@ -59,43 +60,43 @@ std::string aligned(const std::vector<TextRow>& rows) {
   return text;
 }
 
-std::string row_label(const Json& summary) {
-  const Json& variant = member_of(summary, "variant");
+std::string row_label(JsonView summary) {
+  const JsonView variant = summary["variant"];
   if (!variant.is_object()) return text_of(summary, "scenario");
   TextRow settings;
-  for (const auto& one : variant.items()) settings.push_back(one.key() + "=" + text_of(variant, one.key().c_str()));
+  for (const auto& [key, value] : variant.members()) settings.push_back(fmt::format("{}={}", key, value.string().value_or("")));
   return fmt::format("{}", fmt::join(settings, " "));
 }
 
-std::string table_of(const std::string& heading, const std::vector<const Json*>& summaries) {
+std::string table_of(const std::string& heading, const std::vector<JsonView>& summaries) {
   std::vector<TextRow> rows{{heading, "passed"}};
   std::vector<ImpactColumn> columns;
   for (const ImpactColumn& column : table_columns) {
-    const auto is_zero = [&](const Json* one) { return integer_of(*one, column.key) == 0; };
+    const auto is_zero = [&](JsonView one) { return integer_of(one, column.key) == 0; };
     if (column.optional && std::ranges::all_of(summaries, is_zero)) continue;
     columns.push_back(column);
     rows.front().emplace_back(column.heading);
   }
   std::map<std::string, int> labels;
-  for (const Json* one : summaries) ++labels[row_label(*one)];
-  for (const Json* one : summaries) {
-    std::string label = row_label(*one);
-    if (labels[label] > 1) label += fmt::format(" #{} ({})", text_of(*one, "digest"), text_of(*one, "build"));
+  for (const JsonView one : summaries) ++labels[row_label(one)];
+  for (const JsonView one : summaries) {
+    std::string label = row_label(one);
+    if (labels[label] > 1) label += fmt::format(" #{} ({})", text_of(one, "digest"), text_of(one, "build"));
     TextRow& row = rows.emplace_back();
-    row = {printable(label), fmt::format("{}/{}", integer_of(*one, "runs_passed"), integer_of(*one, "runs"))};
-    if (integer_of(*one, "runs_measured") == 0) {
-      row.emplace_back(integer_of(*one, "runs") == 0 ? "not run" : "not measured");
+    row = {printable(label), fmt::format("{}/{}", integer_of(one, "runs_passed"), integer_of(one, "runs"))};
+    if (integer_of(one, "runs_measured") == 0) {
+      row.emplace_back(integer_of(one, "runs") == 0 ? "not run" : "not measured");
       continue;
     }
-    const bool partial =
-        integer_of(*one, "runs_incomplete") > 0 || integer_of(*one, "runs_measured") < integer_of(*one, "runs");
+    const bool partial = integer_of(one, "runs_incomplete") > 0 || integer_of(one, "runs_measured") < integer_of(one, "runs");
     for (const ImpactColumn& column : columns)
-      row.push_back((partial && column.only_grows ? ">=" : "") + figure(*one, column.key));
+      row.push_back((partial && column.only_grows ? ">=" : "") + figure(one, column.key));
   }
   return aligned(rows);
 }
 
-std::string list_line(std::string_view label, const Json& list, const std::function<std::string(const Json&)>& format) {
+std::string list_line(std::string_view label, JsonView array, const std::function<std::string(JsonView)>& format) {
+  const std::vector<JsonView> list = array.elements();
   constexpr std::size_t shown = 5;
   TextRow parts;
   for (std::size_t at = 0; at < std::min(shown, list.size()); ++at) parts.push_back(printable(format(list[at])));
@@ -103,24 +104,24 @@ std::string list_line(std::string_view label, const Json& list, const std::funct
   return parts.empty() ? "" : fmt::format("  {}: {}\n", label, fmt::join(parts, "; "));
 }
 
-std::string list_lines(const Json& summary) {
-  const auto runs = [](const Json& one) { return counted(integer_of(one, "runs"), "run"); };
-  std::string text = list_line("loss by cause", member_of(summary, "losses"), [&](const Json& one) {
+std::string list_lines(JsonView summary) {
+  const auto runs = [](JsonView one) { return counted(integer_of(one, "runs"), "run"); };
+  std::string text = list_line("loss by cause", summary["losses"], [&](JsonView one) {
     return fmt::format("{} ({} in {})", text_of(one, "cause"), counted(integer_of(one, "records"), "record"), runs(one));
   });
-  text += list_line("client errors", member_of(summary, "errors"), [](const Json& one) {
+  text += list_line("client errors", summary["errors"], [](JsonView one) {
     return fmt::format("{} {} ({})", integer_of(one, "count"), text_of(one, "name"), text_of(one, "client"));
   });
-  text += list_line("rebalances", member_of(summary, "rebalances"),
-                    [](const Json& one) { return fmt::format("{} ({})", text_of(one, "reason"), integer_of(one, "count")); });
-  for (const Json& one : member_of(summary, "waived")) {
+  text += list_line("rebalances", summary["rebalances"],
+                    [](JsonView one) { return fmt::format("{} ({})", text_of(one, "reason"), integer_of(one, "count")); });
+  for (const JsonView one : summary["waived"].elements()) {
     TextRow checks;
-    for (const Json& check : member_of(one, "checks")) {
-      if (check.is_string()) checks.push_back(printable(check.get<std::string>()));
+    for (const JsonView check : one["checks"].elements()) {
+      if (check.string()) checks.push_back(printable(*check.string()));
     }
     text += fmt::format("  waived in {}: {}: {}\n", runs(one), fmt::join(checks, ", "), printable(text_of(one, "reason")));
   }
-  return text + list_line("notes", member_of(summary, "notes"), [](const Json& one) { return text_of(one, "text"); });
+  return text + list_line("notes", summary["notes"], [](JsonView one) { return text_of(one, "text"); });
 }
 
 }  // namespace
@@ -129,7 +130,7 @@ std::string counted(std::int64_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
-std::string loss_clause(const Json& summary) {
+std::string loss_clause(JsonView summary) {
   std::string text;
   if (const std::int64_t lost = integer_of(summary, "records_lost"); lost > 0) {
     const std::int64_t permitted = integer_of(summary, "records_lost_in_passed_runs");
@@ -143,7 +144,7 @@ std::string loss_clause(const Json& summary) {
   return text;
 }
 
-std::string impact_lines(const Json& summary) {
+std::string impact_lines(JsonView summary) {
   const std::int64_t measured = integer_of(summary, "runs_measured");
   if (measured == 0) return "impact: not measured\n";
   const auto show = [&](const char* key) { return figure(summary, key); };
@@ -165,17 +166,17 @@ std::string impact_lines(const Json& summary) {
   return text + list_lines(summary);
 }
 
-std::string impact_table(const Json& scenarios) {
+std::string impact_table(JsonView scenarios) {
   constexpr std::size_t scenarios_shown = 10;
   constexpr std::string_view legend = "records: total of all runs; times and lag: max of any run";
-  std::vector<const Json*> plain;
-  std::map<std::string, std::vector<const Json*>> variants;
-  for (const Json& one : scenarios)
-    (member_of(one, "variant").is_null() ? plain : variants[text_of(one, "base")]).push_back(&one);
+  std::vector<JsonView> plain;
+  std::map<std::string, std::vector<JsonView>> variants;
+  for (const JsonView one : scenarios.elements())
+    (one["variant"].is_null() ? plain : variants[text_of(one, "base")]).push_back(one);
   std::string text;
-  if (!plain.empty() && scenarios.size() > 1) {
-    std::ranges::sort(plain, {}, [](const Json* one) {
-      return std::tuple{-real_of(*one, "records_lost"), -real_of(*one, "records_expired"), -real_of(*one, "outage_s"), one};
+  if (!plain.empty() && (plain.size() > 1 || !variants.empty())) {
+    stable_sort_by(plain, [](JsonView one) {
+      return std::tuple{-real_of(one, "records_lost"), -real_of(one, "records_expired"), -real_of(one, "outage_s")};
     });
     const std::size_t hidden = plain.size() - std::min(plain.size(), scenarios_shown);
     plain.resize(plain.size() - hidden);
@@ -188,15 +189,16 @@ std::string impact_table(const Json& scenarios) {
   return text;
 }
 
-std::string explanation_lines(const Json& explanations) {
-  if (explanations.empty()) return "";
-  const Json& chain = explanations.front();
-  const Json& steps = member_of(chain, "steps");
+std::string explanation_lines(JsonView explanations) {
+  const std::vector<JsonView> chains = explanations.elements();
+  if (chains.empty()) return "";
+  const JsonView chain = chains.front();
+  const std::vector<JsonView> steps = chain["steps"].elements();
   const std::string summary = text_of(chain, "summary");
   const bool is_last_step = !steps.empty() && text_of(steps.back(), "text") == summary;
   std::string text =
       fmt::format("  why ({}):{}\n", printable(text_of(chain, "subject")), is_last_step ? "" : " " + printable(summary));
-  for (const Json& step : steps) {
+  for (const JsonView step : steps) {
     const std::string node = text_of(step, "node");
     text += fmt::format("  {:>10.3f}s  {:<10}  {}\n", real_of(step, "at_s"), printable(text_of(step, "kind")),
                         printable((node.empty() ? "" : node + ": ") + text_of(step, "text")));

@@ -13,15 +13,15 @@ namespace squall::reports {
 [[nodiscard]] std::string counted(std::int64_t count, std::string_view noun);
 
 // The end of a verdict line, such as "; 12 acknowledged records lost in 2 runs (permitted loss)". Empty without loss.
-[[nodiscard]] std::string loss_clause(const Json& summary);
+[[nodiscard]] std::string loss_clause(JsonView summary);
 
 // A line of totals, then the causes of loss, client errors, rebalances, waived checks and notes.
-[[nodiscard]] std::string impact_lines(const Json& summary);
+[[nodiscard]] std::string impact_lines(JsonView summary);
 
 // Summaries side by side: every variant, and the ten scenarios with the most impact. Empty for one scenario without variants.
-[[nodiscard]] std::string impact_table(const Json& scenarios);
+[[nodiscard]] std::string impact_table(JsonView scenarios);
 
 // The first explanation of a run as indented lines. Empty if there is none.
-[[nodiscard]] std::string explanation_lines(const Json& explanations);
+[[nodiscard]] std::string explanation_lines(JsonView explanations);
 
 }  // namespace squall::reports

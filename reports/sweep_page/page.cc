@@ -59,17 +59,15 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 9> parts{{
 
 }  // namespace
 
-std::expected<std::string, std::string> html_page(Database& results, const Json& findings) {
-  std::string data = json_line(findings);
-  data.pop_back();  // the closing brace
+std::expected<std::string, std::string> html_page(Database& results, Json data) {
   for (const auto& [name, query] : parts) {
-    data += ",\n";
-    const auto part = results.value(query);
-    if (!part) return std::unexpected(fmt::format("the {} cannot be read: {}", name, part.error()));
-    data.append("\"").append(name).append("\":").append(*part);
+    const auto text = results.value(query);
+    if (!text) return std::unexpected(fmt::format("the {} cannot be read: {}", name, text.error()));
+    auto part = Json::parse(*text, {.replace_invalid_utf8 = true});
+    if (!part) return std::unexpected(fmt::format("the {} cannot be read: malformed JSON", name));
+    data.add(name, std::move(*part));
   }
-  data += "}";
-  return fill_template(sweep_page_template(), {{"@DATA@", json_element("data", data)}});
+  return fill_template(sweep_page_template(), {{"@DATA@", json_element("data", json_line(data))}});
 }
 
 }  // namespace squall::reports

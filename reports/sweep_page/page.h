@@ -9,7 +9,7 @@
 
 namespace squall::reports {
 
-// `findings` comes from page_data(). The error is of what is stored.
-[[nodiscard]] std::expected<std::string, std::string> html_page(Database& results, const Json& findings);
+// `data` comes from page_data(). The error is of what is stored.
+[[nodiscard]] std::expected<std::string, std::string> html_page(Database& results, Json data);
 
 }  // namespace squall::reports

@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "reports/database/failure_groups.h"
 #include "reports/database/impact_schema.h"
 #include "reports/sweep/impact_summary.h"
@@ -43,7 +45,7 @@ class PageRuns {
 
   void add(std::int64_t number, bool detailed) {
     const std::string parameter = std::to_string(number);
-    if (runs_.contains(parameter)) return;
+    if (!added_.insert(number).second) return;
     Json run = reader_.row(
         "SELECT run.run, id, scenario, seed, verdict, COALESCE(label, program) AS build, base, summary, complete, \"check\", "
         "what, at_s FROM run LEFT JOIN impact USING (run) LEFT JOIN program USING (program) LEFT JOIN variant USING (scenario) "
@@ -51,18 +53,18 @@ class PageRuns {
         parameter);
     if (run.is_null()) return;
     const RunKey key{text_of(run, "id"), text_of(run, "scenario"), static_cast<std::uint64_t>(integer_of(run, "seed"))};
-    run["seed"] = std::to_string(key.seed);  // JavaScript numbers have only 53 bits
-    run["file"] = bundle_file_name(key);
-    run["replay"] = command_line("squall", "replay", run["base"].is_null() ? key.id : bundle_file_name(key));
-    run["reasons"] = reader_.rows("SELECT what FROM gate WHERE run = ?1 ORDER BY nth", parameter);
+    run.set("seed", std::to_string(key.seed));  // JavaScript numbers have only 53 bits
+    run.set("file", bundle_file_name(key));
+    run.set("replay", command_line("squall", "replay", run["base"].is_null() ? key.id : bundle_file_name(key)));
+    run.set("reasons", Json::array(reader_.rows("SELECT what FROM gate WHERE run = ?1 ORDER BY nth", parameter)));
     const std::string bundle = stored_bundle(reader_, number);
-    run["bundle_stored"] = !bundle.empty();
+    run.set("bundle_stored", !bundle.empty());
     if (bundle_bytes_ + bundle.size() <= bundle_bytes_max) {
       bundle_bytes_ += bundle.size();
-      run["bundle"] = bundle;
+      run.set("bundle", bundle);
     }
-    if (detailed) run["details"] = details(number);
-    runs_[parameter] = std::move(run);
+    if (detailed) run.set("details", details(number));
+    runs_.add(parameter, std::move(run));
   }
 
   [[nodiscard]] const Json& all() const { return runs_; }
@@ -70,34 +72,40 @@ class PageRuns {
  private:
   Json details(std::int64_t number) {
     const std::string parameter = std::to_string(number);
-    Json tables;
+    Json tables = Json::object();
     for (const ImpactList& list : impact_lists()) {
-      tables[std::string{list.key}] =
-          reader_.rows(fmt::format("SELECT *, COUNT(*) OVER () AS total FROM {} WHERE run = ?1 ORDER BY {}, nth LIMIT {}",
-                                   list.table, list.order, detail_rows_max),
-                       parameter);
+      tables.add(list.key,
+                 Json::array(reader_.rows(
+                     fmt::format("SELECT *, COUNT(*) OVER () AS total FROM {} WHERE run = ?1 ORDER BY {}, nth LIMIT {}",
+                                 list.table, list.order, detail_rows_max),
+                     parameter)));
     }
-    tables["notes"] = reader_.rows("SELECT text FROM impact_note WHERE run = ?1 ORDER BY nth", parameter);
-    tables["explanations"] = stored_explanations(reader_, number);
+    tables.add("notes", Json::array(reader_.rows("SELECT text FROM impact_note WHERE run = ?1 ORDER BY nth", parameter)));
+    tables.add("explanations", stored_explanations(reader_, number));
     return tables;
   }
 
   Reader& reader_;
+  std::set<std::int64_t> added_;
   Json runs_ = Json::object();
   std::size_t bundle_bytes_ = 0;
 };
 
 // Takes runs from the groups in turn, so that a frequent failure cannot push a rare one off the page.
 Json list_groups(const std::vector<FailureGroup>& groups, PageRuns& runs) {
-  Json list = Json::array();
-  for (const FailureGroup& group : groups) list.push_back({{"count", group.size()}, {"seeds", seed_list(group)}});
+  std::vector<std::vector<std::int64_t>> numbers(groups.size());
   std::size_t listed = 0;
   for (std::size_t nth = 0; nth < listed_failures_max && listed < listed_failures_max; ++nth) {
     for (std::size_t at = 0; at < groups.size(); ++at) {
       if (nth >= groups[at].size()) continue;
       runs.add(groups[at][nth]->number, listed++ < detailed_failures_max);
-      list[at]["runs"].push_back(groups[at][nth]->number);
+      numbers[at].push_back(groups[at][nth]->number);
     }
+  }
+  Json list = Json::array();
+  for (std::size_t at = 0; at < groups.size(); ++at) {
+    list.push_back(
+        Json::object({{"count", groups[at].size()}, {"seeds", seed_list(groups[at])}, {"runs", Json::array(numbers[at])}}));
   }
   return list;
 }
@@ -114,21 +122,37 @@ std::expected<Json, std::string> page_data(Database& results) {
   const std::vector<RunRow> failed = failed_runs(results);
   Json total = impact_summary(reader, numbers);
   const auto inconclusive = std::ranges::count_if(failed, &RunRow::inconclusive);
-  total["runs_inconclusive"] = inconclusive;
-  total["runs_failed"] = std::ssize(failed) - inconclusive;
-  total["loss_clause"] = loss_clause(total);
-  Json data;
-  data["total"] = std::move(total);
-  data["impact"] = impact_by_scenario(reader);
-  for (const Json& one : data["impact"]) runs.add(integer_of(member_of(one, "worst_run"), "run"), true);
-  data["groups"] = list_groups(group_failures(failed), runs);
-  data["runs"] = runs.all();
-  data["sweeps"] = Json::array();
-  for (const SweepStatus& sweep : sweep_statuses(results.shards())) {
-    data["sweeps"].push_back({{"summary", sweep.summary}, {"problems", sweep.problems}});
-  }
+  total.set("runs_inconclusive", inconclusive);
+  total.set("runs_failed", std::ssize(failed) - inconclusive);
+  total.set("loss_clause", loss_clause(total));
+  Json data = Json::object();
+  data.set("total", std::move(total));
+  data.set("impact", impact_by_scenario(reader));
+  for (const JsonView one : data["impact"].elements()) runs.add(integer_of(one["worst_run"], "run"), true);
+  data.set("groups", list_groups(group_failures(failed), runs));
+  data.set("runs", runs.all());
+  data.set("sweeps", Json::array(sweep_statuses(results.shards()), [](const SweepStatus& sweep) {
+             return Json::object({{"summary", sweep.summary}, {"problems", Json::array(sweep.problems)}});
+           }));
   if (!reader.error().empty()) return std::unexpected("the results cannot be read: " + reader.error());
   return data;
+}
+
+std::string page_summary(JsonView data, const std::string& page_file) {
+  const JsonView total = data["total"];
+  std::string text = impact_lines(total) + impact_table(data["impact"]);
+  bool incomplete = false;
+  for (const JsonView sweep : data["sweeps"].elements()) {
+    text += fmt::format("sweep of {}\n", text_of(sweep, "summary"));
+    for (const JsonView problem : sweep["problems"].elements()) {
+      text += fmt::format("  {}\n", problem.string().value_or(""));
+      incomplete = true;
+    }
+  }
+  return text + fmt::format("wrote {}: {}, {} failed, {} inconclusive{}{}\n", printable(page_file),
+                            counted(integer_of(total, "runs"), "run"), integer_of(total, "runs_failed"),
+                            integer_of(total, "runs_inconclusive"), loss_clause(total),
+                            incomplete ? "; results are incomplete" : "");
 }
 
 }  // namespace squall::reports

@@ -12,4 +12,7 @@ namespace squall::reports {
 // limited, so that a browser can open the page.
 [[nodiscard]] std::expected<Json, std::string> page_data(Database& results);
 
+// The text that `squall report` prints after it has written `data` to `page_file`.
+[[nodiscard]] std::string page_summary(JsonView data, const std::string& page_file);
+
 }  // namespace squall::reports

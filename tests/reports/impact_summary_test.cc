@@ -35,8 +35,8 @@ TEST_F(ImpactSummary, AddsRecordsAndTakesTheLongestOutageOfTheSelectedRuns) {
 }
 
 TEST_F(ImpactSummary, UnmeasuredValuesAreNullAndPartialOnesAreLowerBounds) {
-  EXPECT_TRUE(of({3}).at("records_lost").is_null());
-  EXPECT_TRUE(of({1}).at("produce_p99_s").is_null());
+  EXPECT_TRUE(of({3})["records_lost"].is_null() && of({3})["records_lost"].exists());
+  EXPECT_TRUE(of({1})["produce_p99_s"].is_null() && of({1})["produce_p99_s"].exists());
   EXPECT_EQ(impact_lines(of({})), "impact: not measured\n");
   EXPECT_THAT(impact_table(impact_by_scenario(reader)), testing::ContainsRegex("a +1/2 .* >=12 .*\n  b +0/1 +not measured"));
 }
@@ -44,7 +44,8 @@ TEST_F(ImpactSummary, UnmeasuredValuesAreNullAndPartialOnesAreLowerBounds) {
 TEST_F(ImpactSummary, AnEditedScenarioGetsItsOwnRow) {
   ASSERT_TRUE(results.add({"a@1#000000aa", "a", 1}, R"({"verdict":"held","impact":{"complete":true,"records_lost":0}})"));
   std::vector<std::string> rows;
-  for (const Json& one : impact_by_scenario(reader)) rows.push_back(text_of(one, "digest") + " " + one["records_lost"].dump());
+  const Json scenarios = impact_by_scenario(reader);
+  for (const JsonView one : scenarios.elements()) rows.push_back(text_of(one, "digest") + " " + one["records_lost"].dump());
   EXPECT_THAT(rows, testing::ElementsAre("0000000f 12", "000000aa 0", "0000000f null"));
 }
 

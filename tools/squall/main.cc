@@ -1,26 +1,21 @@
 // `squall`: a Kafka-compatible cluster on virtual time, from one seed.
 #include <fmt/format.h>
-#include <mimalloc.h>
 
 #include <CLI/CLI.hpp>
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <charconv>
 #include <cstdio>
-#include <cstdlib>
 #include <exception>
-#include <new>
 #include <string_view>
 
 #include "base/version.h"
 #include "harness/calibrate/calibrate.h"
 #include "harness/commands/commands.h"
 #include "harness/compare/compare.h"
+#include "harness/host/out_of_memory.h"
 #include "harness/sweep/sweep.h"
-
-#pragma weak mi_register_error  // builds with sanitizers use another allocator
 
 namespace {
 
@@ -142,23 +137,10 @@ int cannot_be_written() {
   return squall::tools::complain("standard output cannot be written", false, squall::tools::exit_usage);
 }
 
-// An exception could not unwind a simulated node, and nothing here may allocate.
-void exit_out_of_memory() {
-  (void)std::fputs("out of memory: simulated disks are held in memory; lower the rate, record_size, partitions or duration\n",
-                   stderr);
-  std::_Exit(squall::tools::exit_harness);
-}
-
-// mimalloc does not call the new handler.
-void on_allocator_error(int error, void*) {
-  if (error == ENOMEM) exit_out_of_memory();
-}
-
 }  // namespace
 
 int main(int argc, char** argv) {
-  std::set_new_handler(exit_out_of_memory);
-  if (&mi_register_error != nullptr) mi_register_error(on_allocator_error, nullptr);
+  squall::tools::exit_when_out_of_memory();
   CLI::App app{"A Kafka-compatible cluster on virtual time: faults, checks and replays from one seed."};
   app.require_subcommand(1);
   app.set_version_flag("--version", "squall " + squall::tools::this_build().to_string(),

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <array>
-#include <iterator>
 #include <utility>
 
 #include "zookeeper/controller/json.h"
@@ -52,67 +51,47 @@ struct Fields {
   std::optional<std::string> rack;
 };
 
-Fields read_fields(JsonReader& reader) {
+Fields read_fields(ZnodeReader& reader) {
   Fields fields;
-  reader.object([&](std::string_view key) {
-    if (key == "version") {
-      fields.version = reader.integer();
-    } else if (key == "host") {
-      if (!reader.null()) fields.host = reader.string();
-    } else if (key == "port") {
-      fields.port = reader.integer();
-    } else if (key == "endpoints") {
-      reader.array([&] { fields.endpoints.push_back(reader.string()); });
-    } else if (key == "listener_security_protocol_map") {
-      fields.protocols.emplace();
-      reader.object([&](std::string_view name) { fields.protocols->insert_or_assign(std::string{name}, reader.string()); });
-    } else if (key == "rack") {
-      if (!reader.null()) fields.rack = reader.string();
-    } else {
-      reader.skip();
+  fields.version = reader.integer<std::int64_t>(reader["version"]);
+  if (!reader["host"].is_null()) fields.host = reader.string(reader["host"]);
+  if (reader["port"].exists()) fields.port = reader.integer<std::int64_t>(reader["port"]);
+  for (const JsonView endpoint : reader.elements(reader["endpoints"])) fields.endpoints.push_back(reader.string(endpoint));
+  if (const JsonView protocols = reader["listener_security_protocol_map"]; protocols.exists()) {
+    fields.protocols.emplace();
+    for (const auto& [listener, protocol] : reader.members(protocols)) {
+      fields.protocols->insert_or_assign(std::string{listener}, reader.string(protocol));
     }
-  });
+  }
+  if (!reader["rack"].is_null()) fields.rack = reader.string(reader["rack"]);
   return fields;
 }
 
 }  // namespace
 
 ByteBuffer encode_broker(const BrokerRegistration& broker, WallTime now) {
-  std::string out = R"({"version":5,"host":)";
   // For clients older than endpoints, which speak plain text alone.
   const auto plain = std::ranges::find(broker.endpoints, std::int16_t{0}, &Endpoint::security_protocol);
-  if (plain == broker.endpoints.end()) {
-    out += R"(null,"port":-1)";
-  } else {
-    append_json_string(out, plain->host);
-    fmt::format_to(std::back_inserter(out), ",\"port\":{}", plain->port);
-  }
-  out += R"(,"endpoints":[)";
+  const bool has_plain = plain != broker.endpoints.end();
+  Json json = Json::object({{"version", 5},
+                            {"host", has_plain ? Json{plain->host} : Json{}},
+                            {"port", has_plain ? plain->port : -1},
+                            {"endpoints", Json::array(broker.endpoints, endpoint_text)},
+                            {"jmx_port", -1},
+                            {"timestamp", std::to_string(to_ms(now))}});
+  if (broker.rack) json.add("rack", *broker.rack);
+  Json protocols = Json::object();
   for (const Endpoint& endpoint : broker.endpoints) {
-    if (&endpoint != broker.endpoints.data()) out.push_back(',');
-    append_json_string(out, endpoint_text(endpoint));
+    protocols.add(endpoint.listener, security_protocol_name(endpoint.security_protocol));
   }
-  fmt::format_to(std::back_inserter(out), R"(],"jmx_port":-1,"timestamp":"{}")", to_ms(now));
-  if (broker.rack) {
-    out += R"(,"rack":)";
-    append_json_string(out, *broker.rack);
-  }
-  out += R"(,"listener_security_protocol_map":{)";
-  for (const Endpoint& endpoint : broker.endpoints) {
-    if (&endpoint != broker.endpoints.data()) out.push_back(',');
-    append_json_string(out, endpoint.listener);
-    out.push_back(':');
-    append_json_string(out, security_protocol_name(endpoint.security_protocol));
-  }
-  out += R"(},"features":{}})";
-  const ByteView bytes = as_bytes(out);
-  return {bytes.begin(), bytes.end()};
+  json.add({{"listener_security_protocol_map", std::move(protocols)}, {"features", Json::object()}});
+  return znode_bytes(json);
 }
 
 std::optional<BrokerRegistration> decode_broker(ByteView bytes) {
-  JsonReader reader{as_text(bytes)};
+  ZnodeReader reader{bytes};
   Fields fields = read_fields(reader);
-  if (!reader.complete() || fields.version < 1) return std::nullopt;
+  if (!reader.ok() || fields.version < 1) return std::nullopt;
   BrokerRegistration broker{.endpoints = {}, .rack = std::move(fields.rack)};
   if (fields.version == 1) {
     if (!std::in_range<std::uint16_t>(fields.port)) return std::nullopt;

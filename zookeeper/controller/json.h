@@ -1,11 +1,4 @@
-// As much of JSON (RFC 8259) as Kafka keeps in znodes: read strictly, without a tree in between, and written without spaces.
-//
-//   JsonReader reader{text};
-//   reader.object([&](std::string_view key) {
-//     if (key == "leader") leader = reader.integer();
-//     else reader.skip();
-//   });
-//   if (!reader.complete()) ...
+// Reads and writes the JSON that Kafka keeps in znodes.
 #pragma once
 
 #include <concepts>
@@ -13,74 +6,43 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/json.h"
 
 namespace squall::zookeeper {
 
-// Reads bytes that nobody vouches for. A failure sticks: every read after it gives zero or empty, so callers check once, at the
-// end. Numbers are integers of 64 bits: a fraction or an exponent is a failure, and so is nesting deeper than `depth_max`.
-class JsonReader {
+// Reads untrusted bytes, which must be a JSON object whose numbers are 64-bit integers. A value of the wrong type reads as zero
+// or empty and clears ok(), so callers check once, at the end.
+class ZnodeReader {
  public:
-  static constexpr int depth_max = 16;
+  explicit ZnodeReader(ByteView bytes);
 
-  explicit JsonReader(std::string_view text) : rest_{text} {}
+  [[nodiscard]] JsonView operator[](std::string_view key) const { return root_[key]; }
 
-  // Calls `member(key)` for each member; it must read the value, or skip it. `key` is good until then.
-  template <class Member>
-  void object(Member&& member) {
-    if (!open('{')) return;
-    if (!close('}')) {
-      do {
-        const std::string key = string();
-        expect(':');
-        if (!failed_) member(std::string_view{key});
-      } while (!failed_ && more('}'));
-    }
-    --depth_;
-  }
-  // Calls `element()` for each element; it must read it, or skip it.
-  template <class Element>
-  void array(Element&& element) {
-    if (!open('[')) return;
-    if (!close(']')) {
-      do {
-        element();
-      } while (!failed_ && more(']'));
-    }
-    --depth_;
-  }
-  [[nodiscard]] std::int64_t integer();
-  // A number that does not fit is a failure.
+  // The value must exist and fit.
   template <std::integral T>
-  [[nodiscard]] T integer_of() {
-    const std::int64_t value = integer();
-    if (!std::in_range<T>(value)) failed_ = true;
-    return failed_ ? T{} : static_cast<T>(value);
+  [[nodiscard]] T integer(JsonView value) {
+    const auto number = value.integer();
+    if (number && std::in_range<T>(*number)) return static_cast<T>(*number);
+    fail();
+    return 0;
   }
-  [[nodiscard]] std::string string();
-  // True if the next value is null, which is then read.
-  [[nodiscard]] bool null();
-  void skip();
+  [[nodiscard]] std::string string(JsonView value);
+  // A missing array or object reads as empty.
+  [[nodiscard]] std::vector<JsonView> elements(JsonView array);
+  [[nodiscard]] std::vector<std::pair<std::string_view, JsonView>> members(JsonView object);
 
-  void fail() { failed_ = true; }
-  // All of the text was read, and nothing was wrong with it.
-  [[nodiscard]] bool complete();
+  void fail() { ok_ = false; }
+  [[nodiscard]] bool ok() const { return ok_; }
 
  private:
-  void skip_space();
-  [[nodiscard]] bool open(char bracket);   // false after a failure, too
-  [[nodiscard]] bool close(char bracket);  // whether nothing is between the two
-  [[nodiscard]] bool more(char bracket);   // a comma, or the end
-  void expect(char next);
-  [[nodiscard]] bool word(std::string_view text);
-  void escaped(std::string& out);
-  [[nodiscard]] std::uint32_t code_unit();
-
-  std::string_view rest_;
-  int depth_ = 0;
-  bool failed_ = false;
+  Json root_;
+  bool ok_;
 };
 
-// Appends `text` in quotes, with what must be escaped.
-void append_json_string(std::string& out, std::string_view text);
+// Returns the object as one line without spaces. Control characters are written as \u00XX.
+[[nodiscard]] ByteBuffer znode_bytes(JsonView object);
 
 }  // namespace squall::zookeeper

@@ -17,42 +17,37 @@ ByteBuffer to_buffer(std::string_view text) {
   return {bytes.begin(), bytes.end()};
 }
 
-void append_ids(std::string& out, const Nodes& nodes) {
-  out.push_back('[');
-  for (std::size_t i = 0; i < nodes.size(); ++i) fmt::format_to(std::back_inserter(out), "{}{}", i == 0 ? "" : ",", nodes[i]);
-  out.push_back(']');
-}
-
-Nodes read_ids(JsonReader& reader) {
+Nodes read_ids(ZnodeReader& reader, JsonView ids) {
   Nodes nodes;
-  reader.array([&] { nodes.emplace_back(reader.integer_of<std::int32_t>()); });
+  for (const JsonView id : reader.elements(ids)) nodes.emplace_back(reader.integer<std::int32_t>(id));
   return nodes;
 }
 
-// `"NAME":{"0":[1,2],...}` of those partitions whose list is not empty, or of all.
-void append_replicas(std::string& out, std::string_view name, const TopicAssignment& topic, Nodes Assignment::* member,
-                     bool all) {
-  fmt::format_to(std::back_inserter(out), "\"{}\":{{", name);
-  bool first = true;
+// `{"0":[1,2],...}` of those partitions whose list is not empty, or of all.
+Json replicas_json(const TopicAssignment& topic, Nodes Assignment::* member, bool all) {
+  Json replicas = Json::object();
   for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
     const Nodes& nodes = topic.partitions[i].*member;
-    if (!all && nodes.empty()) continue;
-    fmt::format_to(std::back_inserter(out), "{}\"{}\":", std::exchange(first, false) ? "" : ",", i);
-    append_ids(out, nodes);
+    if (all || !nodes.empty()) replicas.add(std::to_string(i), Json::array(nodes));
   }
-  out.push_back('}');
+  return replicas;
 }
 
 using ReplicasByPartition = std::map<std::int32_t, Nodes>;
 
-ReplicasByPartition read_replicas(JsonReader& reader) {
+ReplicasByPartition read_replicas(ZnodeReader& reader, std::string_view name) {
   ReplicasByPartition found;
-  reader.object([&](std::string_view key) {
+  for (const auto& [key, ids] : reader.members(reader[name])) {
     const std::optional<std::int32_t> index = parse_number(key);
-    Nodes nodes = read_ids(reader);
-    if (!index || *index < 0 || !found.emplace(*index, std::move(nodes)).second) reader.fail();
-  });
+    if (!index || *index < 0 || !found.emplace(*index, read_ids(reader, ids)).second) reader.fail();
+  }
   return found;
+}
+
+std::optional<NodeId> decode_node_member(ByteView bytes, std::string_view key) {
+  ZnodeReader reader{bytes};
+  const NodeId node{reader.integer<std::int32_t>(reader[key])};
+  return reader.ok() ? std::optional{node} : std::nullopt;
 }
 
 bool take_over(ReplicasByPartition found, std::vector<Assignment>& partitions, Nodes Assignment::* member) {
@@ -113,22 +108,11 @@ std::optional<std::int32_t> parse_number(std::string_view text) {
 }
 
 ByteBuffer encode_controller(NodeId broker, WallTime now) {
-  return to_buffer(
-      fmt::format(R"({{"version":2,"brokerid":{},"timestamp":"{}","kraftControllerEpoch":-1}})", broker, to_ms(now)));
+  return znode_bytes(Json::object(
+      {{"version", 2}, {"brokerid", broker}, {"timestamp", std::to_string(to_ms(now))}, {"kraftControllerEpoch", -1}}));
 }
 
-std::optional<NodeId> decode_controller(ByteView bytes) {
-  JsonReader reader{as_text(bytes)};
-  std::optional<NodeId> broker;
-  reader.object([&](std::string_view key) {
-    if (key == "brokerid") {
-      broker = NodeId{reader.integer_of<std::int32_t>()};
-    } else {
-      reader.skip();
-    }
-  });
-  return reader.complete() ? broker : std::nullopt;
-}
+std::optional<NodeId> decode_controller(ByteView bytes) { return decode_node_member(bytes, "brokerid"); }
 
 ByteBuffer encode_controller_epoch(ControllerEpoch epoch) { return to_buffer(fmt::format("{}", epoch)); }
 
@@ -138,34 +122,21 @@ std::optional<ControllerEpoch> decode_controller_epoch(ByteView bytes) {
 }
 
 ByteBuffer encode_topic(const TopicAssignment& topic) {
-  std::string out = fmt::format(R"({{"version":3,"topic_id":"{}",)", topic.id.to_string());
-  append_replicas(out, "partitions", topic, &Assignment::replicas, true);
-  out.push_back(',');
-  append_replicas(out, "adding_replicas", topic, &Assignment::adding, false);
-  out.push_back(',');
-  append_replicas(out, "removing_replicas", topic, &Assignment::removing, false);
-  out.push_back('}');
-  return to_buffer(out);
+  return znode_bytes(Json::object({{"version", 3},
+                                   {"topic_id", topic.id.to_string()},
+                                   {"partitions", replicas_json(topic, &Assignment::replicas, true)},
+                                   {"adding_replicas", replicas_json(topic, &Assignment::adding, false)},
+                                   {"removing_replicas", replicas_json(topic, &Assignment::removing, false)}}));
 }
 
 std::optional<TopicAssignment> decode_topic(ByteView bytes) {
-  JsonReader reader{as_text(bytes)};
+  ZnodeReader reader{bytes};
   TopicAssignment topic;
-  ReplicasByPartition replicas, adding, removing;
-  reader.object([&](std::string_view key) {
-    if (key == "topic_id") {
-      topic.id = Uuid::parse(reader.string()).value_or(Uuid{});
-    } else if (key == "partitions") {
-      replicas = read_replicas(reader);
-    } else if (key == "adding_replicas") {
-      adding = read_replicas(reader);
-    } else if (key == "removing_replicas") {
-      removing = read_replicas(reader);
-    } else {
-      reader.skip();
-    }
-  });
-  if (!reader.complete() || topic.id.is_zero()) return std::nullopt;
+  topic.id = Uuid::parse(reader.string(reader["topic_id"])).value_or(Uuid{});
+  ReplicasByPartition replicas = read_replicas(reader, "partitions");
+  ReplicasByPartition adding = read_replicas(reader, "adding_replicas");
+  ReplicasByPartition removing = read_replicas(reader, "removing_replicas");
+  if (!reader.ok() || topic.id.is_zero()) return std::nullopt;
   topic.partitions.resize(replicas.size());
   const bool fits = take_over(std::move(replicas), topic.partitions, &Assignment::replicas) &&
                     take_over(std::move(adding), topic.partitions, &Assignment::adding) &&
@@ -175,184 +146,106 @@ std::optional<TopicAssignment> decode_topic(ByteView bytes) {
 }
 
 ByteBuffer encode_state(const LeaderAndIsr& state) {
-  std::string out = fmt::format(R"({{"version":1,"leader":{},"leader_epoch":{},"controller_epoch":{},"isr":)", state.leader,
-                                state.leader_epoch, state.controller_epoch);
-  append_ids(out, state.in_sync);
-  if (state.recovery != LeaderRecovery::recovered) {
-    fmt::format_to(std::back_inserter(out), ",\"leader_recovery_state\":{}", static_cast<int>(state.recovery));
-  }
-  out.push_back('}');
-  return to_buffer(out);
+  Json json = Json::object({{"version", 1},
+                            {"leader", state.leader},
+                            {"leader_epoch", state.leader_epoch},
+                            {"controller_epoch", state.controller_epoch},
+                            {"isr", Json::array(state.in_sync)}});
+  if (state.recovery != LeaderRecovery::recovered) json.add("leader_recovery_state", static_cast<int>(state.recovery));
+  return znode_bytes(json);
 }
 
 std::optional<LeaderAndIsr> decode_state(ByteView bytes, std::int32_t version) {
-  JsonReader reader{as_text(bytes)};
+  ZnodeReader reader{bytes};
   LeaderAndIsr state;
   state.partition_epoch = version;
-  int found = 0;
-  reader.object([&](std::string_view key) {
-    if (key == "leader") {
-      state.leader = NodeId{reader.integer_of<std::int32_t>()};
-    } else if (key == "leader_epoch") {
-      state.leader_epoch = LeaderEpoch{reader.integer_of<std::int32_t>()};
-    } else if (key == "controller_epoch") {
-      state.controller_epoch = ControllerEpoch{reader.integer_of<std::int32_t>()};
-    } else if (key == "isr") {
-      state.in_sync = read_ids(reader);
-    } else {
-      if (key == "leader_recovery_state") {
-        state.recovery = reader.integer() == 1 ? LeaderRecovery::recovering : LeaderRecovery::recovered;
-      } else {
-        reader.skip();
-      }
-      return;
-    }
-    ++found;
-  });
-  return reader.complete() && found == 4 ? std::optional{std::move(state)} : std::nullopt;
+  state.leader = NodeId{reader.integer<std::int32_t>(reader["leader"])};
+  state.leader_epoch = LeaderEpoch{reader.integer<std::int32_t>(reader["leader_epoch"])};
+  state.controller_epoch = ControllerEpoch{reader.integer<std::int32_t>(reader["controller_epoch"])};
+  const JsonView in_sync = reader["isr"];
+  state.in_sync = read_ids(reader, in_sync);
+  const JsonView recovery = reader["leader_recovery_state"];
+  if (recovery.exists() && reader.integer<std::int64_t>(recovery) == 1) state.recovery = LeaderRecovery::recovering;
+  return reader.ok() && in_sync.exists() ? std::optional{std::move(state)} : std::nullopt;
 }
 
 ByteBuffer encode_partitions(std::span<const PartitionName> partitions) {
-  std::string out = R"({"version":1,"partitions":[)";
-  for (std::size_t i = 0; i < partitions.size(); ++i) {
-    out += i == 0 ? R"({"topic":)" : R"(,{"topic":)";
-    append_json_string(out, partitions[i].topic);
-    fmt::format_to(std::back_inserter(out), ",\"partition\":{}}}", partitions[i].partition);
-  }
-  out += "]}";
-  return to_buffer(out);
+  const auto to_json = [](const PartitionName& name) {
+    return Json::object({{"topic", name.topic}, {"partition", name.partition}});
+  };
+  return znode_bytes(Json::object({{"version", 1}, {"partitions", Json::array(partitions, to_json)}}));
 }
 
 std::optional<std::vector<PartitionName>> decode_partitions(ByteView bytes) {
-  JsonReader reader{as_text(bytes)};
+  ZnodeReader reader{bytes};
   std::vector<PartitionName> found;
-  reader.object([&](std::string_view key) {
-    if (key != "partitions") return reader.skip();
-    reader.array([&] {
-      PartitionName& name = found.emplace_back();
-      reader.object([&](std::string_view member) {
-        if (member == "topic") {
-          name.topic = reader.string();
-        } else if (member == "partition") {
-          name.partition = PartitionIndex{reader.integer_of<std::int32_t>()};
-        } else {
-          reader.skip();
-        }
-      });
-    });
-  });
-  return reader.complete() ? std::optional{std::move(found)} : std::nullopt;
+  for (const JsonView element : reader.elements(reader["partitions"])) {
+    PartitionName& name = found.emplace_back();
+    for (const auto& [key, value] : reader.members(element)) {
+      if (key == "topic") name.topic = reader.string(value);
+      if (key == "partition") name.partition = PartitionIndex{reader.integer<std::int32_t>(value)};
+    }
+  }
+  return reader.ok() ? std::optional{std::move(found)} : std::nullopt;
 }
 
 ByteBuffer encode_log_dir_event(NodeId broker) {
-  return to_buffer(fmt::format(R"({{"version":1,"broker":{},"event":1}})", broker));
+  return znode_bytes(Json::object({{"version", 1}, {"broker", broker}, {"event", 1}}));
 }
 
-std::optional<NodeId> decode_log_dir_event(ByteView bytes) {
-  JsonReader reader{as_text(bytes)};
-  std::optional<NodeId> broker;
-  reader.object([&](std::string_view key) {
-    if (key == "broker") {
-      broker = NodeId{reader.integer_of<std::int32_t>()};
-    } else {
-      reader.skip();
-    }
-  });
-  return reader.complete() ? broker : std::nullopt;
-}
+std::optional<NodeId> decode_log_dir_event(ByteView bytes) { return decode_node_member(bytes, "broker"); }
 
 ByteBuffer encode_config(const ConfigMap& config) {
-  std::string out = R"({"version":1,"config":{)";
-  bool first = true;
-  for (const auto& [key, value] : config) {
-    if (!std::exchange(first, false)) out.push_back(',');
-    append_json_string(out, key);
-    out.push_back(':');
-    append_json_string(out, value);
-  }
-  out += "}}";
-  return to_buffer(out);
+  Json values = Json::object();
+  for (const auto& [key, value] : config) values.add(key, value);
+  return znode_bytes(Json::object({{"version", 1}, {"config", std::move(values)}}));
 }
 
 std::optional<ConfigMap> decode_config(ByteView bytes) {
-  JsonReader reader{as_text(bytes)};
+  ZnodeReader reader{bytes};
   ConfigMap config;
-  reader.object([&](std::string_view key) {
-    if (key != "config") return reader.skip();
-    reader.object([&](std::string_view name) { config.insert_or_assign(std::string{name}, reader.string()); });
-  });
-  return reader.complete() ? std::optional{std::move(config)} : std::nullopt;
+  for (const auto& [key, value] : reader.members(reader["config"]))
+    config.insert_or_assign(std::string{key}, reader.string(value));
+  return reader.ok() ? std::optional{std::move(config)} : std::nullopt;
 }
 
 ByteBuffer encode_config_change(std::string_view name, std::string_view type) {
-  std::string out = R"({"version":2,"entity_path":)";
-  append_json_string(out, fmt::format("{}/{}", type, name));
-  out.push_back('}');
-  return to_buffer(out);
+  return znode_bytes(Json::object({{"version", 2}, {"entity_path", child_path(type, name)}}));
 }
 
 std::optional<std::string> decode_config_change(ByteView bytes, std::string_view type) {
-  JsonReader reader{as_text(bytes)};
-  std::string entity;
-  reader.object([&](std::string_view key) {
-    if (key == "entity_path") {
-      entity = reader.string();
-    } else {
-      reader.skip();
-    }
-  });
+  ZnodeReader reader{bytes};
+  const std::string entity = reader.string(reader["entity_path"]);
   const std::string_view name = child_of(type, entity);
-  return reader.complete() && !name.empty() ? std::optional{std::string{name}} : std::nullopt;
+  return reader.ok() && !name.empty() ? std::optional{std::string{name}} : std::nullopt;
 }
 
-ByteBuffer encode_cluster_id(std::string_view id) {
-  std::string out = R"({"version":"1","id":)";
-  append_json_string(out, id);
-  out.push_back('}');
-  return to_buffer(out);
-}
+ByteBuffer encode_cluster_id(std::string_view id) { return znode_bytes(Json::object({{"version", "1"}, {"id", id}})); }
 
 std::optional<std::string> decode_cluster_id(ByteView bytes) {
-  JsonReader reader{as_text(bytes)};
-  std::optional<std::string> id;
-  reader.object([&](std::string_view key) {
-    if (key == "id") {
-      id = reader.string();
-    } else {
-      reader.skip();
-    }
-  });
-  return reader.complete() ? id : std::nullopt;
+  ZnodeReader reader{bytes};
+  std::string id = reader.string(reader["id"]);
+  return reader.ok() ? std::optional{std::move(id)} : std::nullopt;
 }
 
 ByteBuffer encode_producer_ids(const ProducerIdBlock& block) {
-  return to_buffer(
-      fmt::format(R"({{"version":1,"broker":{},"block_start":"{}","block_end":"{}"}})", block.broker, block.first, block.last));
+  return znode_bytes(Json::object({{"version", 1},
+                                   {"broker", block.broker},
+                                   {"block_start", fmt::to_string(block.first)},
+                                   {"block_end", fmt::to_string(block.last)}}));
 }
 
 std::optional<ProducerIdBlock> decode_producer_ids(ByteView bytes) {
-  JsonReader reader{as_text(bytes)};
+  ZnodeReader reader{bytes};
   ProducerIdBlock block;
   // Numbers in quotes.
-  const auto quoted = [&reader] {
-    const std::string text = reader.string();
-    JsonReader number{text};
-    const std::int64_t value = number.integer();
-    if (!number.complete()) reader.fail();
-    return value;
+  const auto quoted = [&reader](JsonView text) {
+    return reader.integer<std::int64_t>(Json::parse(reader.string(text)).value_or(Json{}));
   };
-  reader.object([&](std::string_view key) {
-    if (key == "broker") {
-      block.broker = NodeId{reader.integer_of<std::int32_t>()};
-    } else if (key == "block_start") {
-      block.first = quoted();
-    } else if (key == "block_end") {
-      block.last = quoted();
-    } else {
-      reader.skip();
-    }
-  });
-  return reader.complete() ? std::optional{block} : std::nullopt;
+  if (reader["broker"].exists()) block.broker = NodeId{reader.integer<std::int32_t>(reader["broker"])};
+  if (reader["block_start"].exists()) block.first = quoted(reader["block_start"]);
+  if (reader["block_end"].exists()) block.last = quoted(reader["block_end"]);
+  return reader.ok() ? std::optional{block} : std::nullopt;
 }
 
 }  // namespace squall::zookeeper

@@ -8,35 +8,20 @@
 namespace squall::zookeeper {
 namespace {
 
-bool is_json(std::string_view text) {
-  JsonReader reader{text};
-  reader.skip();
-  return reader.complete();
-}
+bool is_valid_member(const std::string& text) { return ZnodeReader{as_bytes("{\"a\":" + text + "}")}.ok(); }
 
-TEST(Json, IsReadMemberByMember) {
-  JsonReader reader{R"( {"leader" : 3, "isr":[1, 2,3], "name":"a\tb\u00e9\ud83d\ude00", "more":{"x":[null,true,false]}} )"};
-  std::int64_t leader = 0;
+TEST(ZnodeJson, IsReadMemberByMember) {
+  ZnodeReader reader{
+      as_bytes(R"( {"leader" : 3, "isr":[1, 2,3], "name":"a\tb\u00e9\ud83d\ude00", "more":{"x":[null,true,false]}} )")};
   std::vector<std::int64_t> isr;
-  std::string name;
-  reader.object([&](std::string_view key) {
-    if (key == "leader") {
-      leader = reader.integer();
-    } else if (key == "isr") {
-      reader.array([&] { isr.push_back(reader.integer()); });
-    } else if (key == "name") {
-      name = reader.string();
-    } else {
-      reader.skip();
-    }
-  });
-  EXPECT_TRUE(reader.complete());
-  EXPECT_EQ(leader, 3);
+  for (const JsonView id : reader.elements(reader["isr"])) isr.push_back(reader.integer<std::int64_t>(id));
+  EXPECT_EQ(reader.integer<std::int64_t>(reader["leader"]), 3);
   EXPECT_EQ(isr, (std::vector<std::int64_t>{1, 2, 3}));
-  EXPECT_EQ(name, "a\tb\u00e9\U0001F600");
+  EXPECT_EQ(reader.string(reader["name"]), "a\tb\u00e9\U0001F600");
+  EXPECT_TRUE(reader.ok());
 }
 
-TEST(Json, ThatIsMalformedIsRefused) {
+TEST(ZnodeJson, MalformedTextIsRejected) {
   for (const char* const text : {"",
                                  "{",
                                  "}",
@@ -62,34 +47,35 @@ TEST(Json, ThatIsMalformedIsRefused) {
                                  "nul",
                                  "true false",
                                  "[1]]"}) {
-    EXPECT_FALSE(is_json(text)) << text;
+    EXPECT_FALSE(is_valid_member(text)) << text;
   }
-  for (const char* const text : {"{}", "[]", "0", "-0", "-9223372036854775808", "\"\"", "null", " [ { } , [ ] ] "}) {
-    EXPECT_TRUE(is_json(text)) << text;
+  for (const char* const text :
+       {"{}", "[]", "0", "-0", "-9223372036854775808", "\"\"", "null", " [ { } , [ ] ] ", "\"\xff\""}) {
+    EXPECT_TRUE(is_valid_member(text)) << text;
   }
+  EXPECT_FALSE(ZnodeReader{as_bytes("[]")}.ok());
 }
 
-TEST(Json, ThatIsNestedWithoutEndIsRefusedEarly) {
-  EXPECT_TRUE(is_json(std::string(JsonReader::depth_max, '[') + std::string(JsonReader::depth_max, ']')));
-  EXPECT_FALSE(is_json(std::string(1'000'000, '[')));
+TEST(ZnodeJson, NestingIsLimitedTo16Levels) {
+  EXPECT_TRUE(is_valid_member(std::string(15, '[') + std::string(15, ']')));
+  EXPECT_FALSE(is_valid_member(std::string(16, '[') + std::string(16, ']')));
+  EXPECT_FALSE(is_valid_member(std::string(1'000'000, '[')));
 }
 
-TEST(Json, NumbersThatDoNotFitAreRefused) {
-  JsonReader fits{"2147483647"};
-  EXPECT_EQ(fits.integer_of<std::int32_t>(), 2147483647);
-  EXPECT_TRUE(fits.complete());
-  JsonReader too_big{"2147483648"};
-  EXPECT_EQ(too_big.integer_of<std::int32_t>(), 0);
-  EXPECT_FALSE(too_big.complete());
+TEST(ZnodeJson, NumbersThatDoNotFitAreRejected) {
+  ZnodeReader reader{as_bytes(R"({"fits":2147483647,"too_big":2147483648})")};
+  EXPECT_EQ(reader.integer<std::int32_t>(reader["fits"]), 2147483647);
+  EXPECT_TRUE(reader.ok());
+  EXPECT_EQ(reader.integer<std::int32_t>(reader["too_big"]), 0);
+  EXPECT_FALSE(reader.ok());
 }
 
-TEST(Json, TextIsWrittenSoThatItReadsTheSame) {
-  const std::string text = "a \"quote\", a \\, a line\nand \x01";
-  std::string out;
-  append_json_string(out, text);
-  JsonReader reader{out};
-  EXPECT_EQ(reader.string(), text);
-  EXPECT_TRUE(reader.complete());
+TEST(ZnodeJson, TextKeepsItsStoredSpellingAndReadsBack) {
+  const std::string text = "a \"quote\", a \\n, a line\nand \x01\t\x7f";
+  const ByteBuffer bytes = znode_bytes(Json::object({{"a", text}}));
+  EXPECT_EQ(as_text(bytes), "{\"a\":\"a \\\"quote\\\", a \\\\n, a line\\u000aand \\u0001\\u0009\x7f\"}");
+  ZnodeReader reader{bytes};
+  EXPECT_EQ(reader.string(reader["a"]), text);
 }
 
 }  // namespace

@@ -1,0 +1,57 @@
+#include "reports/commands/shrink_report.h"
+
+#include <fmt/core.h>
+
+#include "base/text.h"
+#include "harness/context/timeline.h"
+#include "reports/run/json.h"
+
+namespace squall::reports {
+namespace {
+
+Json shrink_measure_json(const ShrinkMeasure& one) {
+  return Json::object({{"lines", one.size.lines},
+                       {"lines_of_faults_and_workloads", one.size.lines_of_faults_and_workloads},
+                       {"faults", one.faults},
+                       {"nodes", one.size.nodes},
+                       {"virtual_s", scenarios::seconds_json(one.at)}});
+}
+
+}  // namespace
+
+std::string shrink_text(const ShrinkOutcome& outcome) {
+  const scenarios::Failure& failure = outcome.shrunk.failure;
+  const auto row = [](std::string_view name, auto before, auto after) {
+    return fmt::format("  {:<16}{:>8} -> {}\n", name, before, after);
+  };
+  const auto seconds = [](Duration time) { return static_cast<double>(time.count()) / 1e9; };
+  const auto tenths = [&](Duration time) { return fmt::format("{:.1f}", seconds(time)); };
+  std::string text = fmt::format("{} still fails, at {}: {}\n", failure.check, scenarios::show_time(Instant{failure.at}),
+                                 printable(failure.what));
+  text += row("lines", outcome.before.size.lines, outcome.after.size.lines);
+  text += row("faults", outcome.before.faults, outcome.after.faults);
+  text += row("nodes", outcome.before.size.nodes, outcome.after.size.nodes);
+  text += row("virtual seconds", tenths(outcome.before.at), tenths(outcome.after.at));
+  text += fmt::format("{} runs in {:.0f} s; {}\n", outcome.runs, seconds(outcome.wall),
+                      outcome.shrunk.complete ? "nothing more can be removed" : "more --seconds may shrink it further");
+  return outcome.smaller() ? text : text + "no smaller scenario was found\n";
+}
+
+std::string shrink_json(const ShrinkOutcome& outcome, const std::string& bundle_file) {
+  const scenarios::Failure& failure = outcome.shrunk.failure;
+  Json json = Json::object({{"verdict", outcome.smaller() ? "shrunk" : "no-smaller"},
+                            {"id", outcome.id},
+                            {"check", failure.check},
+                            {"what", failure.what},
+                            {"seed", failure.seed},
+                            {"before", shrink_measure_json(outcome.before)},
+                            {"after", shrink_measure_json(outcome.after)},
+                            {"complete", outcome.shrunk.complete},
+                            {"runs", outcome.runs},
+                            {"wall_s", scenarios::seconds_json(outcome.wall)},
+                            {"scenario", outcome.text}});
+  if (!bundle_file.empty()) json.add("bundle", bundle_file);
+  return json.dump() + "\n";
+}
+
+}  // namespace squall::reports

@@ -1,0 +1,36 @@
+// The summary that `squall shrink` prints.
+#pragma once
+
+#include <cstddef>
+#include <string>
+
+#include "base/time.h"
+#include "harness/shrink/shrink.h"
+
+namespace squall::reports {
+
+struct ShrinkMeasure {
+  scenarios::Size size;
+  std::size_t faults = 0;  // injected before the check failed
+  Duration at{};           // when it failed
+};
+
+struct ShrinkOutcome {
+  std::string id;  // of the original run
+  ShrinkMeasure before;
+  ShrinkMeasure after;
+  scenarios::Shrunk shrunk;
+  std::string text;  // the shrunk scenario
+  std::size_t runs = 0;
+  Duration wall{};
+
+  [[nodiscard]] bool smaller() const {
+    return after.size.lines < before.size.lines || after.size.nodes < before.size.nodes || after.faults < before.faults;
+  }
+};
+
+[[nodiscard]] std::string shrink_text(const ShrinkOutcome& outcome);
+// `bundle_file` is empty if no bundle was written.
+[[nodiscard]] std::string shrink_json(const ShrinkOutcome& outcome, const std::string& bundle_file);
+
+}  // namespace squall::reports

@@ -1,0 +1,65 @@
+// The output of `squall sweep --json`.
+#include <cmath>
+
+#include "reports/sweep/impact_summary.h"
+#include "reports/sweep/sweep_report.h"
+
+namespace squall::reports {
+namespace {
+
+Json failure_group_json(const FailureGroup& group, const SweepFindings& findings, Reader& reader) {
+  const RunRow& first = *group.front();
+  const std::string bundle = stored_bundle(reader, first.number);
+  return Json::object({{"scenario", first.key.scenario},
+                       {"verdict", first.verdict},
+                       {"check", first.check},
+                       {"what", first.what},
+                       {"count", group.size()},
+                       {"replay", findings.command("replay", first)},
+                       {"ids", Json::array(group, [](const RunRow* run) { return run->key.id; })},
+                       {"explanations", stored_explanations(reader, first.number)},
+                       {"bundle", bundle.empty() ? Json{} : Json{bundle}}});
+}
+
+Json fault_statistics_json(const scenarios::StruckKind& one) {
+  return Json::object({{"kind", one.fault},
+                       {"struck", one.what},
+                       {"injected", one.injected},
+                       {"changed_something", one.changed},
+                       {"effects", one.effects}});
+}
+
+}  // namespace
+
+std::string sweep_json(const SweepOutcome& outcome, const SweepFindings& findings, Reader& reader) {
+  const std::vector<const RunRow*> failed = outcome.broken();
+  const std::string verdict = !outcome.good() ? "failed" : outcome.interrupted ? "interrupted" : "held";
+  const auto failure = [&](const RunRow* run) {
+    return Json::object(
+        {{"id", run->key.id}, {"check", run->check}, {"what", run->what}, {"replay", findings.command("replay", *run)}});
+  };
+  const auto failure_group = [&](const FailureGroup& group) { return failure_group_json(group, findings, reader); };
+  Json gates = Json::array();
+  if (!outcome.reached_enough()) gates.push_back(outcome.coverage_shortfall());
+  const Json json = Json::object({{"verdict", verdict},
+                                  {"scenarios", outcome.scenarios},
+                                  {"runs", outcome.runs.size()},
+                                  {"held", outcome.runs.size() - failed.size()},
+                                  {"branches", outcome.branches},
+                                  {"known", outcome.known},
+                                  {"verified", outcome.verified},
+                                  {"not_run", outcome.left},
+                                  {"wall_s", std::round(outcome.wall.count() * 1e6) / 1e6},
+                                  {"failures", Json::array(failed, failure)},
+                                  {"gates", std::move(gates)},
+                                  {"points", outcome.reached.points},
+                                  {"never_reached", Json::array(outcome.reached.never)},
+                                  {"faults", Json::array(outcome.faults.struck, fault_statistics_json)},
+                                  {"never_effective", Json::array(outcome.faults.never)},
+                                  {"failure_groups", Json::array(findings.groups, failure_group)},
+                                  {"impact", findings.total},
+                                  {"impact_by_scenario", findings.by_scenario}});
+  return json_line(json) + "\n";
+}
+
+}  // namespace squall::reports

@@ -1,0 +1,54 @@
+// The file of `squall sweep --junit`.
+#include <set>
+
+#include "reports/sweep/impact_summary.h"
+#include "reports/sweep/impact_text.h"
+#include "reports/sweep/junit.h"
+#include "reports/sweep/sweep_report.h"
+
+namespace squall::reports {
+namespace {
+
+JunitDetails junit_details(std::span<const RunRow* const> runs, const SweepFindings& findings, Reader& reader) {
+  std::vector<std::int64_t> numbers;
+  for (const RunRow* run : runs) numbers.push_back(run->number);
+  const Json impact = impact_summary(reader, numbers);
+  JunitDetails details;
+  for (const auto& [key, value] : findings.variant_of(*runs.front()).members()) {
+    details.properties.emplace_back("vary." + std::string{key}, value.string().value_or(""));
+  }
+  for (const auto& [key, value] : impact.members()) {
+    if (value.real()) details.properties.emplace_back("impact." + std::string{key}, value.dump());
+  }
+  details.output = impact_lines(impact) + worst_run_lines(impact);
+  return details;
+}
+
+}  // namespace
+
+std::string sweep_junit(const SweepOutcome& outcome, const SweepFindings& findings, Reader& reader) {
+  std::vector<RunRow> cases = outcome.runs;
+  // These two cases are not runs, and have no id.
+  if (outcome.runs.empty()) cases.push_back({{"", "runs", 0}, "failed", 0, 0, "gate", "there was no run"});
+  if (!outcome.reached_enough())
+    cases.push_back({{"", "marked places", 0}, "failed", 0, 0, "gate", outcome.coverage_shortfall()});
+  std::set<std::string> first_of_group;
+  for (const FailureGroup& group : findings.groups) first_of_group.insert(group.front()->key.id);
+  const auto replay = [&](const RunRow& run) {
+    return run.key.id.empty() ? std::string{} : "replay: " + findings.command("replay", run);
+  };
+  const auto describe = [&](std::span<const RunRow* const> runs) {
+    const RunRow& first = *runs.front();
+    if (first.key.id.empty()) return JunitDetails{};
+    JunitDetails details = junit_details(runs, findings, reader);
+    if (first_of_group.contains(first.key.id)) {
+      // A property's value is one line.
+      const Json bundle = Json::parse(stored_bundle(reader, first.number)).value_or(Json{});
+      if (bundle.is_object()) details.properties.emplace_back("bundle", json_line(bundle));
+    }
+    return details;
+  };
+  return junit_report(cases, replay, describe);
+}
+
+}  // namespace squall::reports

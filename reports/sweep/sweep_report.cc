@@ -1,0 +1,148 @@
+#include "reports/sweep/sweep_report.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "harness/language/value.h"
+#include "reports/run/report.h"
+#include "reports/sweep/impact_summary.h"
+#include "reports/sweep/impact_text.h"
+
+namespace squall::reports {
+namespace {
+
+std::string percent(std::int64_t millionths) { return fmt::format("{:.4g} %", static_cast<double>(millionths) / 1e4); }
+
+// Escapes text for a GitHub Actions workflow command.
+std::string annotation_text(std::string_view text, std::string_view reserved) {
+  std::string out;
+  for (const char c : printable(text))
+    out += reserved.contains(c) ? fmt::format("%{:02X}", static_cast<int>(c)) : std::string{c};
+  return out;
+}
+
+std::string failure_group_text(const FailureGroup& group, const SweepFindings& findings, Reader& reader, bool annotations) {
+  std::string text;
+  const RunRow& first = *group.front();
+  text +=
+      fmt::format("{} {}: {} seed{} {}\n  {}: {}\n", counted(std::ssize(group), "run"),
+                  first.inconclusive() ? "inconclusive" : "failed", printable(first.key.scenario), group.size() == 1 ? "" : "s",
+                  seed_list(group), first.inconclusive() ? "reason" : printable(first.check), printable(first.what));
+  if (first.inconclusive()) {
+    for (const Json& gate : reader.rows("SELECT what FROM gate WHERE run = ?1 AND nth > 0", std::to_string(first.number))) {
+      text += fmt::format("  reason: {}\n", printable(text_of(gate, "what")));
+    }
+  }
+  text += fmt::format("{}  replay: {}\n", explanation_lines(stored_explanations(reader, first.number)),
+                      findings.command("replay", first));
+  if (first.verdict == "failed") text += fmt::format("  shrink: {}\n", findings.command("shrink", first));
+  if (!annotations) return text;
+  for (const RunRow* run : group) {
+    text += fmt::format("::error title={} seed {}::{}\n", annotation_text(run->key.scenario, "%:,"), run->key.seed,
+                        annotation_text(run->check + ": " + run->what, "%"));
+  }
+  return text;
+}
+
+std::string sweep_verdict_line(const SweepOutcome& outcome, JsonView impact, bool varied) {
+  const std::size_t runs = outcome.runs.size();
+  const auto part = [](auto count, std::string_view what) {
+    return count == 0 ? std::string{} : fmt::format(", {} {}", count, what);
+  };
+  return fmt::format("{}: {} of {} runs of {}{}{}{}{}{}{}{}\n", outcome.good() ? "passed" : "FAILED",
+                     outcome.good() ? runs : outcome.broken().size(), runs,
+                     counted(static_cast<std::int64_t>(outcome.scenarios), varied ? "variant" : "scenario"),
+                     part(std::ranges::count_if(outcome.runs, &RunRow::inconclusive), "of them inconclusive"),
+                     part(outcome.branches, "branched off"), part(outcome.known, "known from before"),
+                     part(outcome.verified, "verified"), part(outcome.left, "not run"),
+                     outcome.interrupted ? ", interrupted" : "", loss_clause(impact));
+}
+
+}  // namespace
+
+std::int64_t Reached::share() const {
+  const auto count = static_cast<std::int64_t>(points);
+  return count == 0 ? scenarios::probability_certain
+                    : (count - static_cast<std::int64_t>(never.size())) * scenarios::probability_certain / count;
+}
+
+Reached reached_of(Database& results) {
+  Reached reached;
+  for (const auto& [point, runs] : results.reached()) {
+    ++reached.points;
+    if (runs == 0) reached.never.push_back(point);
+  }
+  return reached;
+}
+
+std::vector<const RunRow*> SweepOutcome::broken() const {
+  std::vector<const RunRow*> list;
+  for (const RunRow& run : runs) {
+    if (!run.held()) list.push_back(&run);
+  }
+  return list;
+}
+
+// This text is also a value in the JSON output, so it keeps its released wording.
+std::string SweepOutcome::coverage_shortfall() const {
+  return fmt::format("{} of the marked places were reached, and --reach asks for {}", percent(reached.share()),
+                     percent(reach_wanted));
+}
+
+JsonView SweepFindings::variant_of(const RunRow& run) const {
+  for (const JsonView one : by_scenario.elements()) {
+    if (one["scenario"].string() == run.key.scenario) return one["variant"];
+  }
+  return {};
+}
+
+std::string SweepFindings::command(std::string_view subcommand, const RunRow& run) const {
+  const auto file = bundle_files.find(run.key.id);
+  return command_line(program, subcommand, file == bundle_files.end() ? run.key.id : file->second);
+}
+
+std::string worst_run_lines(JsonView impact) {
+  const JsonView worst = impact["worst_run"];
+  const std::string chain = explanation_lines(worst["explanations"]);
+  return chain.empty() ? "" : fmt::format("worst run: {}\n{}", printable(text_of(worst, "id")), chain);
+}
+
+std::string sweep_text(const SweepOutcome& outcome, const SweepFindings& findings, Reader& reader, SweepTextOptions options) {
+  std::string text;
+  for (const FailureGroup& group : findings.groups) {
+    text += failure_group_text(group, findings, reader, options.github_annotations) + '\n';
+  }
+  const JsonView impact = findings.total;
+  const std::int64_t worst = integer_of(impact["worst_run"], "run");
+  // A failed run was explained with its group.
+  const bool worst_passed =
+      std::ranges::any_of(outcome.runs, [&](const RunRow& run) { return run.number == worst && run.held(); });
+  for (const std::string& part :
+       {worst_passed ? worst_run_lines(impact) : "", impact_lines(impact), impact_table(findings.by_scenario)}) {
+    if (!part.empty() && !outcome.runs.empty()) text += fmt::format("{}\n", part);
+  }
+  text += sweep_verdict_line(outcome, impact, options.varied);
+  double virtual_s = 0;
+  for (const RunRow& run : outcome.runs) virtual_s += run.virtual_s;
+  text += fmt::format("{:.1f} s, {:.1f} runs/s, {:.1f} virtual hours; {} of {} coverage probes reached\n", outcome.wall.count(),
+                      outcome.runs_a_second, virtual_s / 3600, outcome.reached.points - outcome.reached.never.size(),
+                      outcome.reached.points);
+  if (options.fault_statistics) text += scenarios::struck_table(outcome.faults.struck);
+  if (!outcome.faults.never.empty() && !outcome.runs.empty()) {
+    text += fmt::format("{} of {} kinds of faults never had an effect: {}\n", outcome.faults.never.size(), outcome.faults.kinds,
+                        fmt::join(outcome.faults.never, ", "));
+  }
+  if (outcome.runs.empty()) {
+    text += fmt::format("inconclusive: there was no run{}\n", outcome.left == 0 ? "; the sweep has more shards than runs" : "");
+  }
+  if (outcome.reached_enough()) return text;
+  text += fmt::format("coverage is {}, and --reach requires {}; no run reached these probes:\n",
+                      percent(outcome.reached.share()), percent(outcome.reach_wanted));
+  for (const std::string& point : outcome.reached.never) text += fmt::format("  {}\n", printable(point));
+  return text;
+}
+
+}  // namespace squall::reports

@@ -1,0 +1,80 @@
+// What a sweep says when it ends.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "harness/faults/struck.h"
+#include "reports/database/failure_groups.h"
+#include "reports/database/reader.h"
+
+namespace squall::reports {
+
+// Marked places of the code (base/reached.h).
+struct Reached {
+  std::uint64_t points = 0;
+  std::vector<std::string> never;
+  [[nodiscard]] std::int64_t share() const;  // of all, in millionths
+};
+// By all runs of this program that the database has.
+[[nodiscard]] Reached reached_of(Database& results);
+
+struct FaultLedger {
+  std::vector<scenarios::StruckKind> struck;  // by all runs of this program that the database has
+  std::size_t kinds = 0;                      // that the scenarios ask for
+  std::vector<std::string> never;             // those of them that changed nothing in any run, or never struck
+};
+
+struct SweepOutcome {
+  const std::vector<RunRow>& runs;  // by scenario and seed
+  std::uint64_t scenarios = 0;
+  std::uint64_t branches = 0;  // among the runs
+  std::uint64_t known = 0;     // from an earlier sweep
+  std::uint64_t verified = 0;  // made twice
+  std::uint64_t left = 0;      // not run
+  Reached reached;
+  std::int64_t reach_wanted = 0;  // in millionths
+  FaultLedger faults;
+  std::chrono::duration<double> wall{};
+  double runs_a_second = 0;
+  bool interrupted = false;
+
+  [[nodiscard]] std::vector<const RunRow*> broken() const;
+  [[nodiscard]] bool reached_enough() const { return reached.share() >= reach_wanted; }
+  [[nodiscard]] std::string coverage_shortfall() const;
+  // There were runs, all held, and they came about enough.
+  [[nodiscard]] bool good() const { return !runs.empty() && broken().empty() && reached_enough(); }
+};
+
+// The impact, failure groups and replay commands of a finished sweep, shared by its text, JSON and JUnit output.
+struct SweepFindings {
+  Json total;        // an impact summary of all runs
+  Json by_scenario;  // an array of impact summaries
+  std::vector<FailureGroup> groups;
+  std::string program;                              // how `squall` was called
+  std::map<std::string, std::string> bundle_files;  // by run id
+
+  // The values of --vary as an object; missing if the run is not of a variant.
+  [[nodiscard]] JsonView variant_of(const RunRow& run) const;
+  // The shell line for `replay` or `shrink`.
+  [[nodiscard]] std::string command(std::string_view subcommand, const RunRow& run) const;
+};
+
+struct SweepTextOptions {
+  bool varied = false;  // the scenarios are variants
+  bool fault_statistics = false;
+  bool github_annotations = false;  // a workflow command for each run that did not pass
+};
+
+// The explanation of the worst run in an impact summary. Empty if it has none.
+[[nodiscard]] std::string worst_run_lines(JsonView impact);
+
+[[nodiscard]] std::string sweep_text(const SweepOutcome& outcome, const SweepFindings& findings, Reader& reader,
+                                     SweepTextOptions options);
+[[nodiscard]] std::string sweep_json(const SweepOutcome& outcome, const SweepFindings& findings, Reader& reader);
+[[nodiscard]] std::string sweep_junit(const SweepOutcome& outcome, const SweepFindings& findings, Reader& reader);
+
+}  // namespace squall::reports

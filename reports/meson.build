@@ -32,11 +32,11 @@ reports_sources = files(
 )
 
 # The functions of html/templates.h. Each returns its first file, with the others included.
-shared_assets = ['html/shared.css', 'html/shared.js']
+shared_assets = ['html/shared.css', 'html/shared.js', 'html/format.js', 'html/chart_theme.js', 'html/series_charts.js']
 embedded = {
   'chart_js': ['/usr/share/javascript/chart.js/chart.min.js'],  # Debian's libjs-chart.js
-  'comparison_template': ['compare/comparison.html', shared_assets],
-  'run_page_template': ['run_page/run_page.html', 'run_page/run_page.css', 'run_page/format.js', 'run_page/timeline.js', 'run_page/charts.js',
+  'comparison_template': ['compare/comparison.html', 'compare/comparison.js', shared_assets],
+  'run_page_template': ['run_page/run_page.html', 'run_page/run_page.css', 'run_page/timeline.js', 'run_page/charts.js',
     'run_page/impact.js', 'run_page/main.js', shared_assets],
   'sweep_page_template': ['sweep_page/page.html', 'sweep_page/page_failures.js', 'sweep_page/page_impact.js', shared_assets],
 }

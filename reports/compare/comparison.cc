@@ -116,6 +116,7 @@ std::string comparison_csv(std::span<const ComparedPoint> points) {
 std::string comparison_page(const ComparisonSetup& setup, std::span<const ComparedPoint> points) {
   return fill_template(comparison_template(), {{"@SETUP@", as_element_text(comparison_header(setup, points))},
                                                {"@DATA@", comparison_csv(points)},
+                                               {"@CHART_JS@", chart_js()},
                                                {"@P99_RUNS_MIN@", std::to_string(p99_runs_min)}});
 }
 

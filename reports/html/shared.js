@@ -1,6 +1,6 @@
 // An element of its attributes and children; text is never taken for markup.
 function make(name, attributes = {}, ...children) {
-  const svg = ["svg", "g", "rect", "line", "text", "path", "title", "polyline", "circle"].includes(name);
+  const svg = ["svg", "rect", "line", "text", "path", "title"].includes(name);
   const element = svg ? document.createElementNS("http://www.w3.org/2000/svg", name) : document.createElement(name);
   for (const [key, value] of Object.entries(attributes)) element.setAttribute(key, value);
   element.append(...children);

@@ -67,7 +67,7 @@ std::expected<std::string, std::string> html_page(Database& results, Json data) 
     if (!part) return std::unexpected(fmt::format("the {} cannot be read: malformed JSON", name));
     data.add(name, std::move(*part));
   }
-  return fill_template(sweep_page_template(), {{"@DATA@", json_element("data", json_line(data))}});
+  return fill_template(sweep_page_template(), {{"@DATA@", json_element("data", json_line(data))}, {"@CHART_JS@", chart_js()}});
 }
 
 }  // namespace squall::reports

@@ -53,6 +53,15 @@ def browser():
     return webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
 
 
+def chart(window, canvas):
+    """What Chart.js has drawn on a canvas: its points by dataset label, and its axes."""
+    return window.execute_script("""
+        const {data, scales, ctx, canvas} = Chart.getChart(arguments[0]);
+        const axis = scale => ({type: scale.type, min: scale.min, max: scale.max, labels: scale.ticks.map(tick => tick.label)});
+        return {points: Object.fromEntries(data.datasets.map(one => [one.label, one.data.map(({x, y}) => [x, y])])), x: axis(scales.x), y: axis(scales.y),
+                painted: ctx.getImageData(0, 0, canvas.width, canvas.height).data.some(Boolean)};""", canvas)
+
+
 class PageTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -86,8 +95,8 @@ class PageTest(unittest.TestCase):
         self.assertEqual(len(self.all("#failures .runs tbody tr")), 4)
         self.assertIn("2 of 2 shards finished", self.find("#shards").text)
         self.assertEqual([entry for entry in self.browser.get_log("browser") if entry["level"] == "SEVERE"], [])
-        page = (self.folder / "out.html").read_text()
-        self.assertNotIn("https://", page, "it needs no network")
+        self.assertIn("default-src 'none'", self.find("meta[http-equiv=Content-Security-Policy]").get_attribute("content"))
+        self.assertEqual(self.all("[src], link"), [], "it needs no network")
 
     def test_a_failure_shows_a_lane_for_each_node_and_leads_to_a_replay(self):
         row = next(row for row in self.all("#failures tbody tr") if "cluster" in row.text)
@@ -118,21 +127,26 @@ class PageTest(unittest.TestCase):
         messages = self.all("#lanes .message title")
         self.assertTrue(messages)
         told = " ".join(one.get_attribute("textContent") for one in messages)
-        for words in ("Fetch, client-", "Produce answer, broker-", "read after"):
+        for words in ("Fetch, client-", "Produce response, broker-", "read after"):
             self.assertIn(words, told)
         self.find("#messages").click()
         self.assertEqual(self.all("#lanes .message"), [])
 
-    def test_numbers_have_lanes_of_their_own(self):
-        next(row for row in self.all("#failures tbody tr") if "cluster" in row.text).click()
-        for label, words in (("acknowledged", "records a second"), ("lag: consume t", "records")):
-            bars = self.all(f"#lanes .number[data-of='{label}']")
-            self.assertTrue(bars, label)
-            self.assertIn(words, bars[0].find_element(By.CSS_SELECTOR, "title").get_attribute("textContent"))
-            self.assertGreater(max(float(bar.get_attribute("height")) for bar in bars), 19.9, "the highest fills the lane")
-        whole = len(self.all("#lanes .number"))
+    def test_time_series_are_charts_that_follow_the_zoom(self):
+        row = next(row for row in self.all("#failures tbody tr") if "cluster" in row.text)
+        row.click()
+        run = self.squall("replay", self.find("#run-id").text.split()[0])
+        for title, name, label in (("Acknowledged records per second", "acknowledged", "acknowledged"), ("Consumer lag (records)", "lag", "consume t")):
+            drawn = chart(self.browser, self.find(f"#series canvas[aria-label='{title}']"))
+            points = next(series["points"] for series in run["series"] if series["name"] == name)
+            self.assertTrue(any(points) and drawn["painted"], title)
+            self.assertEqual([y for _, y in drawn["points"][label]][:len(points)], points)
+        whole = chart(self.browser, self.find("#series canvas"))["x"]
         self.find("#closer").click()
-        self.assertLess(len(self.all("#lanes .number")), whole)
+        zoomed = chart(self.browser, self.find("#series canvas"))["x"]
+        self.assertAlmostEqual(zoomed["max"] - zoomed["min"], (whole["max"] - whole["min"]) / 2)
+        row.click()
+        self.assertEqual(self.browser.execute_script("return Object.keys(Chart.instances).length"), len(self.all("#series canvas")), "old charts are freed")
 
     def test_faults_are_told_by_what_they_struck(self):
         self.assertIn("Faults: 2 of 2 kinds had an effect", self.find("#faults").text)
@@ -222,8 +236,8 @@ class ComparisonPageTest(unittest.TestCase):
     def test_every_fault_has_its_plots_on_logarithmic_axes(self):
         with tempfile.TemporaryDirectory() as folder:
             page = pathlib.Path(folder) / "out.html"
-            subprocess.run([PROGRAM, "compare", "--faults", "broker-loss,short-pause", "--partitions", "3,30", "--seeds", "1..1", "--page", page], check=True,
-                           stdout=subprocess.DEVNULL)
+            output = subprocess.check_output([PROGRAM, "compare", "--faults", "broker-loss,short-pause", "--partitions", "3,30", "--seeds", "1..1",
+                                              "--page", page, "--json"])
             window = browser()
             self.addCleanup(window.quit)
             window.get(f"file://{page}")
@@ -231,12 +245,20 @@ class ComparisonPageTest(unittest.TestCase):
             self.assertEqual([one.find_element(By.CSS_SELECTOR, "h2").text for one in faults], ["short-pause", "broker-loss"])
             self.assertIn("spurious failover (controller still alive)", faults[0].text)
             for one in faults:
-                self.assertTrue(one.find_elements(By.CSS_SELECTOR, "svg .mark"))
-            bars = window.find_elements(By.CSS_SELECTOR, ".overview rect")
-            longest = max(bars, key=lambda bar: float(bar.get_attribute("width")))
-            self.assertIn("zookeeper, 30 partitions, detect", longest.get_attribute("textContent"), "a session of 18 s")
-            decades = [label.text for label in faults[1].find_elements(By.CSS_SELECTOR, "svg .axis")]
-            self.assertTrue({"1 ms", "10 ms", "100 ms", "1 s", "10 s"} <= set(decades), decades)
+                charts = [chart(window, canvas) for canvas in one.find_elements(By.CSS_SELECTOR, "canvas")]
+                self.assertEqual([(drawn["x"]["type"], drawn["y"]["type"], drawn["x"]["labels"], drawn["painted"]) for drawn in charts],
+                                 [("logarithmic", "logarithmic", ["3", "30"], True)] * 2)
+                self.assertEqual(charts[0]["y"], charts[1]["y"], "both metadata modes have the same scale")
+            totals = [[point["partitions"], point["phases"]["total"]["median_s"]] for point in json.loads(output)["points"]
+                      if (point["plane"], point["fault"]) == ("zookeeper", "broker-loss")]
+            for drawn, measured in zip(charts[1]["points"]["total"], totals, strict=True):
+                self.assertEqual(drawn[0], measured[0])
+                self.assertAlmostEqual(drawn[1], measured[1], places=5)
+            self.assertLessEqual({"1 ms", "10 ms", "100 ms", "1 s", "10 s"}, set(charts[1]["y"]["labels"]))
+            bars = chart(window, window.find_element(By.CSS_SELECTOR, ".overview canvas"))["points"]
+            del bars["max of the total"]
+            _, label, phase = max((seconds, label, phase) for phase, points in bars.items() for seconds, label in points)
+            self.assertEqual((label.split(":")[0], phase), ("broker-loss, zookeeper", "detect"), "a session of 18 s")
             self.assertEqual([entry for entry in window.get_log("browser") if entry["level"] == "SEVERE"], [])
 
 

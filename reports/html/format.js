@@ -1,4 +1,4 @@
-// Formatting and small building blocks that the sections of the run page share.
+// Formatting and small building blocks that the pages share.
 /* global make */
 /* exported plain, counted, duration, clock, byteSize, groupBy, section, dataTable */
 

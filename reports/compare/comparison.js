@@ -1,0 +1,135 @@
+// The charts and tables of `squall compare --page`.
+/* global make, table, integer, counted, themeColor, themedAxis, chartCanvas, drawChart */
+
+// The data is the CSV of `squall compare --csv`, in which nothing is quoted.
+const [heads, ...lines] = document.getElementById("data").textContent.trim().split("\n").map(line => line.split(","));
+const rows = lines.map(line => Object.fromEntries(heads.map((head, at) => [head, isNaN(line[at]) ? line[at] : Number(line[at])])));
+const pendingCharts = [];
+
+const distinct = (key, among) => [...new Set(among.map(row => row[key]))];
+const phaseColor = phase => () => themeColor(phase.replace(" ", "-"));
+const hasP99 = row => row.runs >= Number("@P99_RUNS_MIN@");
+const legend = {position: "bottom", labels: {boxWidth: 12}};
+
+function showTime(seconds) {
+  const [scale, unit] = seconds >= 1 || seconds === 0 ? [1, "s"] : seconds >= 0.001 ? [1e3, "ms"] : [1e6, "\u00b5s"];
+  return `${Number((seconds * scale).toPrecision(3))} ${unit}`;
+}
+
+function describe(row) {
+  return `${row.phase}: median ${showTime(row.median_s)}, ${hasP99(row) ? `p99 ${showTime(row.p99_s)}, ` : ""}max ${showTime(row.worst_s)}`;
+}
+
+function plot(label, config, attributes = {}) {
+  const canvas = chartCanvas(label);
+  pendingCharts.push(() => drawChart(canvas, config));
+  return make("div", {class: "plot", ...attributes}, canvas);
+}
+
+// A bar for each fault and metadata mode. Its length is the median total, divided in proportion to the phases' medians.
+function overview(own) {
+  const totals = own.filter(row => row.phase === "total");
+  const labels = totals.map(row => `${row.fault}, ${row.plane}: ${showTime(row.median_s)}${row.false_elections ? " (spurious failover)" : ""}`);
+  const bars = distinct("phase", own).filter(phase => phase !== "total").map(phase => ({
+    label: phase, stack: "median", backgroundColor: phaseColor(phase), order: 1,
+    data: totals.map((total, index) => {
+      const phases = own.filter(row => row !== total && row.fault === total.fault && row.plane === total.plane);
+      const row = phases.find(one => one.phase === phase);
+      const sum = phases.reduce((all, one) => all + one.median_s, 0);
+      return {x: sum && row.median_s / sum * total.median_s, y: labels[index], row};
+    }),
+  }));
+  const maxima = {type: "line", label: "max of the total", stack: "max", showLine: false, pointStyle: "crossRot", pointRadius: 5, borderWidth: 2,
+    borderColor: phaseColor("total"), backgroundColor: phaseColor("total"), data: totals.map((row, index) => ({x: row.worst_s, y: labels[index], row}))};
+  const options = {
+    indexAxis: "y",
+    scales: {x: {...themedAxis("linear", {callback: showTime}), stacked: true, beginAtZero: true}, y: {...themedAxis("category", {autoSkip: false}), stacked: true}},
+    plugins: {legend: {...legend, labels: {usePointStyle: true}}, tooltip: {callbacks: {label: item => describe(item.raw.row)}}},
+  };
+  return make("div", {class: "card overview"},
+    plot("Failover time, by fault", {type: "bar", data: {labels, datasets: [...bars, maxima]}, options}, {style: `height:${90 + 28 * totals.length}px`}));
+}
+
+// Draws a thin line from each median up to the maximum.
+function drawWhiskers({ctx, scales, data}, {index}) {
+  const dataset = data.datasets[index];
+  ctx.save();
+  ctx.strokeStyle = dataset.borderColor();
+  ctx.lineWidth = 1;
+  ctx.beginPath();
+  for (const {row} of dataset.data) {
+    const x = scales.x.getPixelForValue(row.partitions), top = scales.y.getPixelForValue(row.worst_s);
+    ctx.moveTo(x, scales.y.getPixelForValue(row.median_s));
+    ctx.lineTo(x, top);
+    ctx.moveTo(x - 4, top);
+    ctx.lineTo(x + 4, top);
+  }
+  ctx.stroke();
+  ctx.restore();
+}
+
+function logarithmicAxis(min, max, values, format) {
+  const afterBuildTicks = axis => { axis.ticks = values.map(value => ({value})); };
+  return {...themedAxis("logarithmic", {callback: value => format(value)}), min, max, afterBuildTicks};
+}
+
+// The powers of ten that enclose all times.
+function decadesAround(own) {
+  const times = own.filter(row => row.median_s > 0).flatMap(row => [row.median_s, row.worst_s]);
+  const low = times.length ? Math.floor(Math.log10(Math.min(...times))) : -3;
+  const high = times.length ? Math.max(Math.ceil(Math.log10(Math.max(...times))), low + 1) : 0;
+  return Array.from({length: high - low + 1}, (_, index) => Number(`1e${low + index}`));
+}
+
+// The phases of one fault in one metadata mode, by the number of partitions.
+function phasesPlot(own, partitions, decades) {
+  const datasets = distinct("phase", own).map(phase => ({
+    label: phase, borderColor: phaseColor(phase), backgroundColor: phaseColor(phase), borderWidth: phase === "total" ? 2.5 : 1.5,
+    data: own.filter(row => row.phase === phase && row.median_s > 0).map(row => ({x: row.partitions, y: row.median_s, row})),
+  }));
+  const x = logarithmicAxis(Math.min(...partitions) / 1.2, Math.max(...partitions) * 1.2, partitions, integer);
+  const callbacks = {title: ([item]) => counted(item.raw.x, "partition"), label: item => describe(item.raw.row)};
+  const options = {
+    interaction: {mode: "nearest", axis: "x", intersect: false},
+    scales: {x: {...x, title: {display: true, text: "partitions", color: () => themeColor("soft")}}, y: logarithmicAxis(decades[0], decades.at(-1), decades, showTime)},
+    plugins: {legend, tooltip: {callbacks}},
+  };
+  return plot(`Phases by partitions, ${own[0].plane}`, {type: "line", data: {datasets}, options, plugins: [{id: "whiskers", afterDatasetDraw: drawWhiskers}]});
+}
+
+function spuriousFailovers(own) {
+  const totals = own.filter(row => row.phase === "total");
+  const sum = key => totals.reduce((all, row) => all + row[key], 0);
+  if (!sum("false_elections")) return "";
+  return make("p", {}, `${own[0].plane}: spurious failover (controller still alive) in ${sum("false_elections")} of ${sum("runs")} runs`);
+}
+
+function faultSection(own) {
+  const modes = distinct("plane", own).map(mode => own.filter(row => row.plane === mode));
+  const p99 = value => own.every(hasP99) ? [value] : [];
+  const plots = modes.map(mode => make("div", {}, make("strong", {}, mode[0].plane), phasesPlot(mode, distinct("partitions", own), decadesAround(own))));
+  const numbers = table(["Metadata mode", "Partitions", "Phase", "Median, s", ...p99("p99, s"), "Max, s"],
+    own.filter(row => row.worst_s > 0).map(row => [row.plane, row.partitions, row.phase, row.median_s, ...p99(row.p99_s), row.worst_s]));
+  return make("section", {class: "fault"}, make("h2", {}, own[0].fault), make("div", {class: "card"},
+    ...modes.map(spuriousFailovers), make("div", {class: "plots"}, ...plots), make("details", {}, make("summary", {}, "Numbers"), numbers)));
+}
+
+function showComparison() {
+  const runs = rows.filter(row => row.phase === "total").reduce((sum, row) => sum + row.runs, 0);
+  document.getElementById("sum").textContent = "The time from a fault until a controller is active and clients can write to all affected partitions. " +
+    "If no partition loses its leader, as when a KRaft controller crashes, writes continue meanwhile. " +
+    `${counted(runs, "run")} in virtual time. Bars and dots are medians; crosses and thin lines mark the maximum. Line charts have logarithmic axes.`;
+  // A topic count that only grows with the partitions stays in one chart. Each count that --topics names gets its own.
+  const byTopics = distinct("topics", rows.filter(row => row.partitions === rows[0].partitions)).length > 1;
+  for (const row of rows) row.cluster = counted(row.brokers, "broker") + (byTopics ? `, ${counted(row.topics, "topic")}` : "");
+  for (const cluster of distinct("cluster", rows)) {
+    const own = rows.filter(row => row.cluster === cluster);
+    const largest = Math.max(...distinct("partitions", own));
+    document.getElementById("all").append(make("h2", {}, `${cluster}, ${counted(largest, "partition")}`),
+      overview(own.filter(row => row.partitions === largest)),
+      ...distinct("fault", own).map(fault => faultSection(own.filter(row => row.fault === fault))));
+  }
+  for (const draw of pendingCharts) draw();
+}
+
+showComparison();

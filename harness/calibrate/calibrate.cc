@@ -38,7 +38,8 @@ void allow_many_files() {
 
 std::expected<Measured, std::string> measured_in(const std::string& folder) {
   std::string own = folder + "/squall-calibrate-XXXXXX";
-  if (::mkdtemp(own.data()) == nullptr) return std::unexpected(folder + ": no folder can be made in it");
+  if (::mkdtemp(own.data()) == nullptr)
+    return std::unexpected(folder + ": cannot create a directory in it; choose another with --dir");
   allow_many_files();
   CountingWorld world;
   Calibration calibration{.world = world, .directory = own, .measured = *sim::profile_named(reference)};

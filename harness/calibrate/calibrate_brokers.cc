@@ -33,7 +33,7 @@ constexpr std::int32_t partitions_held = 500;     // by the broker
 template <class Request>
 std::expected<typename Request::Response, std::string> ask(const ConnectionRef& connection, const Request& request) {
   auto answer = connection->call(request);
-  if (!answer) return std::unexpected(fmt::format("a node does not answer: {}", answer.error().detail));
+  if (!answer) return std::unexpected(fmt::format("a node does not respond: {}", answer.error().detail));
   return std::move(*answer);
 }
 
@@ -85,7 +85,7 @@ class QuorumCalibration {
   Calibrated start_controller() {
     {
       const auto probe = world_.listen({.host = std::string{here}, .port = 0});
-      if (!probe) return std::unexpected("no port of 127.0.0.1 can be listened on");
+      if (!probe) return std::unexpected("cannot listen on 127.0.0.1");
       port_ = (*probe)->local().port;
     }
     auto node = start(
@@ -110,7 +110,7 @@ class QuorumCalibration {
     calibration_.price(Cost::connection, [&] {
       for (int i = 0; i < 300; ++i) answered = answered && connected_to(calibration_, to_controller_->endpoint()).has_value();
     });
-    if (!answered) return std::unexpected("the controller does not answer");
+    if (!answered) return std::unexpected("the controller does not respond");
     return {};
   }
 
@@ -129,7 +129,7 @@ class QuorumCalibration {
     const auto answer = ask(to_controller_, request);
     if (!answer) return std::unexpected(answer.error());
     if (answer->error_code != 0)
-      return std::unexpected(fmt::format("a broker is not registered: error {}", answer->error_code));
+      return std::unexpected(fmt::format("broker registration failed: error {}", answer->error_code));
     epochs_[id] = answer->broker_epoch;
     return heartbeat(id, false);
   }
@@ -143,7 +143,7 @@ class QuorumCalibration {
     const auto answer = ask(to_controller_, request);
     if (!answer) return std::unexpected(answer.error());
     if (answer->error_code != 0 || answer->is_fenced != fenced)
-      return std::unexpected("a broker is not fenced as it asks to be");
+      return std::unexpected("a heartbeat did not fence or unfence the broker");
     return {};
   }
 
@@ -158,7 +158,7 @@ class QuorumCalibration {
     const auto answer = ask(to_controller_, request);
     if (!answer) return std::unexpected(answer.error());
     if (answer->topics.at(0).error_code != 0)
-      return std::unexpected("a topic is not made: " + answer->topics[0].error_message.value_or(""));
+      return std::unexpected("topic creation failed: " + answer->topics[0].error_message.value_or(""));
     return answer->topics[0].topic_id;
   }
 
@@ -195,7 +195,7 @@ class QuorumCalibration {
     const std::uint64_t wanted = calibration_.charged(Cost::replica_role) + count;
     if (auto done = work(); !done) return done;
     if (!calibration_.until([&] { return calibration_.charged(Cost::replica_role) >= wanted; })) {
-      return std::unexpected("a broker does not take up its roles");
+      return std::unexpected("a broker did not become leader or follower of its partitions");
     }
     world_.sleep_until(world_.now() + std::chrono::milliseconds{100});
     return {};
@@ -257,7 +257,8 @@ class QuorumCalibration {
     calibration_.price(Cost::opened_log, [&] { answer = ask(to_broker_, request); });
     if (!answer) return std::unexpected(answer.error());
     for (const auto& written : answer->responses.at(0).partition_responses) {
-      if (written.error_code != 0) return std::unexpected(fmt::format("a record is not taken: error {}", written.error_code));
+      if (written.error_code != 0)
+        return std::unexpected(fmt::format("a produce request failed: error {}", written.error_code));
     }
     return {};
   }

@@ -83,7 +83,7 @@ std::expected<Duration, std::string> replace_files(const Calibration& calibratio
   for (std::size_t folder = 0; folder < at_once; ++folder) {
     folders.push_back(fmt::format("{}/disk-{}", calibration.directory, folder));
     if (const auto made = world.create_dir(folders.back()); !made && made.error() != runtime::IoError::already_exists) {
-      return std::unexpected(folders.back() + " cannot be made");
+      return std::unexpected(folders.back() + " cannot be created");
     }
   }
   std::size_t fibers = 0;
@@ -116,7 +116,7 @@ Calibrated calibrate_network(Calibration& calibration) {
   constexpr int rounds = 2'000;
   CountingWorld& world = calibration.world;
   const auto listener = world.listen({.host = "127.0.0.1", .port = 0});
-  if (!listener) return std::unexpected("no port of 127.0.0.1 can be listened on");
+  if (!listener) return std::unexpected("cannot listen on 127.0.0.1");
   const runtime::Endpoint here = (*listener)->local();
   bool echoed = true;
   std::thread other{[here, &echoed] {
@@ -143,7 +143,7 @@ Calibrated calibrate_network(Calibration& calibration) {
   const Duration hop = (world.now() - begun) / (2 * rounds) - (thread_time() - spent) / rounds;
   if (connection) (void)(*connection)->end_writing();
   other.join();
-  if (!answered || !echoed) return std::unexpected("a connection over 127.0.0.1 breaks");
+  if (!answered || !echoed) return std::unexpected("a connection over 127.0.0.1 failed");
   calibration.measured.network.latency = std::max(hop, Duration{1'000});
   return {};
 }

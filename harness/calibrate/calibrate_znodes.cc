@@ -48,7 +48,7 @@ class ZnodeCalibration {
     if (const auto started = server_.start(); !started) return std::unexpected(started.error().message);
     session_ = std::make_unique<zookeeper::Session>(world_, zookeeper::SessionOptions{.servers = {server_.client_endpoint()}});
     if (session_->wait_until_connected(world_.now() + std::chrono::seconds{20})) return {};
-    return std::unexpected("an ensemble of one server does not serve");
+    return std::unexpected("the single-node ZooKeeper ensemble did not start");
   }
 
   // As the controller reads them: several are under way.
@@ -77,7 +77,7 @@ class ZnodeCalibration {
     broker_ = std::make_unique<broker::Broker>(world_, config->config);
     if (const auto started = broker_->start(); !started) return std::unexpected(started.error().message);
     auto connection = client::Connection::open(world_, broker_->endpoints().at(0), {});
-    if (!connection) return std::unexpected("a broker in ZooKeeper mode does not answer");
+    if (!connection) return std::unexpected("a broker in ZooKeeper mode does not respond");
     connection_ = std::move(*connection);
     protocol::CreateTopicsRequest request;
     auto& topic = request.topics.emplace_back();
@@ -87,7 +87,7 @@ class ZnodeCalibration {
     const auto made = connection_->call(request);
     const auto leads_all = [&] { return broker_->replicas().size() == static_cast<std::size_t>(znode_partitions); };
     if (made && made->topics.at(0).error_code == 0 && calibration_.until(leads_all)) return {};
-    return std::unexpected("a topic is not made in ZooKeeper mode");
+    return std::unexpected("topic creation failed in ZooKeeper mode");
   }
 
   // What a controller would say of partitions of others, by the next epoch of each: this fiber stands for the one that says it.
@@ -117,7 +117,7 @@ class ZnodeCalibration {
         taken = taken && answer && answer->error_code == 0;
       }
     });
-    if (!taken) return std::unexpected("a broker does not take an UpdateMetadata");
+    if (!taken) return std::unexpected("a broker rejected an UpdateMetadata request");
     return {};
   }
 
@@ -134,7 +134,7 @@ class ZnodeCalibration {
       });
       world_.sleep_until(world_.now() + std::chrono::milliseconds{100});
     });
-    if (!done) return std::unexpected("nobody becomes the controller again");
+    if (!done) return std::unexpected("no new controller was elected");
     return {};
   }
 

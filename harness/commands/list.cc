@@ -31,8 +31,8 @@ std::vector<Line> list_faults() {
   std::vector<Line> lines;
   for (const scenarios::FaultInfo& fault : scenarios::all_faults()) {
     Line line{std::string{fault.name}, std::string{fault.help}, {}};
-    if (fault.harm == scenarios::Harm::unsynced) line.help += " [may cost what is not flushed]";
-    if (fault.harm == scenarios::Harm::stored) line.help += " [may cost what is stored]";
+    if (fault.harm == scenarios::Harm::unsynced) line.help += " [may lose unflushed data]";
+    if (fault.harm == scenarios::Harm::stored) line.help += " [may lose stored data]";
     for (const scenarios::ParameterInfo& parameter : fault.parameters) {
       line.details.push_back(fmt::format("{:<10} {}{}", parameter.name, parameter.help,
                                          parameter.fallback.empty() ? "" : fmt::format(" (default {})", parameter.fallback)));

@@ -16,9 +16,9 @@ namespace {
 
 std::string build_difference(const BuildInfo& recorded, const BuildInfo& current) {
   if (recorded == current) return {};
-  return fmt::format("the bundle was made by a different build, squall {}; this is {}; for an exact replay use {}{}",
+  return fmt::format("the bundle was written by a different build, squall {}; this is {}; for an exact replay use {}{}",
                      recorded.to_string(), current.to_string(),
-                     recorded.commit.empty() ? "the program that made it" : "commit " + recorded.commit,
+                     recorded.commit.empty() ? "the build that wrote it" : "commit " + recorded.commit,
                      recorded.source == SourceState::dirty ? " with the same uncommitted changes" : "");
 }
 

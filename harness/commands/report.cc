@@ -16,9 +16,9 @@ int report_command(const std::vector<std::string>& databases, const std::string&
   auto results = reports::Database::open({}, {});
   if (!results) return reject(results.error());
   for (const std::string& path : databases) {
-    if (!std::ifstream{path}) return reject(path + ": there is no such database");
+    if (!std::ifstream{path}) return reject(path + ": no such database");
     if (would_overwrite(page, path) || is_same_file(path + "-wal", page)) {
-      return reject(page + " is a database that the page is made of; name another file with --out");
+      return reject(page + " is one of the input databases; name another file with --out");
     }
     if (auto merged = results->merge(path); !merged) return reject(merged.error());
   }

@@ -171,7 +171,7 @@ class Session {
     if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) return exit_usage;  // the caller tells
     const bool missed = run.result.verdict != Verdict::interrupted && break_on_ && !run.result.broke_on_event;
     if (!missed) return code;
-    return complain(fmt::format("--break-on: there was no {} in {}", arguments_.break_on, run.result.id), false,
+    return complain(fmt::format("--break-on: no {} event occurred in {}", arguments_.break_on, run.result.id), false,
                     code == exit_held ? exit_usage : code);
   }
 
@@ -232,8 +232,9 @@ int run_command(const RunArguments& arguments) {
   if (!arguments.break_on.empty()) {
     const auto event = runtime::event_named(arguments.break_on);
     if (!event) {
-      return complain(fmt::format("--break-on: \"{}\" is no event{}", arguments.break_on, nearest_event(arguments.break_on)),
-                      arguments.json, exit_usage);
+      return complain(
+          fmt::format("--break-on: \"{}\" is not a server event{}", arguments.break_on, nearest_event(arguments.break_on)),
+          arguments.json, exit_usage);
     }
     session.break_on(*event);
   }

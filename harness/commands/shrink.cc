@@ -56,7 +56,7 @@ std::string with_controls_escaped(std::string_view toml) {
 void show_text(const reports::ShrinkOutcome& outcome, const ShrinkArguments& arguments) {
   fmt::print(stderr, "{}", reports::shrink_text(outcome));
   if (arguments.out.empty()) {
-    fmt::print(stderr, "run: {} run FILE (what is on standard output)\n", shell_quoted(arguments.command));
+    fmt::print(stderr, "run: {} run FILE (save standard output as FILE)\n", shell_quoted(arguments.command));
   } else {
     fmt::print(stderr, "run: {}\n", pasteable_command(arguments.command, "run", arguments.out));
   }
@@ -130,9 +130,9 @@ int shrink_command(const ShrinkArguments& arguments) {
   ProcessTrials trials{std::chrono::duration<double>{arguments.seconds}};
   const std::optional<Failure> failure = trials.fail(scenario, run.seed, run.branches);
   if (!failure) {
-    const std::string why = !trials.death().empty() ? trials.death() + ": that cannot be shrunk"
-                            : trials.over() ? fmt::format("does not end in {} s; allow it more --seconds", arguments.seconds)
-                                            : "fails no check: there is nothing to shrink";
+    const std::string why = !trials.death().empty() ? trials.death() + ": only a failed check can be shrunk"
+                            : trials.over()         ? fmt::format("does not finish in {} s; raise --seconds", arguments.seconds)
+                                                    : "fails no check: there is nothing to shrink";
     return complain(fmt::format("{} {}", arguments.id, why), arguments.json, exit_usage);
   }
   reports::ShrinkOutcome outcome;
@@ -144,9 +144,9 @@ int shrink_command(const ShrinkArguments& arguments) {
   if (!arguments.json && isatty(STDERR_FILENO) == 1) fmt::print(stderr, "\r\x1b[K");
   // A scenario is run from its beginning, and so far only the branch has failed.
   if (!run.branches.empty() && outcome.shrunk.scenario.digest == scenario.digest && outcome.shrunk.failure.seed == run.seed) {
-    return complain(
-        fmt::format("{} fails where it branched off, and no scenario was found that fails without that", arguments.id),
-        arguments.json, exit_failed);
+    return complain(fmt::format("{} fails only as a forked run (--explore); no scenario was found that fails without the fork",
+                                arguments.id),
+                    arguments.json, exit_failed);
   }
   const Scenario result = finished(outcome.shrunk, outcome.id);
   outcome.text = with_controls_escaped(scenarios::print_scenario(result));

@@ -35,16 +35,16 @@ std::expected<EarlierStop, std::string> step_back(const scenarios::Scenario& sce
   const auto failure = trials.fail(scenario, start.seed, start.branches);
   if (!failure) {
     return std::unexpected(trials.death().empty()
-                               ? "the run fails no check, so there is nothing to go back from"
+                               ? "the run fails no check, so there is no failure to stop before"
                                : fmt::format("the run {}; stop it before that with --until", trials.death()));
   }
   if (event) {
     const std::uint64_t count = count_events(scenario, start, *event, failure->at);
-    if (count == 0) return std::unexpected(fmt::format("there is no {} before the run fails", back));
+    if (count == 0) return std::unexpected(fmt::format("no {} event occurs before the run fails", back));
     return EarlierStop{failure->at, event, count};
   }
   if (Duration{*time} >= failure->at) {
-    return std::unexpected(fmt::format("the run fails at {}, which is no later", scenarios::show_time(Instant{failure->at})));
+    return std::unexpected(fmt::format("the run fails at {}; give a shorter time", scenarios::show_time(Instant{failure->at})));
   }
   return EarlierStop{failure->at - Duration{*time}, std::nullopt, 1};
 }

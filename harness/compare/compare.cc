@@ -139,7 +139,7 @@ class Comparison {
     });
   }
 
-  // False if no process can be started.
+  // False if cannot start a process.
   bool go() {
     // One run a process: the largest take all memory that there is.
     ChildRuns children{compared_limit, 1,
@@ -243,7 +243,7 @@ int compare_command(const CompareArguments& arguments) {
   const auto begun = std::chrono::steady_clock::now();
   const std::size_t jobs = arguments.jobs != 0 ? arguments.jobs : std::max(1U, std::thread::hardware_concurrency());
   Comparison comparison{std::move(*grid), jobs, !arguments.json && isatty(STDERR_FILENO) == 1};
-  if (!comparison.go()) return complain("no process can be started; lower --jobs", arguments.json, exit_usage);
+  if (!comparison.go()) return complain("cannot start a process; lower --jobs", arguments.json, exit_usage);
   const std::chrono::duration<double> wall = std::chrono::steady_clock::now() - begun;
   const std::vector<ComparedPoint> points = comparison.points();
   for (const auto& [path, text] : {std::pair{arguments.csv, reports::comparison_csv(points)},

@@ -64,7 +64,7 @@ int run_compared(const scenarios::GridPoint& point, std::uint64_t seed) {
     return exit_failed;
   }
   if (!over) {
-    fmt::print("not everything worked again within {}\n", scenarios::show(recovery_limit));
+    fmt::print("the cluster did not recover within {}\n", scenarios::show(recovery_limit));
     return exit_failed;
   }
   const Failover failover = watch.measured();

@@ -19,16 +19,15 @@ constexpr std::array grid_planes{
                      {"controller.active", "zookeeper.leader", "controller.standby", "all.servers"}}};
 
 constexpr std::array grid_faults{
-    ComparedFault{"controller-crash", "the active controller dies", "crash", Victim::controller, "1h", Fate::gone},
-    ComparedFault{"quorum-crash", "who leads the quorum or the ensemble dies", "crash", Victim::quorum_leader, "1h",
-                  Fate::gone},
-    ComparedFault{"short-pause", "the active controller is frozen for 6 s", "pause", Victim::controller, "6s", Fate::goes_on},
-    ComparedFault{"long-pause", "the active controller is frozen for 30 s", "pause", Victim::controller, "30s", Fate::goes_on},
-    ComparedFault{"partition", "the active controller is cut off from everybody", "partition", Victim::controller, "30s",
+    ComparedFault{"controller-crash", "the active controller crashes", "crash", Victim::controller, "1h", Fate::gone},
+    ComparedFault{"quorum-crash", "the quorum or ensemble leader crashes", "crash", Victim::quorum_leader, "1h", Fate::gone},
+    ComparedFault{"short-pause", "the active controller is paused for 6 s", "pause", Victim::controller, "6s", Fate::goes_on},
+    ComparedFault{"long-pause", "the active controller is paused for 30 s", "pause", Victim::controller, "30s", Fate::goes_on},
+    ComparedFault{"partition", "the active controller is isolated from all other nodes", "partition", Victim::controller, "30s",
                   Fate::cut_off},
-    ComparedFault{"broker-loss", "a broker dies", "crash", Victim::broker, "1h", Fate::gone},
-    ComparedFault{"broker-shutdown", "a broker is stopped in order", "restart", Victim::broker, "1h", Fate::gone},
-    ComparedFault{"cold-restart", "all servers die, and are started again together", "crash", Victim::everybody, "5s",
+    ComparedFault{"broker-loss", "a broker crashes", "crash", Victim::broker, "1h", Fate::gone},
+    ComparedFault{"broker-shutdown", "controlled shutdown of a broker", "restart", Victim::broker, "1h", Fate::gone},
+    ComparedFault{"cold-restart", "all servers crash and restart together", "crash", Victim::everybody, "5s",
                   Fate::begins_anew},
 };
 
@@ -46,16 +45,16 @@ std::span<const ComparedFault> compared_faults() { return grid_faults; }
 std::expected<void, std::string> GridPoint::check() const {
   if (partitions < brokers) {
     return std::unexpected(
-        fmt::format("--partitions: {} are fewer than the {} brokers, so that a fault may strike one that leads nothing",
+        fmt::format("--partitions: {} are fewer than the {} brokers, so a fault could hit a broker that leads no partition",
                     partitions, brokers));
   }
   const std::int64_t fewest = divide_up(partitions, topic_partitions_max);
   const std::int64_t most = partitions - brokers + 1;
   if (!topics || (*topics >= fewest && *topics <= most)) return {};
-  return std::unexpected(
-      fmt::format("--topics: {} partitions on {} brokers make {} to {} topics, not {}: a topic has at most {}, and the first "
-                  "has one for each broker",
-                  partitions, brokers, fewest, most, *topics, topic_partitions_max));
+  return std::unexpected(fmt::format(
+      "--topics: {} partitions on {} brokers allow {} to {} topics, not {}: a topic has at most {} partitions, and the first "
+      "needs one per broker",
+      partitions, brokers, fewest, most, *topics, topic_partitions_max));
 }
 
 std::vector<std::int64_t> GridPoint::topic_sizes() const {

@@ -47,7 +47,8 @@ bool read_some(int from, std::string& into) {
 std::string death_of(int status) {
   if (!WIFSIGNALED(status)) return {};
   if (WTERMSIG(status) == SIGKILL) return std::string{killed};
-  return WTERMSIG(status) == SIGXCPU ? "no end within its processor time" : fmt::format("ended by signal {}", WTERMSIG(status));
+  return WTERMSIG(status) == SIGXCPU ? "exceeded its CPU time limit"
+                                     : fmt::format("was terminated by signal {}", WTERMSIG(status));
 }
 
 void end_with_parent() { ::prctl(PR_SET_PDEATHSIG, SIGKILL); }

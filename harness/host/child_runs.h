@@ -23,7 +23,7 @@ struct ChildJob {
 struct EndedRun {
   ChildJob job;
   std::string output;  // what it wrote to standard output
-  std::string death;   // how the process ended, if not by itself: `ended by signal 11`
+  std::string death;   // how the process ended, if not by itself: `was terminated by signal 11`
   int code = 0;        // its exit code otherwise
 };
 
@@ -34,8 +34,8 @@ inline constexpr std::chrono::seconds run_limit{300};
 inline constexpr std::size_t small_runs = 100;
 
 // Ways to end that say nothing about the run.
-inline constexpr std::string_view killed = "was killed from outside, or for want of memory";
-inline constexpr std::string_view silent = "ended without a word";
+inline constexpr std::string_view killed = "was killed externally or ran out of memory";
+inline constexpr std::string_view silent = "exited without a result";
 
 // From a wait status: empty if the process ended by itself.
 [[nodiscard]] std::string death_of(int status);

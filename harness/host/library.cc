@@ -149,10 +149,11 @@ std::expected<scenarios::Scenario, std::string> load_scenario(const std::string&
 
 std::expected<scenarios::Scenario, std::string> load_replayed(const std::string& id) {
   const auto parsed = scenarios::RunId::parse(id);
-  if (!parsed) return std::unexpected(fmt::format("\"{}\" is no id such as broker/gc_pause@17#1a2b3c4d", name_for_message(id)));
+  if (!parsed)
+    return std::unexpected(fmt::format("\"{}\" is not a run id such as broker/gc_pause@17#1a2b3c4d", name_for_message(id)));
   auto scenario = load_scenario(parsed->name);
   if (scenario && scenario->digest != parsed->digest) {
-    return std::unexpected(fmt::format("{} has changed since: the id names digest {}, the file has {}",
+    return std::unexpected(fmt::format("{} has changed since the run: the id names digest {}, the file has {}",
                                        name_for_message(scenario->file), name_for_message(parsed->digest), scenario->digest));
   }
   return scenario;

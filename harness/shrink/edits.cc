@@ -14,9 +14,9 @@ constexpr std::int64_t millisecond = 1'000'000;
 constexpr bool asks_more = true;
 
 constexpr std::array steps{
-    Step{"what the seed drew is written down", true, write_draws_down},
-    Step{"the run ends sooner", false, end_sooner},
-    Step{"what fired when is written down", true, write_firings_down},
+    Step{"fixed values in place of random ones", true, write_draws_down},
+    Step{"a shorter run", false, end_sooner},
+    Step{"fixed fault times and targets", true, write_firings_down},
     Step{"fewer faults", true, drop_faults},
     Step{"fewer workloads", true, drop_workloads},
     Step{"fewer topics", true, drop_topics},

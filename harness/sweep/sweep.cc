@@ -192,7 +192,7 @@ class Sweep {
   bool start(const SweepJob& job) {
     if (verifies(job)) ++verified_;
     const bool begun = children_.start({job.scenario, job.seed});
-    if (!begun) cannot_start_ = "no process can be started; lower --jobs";
+    if (!begun) cannot_start_ = "cannot start a process; lower --jobs";
     return begun;
   }
 

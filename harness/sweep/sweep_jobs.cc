@@ -49,13 +49,14 @@ std::vector<std::string> files_of(const std::string& asked) {
 std::expected<Shard, std::string> parse_shard(const std::string& text) {
   const std::size_t slash = text.find('/');
   const auto wrong = [&](std::string_view why) { return std::unexpected(fmt::format("--shard: \"{}\" {}", text, why)); };
-  if (slash == std::string::npos) return wrong("is not a part such as 2/8 or auto/8");
+  if (slash == std::string::npos) return wrong("is not a shard such as 2/8 or auto/8");
   const bool automatic = text.substr(0, slash) == "auto";
   const auto index = automatic ? index_from_environment() : whole_number(std::string_view{text}.substr(0, slash));
   const auto count = whole_number(std::string_view{text}.substr(slash + 1));
   if (automatic && !index) return wrong("needs SLURM_ARRAY_TASK_ID or JOB_COMPLETION_INDEX in the environment");
-  if (!index || !count) return wrong("is not a part such as 2/8 or auto/8");
-  if (*index < 1 || *index > *count) return wrong(fmt::format("names part {}, and parts go from 1 to {}", *index, *count));
+  if (!index || !count) return wrong("is not a shard such as 2/8 or auto/8");
+  if (*index < 1 || *index > *count)
+    return wrong(fmt::format("names shard {}, but shards are numbered 1 to {}", *index, *count));
   return Shard{*index, *count};
 }
 
@@ -64,12 +65,12 @@ std::expected<std::vector<SweepScenario>, std::string> sweep_scenarios(const std
   std::vector<std::string> files;
   for (const std::string& one : asked) {
     const std::vector<std::string> found = files_of(one);
-    if (found.empty()) return std::unexpected(fmt::format("there is no scenario below {}", one));
+    if (found.empty()) return std::unexpected(fmt::format("no scenario found in {}", one));
     files.insert(files.end(), found.begin(), found.end());
   }
   if (asked.empty()) {
     for (const FoundScenario& shipped : shipped_scenarios()) files.push_back(shipped.path.string());
-    if (files.empty()) return std::unexpected("there are no shipped scenarios beside this program; name a folder");
+    if (files.empty()) return std::unexpected("no shipped scenarios were found next to this program; name a directory");
   }
   std::vector<SweepScenario> list;
   for (const std::string& file : files) {
@@ -77,7 +78,8 @@ std::expected<std::vector<SweepScenario>, std::string> sweep_scenarios(const std
     if (!scenario) return std::unexpected(scenario.error());
     const scenarios::SeedRange own{scenario->run.first_seed, scenario->run.last_seed};
     list.push_back({std::move(*scenario), seeds.value_or(own)});
-    if (list.back().seeds.last - list.back().seeds.first == UINT64_MAX) return std::unexpected("--seeds: that are too many");
+    if (list.back().seeds.last - list.back().seeds.first == UINT64_MAX)
+      return std::unexpected("--seeds: too many seeds; use a smaller range");
   }
   // However it was asked for, a scenario runs once.
   std::ranges::sort(list, {}, [](const SweepScenario& one) { return one.scenario.name; });
@@ -85,7 +87,7 @@ std::expected<std::vector<SweepScenario>, std::string> sweep_scenarios(const std
     return one.scenario.name == other.scenario.name && one.scenario.digest != other.scenario.digest;
   });
   if (differ != list.end()) {
-    return std::unexpected(fmt::format("{} and {} are both called {}; sweep one after the other", differ->scenario.file,
+    return std::unexpected(fmt::format("{} and {} are both named {}; sweep them separately", differ->scenario.file,
                                        (differ + 1)->scenario.file, differ->scenario.name));
   }
   const auto same = [](const SweepScenario& one, const SweepScenario& other) {

@@ -131,7 +131,7 @@ Database::Database(Database&&) noexcept = default;
 Database::~Database() = default;
 
 std::string Database::told(std::string_view why) const {
-  return fmt::format("{}: {}; the runs before it are kept", path_.empty() ? "the results" : path_, why);
+  return fmt::format("{}: {}; earlier runs are kept", path_.empty() ? "the results" : path_, why);
 }
 
 std::expected<Database, std::string> Database::open(const std::string& path, std::string program, const std::string& label) {
@@ -155,7 +155,7 @@ std::expected<Database, std::string> Database::open(const std::string& path, std
   const auto not_this_one = [&](std::string_view why) {  // somebody may need it
     return std::unexpected(fmt::format("{}: {}; name another file", path, why));
   };
-  if (!ours && version.integer(2) > 0) return not_this_one("is a database of something else");
+  if (!ours && version.integer(2) > 0) return not_this_one("is not a Squall results database");
   if (ours && !is_supported(version.integer(0))) return not_this_one(unsupported(version.integer(0)));
   const bool is_old = ours && version.integer(0) < schema_version;
   version.reset();
@@ -358,7 +358,7 @@ std::expected<void, std::string> Database::merge(const std::string& path) {
 std::expected<void, std::string> Database::readable() {
   Statement ours{connection_.get(), "PRAGMA other.application_id"};
   if (const auto row = ours.step(); !row) return std::unexpected(row.error());
-  if (ours.integer(0) != application_id) return std::unexpected("is no results database");
+  if (ours.integer(0) != application_id) return std::unexpected("is not a Squall results database");
   Statement version{connection_.get(), "PRAGMA other.user_version"};
   if (const auto row = version.step(); !row) return std::unexpected(row.error());
   if (is_supported(version.integer(0))) return {};

@@ -98,7 +98,7 @@ class ImpactPrinter {
     row("expired", expired);
     if (impact_.records_failed > 0) row("failed", {fmt::format("{} records were never acknowledged", impact_.records_failed)});
     row("duplicates",
-        {fmt::format("{} in the log, {} processed again by a group", impact_.records_duplicated, impact_.records_redelivered)});
+        {fmt::format("{} in the log, {} redelivered to a group", impact_.records_duplicated, impact_.records_redelivered)});
   }
 
   void print_outages(std::string_view label, OutageKind kind, Duration longest) {
@@ -138,7 +138,7 @@ class ImpactPrinter {
     }
     const auto worst = std::ranges::max_element(impact_.partitions, {}, [](const auto& one) { return one.lag.records; });
     if (impact_.partitions.size() > 1 && worst->lag.time >= listed_outage_min)
-      lags.push_back(fmt::format("most on {}: {} records", worst->partition, worst->lag.records));
+      lags.push_back(fmt::format("highest on {}: {} records", worst->partition, worst->lag.records));
     row("max lag", lags);
     std::map<std::string_view, Cells> reasons;
     for (const RebalanceCount& one : impact_.rebalances)
@@ -233,7 +233,7 @@ class ImpactPrinter {
 std::string impact_text(const Impact& impact, Detail detail) { return ImpactPrinter{impact, detail}.print(); }
 
 std::string explanation_text(const Explanation& explanation) {
-  std::string text = fmt::format("what led to the {} on {}\n", explanation.steps.back().kind, printable(explanation.subject));
+  std::string text = fmt::format("cause of the {} on {}\n", explanation.steps.back().kind, printable(explanation.subject));
   for (const ExplanationStep& step : explanation.steps) {
     const std::string node = step.node.empty() ? "" : step.node + ": ";
     text += fmt::format("  {:>12}  {:<10}  {}{}\n", show_time(step.at), step.kind, node, printable(step.text));

@@ -21,7 +21,7 @@ void SeedsImpact::add(std::uint64_t seed, const scenarios::Impact& impact) {
 
 std::string SeedsImpact::summary() const {
   std::string text = fmt::format("{} of {} acknowledged records lost", lost_, acked_);
-  if (lost_ > 0) text += fmt::format(" (most: seed {})", lost_max_seed_);
+  if (lost_ > 0) text += fmt::format(" (worst: seed {})", lost_max_seed_);
   if (expired_ > 0) text += fmt::format("; {} expired unread", expired_);
   if (duplicated_ > 0) text += fmt::format("; {} duplicated", duplicated_);
   if (outage_max_ == Duration{}) return text + "; no write outage";

@@ -11,7 +11,7 @@ namespace squall::tools {
 class SeedsImpact {
  public:
   void add(std::uint64_t seed, const scenarios::Impact& impact);
-  // For example "6400 of 10004 acknowledged records lost (most: seed 2); longest write outage 10.2s (seed 1)".
+  // For example "6400 of 10004 acknowledged records lost (worst: seed 2); longest write outage 10.2s (seed 1)".
   [[nodiscard]] std::string summary() const;
 
  private:

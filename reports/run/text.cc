@@ -28,7 +28,7 @@ std::string headline(const RunResult& result) {
     case Verdict::failed:
       return fmt::format("FAILED: {}{}", result.findings.front().check, impact.records_lost > 0 ? cost : "");
     case Verdict::did_nothing: return "INCONCLUSIVE: a minimum-activity requirement is not met" + cost;
-    case Verdict::interrupted: return fmt::format("interrupted at {}, as asked", show_time(Instant{result.virtual_time}));
+    case Verdict::interrupted: return fmt::format("interrupted at {}, as requested", show_time(Instant{result.virtual_time}));
   }
   return "";
 }
@@ -36,7 +36,7 @@ std::string headline(const RunResult& result) {
 std::string effects(const TimelineEntry& entry, const RunResult& result) {
   if (entry.fault == 0 || entry.fault > result.faults.size()) return "";
   const std::uint64_t count = result.faults[entry.fault - 1].effects;
-  return count == 0 ? "  (no effect)" : fmt::format("  (changed {} operation{})", count, count == 1 ? "" : "s");
+  return count == 0 ? "  (no effect)" : fmt::format("  (affected {} operation{})", count, count == 1 ? "" : "s");
 }
 
 std::string timeline_line(const TimelineEntry& entry, const RunResult& result) {
@@ -136,17 +136,17 @@ std::string share(Duration part, Duration whole) {
 std::string groups_text(const std::vector<GroupMeasures>& groups) {
   using Cell = std::string (*)(const GroupMeasures&);
   constexpr std::array<std::pair<std::string_view, Cell>, 11> rows{{
-      {"groups, until the heal", [](const GroupMeasures& group) { return printable(group.name); }},
+      {"consumer groups, until the heal", [](const GroupMeasures& group) { return printable(group.name); }},
       {"protocol", [](const GroupMeasures& group) { return group.protocol; }},
       {"generations or epochs", [](const GroupMeasures& group) { return fmt::to_string(group.generations); }},
       {"time in rebalance", [](const GroupMeasures& group) { return share(group.rebalancing, group.watched); }},
-      {"time of a partition without owner", [](const GroupMeasures& group) { return share(group.unowned, group.watched); }},
-      {"a member stopped, in all", [](const GroupMeasures& group) { return show(group.stopped_mean); }},
-      {"a member stopped, longest", [](const GroupMeasures& group) { return show(group.stopped_longest); }},
+      {"partition time without an owner", [](const GroupMeasures& group) { return share(group.unowned, group.watched); }},
+      {"member pause, total per member", [](const GroupMeasures& group) { return show(group.stopped_mean); }},
+      {"member pause, max", [](const GroupMeasures& group) { return show(group.stopped_longest); }},
       {"max lag of one partition, records", [](const GroupMeasures& group) { return fmt::to_string(group.lag_records); }},
       {"max lag of one partition, time", [](const GroupMeasures& group) { return show(group.lag_time); }},
-      {"caught up after the producers' end", [](const GroupMeasures& group) { return show(group.drain); }},
-      {"records processed again", [](const GroupMeasures& group) { return fmt::to_string(group.repeated); }},
+      {"catch-up time after producers stop", [](const GroupMeasures& group) { return show(group.drain); }},
+      {"records redelivered", [](const GroupMeasures& group) { return fmt::to_string(group.repeated); }},
   }};
   constexpr std::size_t column_min = 12;
   std::string text;
@@ -163,7 +163,7 @@ std::string groups_text(const std::vector<GroupMeasures>& groups) {
 
 std::string counts_text(const RunResult& result, const ReportOptions& options) {
   const Tally& tally = result.tally;
-  std::string text = "what it did\n";
+  std::string text = "activity\n";
   text += fmt::format("  records        {} sent, {} acknowledged, {} failed, {} read, {} in the final read\n",
                       tally.records_sent, tally.records_acked, tally.records_failed, tally.records_read, tally.records_swept);
   if (tally.operations > 0) text += fmt::format("  admin          {} operations\n", tally.operations);
@@ -173,10 +173,10 @@ std::string counts_text(const RunResult& result, const ReportOptions& options) {
                         show(result.latencies.longest), show(result.longest_gap));
   }
   if (result.longest_failover.count() > 0) {
-    text += fmt::format("  controllers    longest time without an active one {}\n", show(result.longest_failover));
+    text += fmt::format("  controllers    longest time without an active controller {}\n", show(result.longest_failover));
   }
   if (result.available_after_heal.count() > 0) {
-    text += fmt::format("  available      {} after the heal, every partition\n", show(result.available_after_heal));
+    text += fmt::format("  available      all partitions, {} after the heal\n", show(result.available_after_heal));
   }
   if (tally.corruption_detected > 0) text += fmt::format("  corruption     detected {} times\n", tally.corruption_detected);
   std::uint64_t compared = 0;
@@ -187,7 +187,7 @@ std::string counts_text(const RunResult& result, const ReportOptions& options) {
       text += fmt::format("    {:<25} {:>9}  {}\n", check.name, check.compared, check.property);
     }
     text += struck_table(sum_up(result.faults));
-    text += "product events\n";
+    text += "server events\n";
     for (const auto& [name, count] : result.event_counts) text += fmt::format("  {:<24} {:>10}\n", name, count);
   }
   const auto virtual_seconds = static_cast<double>(result.virtual_time.count()) / 1e9;
@@ -212,14 +212,14 @@ std::string failure(const RunResult& result) {
 }
 
 std::string last_events(const RunResult& result) {
-  std::string text = "last events before it\n";
+  std::string text = "last server events\n";
   for (const std::string& line : result.last_events) text += "  " + printable(line) + "\n";
   return text;
 }
 
 std::string states(const RunResult& result, bool whole) {
   constexpr std::size_t shown_max = 12;
-  std::string text = "how things stood\n";
+  std::string text = "node states\n";
   for (const NodeState& state : result.states) {
     text += fmt::format("  {:<14} {}\n", state.node, state.process);
     const std::size_t shown = whole ? state.replicas.size() : std::min(shown_max, state.replicas.size());
@@ -238,9 +238,9 @@ std::string struck_table(std::span<const StruckKind> kinds) {
   const auto line = [](const auto& fault, const auto& what, const auto& injected, const auto& changed, const auto& effects) {
     return fmt::format("  {:<17} {:<22} {:>9} {:>17} {:>11}\n", fault, what, injected, changed, effects);
   };
-  std::string text = line("fault", "struck", "injected", "changed something", "operations");
+  std::string text = line("fault", "target", "injected", "had an effect", "operations");
   for (const StruckKind& kind : kinds) {
-    text += line(kind.fault, kind.what.empty() ? "nothing" : kind.what, kind.injected, kind.changed, kind.effects);
+    text += line(kind.fault, kind.what.empty() ? "none" : kind.what, kind.injected, kind.changed, kind.effects);
   }
   return text;
 }

@@ -29,7 +29,7 @@ function recordPanels(impact) {
     ["Acknowledged", impact.records_acked],
     ["Acknowledged, then lost", impact.records_lost],
     ["Extra copies in the log", impact.records_duplicated],
-    ["Processed again by a group", impact.records_redelivered],
+    ["Redelivered to a group", impact.records_redelivered],
     ["Removed by retention before being read", impact.records_expired],
     ["Failed in the producer", impact.records_failed],
   ];

@@ -29,7 +29,7 @@ JunitDetails junit_details(std::span<const RunRow* const> runs, const SweepFindi
 std::string sweep_junit(const SweepOutcome& outcome, const SweepFindings& findings, Reader& reader) {
   std::vector<RunRow> cases = outcome.runs;
   // These two cases are not runs, and have no id.
-  if (outcome.runs.empty()) cases.push_back({{"", "runs", 0}, "failed", 0, 0, "gate", "there was no run"});
+  if (outcome.runs.empty()) cases.push_back({{"", "runs", 0}, "failed", 0, 0, "gate", "the sweep had no runs"});
   if (!outcome.reached_enough())
     cases.push_back({{"", "marked places", 0}, "failed", 0, 0, "gate", outcome.coverage_shortfall()});
   std::set<std::string> first_of_group;

@@ -56,7 +56,7 @@ std::string sweep_verdict_line(const SweepOutcome& outcome, JsonView impact, boo
                      outcome.good() ? runs : outcome.broken().size(), runs,
                      counted(static_cast<std::int64_t>(outcome.scenarios), varied ? "variant" : "scenario"),
                      part(std::ranges::count_if(outcome.runs, &RunRow::inconclusive), "of them inconclusive"),
-                     part(outcome.branches, "branched off"), part(outcome.known, "known from before"),
+                     part(outcome.branches, "forked"), part(outcome.known, "already in the database"),
                      part(outcome.verified, "verified"), part(outcome.left, "not run"),
                      outcome.interrupted ? ", interrupted" : "", loss_clause(impact));
 }
@@ -86,9 +86,8 @@ std::vector<const RunRow*> SweepOutcome::broken() const {
   return list;
 }
 
-// This text is also a value in the JSON output, so it keeps its released wording.
 std::string SweepOutcome::coverage_shortfall() const {
-  return fmt::format("{} of the marked places were reached, and --reach asks for {}", percent(reached.share()),
+  return fmt::format("{} of the coverage probes were reached, and --reach requires {}", percent(reached.share()),
                      percent(reach_wanted));
 }
 
@@ -136,7 +135,7 @@ std::string sweep_text(const SweepOutcome& outcome, const SweepFindings& finding
                         fmt::join(outcome.faults.never, ", "));
   }
   if (outcome.runs.empty()) {
-    text += fmt::format("inconclusive: there was no run{}\n", outcome.left == 0 ? "; the sweep has more shards than runs" : "");
+    text += fmt::format("inconclusive: no runs{}\n", outcome.left == 0 ? "; the sweep has more shards than runs" : "");
   }
   if (outcome.reached_enough()) return text;
   text += fmt::format("coverage is {}, and --reach requires {}; no run reached these probes:\n",

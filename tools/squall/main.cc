@@ -27,7 +27,7 @@ std::string check_seed(const std::string& text) {
   const char* end = text.data() + text.size();
   const auto [read_to, error] = std::from_chars(text.data(), end, seed);
   if (error == std::errc{} && read_to == end) return {};
-  return fmt::format("\"{}\" is not a seed, which is a whole number from 0 to {}", text, UINT64_MAX);
+  return fmt::format("\"{}\" is not a seed, which is an integer from 0 to {}", text, UINT64_MAX);
 }
 
 // Rejects an unset shell variable, and a missing name that would consume the next option.
@@ -45,9 +45,10 @@ bool asks_for_json(int argc, char** argv) {
 // `seeds` is the option that asks for many runs, if the command has one: some options are about one run.
 void add_run_options(CLI::App& command, RunArguments& arguments, CLI::Option* seeds) {
   const std::array about_one_run{
-      command.add_option("--trace", arguments.trace, "write a trace that Perfetto and chrome://tracing open"),
+      command.add_option("--trace", arguments.trace, "write a trace file for Perfetto or chrome://tracing"),
       command.add_option("--until", arguments.until, "stop at this virtual time, such as 12.5s"),
-      command.add_option("--break-on", arguments.break_on, "stop at the first such event; see `squall list events`")};
+      command.add_option("--break-on", arguments.break_on,
+                         "stop at the first server event of this name; see `squall list events`")};
   for (CLI::Option* one : about_one_run) {
     if (seeds != nullptr) one->excludes(seeds);
   }
@@ -56,47 +57,48 @@ void add_run_options(CLI::App& command, RunArguments& arguments, CLI::Option* se
       ->check(output_file());
   command.add_option("--page", arguments.page, "write an HTML report of this run" + which)->check(output_file());
   command.add_flag("--verify", arguments.verify, "run twice and compare every event");
-  command.add_flag("--json", arguments.json, "one JSON object on standard output");
+  command.add_flag("--json", arguments.json, "print JSON on standard output");
   command.add_flag("--verbose,-v", arguments.verbose, "print every server event, check, impact row and fault target");
   command.add_flag("--brief", arguments.brief, "print one screen: faults, impact and verdict")->excludes("--verbose");
 }
 
 void add_sweep_options(CLI::App& command, squall::tools::SweepArguments& sweep) {
-  command.add_option("scenarios", sweep.scenarios, "folders, files or names; without any, all shipped scenarios");
-  command.add_option("--seeds", sweep.seeds, "a range A..B, in place of each scenario's own");
-  command.add_option("--jobs,-j", sweep.jobs, "runs at a time (default: one per core)")->check(CLI::Range(1, 4096));
-  command.add_option("--shard", sweep.shard, "part i/n of the runs; auto/n takes i from Slurm or Kubernetes");
+  command.add_option("scenarios", sweep.scenarios, "directories, files or names (default: all shipped scenarios)");
+  command.add_option("--seeds", sweep.seeds, "a range A..B (default: each scenario's own)");
+  command.add_option("--jobs,-j", sweep.jobs, "parallel runs (default: one per core)")->check(CLI::Range(1, 4096));
+  command.add_option("--shard", sweep.shard, "run shard i/n of the sweep; auto/n takes i from Slurm or Kubernetes");
   command.add_option("--budget", sweep.budget, "start no run after this time, such as 10m");
   command
       .add_option("--failures", sweep.failures,
                   "stop after this many failures; 0: never (default: 1; with --vary 0, counted per variant)")
       ->check(CLI::Range(0, 1'000'000'000));
-  command.add_option("--verify", sweep.verify, "share of the runs to repeat and compare event by event, such as 5%");
-  command.add_option("--results", sweep.results, "an SQLite results database; runs that it holds are skipped");
+  command.add_option("--verify", sweep.verify, "percentage of runs to repeat and compare event by event, such as 5%");
+  command.add_option("--results", sweep.results, "store results in this SQLite database, and skip the runs already in it");
   command.add_flag("--explore", sweep.explore, "fork a run when it hits a rare coverage probe");
-  command.add_option("--reach", sweep.reach, "fail if a lower share of the coverage probes is hit, such as 80%");
+  command.add_option("--reach", sweep.reach, "fail if probe coverage is below this, such as 80%");
   command.add_option("--label", sweep.label, "name of this build in the report, such as a commit or version");
   command.add_flag("--timelines", sweep.timelines, "store the timelines of passing runs too");
   command.add_flag("--faults", sweep.faults, "print fault statistics: targets, and how often a fault had an effect");
   command.add_option("--vary", sweep.vary, "KEY=a,b,c: run with each value and compare the impact; may be repeated")
       ->allow_extra_args(false);
-  command.add_option("--junit", sweep.junit, "an XML file for CI servers");
-  command.add_flag("--json", sweep.json, "one JSON object on standard output");
+  command.add_option("--junit", sweep.junit, "write a JUnit XML report");
+  command.add_flag("--json", sweep.json, "print JSON on standard output");
 }
 
 void add_compare_options(CLI::App& command, squall::tools::CompareArguments& compare) {
   command.add_option("--planes", compare.planes, "metadata modes, such as kraft (default: all)")->delimiter(',');
-  command.add_option("--faults", compare.faults, "such as controller-crash,broker-loss (default: all)")->delimiter(',');
+  command.add_option("--faults", compare.faults, "faults, such as controller-crash,broker-loss (default: all)")->delimiter(',');
   command.add_option("--partitions", compare.partitions, "partition counts, such as 1k,10k")
       ->delimiter(',')
       ->capture_default_str();
-  command.add_option("--topics", compare.topics, "topic counts, such as 1,100 (default: one for each 5k)")->delimiter(',');
+  command.add_option("--topics", compare.topics, "topic counts, such as 1,100 (default: one per 5,000 partitions)")
+      ->delimiter(',');
   command.add_option("--brokers", compare.brokers, "broker counts, such as 3,12")
       ->delimiter(',')
       ->check(CLI::Range(2, 64))
       ->capture_default_str();
-  command.add_option("--seeds", compare.seeds, "a range A..B of runs for each")->capture_default_str();
-  command.add_option("--jobs,-j", compare.jobs, "runs at a time (default: one per core)")->check(CLI::Range(1, 4096));
+  command.add_option("--seeds", compare.seeds, "a range A..B, run for every combination")->capture_default_str();
+  command.add_option("--jobs,-j", compare.jobs, "parallel runs (default: one per core)")->check(CLI::Range(1, 4096));
   command
       .add_option("--profile", compare.profile,
                   "a hardware profile from `squall list profiles`, or a file from `squall calibrate`")
@@ -111,16 +113,17 @@ void add_compare_options(CLI::App& command, squall::tools::CompareArguments& com
           "give both modes the same failure-detection timeout (without a value: 9s)")
       ->expected(0, 1)
       ->excludes("--timeout");
-  command.add_option("--csv", compare.csv, "a file for the numbers");
-  command.add_option("--page", compare.page, "an HTML file with plots");
-  command.add_option("--write", compare.write, "write the scenarios into this folder, and run nothing");
-  command.add_flag("--json", compare.json, "one JSON object on standard output");
+  command.add_option("--csv", compare.csv, "write the results as CSV");
+  command.add_option("--page", compare.page, "write an HTML report with charts");
+  command.add_option("--write", compare.write, "write the scenarios into this directory, and run nothing");
+  command.add_flag("--json", compare.json, "print JSON on standard output");
 }
 
 void add_calibrate_options(CLI::App& command, squall::tools::CalibrateArguments& calibrate) {
   command.add_option("--dir", calibrate.folder, "a directory on the disk to measure")->capture_default_str();
-  command.add_option("--write", calibrate.write, "a file for `squall compare --profile`, and for the [cluster] of a scenario");
-  command.add_flag("--json", calibrate.json, "one JSON object on standard output");
+  command.add_option("--write", calibrate.write,
+                     "write the costs as a file for `squall compare --profile` or the [cluster] table of a scenario");
+  command.add_flag("--json", calibrate.json, "print JSON on standard output");
 }
 
 void add_shrink_options(CLI::App& command, squall::tools::ShrinkArguments& arguments) {
@@ -128,8 +131,10 @@ void add_shrink_options(CLI::App& command, squall::tools::ShrinkArguments& argum
   command.add_option("--bundle", arguments.bundle, "write a file that replays the shrunk run on any machine")
       ->check(output_file());
   command.add_option("--out,-o", arguments.out, "the file to write (default: standard output)");
-  command.add_option("--seconds", arguments.seconds, "how long to try")->check(CLI::Range(1.0, 1e6))->capture_default_str();
-  command.add_flag("--json", arguments.json, "one JSON object on standard output");
+  command.add_option("--seconds", arguments.seconds, "time limit, in wall-clock seconds")
+      ->check(CLI::Range(1.0, 1e6))
+      ->capture_default_str();
+  command.add_flag("--json", arguments.json, "print JSON on standard output");
 }
 
 // On a full disk, or into a pipe that nobody reads.
@@ -141,18 +146,18 @@ int cannot_be_written() {
 
 int main(int argc, char** argv) {
   squall::tools::exit_when_out_of_memory();
-  CLI::App app{"A Kafka-compatible cluster on virtual time: faults, checks and replays from one seed."};
+  CLI::App app{"Deterministic simulation and fault injection for Kafka clusters: every run can be replayed from its seed."};
   app.require_subcommand(1);
   app.set_version_flag("--version", "squall " + squall::tools::this_build().to_string(),
                        "print the version and commit, and exit");
-  app.footer("Exit codes: 0 passed; 1 a check failed; 2 bad usage or scenario; 3 the harness itself is at fault.");
+  app.footer("Exit codes: 0 passed; 1 failed or inconclusive; 2 bad usage or scenario; 3 internal error.");
 
   RunArguments run;
   run.command = argv[0];
   CLI::App* run_app = app.add_subcommand("run", "run a scenario: verdict, impact and timeline");
   run_app->add_option("scenario", run.scenario, "a file, or the name of a shipped scenario")->required();
   auto* seed = run_app->add_option("--seed", run.seed, "the seed (default: the scenario's first)")->check(check_seed);
-  auto* seeds = run_app->add_option("--seeds", run.seeds, "a range A..B: stops at the first that fails")->excludes(seed);
+  auto* seeds = run_app->add_option("--seeds", run.seeds, "a range A..B; stops at the first seed that fails")->excludes(seed);
   add_run_options(*run_app, run, seeds);
 
   RunArguments replay;
@@ -160,14 +165,14 @@ int main(int argc, char** argv) {
   std::string id;
   CLI::App* replay_app = app.add_subcommand("replay", "repeat a run from its id or its bundle");
   replay_app->add_option("id", id, "a bundle file, or a run id such as broker/gc_pause@17#1a2b3c4d")->required();
-  CLI::Option* back =
-      replay_app->add_option("--back", replay.back, "stop 2s before it fails, or at the last isr-shrunk before that");
+  CLI::Option* back = replay_app->add_option(
+      "--back", replay.back, "stop before the failure: by a time (2s), or at the last event of a name (isr-shrunk)");
   add_run_options(*replay_app, replay, nullptr);
   for (const char* other : {"--until", "--break-on"}) back->excludes(replay_app->get_option(other));
 
   squall::tools::SweepArguments sweep;
   sweep.command = argv[0];
-  CLI::App* sweep_app = app.add_subcommand("sweep", "many scenarios with many seeds, on all cores");
+  CLI::App* sweep_app = app.add_subcommand("sweep", "run many scenarios with many seeds, on all cores");
   add_sweep_options(*sweep_app, sweep);
 
   squall::tools::CompareArguments compare;
@@ -183,21 +188,22 @@ int main(int argc, char** argv) {
   CLI::App* report_app = app.add_subcommand("report", "write an HTML report of sweep results");
   report_app->footer("Exit codes: 0 the report was written, whatever the results; 2 bad usage or database.");
   report_app->add_option("databases", databases, "databases from `squall sweep --results`; several are merged")->required();
-  report_app->add_option("--out,-o", page, "the HTML file")->capture_default_str();
+  report_app->add_option("--out,-o", page, "the HTML file to write")->capture_default_str();
 
   squall::tools::ShrinkArguments shrink;
   shrink.command = argv[0];
   CLI::App* shrink_app = app.add_subcommand("shrink", "find the smallest scenario that fails like a given run");
   add_shrink_options(*shrink_app, shrink);
   shrink_app->footer(
-      "Exit codes: 0 found a smaller scenario; 1 found none; 2 bad usage, or the run does not fail; 3 internal error.");
+      "Exit codes: 0 found a smaller scenario; 1 found none; 2 bad usage, or the run does not fail a check within --seconds; "
+      "3 internal error.");
 
   std::string what;
   bool list_json = false;
   CLI::App* list_app = app.add_subcommand("list", "list scenarios, faults, checks, profiles, costs, events, keys or selectors");
-  list_app->add_option("what", what, "only these")
+  list_app->add_option("what", what, "the kind to list (default: scenarios, faults, checks and profiles)")
       ->check(CLI::IsMember({"scenarios", "faults", "checks", "profiles", "costs", "events", "keys", "selectors"}));
-  list_app->add_flag("--json", list_json, "one JSON object on standard output");
+  list_app->add_flag("--json", list_json, "print JSON on standard output");
 
   try {
     app.parse(argc, argv);

@@ -54,13 +54,13 @@ std::vector<Line> list_profiles() {
   std::vector<Line> lines;
   for (const sim::HardwareProfile& profile : sim::all_profiles()) {
     constexpr std::uint64_t mib = 1 << 20;
-    lines.push_back(
-        {std::string{profile.name},
-         fmt::format("{} cores, {} MiB page cache; disk {} IOPS, {}/{} MiB/s, sync {} us; network {} MB/s, {} us",
-                     profile.cores, profile.page_cache_bytes / mib, profile.disk.iops, profile.disk.read_bytes_per_second / mib,
-                     profile.disk.write_bytes_per_second / mib, profile.disk.sync_latency.count() / 1'000,
-                     profile.network.bytes_per_second / 1'000'000, profile.network.latency.count() / 1'000),
-         {}});
+    lines.push_back({std::string{profile.name},
+                     fmt::format("{} core{}, {} MiB page cache; disk {} IOPS, {}/{} MiB/s, sync {} us; network {} MB/s, {} us",
+                                 profile.cores, profile.cores == 1 ? "" : "s", profile.page_cache_bytes / mib,
+                                 profile.disk.iops, profile.disk.read_bytes_per_second / mib,
+                                 profile.disk.write_bytes_per_second / mib, profile.disk.sync_latency.count() / 1'000,
+                                 profile.network.bytes_per_second / 1'000'000, profile.network.latency.count() / 1'000),
+                     {}});
   }
   return lines;
 }

@@ -139,7 +139,7 @@ TEST(GroupReport, HasAColumnForEachGroupAsWideAsItsName) {
   result.groups[0].rebalancing = std::chrono::seconds{1};
   result.groups[1] = {.name = "audit-of-everything", .protocol = "consumer", .generations = 12};
   const std::string report = text_report({}, result, {.wall_seconds = 0, .verbose = false, .command = "squall"});
-  EXPECT_THAT(report, testing::HasSubstr("  groups, until the heal                     billing  audit-of-everything\n"));
+  EXPECT_THAT(report, testing::HasSubstr("  consumer groups, until the heal            billing  audit-of-everything\n"));
   EXPECT_THAT(report, testing::HasSubstr("  generations or epochs                            7                   12\n"));
   EXPECT_THAT(report, testing::HasSubstr("  time in rebalance                            2.5 %                0.0 %\n"));
 }

@@ -209,7 +209,7 @@ TEST(Runner, TheTimelineShowsWhatBefellNodesHoweverManyTopicsComeAndGo) {
   const std::string_view later = std::string_view{report}.substr(report.find("!!"));
   EXPECT_THAT(later, HasSubstr("node-started"));
   EXPECT_THAT(report, HasSubstr(" more events\n"));
-  EXPECT_LT(std::ranges::count(std::string_view{report}.substr(0, report.find("what it did")), '\n'), 70);
+  EXPECT_LT(std::ranges::count(std::string_view{report}.substr(0, report.find("\nactivity\n")), '\n'), 70);
 }
 
 TEST(Runner, WhatTheRunWritesAndReadsItselfOpensNoGate) {

@@ -37,7 +37,7 @@ class TimelineTest : public testing::Test {
     result.timeline = timeline_.entries();
     const std::string report = text_report(Scenario{}, result, {.wall_seconds = 0, .verbose = verbose, .command = "squall"});
     const std::size_t begin = report.find("timeline\n") + std::string_view{"timeline\n"}.size();
-    std::istringstream text{report.substr(begin, report.find("\n\nwhat it did") + 1 - begin)};
+    std::istringstream text{report.substr(begin, report.find("\n\nactivity") + 1 - begin)};
     std::vector<std::string> lines;
     for (std::string line; std::getline(text, line);) lines.push_back(line);
     return lines;

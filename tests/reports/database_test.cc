@@ -235,7 +235,7 @@ TEST_F(ResultsDatabase, RefusesWhatIsNotItsOwn) {
   const Connection connection{opened};
   const auto music = Database::open(file, "p1");
   ASSERT_FALSE(music);
-  EXPECT_THAT(music.error(), HasSubstr("is a database of something else"));
+  EXPECT_THAT(music.error(), HasSubstr("is not a Squall results database"));
   EXPECT_EQ(ask("SELECT COUNT(*) FROM sqlite_schema"), "1") << "nothing was added to it";
 
   EXPECT_FALSE(Database::open(folder / "no" / "such" / "folder.db", "p1"));

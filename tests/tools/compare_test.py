@@ -141,7 +141,7 @@ class CompareTest(unittest.TestCase):
     def test_bad_usage_is_one_line(self):
         (self.folder / "bad.toml").write_text('costs.requst = "1us"\n')
         for arguments, words in ((("--faults", "broker-los"), '--faults: there is no "broker-los"; did you mean "broker-loss"?'),
-                                 (("--topics", "2"), "--topics: 3 partitions on 3 brokers make 1 to 1 topics, not 2"),
+                                 (("--topics", "2"), "--topics: 3 partitions on 3 brokers allow 1 to 1 topics, not 2"),
                                  (("--brokers", "4"), "--partitions: 3 are fewer than the 4 brokers"), (("--csv", "x", "--page", "./x"), "the same file"),
                                  (("--partitions", "many"), "--partitions: "), (("--seeds", "9..1"), "--seeds: "), (("--csv", "no/such/folder"), "cannot be written"),
                                  (("--timeout", "session=6s"), "broker.session.timeout.ms"), (("--equal-timeouts", "6"), "to 60s, not 6ms"),

@@ -93,7 +93,7 @@ class SquallTest(unittest.TestCase):
         run = self.squall("run", "failing.toml", "--seed", "9")
         self.assertEqual(run.returncode, 1)
         self.assertIn("violation; expected: The cluster answers within the bounds", run.stdout)
-        self.assertIn("last events before it", run.stdout)
+        self.assertIn("last server events", run.stdout)
         identity = run.stdout.split("\nid ")[1].split()[0]
         self.assertIn(f"replay '{identity}'", run.stdout)
         again = self.squall("replay", identity, "--json")
@@ -119,7 +119,7 @@ class SquallTest(unittest.TestCase):
 
     def test_shrinks_only_what_fails(self):
         identity = json.loads(self.squall("run", "quiet.toml", "--json").stdout)["id"]
-        for arguments, wanted in ((identity, "fails no check"), ("nonsense", "is no id"), (identity + "0", "has changed since")):
+        for arguments, wanted in ((identity, "fails no check"), ("nonsense", "is not a run id"), (identity + "0", "has changed since")):
             run = self.squall("shrink", arguments)
             self.assertEqual(run.returncode, 2)
             self.assertIn(wanted, run.stderr)
@@ -154,7 +154,7 @@ class SquallTest(unittest.TestCase):
         for arguments, wanted in ((["run", "nowhere"], "there is no scenario file"), (["run", "bad.toml"], 'did you mean "rate"?'),
                                   (["run", "scenarios/broker/first_rn.toml"], 'did you mean "broker/first_run"?'),
                                   (["run", "first_run"], 'did you mean "broker/first_run"?'),
-                                  (["replay", "nonsense"], "is no id"), (["run", "quiet.toml", "--until", "5"], "lacks a unit"),
+                                  (["replay", "nonsense"], "is not a run id"), (["run", "quiet.toml", "--until", "5"], "lacks a unit"),
                                   (["run", "quiet.toml", "--break-on", "segment-roled"], 'did you mean "segment-rolled"?'),
                                   (["run", "quiet.toml", "--seeds", "9..1"], "is not a range"),
                                   (["run", "quiet.toml", "--seeds", "0..18446744073709551616"], "is not a range"),
@@ -192,9 +192,9 @@ class SquallTest(unittest.TestCase):
         self.assertIn("interrupted", run.stdout)
         run = self.squall("run", "quiet.toml", "--break-on", "records-acknowledged")
         self.assertEqual(run.returncode, 0, run.stderr)
-        self.assertRegex(run.stdout, r"interrupted at \d+\.\d+ s, as asked")
+        self.assertRegex(run.stdout, r"interrupted at \d+\.\d+ s, as requested")
         self.assertIn("the workloads begin", run.stdout)
-        last = run.stdout.split("last events before it\n")[1].split("how things stood")[0]
+        last = run.stdout.split("last server events\n")[1].split("node states")[0]
         self.assertIn("records-acknowledged", last.splitlines()[-1])
 
     def test_goes_back_from_a_failure(self):
@@ -206,8 +206,8 @@ class SquallTest(unittest.TestCase):
         self.assertRegex(earlier.stdout, r"(?m)^ +t-0: leads in epoch 0, from 0 to \d+, high watermark \d+")
         self.assertAlmostEqual(json.loads(self.squall("replay", identity, "--back", "1s", "--json").stdout)["virtual_s"], failed_at - 1, 3)
         event = self.squall("replay", identity, "--back", "records-acknowledged")
-        self.assertIn("records-acknowledged", event.stdout.split("how things stood")[0].splitlines()[-1])
-        for back, words in (("soon", "neither a time"), ("100s", "which is no later"), ("topic-deleted", "there is no topic-deleted")):
+        self.assertIn("records-acknowledged", event.stdout.split("node states")[0].splitlines()[-1])
+        for back, words in (("soon", "neither a time"), ("100s", "give a shorter time"), ("topic-deleted", "no topic-deleted event occurs")):
             run = self.squall("replay", identity, "--back", back)
             self.assertEqual((run.returncode, run.stderr.count("\n")), (2, 1), run.stderr)
             self.assertIn(words, run.stderr)
@@ -232,13 +232,13 @@ class SquallTest(unittest.TestCase):
         for arguments in ([], ["--json"]):
             run = self.squall("run", "quiet.toml", "--break-on", "topic-deleted", *arguments)
             self.assertEqual(run.returncode, 2)
-            self.assertIn("--break-on: there was no topic-deleted in quiet.toml@1#", run.stderr)
+            self.assertIn("--break-on: no topic-deleted event occurred in quiet.toml@1#", run.stderr)
             self.assertEqual(json.loads(run.stdout)["verdict"] if arguments else "held", "held")
         run = self.squall("run", "quiet.toml", "--break-on", "topic-deleted", "--until", "500ms")
         self.assertEqual(run.returncode, 0, "the rest of the run was not looked at")
         failed = self.squall("run", "failing.toml", "--break-on", "topic-deleted")
         self.assertEqual(failed.returncode, 1, "what failed weighs more")
-        self.assertIn("--break-on: there was no topic-deleted in failing.toml@1#", failed.stderr)
+        self.assertIn("--break-on: no topic-deleted event occurred in failing.toml@1#", failed.stderr)
         self.assertIn("interrupted", run.stdout)
 
     def test_an_output_that_cannot_be_written_exits_with_2_and_one_clear_line(self):

@@ -118,7 +118,7 @@ class SweepTest(unittest.TestCase):
         os.kill(int(children[0]), signal.SIGKILL)
         out, _ = sweep.communicate(timeout=120)
         self.assertEqual(sweep.returncode, 3, "a scheduler is to begin it again")
-        self.assertIn("was killed from outside", out)
+        self.assertIn("was killed externally", out)
         self.assertEqual(self.runs_in("k.db"), 0, "that says nothing about the run")
 
     def test_a_scenario_runs_once_however_it_is_asked_for(self):
@@ -233,7 +233,7 @@ class SweepTest(unittest.TestCase):
     def test_a_sweep_without_a_run_fails_for_who_reads_junit_too(self):
         run = self.sweep("good", "--budget", "1ns", "--junit", "none.xml")
         self.assertEqual(run.returncode, 1)
-        self.assertIn("inconclusive: there was no run\n", run.stdout)
+        self.assertIn("inconclusive: no runs\n", run.stdout)
         self.assertEqual(xml.etree.ElementTree.parse(self.folder / "none.xml").getroot().get("failures"), "1")
 
     def test_what_is_wrong_is_one_line_and_exits_with_2(self):

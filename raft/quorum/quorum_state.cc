@@ -11,7 +11,7 @@
 namespace squall::raft {
 namespace {
 
-constexpr const char* not_quorum_state = "not a JSON object of the kind that quorum-state is";
+constexpr const char* not_quorum_state = "not a valid quorum-state JSON object";
 
 // Every version of the file is an object of integers, strings, null, and arrays of such objects.
 std::expected<void, std::string> check_shape(JsonView object) {
@@ -32,7 +32,7 @@ std::expected<std::int32_t, std::string> number(JsonView object, std::string_vie
   const auto value = object[key].integer();
   if (!value) return std::unexpected{fmt::format("'{}' is not a whole number", key)};
   if (*value < min || *value > std::numeric_limits<std::int32_t>::max()) {
-    return std::unexpected{fmt::format("'{}' is {}, which cannot be", key, *value)};
+    return std::unexpected{fmt::format("'{}' is {}, which is out of range", key, *value)};
   }
   return static_cast<std::int32_t>(*value);
 }
@@ -86,7 +86,7 @@ std::expected<QuorumStateFile, std::string> parse_quorum_state(std::string_view 
   if (auto checked = check_shape(*object); !checked) return std::unexpected{checked.error()};
   const auto version = number(*object, "data_version", 0);
   if (!version) return std::unexpected{version.error()};
-  if (*version > 1) return std::unexpected{fmt::format("data_version {} is not known; 0 and 1 are", *version)};
+  if (*version > 1) return std::unexpected{fmt::format("data_version {} is not supported; expected 0 or 1", *version)};
   const auto leader = number(*object, "leaderId", -1);
   if (!leader) return std::unexpected{leader.error()};
   const auto epoch = number(*object, "leaderEpoch", 0);

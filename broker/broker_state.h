@@ -9,15 +9,15 @@
 #include <vector>
 
 #include "broker/broker.h"
-#include "broker/broker_metrics.h"
 #include "broker/config/config.h"
 #include "broker/config/listener_kind.h"
 #include "broker/config/topic_config.h"
-#include "broker/directory_reporter.h"
-#include "broker/fetch_session.h"
-#include "broker/fetch_watch.h"
-#include "broker/producer_ids.h"
-#include "broker/replication/throttle.h"
+#include "broker/control/directory_reporter.h"
+#include "broker/control/producer_ids.h"
+#include "broker/fetch/fetch_session.h"
+#include "broker/metrics/broker_metrics.h"
+#include "broker/node/fetch_watch.h"
+#include "broker/partition/core/throttle.h"
 #include "protocol/compression.h"
 #include "runtime/mutex.h"
 #include "runtime/wait_queue.h"
@@ -72,7 +72,7 @@ struct BrokerState : std::enable_shared_from_this<BrokerState> {
   std::shared_ptr<const raft::MetadataImage>
       config_image;              // what topic configurations are taken from while a change is applied
   runtime::Mutex metadata_turn;  // one image is applied at a time
-  // Made by `load_partitions` (broker/replication_shell.h); null before, and without the broker role.
+  // Made by `load_partitions` (broker/replication/replication_shell.h); null before, and without the broker role.
   std::unique_ptr<AlterPartitionSender> isr_changes;
   std::shared_ptr<ReplicaManager> replicas;
   std::unique_ptr<PartitionTable> partitions;

@@ -1,108 +1,28 @@
-subdir('groups')
-subdir('migration')
+# Pure cores, each an archive of its own.
+subdir('partition/core')
+subdir('replication/core')
+subdir('groups/core')
+subdir('zk_mode/migration')
+
+# The subsystems, lowest first. layers.toml lists what each may include.
+broker_sources = []
+subdir('config')
+subdir('node')
+subdir('metrics')
+subdir('storage')
+subdir('network')
+subdir('partition')
+subdir('fetch')
+subdir('control')
 subdir('replication')
+subdir('groups')
+subdir('zk_mode')
+subdir('handlers')
+subdir('handlers/controller')
+# The composition root.
+broker_sources += files('broker.cc', 'broker_state.cc')
 
-broker_handlers = static_library('squall_broker_handlers',
-  files(
-    'controller_handlers/decided.cc',
-    'controller_handlers/describe_quorum.cc',
-    'controller_handlers/envelope.cc',
-    'controller_handlers/quorum.cc',
-    'handlers/00_produce.cc',
-    'handlers/01_fetch.cc',
-    'handlers/02_list_offsets.cc',
-    'handlers/03_metadata.cc',
-    'handlers/08_offset_commit.cc',
-    'handlers/09_offset_fetch.cc',
-    'handlers/10_find_coordinator.cc',
-    'handlers/11_join_group.cc',
-    'handlers/12_heartbeat.cc',
-    'handlers/13_leave_group.cc',
-    'handlers/14_sync_group.cc',
-    'handlers/15_describe_groups.cc',
-    'handlers/16_list_groups.cc',
-    'handlers/18_api_versions.cc',
-    'handlers/21_delete_records.cc',
-    'handlers/22_init_producer_id.cc',
-    'handlers/23_offset_for_leader_epoch.cc',
-    'handlers/32_describe_configs.cc',
-    'handlers/35_describe_log_dirs.cc',
-    'handlers/42_delete_groups.cc',
-    'handlers/47_offset_delete.cc',
-    'handlers/60_describe_cluster.cc',
-    'handlers/68_consumer_group_heartbeat.cc',
-    'handlers/69_consumer_group_describe.cc',
-    'handlers/75_describe_topic_partitions.cc',
-    'handlers/table.cc',
-  ),
-  implicit_include_directories: false, include_directories: root,
-  dependencies: [base, runtime, protocol, log, client, raft, raft_shell, zookeeper, groups, migration, replication])
-
-broker_lib = static_library('squall_broker',
-  files(
-    'broker.cc',
-    'broker_metrics.cc',
-    'broker_state.cc',
-    'buffer_pool.cc',
-    'cluster_nodes.cc',
-    'config/config.cc',
-    'config/config_keys.cc',
-    'config/config_page.cc',
-    'config/config_schema.cc',
-    'config/config_value.cc',
-    'confirm_leadership.cc',
-    'connection_server.cc',
-    'control_plane.cc',
-    'controller_channel.cc',
-    'controller_watch.cc',
-    'directory_reporter.cc',
-    'fetch_reader.cc',
-    'fetch_session.cc',
-    'fetch_watch.cc',
-    'storage/format.cc',
-    'storage/format_options.cc',
-    'forwarding.cc',
-    'group_service.cc',
-    'group_shard.cc',
-    'group_shard_load.cc',
-    'group_topics.cc',
-    'lifecycle.cc',
-    'config/listener_list.cc',
-    'metrics_server.cc',
-    'metrics_text.cc',
-    'offsets_topic.cc',
-    'partition.cc',
-    'partition_follower.cc',
-    'partition_leader.cc',
-    'partition_table.cc',
-    'producer_ids.cc',
-    'config/properties.cc',
-    'config/quorum_addresses.cc',
-    'recompress.cc',
-    'replica_fetcher.cc',
-    'replica_manager.cc',
-    'replica_manager_isr.cc',
-    'replication_shell.cc',
-    'request_context.cc',
-    'server.cc',
-    'config/topic_config.cc',
-    'topic_lookup.cc',
-    'znodes/config_follower.cc',
-    'znodes/config_writes.cc',
-    'znodes/control_handlers.cc',
-    'znodes/control_sender.cc',
-    'znodes/controller_driver.cc',
-    'znodes/core_link.cc',
-    'znodes/fenced_znodes.cc',
-    'znodes/metadata_updates.cc',
-    'znodes/migration_driver.cc',
-    'znodes/session_keeper.cc',
-    'znodes/submitted.cc',
-    'znodes/told.cc',
-    'znodes/topic_writes.cc',
-    'znodes/znode_plane.cc',
-  ),
-  objects: broker_handlers.extract_all_objects(recursive: true),
+broker_lib = static_library('squall_broker', broker_sources,
   implicit_include_directories: false, include_directories: root,
   dependencies: [base, runtime, protocol, log, client, raft, raft_shell, zookeeper, groups, migration, replication, boost_program_options, re2])
 broker = declare_dependency(link_with: broker_lib, include_directories: root,

@@ -4,7 +4,7 @@
 
 #include "base/quote.h"
 #include "broker/config/topic_config.h"
-#include "broker/metadata_image.h"
+#include "broker/node/metadata_image.h"
 #include "raft/controller/decision.h"
 
 namespace squall::broker {

@@ -2,11 +2,11 @@
 #include <algorithm>
 
 #include "broker/broker_state.h"
-#include "broker/confirm_leadership.h"
-#include "broker/groups/coordinator_key.h"
+#include "broker/control/confirm_leadership.h"
+#include "broker/groups/core/coordinator_key.h"
 #include "broker/handlers/handler.h"
-#include "broker/recompress.h"
-#include "broker/topic_lookup.h"
+#include "broker/partition/recompress.h"
+#include "broker/partition/topic_lookup.h"
 #include "protocol/messages/produce.h"
 #include "protocol/record_batch.h"
 #include "runtime/cost.h"

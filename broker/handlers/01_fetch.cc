@@ -4,10 +4,10 @@
 #include <limits>
 
 #include "broker/broker_state.h"
-#include "broker/confirm_leadership.h"
-#include "broker/fetch_reader.h"
+#include "broker/control/confirm_leadership.h"
+#include "broker/fetch/fetch_reader.h"
 #include "broker/handlers/handler.h"
-#include "broker/topic_lookup.h"
+#include "broker/partition/topic_lookup.h"
 #include "protocol/messages/fetch.h"
 #include "runtime/cost.h"
 #include "runtime/deadline.h"

@@ -3,7 +3,7 @@
 
 #include "broker/broker_state.h"
 #include "broker/handlers/handler.h"
-#include "broker/topic_lookup.h"
+#include "broker/partition/topic_lookup.h"
 #include "protocol/messages/list_offsets.h"
 #include "runtime/cost.h"
 

@@ -1,14 +1,14 @@
 // Metadata: brokers, topics, leaders; makes a topic that does not exist if both sides allow it.
 #include <algorithm>
 
-#include "broker/ask_controller.h"
 #include "broker/broker_state.h"
-#include "broker/cluster_nodes.h"
-#include "broker/control_plane.h"
-#include "broker/groups/coordinator_key.h"
+#include "broker/control/ask_controller.h"
+#include "broker/control/control_plane.h"
+#include "broker/groups/core/coordinator_key.h"
+#include "broker/groups/offsets_topic.h"
+#include "broker/handlers/cluster_nodes.h"
 #include "broker/handlers/handler.h"
-#include "broker/offsets_topic.h"
-#include "broker/topic_lookup.h"
+#include "broker/partition/topic_lookup.h"
 #include "log/log_manager.h"
 #include "protocol/messages/metadata.h"
 #include "raft/controller/decision.h"

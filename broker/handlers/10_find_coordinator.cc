@@ -1,7 +1,7 @@
 // FindCoordinator: the broker that leads the group's partition of the offsets topic, which the first request makes.
-#include "broker/groups/coordinator_key.h"
+#include "broker/groups/core/coordinator_key.h"
 #include "broker/handlers/ask_coordinator.h"
-#include "broker/topic_lookup.h"
+#include "broker/partition/topic_lookup.h"
 #include "protocol/messages/find_coordinator.h"
 
 namespace squall::broker {

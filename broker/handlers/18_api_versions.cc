@@ -1,8 +1,8 @@
 // ApiVersions: what this broker serves, from the table of handlers.
 #include "broker/broker_state.h"
-#include "broker/control_plane.h"
+#include "broker/control/control_plane.h"
 #include "broker/handlers/handler.h"
-#include "broker/znodes/control_handlers.h"
+#include "broker/zk_mode/control_handlers.h"
 #include "protocol/messages/api_versions.h"
 #include "raft/controller/decision.h"
 #include "raft/metadata/record_version.h"

@@ -3,7 +3,7 @@
 
 #include "broker/broker_state.h"
 #include "broker/handlers/handler.h"
-#include "broker/topic_lookup.h"
+#include "broker/partition/topic_lookup.h"
 #include "protocol/messages/delete_records.h"
 #include "runtime/cost.h"
 #include "runtime/deadline.h"

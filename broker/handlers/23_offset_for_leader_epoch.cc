@@ -1,7 +1,7 @@
 // OffsetForLeaderEpoch: where an epoch ended, so that a reader can tell whether its log and this one part ways (KIP-320).
 #include "broker/broker_state.h"
 #include "broker/handlers/handler.h"
-#include "broker/topic_lookup.h"
+#include "broker/partition/topic_lookup.h"
 #include "protocol/messages/offset_for_leader_epoch.h"
 #include "runtime/cost.h"
 

@@ -5,7 +5,7 @@
 #include "base/quote.h"
 #include "broker/broker_state.h"
 #include "broker/handlers/handler.h"
-#include "broker/metadata_image.h"
+#include "broker/node/metadata_image.h"
 #include "protocol/messages/describe_configs.h"
 #include "raft/controller/decision.h"
 

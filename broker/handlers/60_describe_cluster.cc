@@ -2,8 +2,8 @@
 #include <fmt/format.h>
 
 #include "broker/broker_state.h"
-#include "broker/cluster_nodes.h"
-#include "broker/control_plane.h"
+#include "broker/control/control_plane.h"
+#include "broker/handlers/cluster_nodes.h"
 #include "broker/handlers/handler.h"
 #include "protocol/messages/describe_cluster.h"
 #include "raft/quorum/quorum.h"

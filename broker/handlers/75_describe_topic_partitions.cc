@@ -4,7 +4,7 @@
 
 #include "broker/broker_state.h"
 #include "broker/handlers/handler.h"
-#include "broker/metadata_image.h"
+#include "broker/node/metadata_image.h"
 #include "protocol/messages/describe_topic_partitions.h"
 #include "raft/controller/decision.h"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "broker/broker_state.h"
-#include "broker/group_service.h"
+#include "broker/groups/group_service.h"
 #include "broker/handlers/handler.h"
 #include "raft/metadata/record_version.h"
 

@@ -6,7 +6,7 @@
 #include <span>
 
 #include "broker/config/listener_kind.h"
-#include "broker/request_context.h"
+#include "broker/network/request_context.h"
 
 namespace squall::broker {
 

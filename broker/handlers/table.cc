@@ -2,8 +2,8 @@
 #include <array>
 #include <vector>
 
-#include "broker/controller_handlers/controller_handlers.h"
-#include "broker/forwarding.h"
+#include "broker/handlers/controller/controller_handlers.h"
+#include "broker/handlers/forwarding.h"
 #include "broker/handlers/handler.h"
 
 namespace squall::broker {

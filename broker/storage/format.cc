@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "broker/control_plane.h"
+#include "broker/control/control_plane.h"
 #include "log/files.h"
 #include "log/meta_properties.h"
 #include "log/topic_partition.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "broker/groups/group_coordinator.h"
+#include "broker/groups/core/group_coordinator.h"
 
 namespace squall::broker {
 namespace {

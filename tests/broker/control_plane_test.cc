@@ -1,5 +1,5 @@
 // A broker and the controllers of its cluster: what waits for what, and what comes when the cluster's features rise.
-#include "broker/control_plane.h"
+#include "broker/control/control_plane.h"
 
 #include <gtest/gtest.h>
 

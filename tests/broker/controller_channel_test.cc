@@ -1,9 +1,9 @@
 // Requests to the active controller, from it and from others.
-#include "broker/controller_channel.h"
+#include "broker/control/controller_channel.h"
 
 #include <gmock/gmock.h>
 
-#include "broker/lifecycle.h"
+#include "broker/control/lifecycle.h"
 #include "protocol/messages/allocate_producer_ids.h"
 #include "protocol/messages/principal.h"
 #include "protocol/reader.h"

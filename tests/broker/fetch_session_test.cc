@@ -1,4 +1,4 @@
-#include "broker/fetch_session.h"
+#include "broker/fetch/fetch_session.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,7 +7,7 @@
 #include <map>
 #include <vector>
 
-#include "broker/replication/leader_state.h"
+#include "broker/partition/core/leader_state.h"
 
 namespace squall::broker {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "broker/broker.h"
-#include "broker/request_context.h"
+#include "broker/network/request_context.h"
 #include "protocol/api.h"
 #include "protocol/error_code.h"
 #include "protocol/reader.h"

@@ -1,5 +1,5 @@
 // A broker's life against a scripted controller, in the virtual world.
-#include "broker/lifecycle.h"
+#include "broker/control/lifecycle.h"
 
 #include <gtest/gtest.h>
 

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "broker/broker.h"
-#include "broker/partition_table.h"
-#include "broker/replica_manager.h"
+#include "broker/partition/partition_table.h"
+#include "broker/replication/replica_manager.h"
 #include "client/producer.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/record_batch.h"

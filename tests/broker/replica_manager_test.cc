@@ -1,4 +1,4 @@
-#include "broker/replica_manager.h"
+#include "broker/replication/replica_manager.h"
 
 #include "protocol/messages/alter_partition_reassignments.h"
 #include "protocol/messages/delete_records.h"

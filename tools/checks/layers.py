@@ -16,9 +16,10 @@ PURE = ("base", "protocol", "raft")
 SHELLS = {"raft/shell": "raft_shell"}
 # Pure cores inside a folder that is not: they include themselves and these folders alone.
 PURE_PARTS = {
-    "broker/groups/": ("base/", "protocol/"),
-    "broker/migration/": ("base/", "protocol/", "raft/", "zookeeper/controller/", "zookeeper/wire/"),
-    "broker/replication/": ("base/", "protocol/"),
+    "broker/groups/core/": ("base/", "protocol/"),
+    "broker/zk_mode/migration/": ("base/", "protocol/", "raft/", "zookeeper/controller/", "zookeeper/wire/"),
+    "broker/partition/core/": ("base/", "protocol/"),
+    "broker/replication/core/": ("base/", "protocol/", "broker/partition/core/"),
     "zookeeper/controller/": ("base/", "protocol/", "zookeeper/wire/"),
     "zookeeper/ensemble/": ("base/", "zookeeper/wire/"),
     "zookeeper/wire/": ("base/",),

@@ -1,4 +1,4 @@
-#include "broker/groups/assignors.h"
+#include "broker/groups/core/assignors.h"
 
 #include <gtest/gtest.h>
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/groups/group_coordinator.h"
+#include "broker/groups/core/group_coordinator.h"
 #include "protocol/error_code.h"
 #include "protocol/framing.h"
 #include "protocol/messages/consumer_protocol.h"

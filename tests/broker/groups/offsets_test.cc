@@ -1,4 +1,4 @@
-#include "broker/groups/coordinator_key.h"
+#include "broker/groups/core/coordinator_key.h"
 #include "tests/broker/groups/fixture.h"
 
 namespace squall::broker {

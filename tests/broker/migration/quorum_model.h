@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-#include "broker/migration/migration.h"
+#include "broker/zk_mode/migration/migration.h"
 #include "tests/raft/controller/fixture.h"
 #include "tests/zookeeper/controller/znode_tree.h"
 

@@ -1,4 +1,4 @@
-#include "broker/replication/fetch_planner.h"
+#include "broker/replication/core/fetch_planner.h"
 
 #include <gtest/gtest.h>
 

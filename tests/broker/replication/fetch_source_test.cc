@@ -1,4 +1,4 @@
-#include "broker/replication/fetch_source.h"
+#include "broker/replication/core/fetch_source.h"
 
 #include <gtest/gtest.h>
 

@@ -1,8 +1,8 @@
-#include "broker/replication/follower_state.h"
+#include "broker/partition/core/follower_state.h"
 
 #include <gtest/gtest.h>
 
-#include "broker/replication/epoch_check.h"
+#include "broker/partition/core/epoch_check.h"
 #include "tests/broker/replication/leader_fixture.h"
 
 namespace squall::broker {

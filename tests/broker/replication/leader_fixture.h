@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "broker/replication/partition_core.h"
+#include "broker/partition/core/partition_core.h"
 
 namespace squall::broker {
 

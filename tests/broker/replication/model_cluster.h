@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "broker/replication/partition_core.h"
+#include "broker/partition/core/partition_core.h"
 #include "tests/broker/replication/model_controller.h"
 #include "tests/broker/replication/model_log.h"
 

@@ -6,8 +6,8 @@
 #include <set>
 #include <vector>
 
-#include "broker/replication/leader_state.h"
-#include "broker/replication/types.h"
+#include "broker/partition/core/leader_state.h"
+#include "broker/partition/core/types.h"
 
 namespace squall::broker::model {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "broker/replication/types.h"
+#include "broker/partition/core/types.h"
 
 namespace squall::broker::model {
 

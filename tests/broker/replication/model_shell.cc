@@ -1,7 +1,7 @@
 // The model's shell: it carries messages to the cores and their effects to the logs and the network.
 #include <fmt/format.h>
 
-#include "broker/replication/epoch_check.h"
+#include "broker/partition/core/epoch_check.h"
 #include "tests/broker/replication/model_cluster.h"
 
 namespace squall::broker::model {

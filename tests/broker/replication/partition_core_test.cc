@@ -1,4 +1,4 @@
-#include "broker/replication/partition_core.h"
+#include "broker/partition/core/partition_core.h"
 
 #include <gtest/gtest.h>
 

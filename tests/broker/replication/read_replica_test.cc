@@ -1,4 +1,4 @@
-#include "broker/replication/read_replica.h"
+#include "broker/partition/core/read_replica.h"
 
 #include <gtest/gtest.h>
 

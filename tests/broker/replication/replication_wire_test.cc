@@ -1,4 +1,4 @@
-#include "broker/replication/replication_wire.h"
+#include "broker/replication/core/replication_wire.h"
 
 #include <gtest/gtest.h>
 

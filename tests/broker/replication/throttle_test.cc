@@ -1,4 +1,4 @@
-#include "broker/replication/throttle.h"
+#include "broker/partition/core/throttle.h"
 
 #include <gtest/gtest.h>
 

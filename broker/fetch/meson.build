@@ -1,0 +1,4 @@
+broker_sources += files(
+  'fetch_reader.cc',
+  'fetch_session.cc',
+)

@@ -1,0 +1,158 @@
+// What a group of the consumer protocol is to look like: its epoch, the target assignment of that epoch, and the way of each
+// member to it.
+#include <algorithm>
+
+#include "base/crc32c.h"
+#include "broker/groups/core/group_coordinator.h"
+#include "protocol/writer.h"
+
+namespace squall::broker {
+
+using protocol::ConsumerGroupMemberMetadataValue;
+
+namespace {
+
+// Of what an assignment depends on: which of the topics exist, and how many partitions they have.
+std::int64_t hash_of(const GroupTopics& known, const std::set<std::string>& names) {
+  ByteBuffer bytes;
+  {
+    protocol::Writer writer{bytes};
+    for (const std::string& name : names) {
+      const auto topic = known.find(name);
+      if (!topic) continue;
+      writer.value(topic->id);
+      writer.value(topic->partitions);
+    }
+  }
+  return bytes.empty() ? 0 : static_cast<std::int64_t>(crc32c(bytes)) + 1;
+}
+
+}  // namespace
+
+GroupCoordinator::Verdict GroupCoordinator::update_consumer(const GroupMoment& at, Group& group, const std::string& id,
+                                                            const ConsumerGroupMemberMetadataValue& metadata) {
+  ConsumerGroup& consumer = *group.consumer;
+  const ConsumerMember* const known = consumer.find(id);
+  const bool is_new = known == nullptr;
+  const bool subscribes_anew = is_new || known->metadata.subscribed_topic_names != metadata.subscribed_topic_names ||
+                               known->metadata.subscribed_topic_regex != metadata.subscribed_topic_regex;
+  const bool is_news = is_new || known->metadata != metadata;
+  if (is_news && !write(protocol::ConsumerGroupMemberMetadataKey{group.id, id}, 0, metadata)) {
+    return Refusal{protocol::ErrorCode::unknown_server_error, "The subscription is larger than a record may be."};
+  }
+  if (subscribes_anew || consumer.topics_may_have_changed) {
+    consumer.topics_may_have_changed = false;
+    resolve_regexes(at, group);
+    const std::int64_t hash = hash_of(*at.topics, consumer.subscriptions());
+    const std::string_view reason = is_new ? "member-joined" : subscribes_anew ? "member-changed" : "topics-changed";
+    if (subscribes_anew || hash != consumer.metadata_hash) begin_epoch(group, hash, reason);
+  }
+  if (consumer.epoch > consumer.assignment_epoch) assign_targets(at, group);
+  return std::nullopt;
+}
+
+void GroupCoordinator::resolve_regexes(const GroupMoment& at, Group& group) {
+  ConsumerGroup& consumer = *group.consumer;
+  std::set<std::string> used;
+  for (const auto& [id, member] : consumer.members) {
+    if (member.metadata.subscribed_topic_regex) used.insert(*member.metadata.subscribed_topic_regex);
+  }
+  std::vector<std::string> unused;
+  for (const auto& [expression, resolved] : consumer.regexes) {
+    if (!used.contains(expression)) unused.push_back(expression);
+  }
+  for (const std::string& expression : unused) erase(protocol::ConsumerGroupRegularExpressionKey{group.id, expression});
+  for (const std::string& expression : used) {
+    const auto topics = at.topics->matching(expression);
+    const auto known = consumer.regexes.find(expression);
+    if (!topics || (known != consumer.regexes.end() && known->second.topics == *topics)) continue;
+    protocol::ConsumerGroupRegularExpressionValue record;
+    record.topics.assign(topics->begin(), topics->end());
+    record.version = known == consumer.regexes.end() ? 1 : known->second.version + 1;
+    record.timestamp = at.wall_ms;
+    (void)write(protocol::ConsumerGroupRegularExpressionKey{group.id, expression}, 0, record);
+  }
+}
+
+void GroupCoordinator::begin_epoch(Group& group, std::int64_t metadata_hash, std::string_view reason) {
+  ConsumerGroup& consumer = *group.consumer;
+  effects_.news.push_back({.after = group.written,
+                           .stable = false,
+                           .group = group.id,
+                           .generation = consumer.epoch,
+                           .members = consumer.members.size(),
+                           .reason = reason});
+  protocol::ConsumerGroupMetadataValue record;
+  record.epoch = consumer.epoch + 1;
+  record.metadata_hash = metadata_hash;
+  (void)write(protocol::ConsumerGroupMetadataKey{group.id}, 0, record);
+  consumer.settling = true;
+}
+
+void GroupCoordinator::assign_targets(const GroupMoment& at, Group& group) {
+  ConsumerGroup& consumer = *group.consumer;
+  TopicSizes sizes;
+  std::vector<AssignedMember> members;
+  for (const auto& [id, member] : consumer.members) {
+    AssignedMember& one = members.emplace_back();
+    one.id = id;
+    one.instance_id = member.metadata.instance_id;
+    one.has = consumer.target_of(id);
+    for (const std::string& name : consumer.subscriptions(member)) {
+      const auto topic = at.topics->find(name);
+      if (!topic) continue;
+      one.topics.push_back(topic->id);
+      sizes[topic->id] = topic->partitions;
+    }
+    std::ranges::sort(one.topics);
+  }
+  const std::string assignor = consumer.preferred_assignor();
+  const Assignments targets = assign(is_assignor(assignor) ? assignor : uniform_assignor, members, sizes);
+  for (const auto& [id, target] : targets) {
+    if (consumer.targets.contains(id) && consumer.target_of(id) == target) continue;
+    protocol::ConsumerGroupTargetAssignmentMemberValue record;
+    list_partitions(target, record.topic_partitions);
+    (void)write(protocol::ConsumerGroupTargetAssignmentMemberKey{group.id, id}, 0, record);
+  }
+  protocol::ConsumerGroupTargetAssignmentMetadataValue record;
+  record.assignment_epoch = consumer.epoch;
+  (void)write(protocol::ConsumerGroupTargetAssignmentMetadataKey{group.id}, 0, record);
+}
+
+void GroupCoordinator::move_on(const GroupMoment& at, Group& group, const std::string& id,
+                               const std::optional<PartitionSet>& reported) {
+  ConsumerMember& member = *group.consumer->find(id);
+  if (const auto next = reconcile(*group.consumer, member, reported)) {
+    write_current(group, id, *next, member.epoch);
+    member.revocation_ends = end_of_time;
+    if (member.state == MemberState::unrevoked && !member.is_classic()) {
+      member.revocation_ends = at.now + std::chrono::milliseconds{std::max(member.metadata.rebalance_timeout_ms, 1)};
+      arm(group, member.revocation_ends);
+    }
+  }
+  note_settled(group);
+}
+
+void GroupCoordinator::write_current(Group& group, const std::string& id, const Reconciled& next, std::int32_t previous_epoch) {
+  protocol::ConsumerGroupCurrentMemberAssignmentValue record;
+  record.member_epoch = next.epoch;
+  record.previous_member_epoch = previous_epoch;
+  record.state = static_cast<std::int8_t>(next.state);
+  list_partitions(next.assigned, record.assigned_partitions);
+  list_partitions(next.revoking, record.partitions_pending_revocation);
+  (void)write(protocol::ConsumerGroupCurrentMemberAssignmentKey{group.id, id}, 0, record);
+}
+
+void GroupCoordinator::note_settled(Group& group) {
+  ConsumerGroup& consumer = *group.consumer;
+  if (!consumer.settling || !consumer.is_settled()) return;
+  consumer.settling = false;
+  effects_.news.push_back({.after = group.written,
+                           .stable = true,
+                           .group = group.id,
+                           .generation = consumer.epoch,
+                           .members = consumer.members.size(),
+                           .reason = {}});
+}
+
+}  // namespace squall::broker

@@ -1,0 +1,104 @@
+// What time does to groups: sessions, rebalances and offsets come to their end.
+#include <algorithm>
+
+#include "base/reached.h"
+#include "broker/groups/core/group_coordinator.h"
+
+namespace squall::broker {
+
+GroupEffects GroupCoordinator::tick(const GroupMoment& at) {
+  std::vector<std::string> due;
+  while (!alarms_.empty() && alarms_.begin()->first <= at.now) {
+    due.push_back(alarms_.begin()->second);
+    find(due.back())->alarm = end_of_time;
+    alarms_.erase(alarms_.begin());
+  }
+  for (const std::string& id : due) {
+    Group& group = *find(id);
+    expire(at, group);
+    arm(group, group.deadline());
+    forget_if_idle(id);
+  }
+  if (offsets_check_ <= at.now) expire_offsets(at);
+  return take();
+}
+
+void GroupCoordinator::resume(const GroupMoment& at) {
+  for (auto& [id, group] : groups_) {
+    ClassicGroup& classic = group.classic;
+    for (auto& [name, member] : classic.members) {
+      if (!member.is_new) renew_session(at, group, member);
+    }
+    const bool joins = classic.join_ends <= at.now && !classic.initial;
+    if (joins) classic.join_ends = at.now + classic.rebalance_timeout();
+    if (classic.sync_ends <= at.now) classic.sync_ends = at.now + classic.rebalance_timeout();
+    if (group.consumer) resume_consumers(at, group);
+  }
+}
+
+void GroupCoordinator::expire(const GroupMoment& at, Group& group) {
+  if (group.consumer) return expire_consumers(at, group);
+  expire_members(at, group);
+  if (group.classic.join_ends <= at.now) extend_or_complete_join(at, group);
+  if (group.classic.sync_ends <= at.now) {
+    reached<"groups: an assignment is not made, or not fetched, in time">();
+    expire_syncs(at, group);
+  }
+}
+
+void GroupCoordinator::expire_members(const GroupMoment& at, Group& group) {
+  ClassicGroup& classic = group.classic;
+  const std::size_t waited_for = std::erase_if(classic.pending, [&](const auto& one) { return one.second <= at.now; });
+  std::vector<std::string> gone;
+  for (const auto& [id, member] : classic.members) {
+    if (member.deadline() <= at.now) gone.push_back(id);
+  }
+  for (const std::string& id : gone) remove_member(group, id);
+  if (!gone.empty()) return rebalance_or_complete(at, group, "session-expired");
+  if (waited_for > 0) {
+    reached<"groups: who was given an id never came back with it">();
+    maybe_complete_join(at, group);
+  }
+}
+
+void GroupCoordinator::expire_offsets(const GroupMoment& at) {
+  offsets_check_ = at.now + config_.offsets_retention_check_interval;
+  std::vector<std::string> ids;
+  for (const auto& [id, group] : groups_) ids.push_back(id);
+  for (const std::string& id : ids) {
+    Group& group = *find(id);
+    const bool any_left = expire_offsets(group, at.wall_ms);
+    if (!any_left && !group.has_members() && group.classic.pending.empty()) delete_group(group);
+  }
+}
+
+// While a group rebalances nobody knows what it uses (KAFKA-13636). One without members keeps what it has for as long as it has
+// had none; one that never had any, for as long as nobody commits.
+bool GroupCoordinator::expire_offsets(Group& group, std::int64_t now_ms) {
+  const ClassicGroup& classic = group.classic;
+  const bool has_members = group.has_members();
+  const auto in_use = group.consumer ? std::optional{group.consumer->subscriptions()} : classic.subscriptions();
+  if (classic.state != ClassicState::empty && (classic.state != ClassicState::stable || !in_use)) return true;
+  const auto expired = [&](const CommittedOffset& offset) {
+    if (offset.expires_ms >= 0) return now_ms >= offset.expires_ms;
+    const bool by_state = !has_members && classic.protocol_type && classic.state_since_ms >= 0;
+    return now_ms - (by_state ? classic.state_since_ms : offset.committed_ms) >= to_ms(config_.offsets_retention);
+  };
+  std::vector<std::pair<std::string, std::int32_t>> gone;
+  bool any_left = false;
+  for (const auto& [topic, partitions] : group.offsets) {
+    const bool kept = has_members && in_use->contains(topic);
+    for (const auto& [index, committed] : partitions) {
+      if (!kept && expired(committed)) {
+        gone.emplace_back(topic, index);
+      } else {
+        any_left = true;
+      }
+    }
+  }
+  if (!gone.empty()) reached<"groups: committed offsets expire">();
+  for (const auto& [topic, index] : gone) forget_offset(group.id, topic, index);
+  return any_left;
+}
+
+}  // namespace squall::broker

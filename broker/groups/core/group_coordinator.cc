@@ -1,0 +1,108 @@
+// What all steps of the coordinator use: finding a group, writing, replying, alarms.
+#include "broker/groups/core/group_coordinator.h"
+
+#include "base/assert.h"
+#include "base/overloaded.h"
+#include "protocol/framing.h"
+
+namespace squall::broker {
+namespace {
+
+ByteBuffer encoded_key(const protocol::GroupKey& key) {
+  ByteBuffer bytes;
+  protocol::Writer writer{bytes};
+  const bool done = protocol::encode_record_key(writer, key).has_value();
+  SQUALL_ASSERT(done, "names that came in a request can be written");
+  return bytes;
+}
+
+std::string_view group_of(const protocol::GroupKey& key) {
+  return std::visit(
+      [](const auto& one) -> std::string_view {
+        if constexpr (requires { one.group_id; }) {
+          return one.group_id;
+        } else {
+          return one.group;
+        }
+      },
+      key);
+}
+
+}  // namespace
+
+GroupCoordinator::Group* GroupCoordinator::find(std::string_view id) {
+  const auto at = groups_.find(id);
+  return at == groups_.end() ? nullptr : &at->second;
+}
+
+GroupCoordinator::Group& GroupCoordinator::group_named(const std::string& id) {
+  const auto [at, fresh] = groups_.try_emplace(id);
+  if (fresh) at->second.id = id;
+  return at->second;
+}
+
+void GroupCoordinator::forget_if_idle(std::string_view id) {
+  const auto at = groups_.find(id);
+  if (at == groups_.end()) return;
+  const Group& group = at->second;
+  const ClassicGroup& classic = group.classic;
+  const bool idle = !group.has_members() && classic.pending.empty();
+  if (group.recorded || !group.offsets.empty() || !idle) return;
+  alarms_.erase({group.alarm, group.id});
+  groups_.erase(at);
+}
+
+bool GroupCoordinator::write(const protocol::GroupKey& key, std::int16_t version, const protocol::GroupValue& value) {
+  ByteBuffer bytes;
+  {
+    protocol::Writer writer{bytes};
+    if (!protocol::encode_record_value(writer, version, value)) return false;
+  }
+  ByteBuffer name = encoded_key(key);
+  constexpr std::size_t framing_max = 128;  // of a batch and its only record
+  if (name.size() + bytes.size() + framing_max > config_.record_bytes_max) return false;
+  effects_.records.push_back({std::move(name), std::move(bytes)});
+  replay(key, &value);
+  note_written(key);
+  return true;
+}
+
+void GroupCoordinator::erase(const protocol::GroupKey& key) {
+  effects_.records.push_back({encoded_key(key), std::nullopt});
+  replay(key, nullptr);
+  note_written(key);
+}
+
+void GroupCoordinator::note_written(const protocol::GroupKey& key) {
+  ++position_;
+  if (Group* const group = find(group_of(key))) group->written = position_;
+}
+
+void GroupCoordinator::reply(GroupRequestId request, GroupPosition after, GroupAnswer answer) {
+  effects_.replies.push_back({request, after, std::move(answer)});
+}
+
+// An alarm that comes too early finds nothing to do, and is set anew: so a heartbeat, which only ever puts things off, costs
+// nothing here.
+void GroupCoordinator::arm(Group& group, Instant at) {
+  if (at >= group.alarm) return;
+  if (group.alarm != end_of_time) alarms_.erase({group.alarm, group.id});
+  group.alarm = at;
+  alarms_.emplace(at, group.id);
+}
+
+Instant GroupCoordinator::next_deadline() const {
+  return alarms_.empty() ? offsets_check_ : std::min(offsets_check_, alarms_.begin()->first);
+}
+
+void GroupCoordinator::check_invariants() const {
+  for (const auto& [id, group] : groups_) {
+    SQUALL_ASSERT(group.id == id && group.written <= position_, "a group is found by its id");
+    SQUALL_ASSERT(group.alarm <= group.deadline(), "no deadline of a group is missed");
+    SQUALL_ASSERT(!group.consumer || group.classic.members.empty(), "a group has one protocol");
+    group.classic.check_invariants();
+    if (group.consumer) group.consumer->check_invariants();
+  }
+}
+
+}  // namespace squall::broker

@@ -1,0 +1,226 @@
+// The groups of one partition of `__consumer_offsets`: who is in them, who does what, and how far they have come.
+//
+// Pure: decide, log, replay. A step decides and yields records and replies; what the records say is replayed at once, so that
+// the next step goes by it; the shell appends them, and lets each reply go when the records before its `after` are committed.
+// What was replied can therefore never be lost; and if records cannot be appended, the shell throws the instance away and
+// loads another one from the log.
+//
+// Time is one deadline: `tick` is due then, for whatever it may be.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/random.h"
+#include "broker/groups/core/classic_group.h"
+#include "broker/groups/core/consumer_group.h"
+#include "broker/groups/core/types.h"
+#include "protocol/messages/group_records.h"
+
+namespace squall::broker {
+
+struct CommittedOffset {
+  std::int64_t offset = -1;
+  std::int32_t leader_epoch = -1;
+  std::string metadata;
+  std::int64_t committed_ms = -1;
+  std::int64_t expires_ms = -1;  // only if the client said so, as old ones could
+};
+using GroupOffsets = std::map<std::string, std::map<std::int32_t, CommittedOffset>, std::less<>>;
+
+struct ListedGroup {
+  std::string id;
+  std::string protocol_type;
+  std::string_view state;
+  std::string_view type;
+};
+
+class GroupCoordinator {
+ public:
+  // `random` makes member ids.
+  GroupCoordinator(const GroupConfig& config, Random random) : config_{config}, random_{random} {}
+
+  // ---- loading ----
+  // The records of the log in their order; null: a tombstone. Those of kinds that are not known are passed over.
+  void replay(const protocol::GroupKey& key, const protocol::GroupValue* value);
+  // All have been: members have their whole session from now on.
+  GroupEffects loaded(const GroupMoment& at);
+
+  // ---- requests: each is replied to once, by this step or a later one ----
+  GroupEffects step(const GroupCall& call, const protocol::JoinGroupRequest& request);
+  GroupEffects step(const GroupCall& call, const protocol::SyncGroupRequest& request);
+  GroupEffects step(const GroupCall& call, const protocol::HeartbeatRequest& request);
+  // As from version 3 on, with a list of members.
+  GroupEffects step(const GroupCall& call, const protocol::LeaveGroupRequest& request);
+  // Topics by name; that they exist is the shell's to know.
+  GroupEffects step(const GroupCall& call, const protocol::OffsetCommitRequest& request);
+  GroupEffects step(const GroupCall& call, const FetchGroupOffsets& request);
+  GroupEffects step(const GroupCall& call, const protocol::OffsetDeleteRequest& request);
+  GroupEffects step(const GroupCall& call, const protocol::ConsumerGroupHeartbeatRequest& request);
+  GroupEffects step(const GroupCall& call, const DescribeGroup& request);
+  GroupEffects step(const GroupCall& call, const DescribeConsumerGroup& request);
+  GroupEffects step(const GroupCall& call, const DeleteGroup& request);
+
+  // ---- other events ----
+  // At `next_deadline`.
+  GroupEffects tick(const GroupMoment& at);
+  // Members were refused for a while, and could not say that they were there: they have their whole time again.
+  void resume(const GroupMoment& at);
+  // A topic of one of these names that comes later is another one: what was committed is forgotten.
+  GroupEffects topics_deleted(const std::set<std::string>& topics);
+  // Topics were made, or have more partitions: groups hear of it with the next heartbeat of a member.
+  void topics_changed();
+
+  // ---- questions ----
+  [[nodiscard]] Instant next_deadline() const;
+  [[nodiscard]] std::vector<ListedGroup> list() const;  // by id
+  [[nodiscard]] std::size_t size() const { return groups_.size(); }
+  [[nodiscard]] std::set<std::string> committed_topics() const;
+  [[nodiscard]] GroupPosition position() const { return position_; }
+  void check_invariants() const;
+
+ private:
+  struct Group {
+    std::string id;
+    ClassicGroup classic;                   // empty if it is of the other protocol
+    std::optional<ConsumerGroup> consumer;  // KIP-848
+    GroupOffsets offsets;
+    bool recorded = false;      // the log has a record of it, besides its offsets
+    GroupPosition written = 0;  // the last record about it: what is said of it must not leave before
+    Instant alarm = end_of_time;
+
+    [[nodiscard]] bool has_members() const {
+      return classic.state != ClassicState::empty || (consumer && !consumer->members.empty());
+    }
+    [[nodiscard]] Instant deadline() const {
+      return consumer ? std::min(classic.deadline(), consumer->deadline()) : classic.deadline();
+    }
+  };
+  // What a request is refused with.
+  struct Refusal {
+    protocol::ErrorCode error = protocol::ErrorCode::none;
+    std::string message{};
+  };
+  using Verdict = std::optional<Refusal>;
+
+  // Versions of the records: those that every Kafka since 2.3 reads.
+  static constexpr std::int16_t group_metadata_version = 3;
+  static constexpr std::int16_t offset_version = 3;
+  static constexpr std::int16_t offset_with_expiry_version = 1;
+
+  // ---- what all steps use ----
+  Group& group_named(const std::string& id);
+  Group* find(std::string_view id);
+  void forget_if_idle(std::string_view id);
+  // False, and nothing is changed, if the log could not hold it.
+  bool write(const protocol::GroupKey& key, std::int16_t version, const protocol::GroupValue& value);
+  void erase(const protocol::GroupKey& key);
+  void note_written(const protocol::GroupKey& key);
+  void reply(GroupRequestId request, GroupPosition after, GroupAnswer answer);
+  void arm(Group& group, Instant at);
+  [[nodiscard]] GroupEffects take() { return std::exchange(effects_, {}); }
+
+  // ---- join.cc ----
+  [[nodiscard]] protocol::ErrorCode check_join(const protocol::JoinGroupRequest& request) const;
+  [[nodiscard]] bool has_room(const ClassicGroup& group, std::string_view member) const;
+  void refuse_join(GroupRequestId request, std::string_view member, protocol::ErrorCode error);
+  void join_new(const GroupCall& call, const protocol::JoinGroupRequest& request, Group& group);
+  void join_again(const GroupCall& call, const protocol::JoinGroupRequest& request, Group& group);
+  void add_member(const GroupCall& call, const protocol::JoinGroupRequest& request, Group& group, const std::string& id);
+  void update_member(const GroupCall& call, const protocol::JoinGroupRequest& request, ClassicMember& member);
+  void replace_static(const GroupCall& call, const protocol::JoinGroupRequest& request, Group& group, const std::string& id);
+  void reply_joined(GroupRequestId request, const Group& group, const ClassicMember& member, bool with_members,
+                    bool skip_assignment = false);
+  [[nodiscard]] std::string new_member_id(std::string_view prefix);
+
+  // ---- rebalance.cc ----
+  void rebalance_or_complete(const GroupMoment& at, Group& group, std::string_view reason);
+  void prepare_rebalance(const GroupMoment& at, Group& group, std::string_view reason);
+  void maybe_complete_join(const GroupMoment& at, Group& group);
+  void complete_join(const GroupMoment& at, Group& group);
+  void extend_or_complete_join(const GroupMoment& at, Group& group);
+  void remove_member(Group& group, const std::string& member);
+  void renew_session(const GroupMoment& at, Group& group, ClassicMember& member);
+
+  // ---- sync.cc ----
+  void finish_rebalance(const GroupMoment& at, Group& group, const protocol::SyncGroupRequest& request);
+  void refuse_syncs(const GroupMoment& at, Group& group, protocol::ErrorCode error);
+  void expire_syncs(const GroupMoment& at, Group& group);
+  [[nodiscard]] static protocol::GroupMetadataValue record_of(const ClassicGroup& group, std::int64_t since_ms);
+
+  // ---- consumer_heartbeat.cc ----
+  [[nodiscard]] Verdict check_heartbeat(const GroupCall& call, const protocol::ConsumerGroupHeartbeatRequest& request) const;
+  Verdict open_consumer_group(const GroupMoment& at, const std::string& id);
+  Verdict follow_heartbeat(const GroupCall& call, const protocol::ConsumerGroupHeartbeatRequest& request, Group& group);
+  Verdict leave_consumer_group(const GroupCall& call, const protocol::ConsumerGroupHeartbeatRequest& request, Group& group);
+
+  // ---- consumer_members.cc ----
+  Verdict admit(const protocol::ConsumerGroupHeartbeatRequest& request, Group& group, const std::string& id);
+  void replace_instance(Group& group, const std::string& old_id, const std::string& id);
+  void remove_consumers(const GroupMoment& at, Group& group, const std::vector<std::string>& ids, std::string_view reason);
+  void erase_consumer(Group& group, const std::string& id);
+  void erase_consumer_group(Group& group);
+  void expire_consumers(const GroupMoment& at, Group& group);
+  void resume_consumers(const GroupMoment& at, Group& group);
+
+  // ---- consumer_target.cc ----
+  // Takes over what a member says of itself, and whatever follows from it for the group.
+  [[nodiscard]] Verdict update_consumer(const GroupMoment& at, Group& group, const std::string& id,
+                                        const protocol::ConsumerGroupMemberMetadataValue& metadata);
+  void resolve_regexes(const GroupMoment& at, Group& group);
+  void begin_epoch(Group& group, std::int64_t metadata_hash, std::string_view reason);
+  void assign_targets(const GroupMoment& at, Group& group);
+  void move_on(const GroupMoment& at, Group& group, const std::string& id, const std::optional<PartitionSet>& reported);
+  void write_current(Group& group, const std::string& id, const Reconciled& next, std::int32_t previous_epoch);
+  void note_settled(Group& group);
+
+  // ---- classic_in_consumer.cc: members of the classic protocol in a group of the other ----
+  Verdict join_consumer_group(const GroupCall& call, const protocol::JoinGroupRequest& request, Group& group);
+  protocol::ErrorCode sync_consumer_group(const GroupCall& call, const protocol::SyncGroupRequest& request, Group& group);
+  protocol::ErrorCode heed_classic(const GroupCall& call, const protocol::HeartbeatRequest& request, Group& group);
+  void leave_consumer_group(const GroupCall& call, const protocol::LeaveGroupRequest& request, Group& group);
+
+  // ---- convert.cc ----
+  Verdict upgrade(const GroupMoment& at, Group& group);
+  void downgrade(const GroupMoment& at, Group& group, const std::vector<std::string>& leaving);
+  void become_classic(Group& group);
+
+  // ---- offsets.cc ----
+  [[nodiscard]] static protocol::ErrorCode check_consumer_commit(std::int16_t version, const ConsumerGroup& group,
+                                                                 std::string_view member, std::int32_t epoch);
+  [[nodiscard]] protocol::ErrorCode check_commit(const GroupCall& call, const protocol::OffsetCommitRequest& request,
+                                                 const Group* group) const;
+  void forget_offset(std::string_view group, std::string_view topic, std::int32_t partition);
+
+  // ---- expiry.cc ----
+  void expire(const GroupMoment& at, Group& group);
+  void expire_members(const GroupMoment& at, Group& group);
+  void expire_offsets(const GroupMoment& at);
+  // Whether it has any left.
+  bool expire_offsets(Group& group, std::int64_t now_ms);
+
+  // ---- admin.cc ----
+  void delete_group(Group& group);
+
+  // ---- replay.cc ----
+  void replay_group(const std::string& id, const protocol::GroupMetadataValue& value);
+  void replay_offset(const protocol::OffsetCommitKey& key, const protocol::OffsetCommitValue* value);
+
+  // ---- consumer_replay.cc ----
+  void replay_consumer(const protocol::GroupKey& key, const protocol::GroupValue* value);
+
+  GroupConfig config_;
+  Random random_;
+  std::map<std::string, Group, std::less<>> groups_;
+  std::set<std::pair<Instant, std::string>> alarms_;  // of each group that has one, no later than its deadline
+  Instant offsets_check_ = end_of_time;
+  GroupPosition position_ = 0;
+  GroupEffects effects_;  // of the step that is being taken
+};
+
+}  // namespace squall::broker

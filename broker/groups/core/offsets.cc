@@ -1,0 +1,196 @@
+// What groups have committed: OffsetCommit, OffsetFetch, OffsetDelete.
+#include "base/reached.h"
+#include "broker/groups/core/group_coordinator.h"
+
+namespace squall::broker {
+
+using protocol::ErrorCode;
+using protocol::OffsetCommitKey;
+
+// A client that manages its partitions by itself states no generation: it may use a group without members.
+ErrorCode GroupCoordinator::check_commit(const GroupCall& call, const protocol::OffsetCommitRequest& request,
+                                         const Group* group) const {
+  const std::int32_t generation = request.generation_id_or_member_epoch;
+  constexpr std::int16_t first_that_names_the_group = 9;
+  if (group == nullptr) {
+    if (generation < 0) return ErrorCode::none;
+    return call.version >= first_that_names_the_group ? ErrorCode::group_id_not_found : ErrorCode::illegal_generation;
+  }
+  if (group->consumer) return check_consumer_commit(call.version, *group->consumer, request.member_id, generation);
+  const ClassicGroup& classic = group->classic;
+  const bool has_members = classic.state != ClassicState::empty;
+  if (generation < 0 && !has_members) return ErrorCode::none;
+  if (generation < 0 && request.member_id.empty() && !request.group_instance_id) return ErrorCode::unknown_member_id;
+  const ErrorCode wrong = classic.check_member(request.member_id, request.group_instance_id);
+  if (wrong != ErrorCode::none) return wrong;
+  if (generation != classic.generation) {
+    reached<"groups: a commit comes from a generation that is over">();
+    return ErrorCode::illegal_generation;
+  }
+  // It knows of the generation, but not yet what is its own in it. That is so as well if others came before anybody was told.
+  return classic.assigned ? ErrorCode::none : ErrorCode::rebalance_in_progress;
+}
+
+ErrorCode GroupCoordinator::check_consumer_commit(std::int16_t version, const ConsumerGroup& group, std::string_view id,
+                                                  std::int32_t epoch) {
+  if (epoch < 0 && group.members.empty()) return ErrorCode::none;
+  const ConsumerMember* const member = group.find(id);
+  if (member == nullptr) return ErrorCode::unknown_member_id;
+  constexpr std::int16_t first_with_epochs = 9;
+  if (!member->is_classic() && version < first_with_epochs) return ErrorCode::unsupported_version;
+  if (epoch == member->epoch) return ErrorCode::none;
+  reached<"groups: a member speaks of its offsets in an epoch that is over">();
+  return member->is_classic() ? ErrorCode::illegal_generation : ErrorCode::stale_member_epoch;
+}
+
+GroupEffects GroupCoordinator::step(const GroupCall& call, const protocol::OffsetCommitRequest& request) {
+  Group* const group = find(request.group_id);
+  const ErrorCode refused = check_commit(call, request, group);
+  if (refused == ErrorCode::none && group != nullptr) {
+    if (ClassicMember* const member = group->classic.find(request.member_id)) renew_session(call.at, *group, *member);
+  }
+  protocol::OffsetCommitResponse response;
+  for (const auto& topic : request.topics) {
+    auto& answers = response.topics.emplace_back();
+    answers.name = topic.name;
+    answers.topic_id = topic.topic_id;
+    for (const auto& partition : topic.partitions) {
+      ErrorCode error = refused;
+      const std::string metadata = partition.committed_metadata.value_or("");
+      if (error == ErrorCode::none && metadata.size() > config_.offset_metadata_max_bytes) {
+        error = ErrorCode::offset_metadata_too_large;
+      }
+      if (error == ErrorCode::none) {
+        protocol::OffsetCommitValue value;
+        value.offset = partition.committed_offset;
+        value.leader_epoch = partition.committed_leader_epoch;
+        value.metadata = metadata;
+        value.commit_timestamp = call.at.wall_ms;
+        if (request.retention_time_ms >= 0) value.expire_timestamp = call.at.wall_ms + request.retention_time_ms;
+        const std::int16_t version = request.retention_time_ms >= 0 ? offset_with_expiry_version : offset_version;
+        if (!write(OffsetCommitKey{request.group_id, topic.name, partition.partition_index}, version, value)) {
+          error = ErrorCode::invalid_commit_offset_size;
+        }
+      }
+      answers.partitions.push_back({partition.partition_index, to_wire(error)});
+    }
+  }
+  reply(call.request, position_, std::move(response));
+  return take();
+}
+
+GroupEffects GroupCoordinator::step(const GroupCall& call, const FetchGroupOffsets& request) {
+  protocol::OffsetFetchResponse::OffsetFetchResponseGroup response;
+  response.group_id = request.group_id;
+  const Group* const group = find(request.group_id);
+  // An administrator, or a client that came before that, says neither.
+  if (group != nullptr && group->consumer && (request.member_id || request.member_epoch >= 0)) {
+    const ErrorCode refused =
+        check_consumer_commit(call.version, *group->consumer, request.member_id.value_or(""), request.member_epoch);
+    response.error_code = to_wire(refused);
+    if (refused != ErrorCode::none) {
+      reply(call.request, 0, std::move(response));
+      return take();
+    }
+  }
+  static const GroupOffsets none;
+  const GroupOffsets& known = group == nullptr ? none : group->offsets;
+  const auto tell = [](std::int32_t index, const CommittedOffset* committed, auto& answers) {
+    auto& answer = answers.emplace_back();
+    answer.partition_index = index;
+    answer.committed_offset = committed == nullptr ? -1 : committed->offset;
+    answer.committed_leader_epoch = committed == nullptr ? -1 : committed->leader_epoch;
+    answer.metadata = committed == nullptr ? "" : committed->metadata;
+  };
+  if (!request.topics) {
+    for (const auto& [topic, partitions] : known) {
+      auto& answers = response.topics.emplace_back();
+      answers.name = topic;
+      for (const auto& [index, committed] : partitions) tell(index, &committed, answers.partitions);
+    }
+  } else {
+    for (const auto& topic : *request.topics) {
+      auto& answers = response.topics.emplace_back();
+      answers.name = topic.name;
+      answers.topic_id = topic.topic_id;
+      const auto at = known.find(topic.name);
+      for (const std::int32_t index : topic.partition_indexes) {
+        const bool there = at != known.end() && at->second.contains(index);
+        tell(index, there ? &at->second.at(index) : nullptr, answers.partitions);
+      }
+    }
+  }
+  reply(call.request, group == nullptr ? position_ : group->written, std::move(response));
+  return take();
+}
+
+void GroupCoordinator::forget_offset(std::string_view group, std::string_view topic, std::int32_t partition) {
+  erase(OffsetCommitKey{std::string{group}, std::string{topic}, partition});
+}
+
+GroupEffects GroupCoordinator::step(const GroupCall& call, const protocol::OffsetDeleteRequest& request) {
+  protocol::OffsetDeleteResponse response;
+  Group* const group = find(request.group_id);
+  if (group == nullptr) {
+    response.error_code = to_wire(ErrorCode::group_id_not_found);
+  } else if (!group->consumer && group->has_members() && !group->classic.is_of_consumers()) {
+    response.error_code = to_wire(ErrorCode::non_empty_group);  // nobody can say what its members use
+  }
+  if (response.error_code != 0) {
+    reply(call.request, 0, std::move(response));
+    return take();
+  }
+  for (const auto& topic : request.topics) {
+    auto& answers = response.topics.emplace_back();
+    answers.name = topic.name;
+    const bool in_use = group->consumer ? group->consumer->subscriptions().contains(topic.name)
+                                        : group->has_members() && group->classic.subscribes(topic.name);
+    for (const auto& partition : topic.partitions) {
+      const auto known = group->offsets.find(topic.name);
+      const bool there = known != group->offsets.end() && known->second.contains(partition.partition_index);
+      if (!in_use && there) forget_offset(group->id, topic.name, partition.partition_index);
+      answers.partitions.push_back(
+          {partition.partition_index, to_wire(in_use ? ErrorCode::group_subscribed_to_topic : ErrorCode::none)});
+    }
+  }
+  reply(call.request, position_, std::move(response));
+  forget_if_idle(request.group_id);
+  return take();
+}
+
+std::set<std::string> GroupCoordinator::committed_topics() const {
+  std::set<std::string> topics;
+  for (const auto& [id, group] : groups_) {
+    for (const auto& [topic, partitions] : group.offsets) topics.insert(topic);
+  }
+  return topics;
+}
+
+void GroupCoordinator::topics_changed() {
+  for (auto& [id, group] : groups_) {
+    if (group.consumer) group.consumer->topics_may_have_changed = true;
+  }
+}
+
+GroupEffects GroupCoordinator::topics_deleted(const std::set<std::string>& topics) {
+  std::vector<std::string> ids;
+  for (const auto& [id, group] : groups_) {
+    for (const std::string& topic : topics) {
+      if (group.offsets.contains(topic)) {
+        ids.push_back(id);
+        break;
+      }
+    }
+  }
+  for (const std::string& id : ids) {
+    const GroupOffsets offsets = find(id)->offsets;
+    for (const auto& [topic, partitions] : offsets) {
+      if (!topics.contains(topic)) continue;
+      for (const auto& [index, committed] : partitions) forget_offset(id, topic, index);
+    }
+    forget_if_idle(id);
+  }
+  return take();
+}
+
+}  // namespace squall::broker

@@ -1,0 +1,102 @@
+// What the records of `__consumer_offsets` mean. On a leader they come from its own steps, and members keep what only their
+// coordinator knows of them.
+#include <algorithm>
+#include <set>
+
+#include "base/overloaded.h"
+#include "broker/groups/core/group_coordinator.h"
+
+namespace squall::broker {
+
+void GroupCoordinator::replay(const protocol::GroupKey& key, const protocol::GroupValue* value) {
+  std::visit(Overloaded{
+                 [&](const protocol::OffsetCommitKey& offset) {
+                   replay_offset(offset, value == nullptr ? nullptr : std::get_if<protocol::OffsetCommitValue>(value));
+                 },
+                 [&](const protocol::GroupMetadataKey& group) {
+                   if (value != nullptr) {
+                     if (const auto* record = std::get_if<protocol::GroupMetadataValue>(value))
+                       replay_group(group.group, *record);
+                   } else if (Group* const held = find(group.group)) {
+                     held->classic = ClassicGroup{};
+                     held->recorded = false;
+                   }
+                 },
+                 [&](const auto&) { replay_consumer(key, value); },
+             },
+             key);
+}
+
+void GroupCoordinator::replay_group(const std::string& id, const protocol::GroupMetadataValue& value) {
+  Group& group = group_named(id);
+  ClassicGroup& classic = group.classic;
+  group.recorded = true;
+  group.consumer.reset();
+  classic.state = value.members.empty() ? ClassicState::empty : ClassicState::stable;
+  classic.generation = value.generation;
+  classic.assigned = true;
+  classic.protocol_type = value.protocol_type.empty() ? std::nullopt : std::optional{value.protocol_type};
+  classic.protocol = value.protocol;
+  classic.state_since_ms = value.current_state_timestamp;
+  std::set<std::string, std::less<>> there;
+  for (const auto& written : value.members) there.insert(written.member_id);
+  std::erase_if(classic.members, [&](const auto& one) { return !there.contains(one.first); });
+  classic.static_ids.clear();
+  for (const auto& written : value.members) {
+    ClassicMember& member = classic.members[written.member_id];
+    member.id = written.member_id;
+    member.instance_id = written.group_instance_id;
+    if (member.instance_id) classic.static_ids[*member.instance_id] = member.id;
+    member.client_id = written.client_id;
+    member.client_host = written.client_host;
+    const std::int32_t rebalance_ms = written.rebalance_timeout < 0 ? written.session_timeout : written.rebalance_timeout;
+    member.session_timeout = std::chrono::milliseconds{std::max(written.session_timeout, 1)};
+    member.rebalance_timeout = std::chrono::milliseconds{std::max(rebalance_ms, 1)};
+    member.assignment = written.assignment;
+    const ByteBuffer* const known = member.metadata(value.protocol.value_or(""));
+    if (known == nullptr || *known != written.subscription) {
+      member.protocols = {ClassicProtocol{value.protocol.value_or(""), written.subscription}};
+    }
+  }
+  classic.leader = value.leader;
+  if (classic.members.empty()) {
+    classic.leader.reset();
+  } else if (!classic.leader || !classic.members.contains(*classic.leader)) {
+    classic.leader = classic.members.begin()->first;
+  }
+}
+
+void GroupCoordinator::replay_offset(const protocol::OffsetCommitKey& key, const protocol::OffsetCommitValue* value) {
+  if (value != nullptr) {
+    group_named(key.group).offsets[key.topic][key.partition] = {.offset = value->offset,
+                                                                .leader_epoch = value->leader_epoch,
+                                                                .metadata = value->metadata,
+                                                                .committed_ms = value->commit_timestamp,
+                                                                .expires_ms = value->expire_timestamp};
+    return;
+  }
+  Group* const group = find(key.group);
+  if (group == nullptr) return;
+  const auto topic = group->offsets.find(key.topic);
+  if (topic == group->offsets.end()) return;
+  topic->second.erase(key.partition);
+  if (topic->second.empty()) group->offsets.erase(topic);
+}
+
+GroupEffects GroupCoordinator::loaded(const GroupMoment& at) {
+  offsets_check_ = at.now + config_.offsets_retention_check_interval;
+  ++position_;
+  std::vector<std::string> ids;
+  for (const auto& [id, group] : groups_) ids.push_back(id);
+  for (const std::string& id : ids) {
+    Group& group = *find(id);
+    group.written = position_;
+    for (auto& [name, member] : group.classic.members) renew_session(at, group, member);
+    if (group.consumer) resume_consumers(at, group);
+    if (group.classic.members.size() > config_.max_size) prepare_rebalance(at, group, "group-too-large");
+    forget_if_idle(id);
+  }
+  return take();
+}
+
+}  // namespace squall::broker

@@ -1,0 +1,13 @@
+// Requests of clients that the controller decides on, as a broker hands them on (KIP-590).
+#pragma once
+
+#include "broker/network/request_context.h"
+
+namespace squall::broker {
+
+// The handler of such an API on a broker's listener. May wait. Whoever is the active controller is asked: this node by a call,
+// another in an Envelope; again while there is none, or when who was asked is deposed before it has decided, for as long as the
+// client waits for an answer at most.
+[[nodiscard]] Disposition forward_to_controller(RequestContext& context);
+
+}  // namespace squall::broker

@@ -1,0 +1,5 @@
+broker_sources += files(
+  'broker_metrics.cc',
+  'metrics_server.cc',
+  'metrics_text.cc',
+)

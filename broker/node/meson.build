@@ -1,0 +1,3 @@
+broker_sources += files(
+  'fetch_watch.cc',
+)

@@ -1,0 +1,8 @@
+broker_sources += files(
+  'partition.cc',
+  'partition_follower.cc',
+  'partition_leader.cc',
+  'partition_table.cc',
+  'recompress.cc',
+  'topic_lookup.cc',
+)

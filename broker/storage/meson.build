@@ -1,0 +1,4 @@
+broker_sources += files(
+  'format.cc',
+  'format_options.cc',
+)

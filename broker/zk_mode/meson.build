@@ -1,0 +1,16 @@
+broker_sources += files(
+  'config_follower.cc',
+  'config_writes.cc',
+  'control_handlers.cc',
+  'control_sender.cc',
+  'controller_driver.cc',
+  'core_link.cc',
+  'fenced_znodes.cc',
+  'metadata_updates.cc',
+  'migration_driver.cc',
+  'session_keeper.cc',
+  'submitted.cc',
+  'told.cc',
+  'topic_writes.cc',
+  'znode_plane.cc',
+)

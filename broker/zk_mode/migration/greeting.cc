@@ -1,0 +1,113 @@
+// Brokers in ZooKeeper mode: who they are, and what they are told. Each new one hears of everything, and then what its replicas
+// are to do; from then on of what changes.
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "broker/zk_mode/migration/migration.h"
+
+namespace squall::broker {
+namespace {
+
+using zookeeper::LiveBroker;
+using zookeeper::ZnodeRequest;
+using zookeeper::ZnodeResponse;
+
+// Who serves, in either mode. A broker of the quorum has no znode, and is told nothing: it follows the log.
+std::map<NodeId, LiveBroker> all_brokers(const std::map<NodeId, LiveBroker>& in_znodes, const raft::MetadataImage& image) {
+  std::map<NodeId, LiveBroker> all = in_znodes;
+  for (auto& [id, broker] : all) broker.shutting_down = !image.is_active(id);
+  for (const auto& [id, registered] : image.brokers) {
+    if (registered.fenced || all.contains(id)) continue;
+    LiveBroker& broker = all[id];
+    broker.epoch = zookeeper::no_zxid;
+    broker.shutting_down = registered.in_controlled_shutdown;
+    broker.registration.rack = registered.rack;
+    for (const raft::BrokerEndpointImage& endpoint : registered.endpoints) {
+      broker.registration.endpoints.push_back({endpoint.listener, endpoint.host, endpoint.port, endpoint.security_protocol});
+    }
+  }
+  return all;
+}
+
+}  // namespace
+
+void Migration::read_brokers() {
+  list(zookeeper::broker_ids_path, true, [this](const Names& names) {
+    brokers_.clear();
+    const auto ids = std::make_shared<zookeeper::Nodes>();
+    for (const std::string& name : names) {
+      if (const auto id = zookeeper::parse_number(name)) ids->emplace_back(*id);
+    }
+    const auto path = [ids](std::size_t i) -> ZnodeRequest {
+      return zookeeper::GetDataRequest{.path = zookeeper::broker_path((*ids)[i]), .watch = true};
+    };
+    const auto read = [this, ids](std::size_t i, zookeeper::ErrorCode, ZnodeResponse& response) {
+      const auto* const znode = std::get_if<zookeeper::GetDataResponse>(&response);
+      auto broker = znode == nullptr ? std::nullopt : zookeeper::decode_broker(znode->data.value_or(ByteBuffer{}));
+      if (!broker) return;
+      LiveBroker& live = brokers_[(*ids)[i]];
+      live.epoch = znode->stat.created_zxid;
+      live.registration = std::move(*broker);
+    };
+    work_.ask({.count = ids->size(), .request = path, .answer = read});
+  });
+}
+
+void Migration::greet() {
+  std::erase_if(greeted_, [this](const auto& greeted) {
+    const auto broker = brokers_.find(greeted.first);
+    if (broker != brokers_.end() && broker->second.epoch == greeted.second) return false;
+    effects_.gone.push_back({greeted.first, greeted.second});
+    batch_.publish_brokers();
+    return true;
+  });
+  cluster_.brokers = all_brokers(brokers_, *image_);
+  const auto is_new = [this](const auto& broker) { return !greeted_.contains(broker.first); };
+  if (std::ranges::none_of(brokers_, is_new)) return flush();
+  std::vector<zookeeper::PartitionRef> everything;
+  std::set<NodeId> unsure;  // has a replica of which the znodes do not say what it is to do
+  static_cast<void>(cluster_.partitions_where([&](zookeeper::PartitionRef ref, const zookeeper::Partition& partition) {
+    if (partition.state) {
+      everything.push_back(ref);
+    } else {
+      unsure.insert(partition.assignment.replicas.begin(), partition.assignment.replicas.end());
+    }
+    return false;
+  }));
+  std::shared_ptr<const zookeeper::ControlBody> body;
+  std::vector<zookeeper::ControlRequest> requests;
+  for (const auto& [id, broker] : brokers_) {
+    if (!greeted_.emplace(id, broker.epoch).second) continue;
+    if (body == nullptr) {
+      body = std::make_shared<const zookeeper::ControlBody>(
+          update_metadata(cluster_, sender(), everything, zookeeper::MetadataScope::everything));
+      batch_.publish_brokers();
+    }
+    requests.push_back({.tag = {}, .broker = id, .broker_epoch = broker.epoch, .body = body});
+    if (!unsure.contains(id)) batch_.tell_all_roles(id);  // a broker removes what it does not hear of then
+    for (const zookeeper::PartitionRef partition : everything) {
+      if (zookeeper::has(cluster_.find(partition)->assignment.replicas, id)) batch_.tell(partition, {id}, false);
+    }
+  }
+  send(std::move(requests));
+  flush();
+}
+
+zookeeper::ControlSender Migration::sender() const {
+  return {.controller = settings_.node_id, .epoch = term_->epoch, .listener = settings_.listener, .of_quorum = true};
+}
+
+void Migration::flush() { send(batch_.take(cluster_, sender())); }
+
+void Migration::send(std::vector<zookeeper::ControlRequest> requests) {
+  for (zookeeper::ControlRequest& request : requests) {
+    if (!greeted_.contains(request.broker)) continue;
+    request.tag = next_control_;
+    ++next_control_;
+    effects_.controls.push_back(std::move(request));
+  }
+}
+
+}  // namespace squall::broker

@@ -1,0 +1,26 @@
+#include "broker/zk_mode/migration/migration_znodes.h"
+
+#include "zookeeper/controller/json.h"
+
+namespace squall::broker {
+
+ByteBuffer encode_quorum_controller(NodeId controller, LeaderEpoch epoch, WallTime now) {
+  return zookeeper::znode_bytes(Json::object(
+      {{"version", 2}, {"brokerid", controller}, {"timestamp", std::to_string(to_ms(now))}, {"kraftControllerEpoch", epoch}}));
+}
+
+std::optional<LeaderEpoch> quorum_epoch_of(ByteView controller) {
+  zookeeper::ZnodeReader reader{controller};
+  const auto epoch = reader.integer<std::int32_t>(reader["kraftControllerEpoch"]);
+  return reader.ok() && epoch >= 0 ? std::optional{LeaderEpoch{epoch}} : std::nullopt;
+}
+
+ByteBuffer encode_migration(const MigrationProgress& progress) {
+  return zookeeper::znode_bytes(Json::object({{"version", 0},
+                                              {"kraft_metadata_offset", progress.offset},
+                                              {"kraft_controller_id", progress.controller},
+                                              {"kraft_metadata_epoch", progress.epoch},
+                                              {"kraft_controller_epoch", progress.epoch}}));
+}
+
+}  // namespace squall::broker

@@ -1,0 +1,162 @@
+#include "broker/zk_mode/migration_driver.h"
+
+#include <algorithm>
+
+#include "broker/broker_state.h"
+#include "broker/control/control_plane.h"
+#include "raft/controller/controller.h"
+#include "raft/shell/controller_node.h"
+#include "raft/shell/metadata_loader.h"
+#include "runtime/deadline.h"
+#include "runtime/events.h"
+
+namespace squall::broker {
+namespace {
+
+constexpr Duration copy_patience = std::chrono::seconds{30};
+constexpr Duration between_images = std::chrono::milliseconds{500};  // when there come none by themselves
+
+MigrationSettings migration_settings(const BrokerConfig& config) {
+  return {.node_id = config.node_id,
+          .listener = config.text("inter.broker.listener.name").value_or("PLAINTEXT"),
+          .in_flight_max = static_cast<std::size_t>(config.integer("zookeeper.max.in.flight.requests"))};
+}
+
+}  // namespace
+
+MigrationDriver::MigrationDriver(BrokerState& state)
+    : state_{state},
+      gate_{state.world},
+      news_{state.world},
+      core_{migration_settings(state.config)},
+      link_{state.world, link_options()},
+      keeper_{state.world, session_options()} {}
+
+MigrationDriver::~MigrationDriver() = default;
+
+// Every fiber of the driver holds the node, and is waited for by `stop`.
+std::shared_ptr<void> MigrationDriver::life() {
+  struct Life {
+    std::shared_ptr<BrokerState> state;
+    runtime::Gate::Inside inside;
+  };
+  auto inside = gate_.enter();
+  return inside ? std::make_shared<Life>(Life{state_.shared_from_this(), std::move(*inside)}) : nullptr;
+}
+
+// Nothing follows from what brokers answer: they are told what is decided, and ask the quorum themselves.
+CoreLink::Options MigrationDriver::link_options() {
+  return {.node_id = state_.config.node_id,
+          .listener = migration_settings(state_.config).listener,
+          .life = [this] { return life(); },
+          .on_znode = [this](zookeeper::ZnodeAnswered answer) { post(std::move(answer)); },
+          .on_broker = [](const zookeeper::BrokerAnswered&) {}};
+}
+
+SessionKeeper::Options MigrationDriver::session_options() {
+  SessionKeeper::Options options;
+  options.session = session_options_of(state_.config);
+  options.life = [this] { return life(); };
+  options.on_opened = [this](CoreLink::SessionRef session) { post(CoreLink::Opened{std::move(session)}); };
+  options.on_watch = [this](zookeeper::WatchFired event) { post(std::move(event)); };
+  options.on_expired = [this] { post(zookeeper::SessionExpired{}); };
+  return options;
+}
+
+void MigrationDriver::start() {
+  keeper_.keep_open();
+  if (auto held = life()) state_.world.spawn("migration", [this, held = std::move(held)] { run(); });
+}
+
+void MigrationDriver::begin_stop(Duration grace) {
+  stopping_ = true;
+  const ControlPlane& plane = *state_.control_plane;
+  plane.controller->stop();
+  const Offset decided = plane.controller->core().committed_image()->end_offset;
+  (void)plane.loader->wait_until_published(decided, runtime::deadline_in(state_.world, grace));
+}
+
+void MigrationDriver::stop(Duration grace) {
+  const auto is_done = [this] { return events_.empty() && core_.is_up_to_date(); };
+  const Instant deadline = runtime::deadline_in(state_.world, grace);
+  // What failed, or was too much for once, is done with the next image: the last one is told again.
+  while (leads_ && !is_done() && !runtime::has_passed(state_.world, deadline)) {
+    published(state_.control_plane->loader->image(), {});
+    (void)news_.wait_until(std::min(deadline, runtime::deadline_in(state_.world, between_images)), is_done);
+  }
+  stopped_ = true;
+  link_.stop();
+  news_.tell();
+  keeper_.stop(runtime::deadline_in(state_.world, grace));
+  gate_.close_and_wait();
+}
+
+void MigrationDriver::led(LeaderEpoch epoch, Offset end) {
+  leads_ = true;
+  post(QuorumLed{epoch, end});
+}
+
+void MigrationDriver::published(const std::shared_ptr<const raft::MetadataImage>& image, const raft::MetadataDelta& delta) {
+  if (leads_ && !stopping_ && !state_.control_plane->controller->is_active()) {
+    leads_ = false;
+    post(QuorumLost{});
+  }
+  // While the ensemble cannot be reached, one stands for all.
+  if (!events_.empty()) {
+    if (auto* const last = std::get_if<ImagePublished>(&events_.back())) {
+      last->image = image;
+      last->topics.insert(last->topics.end(), delta.topics.begin(), delta.topics.end());
+      last->brokers |= delta.brokers;
+      last->all |= delta.all;
+      return;
+    }
+  }
+  post(ImagePublished{.image = image, .topics = delta.topics, .brokers = delta.brokers, .all = delta.all});
+}
+
+void MigrationDriver::post(Event event) {
+  events_.push_back(std::move(event));
+  news_.tell();
+}
+
+void MigrationDriver::run() {
+  while (!stopped_) {
+    (void)news_.wait_until(end_of_time, [this] { return stopped_ || !events_.empty(); });
+    if (stopped_) return;
+    Event event = std::move(events_.front());
+    events_.pop_front();
+    carry_out(link_.step(core_, std::move(event)));
+    if (stopping_) news_.tell();
+  }
+}
+
+void MigrationDriver::carry_out(MigrationEffects effects) {
+  for (const MigrationPhase& phase : effects.phases) tell(phase);
+  for (const zookeeper::BrokerGone& gone : effects.gone) link_.drop(gone);
+  for (zookeeper::ControlRequest& request : effects.controls) link_.send(std::move(request), core_.brokers());
+  if (effects.copy) copy(std::move(*effects.copy));
+  for (const zookeeper::ZnodeAsk& ask : effects.znodes) link_.send(ask);
+}
+
+void MigrationDriver::tell(const MigrationPhase& phase) {
+  using runtime::EventName;
+  const std::int64_t epoch = phase.epoch.value();
+  const auto partitions = static_cast<std::int64_t>(phase.partitions);
+  if (phase.why.empty()) {
+    state_.world.emit(EventName::controller_phase, {{"phase", phase.name}, {"epoch", epoch}, {"partitions", partitions}});
+  } else {
+    state_.world.emit(EventName::controller_phase, {{"phase", phase.name}, {"epoch", epoch}, {"why", phase.why}});
+  }
+}
+
+void MigrationDriver::copy(raft::Records records) {
+  auto held = life();
+  if (held == nullptr) return;
+  state_.world.spawn("migration-copy", [this, held = std::move(held), request = raft::MigrationRequest{std::move(records)}] {
+    const Instant deadline = runtime::deadline_in(state_.world, copy_patience);
+    const auto copied = state_.control_plane->controller->submit(request, deadline);
+    post(MetadataCopied{copied ? copied->error_message : std::string{protocol::to_string(copied.error())}});
+  });
+}
+
+}  // namespace squall::broker

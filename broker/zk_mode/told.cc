@@ -1,0 +1,147 @@
+// What the active controller says: admitted by its epoch, and by the life of this broker that it means; then a new image.
+#include <algorithm>
+#include <mutex>
+#include <utility>
+
+#include "broker/broker_state.h"
+#include "broker/replication/replication_shell.h"
+#include "broker/zk_mode/znode_plane.h"
+#include "client/connection.h"
+#include "log/log_manager.h"
+#include "runtime/cost.h"
+#include "runtime/deadline.h"
+#include "zookeeper/controller/znodes.h"
+
+namespace squall::broker {
+
+using protocol::ErrorCode;
+
+namespace {
+
+// Of a StopReplica: the topic is being deleted.
+constexpr std::int32_t told_of_deletion = -2;
+
+}  // namespace
+
+// Until the ensemble has ended its last session, this broker stands there as it was before it died: a controller that does not
+// know better would have it lead with a log that may lack what was not synced. So it takes nothing before it has registered.
+template <class Request>
+ErrorCode ZnodePlane::admit(const Request& request) {
+  if (!session_.wait_until_registered()) return ErrorCode::stale_broker_epoch;
+  if (request.controller_epoch < controller_epoch_.value()) return ErrorCode::stale_controller_epoch;
+  // A quorum has taken over, of which this broker was not told (zookeeper.metadata.migration.enable): it could not ask it.
+  if (request.is_kraft_controller && state_.lifecycle == nullptr) return ErrorCode::stale_controller_epoch;
+  if (request.broker_epoch != -1 && request.broker_epoch < session_.broker_epoch().value())
+    return ErrorCode::stale_broker_epoch;
+  if (!is_sound(*image_, request)) return ErrorCode::invalid_request;
+  // Another controls: what the one before was asked, it may never answer, and high watermarks wait for that.
+  const bool is_news = request.controller_epoch > controller_epoch_.value();
+  if (is_news && connection_ && connected_to_.value() != request.controller_id) connection_->close();
+  controller_epoch_ = zookeeper::ControllerEpoch{request.controller_epoch};
+  led_by_quorum_ = request.is_kraft_controller;
+  return ErrorCode::none;
+}
+
+// A topic's configuration stands in a znode of its own, and is read before the topic is here: or its first records would be
+// taken by other rules.
+void ZnodePlane::add_configs(raft::Records& records) {
+  std::vector<std::string> topics, paths;
+  for (const protocol::MetadataRecord& record : records) {
+    const auto* const topic = std::get_if<protocol::TopicRecord>(&record);
+    if (topic == nullptr) continue;
+    topics.push_back(topic->name);
+    paths.push_back(zookeeper::child_path(zookeeper::topic_configs_path, topic->name));
+  }
+  if (topics.empty()) return;
+  const auto znodes = session_.read_all(paths);
+  for (std::size_t i = 0; i < topics.size(); ++i) {
+    const auto config = znodes[i] ? zookeeper::decode_config(*znodes[i]) : std::nullopt;
+    if (!config) continue;
+    for (const auto& [name, value] : *config) {
+      protocol::ConfigRecord set;
+      set.resource_type = static_cast<std::int8_t>(raft::ConfigResource::topic);
+      set.resource_name = topics[i];
+      set.name = name;
+      set.value = value;
+      records.emplace_back(std::move(set));
+    }
+  }
+}
+
+void ZnodePlane::publish(raft::Records records, bool complete) {
+  add_configs(records);
+  if (stopped_) return;
+  if (!records.empty()) {
+    const ImageUpdate update = updated(*image_, records);
+    if (loaded_) apply_image(state_, update.image, update.change);
+    image_ = update.image;
+  }
+  if (!loaded_ && complete && image_->brokers.contains(state_.config.node_id)) {
+    publish_broker_configs(end_of_time);  // no write may be accepted under a weaker static min.insync.replicas
+    if (stopped_) return;
+    load_partitions(state_);
+    loaded_ = true;
+  }
+  news_.tell();
+}
+
+protocol::UpdateMetadataResponse ZnodePlane::take(const protocol::UpdateMetadataRequest& request) {
+  const std::lock_guard turn{turn_};
+  state_.world.charge(runtime::Cost::told_partition, partitions_told(request));
+  const ErrorCode error = admit(request);
+  if (error == ErrorCode::none) publish(records_of(*image_, request, state_.config.node_id), request.type == full_update);
+  return {.error_code = protocol::to_wire(error)};
+}
+
+protocol::LeaderAndIsrResponse ZnodePlane::take(const protocol::LeaderAndIsrRequest& request) {
+  const std::lock_guard turn{turn_};
+  state_.world.charge(runtime::Cost::told_partition, partitions_told(request));
+  protocol::LeaderAndIsrResponse response;
+  const ErrorCode error = admit(request);
+  response.error_code = protocol::to_wire(error);
+  if (error != ErrorCode::none) return response;
+  publish(records_of(*image_, request, state_.config.node_id), false);
+  for (const auto& topic : request.topic_states) {
+    auto& results = response.topics.emplace_back();
+    results.topic_id = topic.topic_id;
+    for (const auto& told : topic.partition_states) {
+      const PartitionRef partition =
+          state_.partitions == nullptr ? nullptr : state_.partitions->find(topic.topic_id, told.partition_index);
+      const bool broken = partition != nullptr && !partition->online();
+      const ErrorCode result = broken ? ErrorCode::kafka_storage_error : ErrorCode::none;
+      results.partition_errors.push_back({{}, told.partition_index, protocol::to_wire(result)});
+    }
+  }
+  return response;
+}
+
+// A follower that is to stop because its broker shuts down goes on until it does: it is no longer in the ISR.
+protocol::StopReplicaResponse ZnodePlane::take(const protocol::StopReplicaRequest& request) {
+  const std::lock_guard turn{turn_};
+  state_.world.charge(runtime::Cost::told_partition, partitions_told(request));
+  protocol::StopReplicaResponse response;
+  const ErrorCode error = admit(request);
+  response.error_code = protocol::to_wire(error);
+  raft::Records records;
+  const auto is_deleted = [](const auto& told) { return told.delete_partition && told.leader_epoch == told_of_deletion; };
+  for (const auto& topic : request.topic_states) {
+    const auto known = image_->find(topic.topic_name);
+    if (known != nullptr && std::ranges::any_of(topic.partition_states, is_deleted)) {
+      records.emplace_back(protocol::RemoveTopicRecord{known->id});
+    }
+    for (const auto& told : topic.partition_states) {
+      response.partition_errors.push_back({topic.topic_name, told.partition_index, response.error_code});
+    }
+  }
+  if (error != ErrorCode::none) return response;
+  publish(std::move(records), false);
+  // Of a topic that went while this broker was away there is nothing but logs.
+  for (const auto& topic : request.topic_states) {
+    for (const auto& told : topic.partition_states) {
+      if (is_deleted(told)) (void)state_.logs->remove_log({topic.topic_name, PartitionIndex{told.partition_index}});
+    }
+  }
+  return response;
+}
+
+}  // namespace squall::broker

@@ -16,9 +16,11 @@
 #include <string>
 #include <vector>
 
-#include "base/assert.h"
 #include "base/uuid.h"
 #include "broker/config/config.h"
+#include "broker/config/listener_kind.h"
+#include "broker/node/standing.h"
+#include "broker/node/start_error.h"
 #include "runtime/world.h"
 
 namespace squall::raft {
@@ -28,15 +30,8 @@ class VoterSet;
 
 namespace squall::broker {
 
-struct BrokerState;
-
-struct StartError {
-  ExitCode code = ExitCode::internal_error;
-  std::string message;  // names the file, what is wrong with it, and what to do
-};
-[[nodiscard]] inline std::unexpected<StartError> cannot_start(ExitCode code, std::string message) {
-  return std::unexpected(StartError{code, std::move(message)});
-}
+class ApiTable;
+class BrokerNode;
 
 class Broker {
  public:
@@ -58,15 +53,7 @@ class Broker {
 
   // ---- for who looks at the node from outside; never waits ----
   // What the node knows of the quorum; nothing before it takes part in it.
-  struct Standing {
-    LeaderEpoch epoch = no_epoch;
-    NodeId leader = no_node;
-    bool is_active_controller = false;
-    Offset high_watermark = no_offset;
-    Offset log_end = no_offset;
-    Offset committed = no_offset;  // everything below is committed, and can be read from its log
-    Offset log_start = no_offset;
-  };
+  using Standing = ControlPlaneStanding;
   [[nodiscard]] std::optional<Standing> standing() const;
   // The epoch of the record of its metadata log before `offset`; no_epoch before it takes part in the quorum.
   [[nodiscard]] LeaderEpoch metadata_epoch_before(Offset offset) const;
@@ -95,9 +82,11 @@ class Broker {
   // Where it listens, in the order of `listeners`, with the ports that the world chose. After `start`.
   [[nodiscard]] const std::vector<runtime::Endpoint>& endpoints() const;
   [[nodiscard]] const BrokerConfig& config() const;
+  // The APIs that listeners of this kind serve.
+  [[nodiscard]] const ApiTable& apis(ListenerKind kind) const;
 
  private:
-  std::shared_ptr<BrokerState> state_;  // held by its fibers, too: on a dead node they are unwound in any order
+  std::shared_ptr<BrokerNode> node_;  // held by its fibers, too: on a dead node they are unwound in any order
 };
 
 }  // namespace squall::broker

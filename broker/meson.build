@@ -4,7 +4,7 @@ subdir('replication/core')
 subdir('groups/core')
 subdir('zk_mode/migration')
 
-# The subsystems, lowest first. layers.toml lists what each may include.
+# The subsystems, lowest first. ../layers.toml lists what each may include.
 broker_sources = []
 subdir('config')
 subdir('node')
@@ -15,12 +15,13 @@ subdir('partition')
 subdir('fetch')
 subdir('control')
 subdir('replication')
+subdir('coordinator')
 subdir('groups')
 subdir('zk_mode')
 subdir('handlers')
 subdir('handlers/controller')
 # The composition root.
-broker_sources += files('broker.cc', 'broker_state.cc')
+broker_sources += files('api_tables.cc', 'broker.cc', 'broker_node.cc')
 
 broker_lib = static_library('squall_broker', broker_sources,
   implicit_include_directories: false, include_directories: root,

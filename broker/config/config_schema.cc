@@ -4,8 +4,8 @@
 
 #include "base/quote.h"
 #include "broker/config/topic_config.h"
-#include "broker/node/metadata_image.h"
 #include "raft/controller/decision.h"
+#include "raft/metadata/metadata_image.h"
 
 namespace squall::broker {
 

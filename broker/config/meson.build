@@ -7,5 +7,6 @@ broker_sources += files(
   'listener_list.cc',
   'properties.cc',
   'quorum_addresses.cc',
+  'throttled_replicas.cc',
   'topic_config.cc',
 )

@@ -8,7 +8,7 @@
 
 #include "broker/config/config.h"
 #include "broker/config/config_keys.h"
-#include "broker/partition/core/throttle.h"
+#include "broker/config/throttled_replicas.h"
 #include "log/log_config.h"
 
 namespace squall::broker {

@@ -6,12 +6,10 @@
 #include <string>
 #include <utility>
 
-#include "broker/broker_state.h"
-#include "broker/control/control_plane.h"
-#include "broker/control/controller_channel.h"
 #include "protocol/messages/controller_registration.h"
 #include "raft/metadata/record_version.h"
 #include "raft/quorum/quorum.h"
+#include "raft/shell/metadata_loader.h"
 #include "raft/shell/quorum_node.h"
 #include "runtime/deadline.h"
 #include "runtime/events.h"
@@ -19,8 +17,8 @@
 namespace squall::broker {
 namespace {
 
-void tell_listeners(const BrokerState& state, protocol::ControllerRegistrationRequest& request) {
-  for (const ListenerState& listener : state.listeners) {
+void tell_listeners(const NodeIdentity& identity, protocol::ControllerRegistrationRequest& request) {
+  for (const ListenerState& listener : identity.listeners) {
     if (listener.kind != ListenerKind::controller) continue;
     auto& told = request.listeners.emplace_back();
     told.name = listener.config.name;
@@ -49,53 +47,53 @@ std::string voters_text(const raft::Quorum& quorum) {
 
 }  // namespace
 
-void announce_controller(const std::shared_ptr<BrokerState>& state) {
-  state->control_plane->announcer = state->world.spawn("announce-controller", [state] {
+runtime::FiberId announce_controller(const ControlPlaneSetup& node, QuorumMember& member) {
+  return node.world.spawn("announce-controller", [node, &member, alive = node.status.keep_alive()] {
     protocol::ControllerRegistrationRequest request;
-    request.controller_id = state->config.node_id.value();
-    request.incarnation_id = state->incarnation;
-    tell_listeners(*state, request);
+    request.controller_id = node.config.node_id.value();
+    request.incarnation_id = node.identity.incarnation;
+    tell_listeners(node.identity, request);
     tell_features(request);
     constexpr Duration pause = std::chrono::seconds{1};
-    Watch stop{state->world, 1};
-    stop.add(state->stop_watchers);
-    while (!state->stopping && !state->failure) {
-      const auto image = state->image();
-      const raft::ControllerImage* known = image->controllers.get(state->config.node_id);
+    Watch stop{node.world, 1};
+    stop.add(node.status.stop_watchers());
+    while (!node.status.is_stopping() && !node.status.failure()) {
+      const auto image = member.loader().image();
+      const raft::ControllerImage* known = image->controllers.get(node.config.node_id);
       const bool due = raft::MetadataVersion::of(*image).has_controller_registration() &&
-                       (known == nullptr || known->incarnation != state->incarnation);
-      if (due) (void)state->controller_channel->ask(request, runtime::deadline_in(state->world, pause));
-      (void)stop.wait_until(runtime::deadline_in(state->world, pause));
+                       (known == nullptr || known->incarnation != node.identity.incarnation);
+      if (due) (void)member.client_channel().ask(request, runtime::deadline_in(node.world, pause));
+      (void)stop.wait_until(runtime::deadline_in(node.world, pause));
     }
   });
 }
 
-void watch_controller(const std::shared_ptr<BrokerState>& state) {
-  state->world.spawn("watch-controller", [state] {
+void watch_controller(const ControlPlaneSetup& node, QuorumMember& member) {
+  node.world.spawn("watch-controller", [node, &member, alive = node.status.keep_alive()] {
     constexpr Duration interval = std::chrono::seconds{5};
-    const raft::QuorumNode& quorum = *state->control_plane->quorum;
+    const raft::QuorumNode& quorum = member.quorum();
     // What an idle controller commits all the time shows that it is there: a voter remembers a leader that is gone.
-    const auto idle = state->config.milliseconds("metadata.max.idle.interval.ms");
+    const auto idle = node.config.milliseconds("metadata.max.idle.interval.ms");
     const bool shows_life = idle > Duration{0} && idle < interval;
-    Instant seen = state->world.now();
+    Instant seen = node.world.now();
     Offset committed = quorum.committed();
     bool was_missing = false;
-    Watch stop{state->world, 1};
-    stop.add(state->stop_watchers);
-    while (!state->stopping && !state->failure) {
-      (void)stop.wait_until(runtime::deadline_in(state->world, interval));
-      const Instant now = state->world.now();
+    Watch stop{node.world, 1};
+    stop.add(node.status.stop_watchers());
+    while (!node.status.is_stopping() && !node.status.failure()) {
+      (void)stop.wait_until(runtime::deadline_in(node.world, interval));
+      const Instant now = node.world.now();
       const Offset before = std::exchange(committed, quorum.committed());
       const bool missing = !quorum.leader().has_value() || (shows_life && committed == before);
       if (!missing) seen = now;
-      const bool tell = missing && (was_missing || state->starting) && !state->stopping;
+      const bool tell = missing && (was_missing || node.status.is_starting()) && !node.status.is_stopping();
       was_missing = missing;
       if (!tell) continue;
       const std::string voters = voters_text(quorum.core());
-      state->world.emit(runtime::EventName::controller_missing, {{"for_ms", to_ms(now - seen)},
-                                                                 {"epoch", quorum.core().epoch().value()},
-                                                                 {"voters", voters},
-                                                                 {"starting", std::int64_t{state->starting}}});
+      node.world.emit(runtime::EventName::controller_missing, {{"for_ms", to_ms(now - seen)},
+                                                               {"epoch", quorum.core().epoch().value()},
+                                                               {"voters", voters},
+                                                               {"starting", std::int64_t{node.status.is_starting()}}});
     }
   });
 }

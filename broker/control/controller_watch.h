@@ -1,15 +1,13 @@
 // What a node does about its controller for as long as it runs. Each starts a fiber that ends when the node stops or fails.
 #pragma once
 
-#include <memory>
+#include "broker/control/quorum_member.h"
 
 namespace squall::broker {
 
-struct BrokerState;
-
 // A controller tells the cluster who it is (KIP-919): again whenever the published image does not know this process.
-void announce_controller(const std::shared_ptr<BrokerState>& state);
+[[nodiscard]] runtime::FiberId announce_controller(const ControlPlaneSetup& node, QuorumMember& member);
 // A node without a controller can do little, whatever the reason: its log must say so, at the start most of all.
-void watch_controller(const std::shared_ptr<BrokerState>& state);
+void watch_controller(const ControlPlaneSetup& node, QuorumMember& member);
 
 }  // namespace squall::broker

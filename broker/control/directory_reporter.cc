@@ -2,8 +2,6 @@
 
 #include <map>
 
-#include "broker/broker_state.h"
-#include "broker/control/control_plane.h"
 #include "broker/control/controller_channel.h"
 #include "broker/control/lifecycle.h"
 #include "broker/node/metadata_image.h"
@@ -22,15 +20,12 @@ constexpr Duration report_patience = std::chrono::seconds{30};
 constexpr Duration back_off = std::chrono::milliseconds{500};
 constexpr std::size_t replicas_per_request_max = 2'250;  // as Kafka's
 
-// What the controller of the quorum knows. A broker that comes from ZooKeeper mode has another image beside it.
-const raft::MetadataImage& known_image(const BrokerState& state) { return *state.control_plane->loader->image(); }
-
 using Places = std::map<Uuid, std::map<Uuid, std::vector<std::int32_t>>>;  // directory, topic, partitions
 
-Request request_of(const BrokerState& state, const Places& places) {
+Request request_of(NodeId broker, std::int64_t broker_epoch, const Places& places) {
   Request request;
-  request.broker_id = state.config.node_id.value();
-  request.broker_epoch = state.lifecycle->broker_epoch();
+  request.broker_id = broker.value();
+  request.broker_epoch = broker_epoch;
   for (const auto& [directory, topics] : places) {
     auto& told = request.directories.emplace_back();
     told.id = directory;
@@ -45,19 +40,25 @@ Request request_of(const BrokerState& state, const Places& places) {
 
 }  // namespace
 
-DirectoryReporter::DirectoryReporter(BrokerState& state) : state_{state}, news_{state.world}, gate_{state.world} {}
+DirectoryReporter::DirectoryReporter(const ControlPlaneSetup& setup) : setup_{setup}, news_{setup.world}, gate_{setup.world} {}
+
+void DirectoryReporter::attach(const raft::MetadataLoader& loader, BrokerLifecycle& lifecycle, ControllerChannel& channel) {
+  loader_ = &loader;
+  lifecycle_ = &lifecycle;
+  channel_ = &channel;
+}
 
 void DirectoryReporter::start() {
-  several_ = state_.logs->dirs().size() > 1;
+  several_ = setup_.storage.logs().dirs().size() > 1;
   everything_is_news();
   auto inside = gate_.enter();
   if (!inside) return;
   // Left before the reporter goes.
   struct Life {
-    std::shared_ptr<BrokerState> state;
+    std::shared_ptr<void> node;
     runtime::Gate::Inside inside;
   };
-  state_.world.spawn("directory-reporter", [life = Life{state_.shared_from_this(), std::move(*inside)}, this] { run(); });
+  setup_.world.spawn("directory-reporter", [life = Life{setup_.status.keep_alive(), std::move(*inside)}, this] { run(); });
 }
 
 void DirectoryReporter::stop() {
@@ -66,23 +67,23 @@ void DirectoryReporter::stop() {
 }
 
 void DirectoryReporter::metadata_changed(const raft::MetadataDelta& change) {
-  if (state_.lifecycle == nullptr) return;  // it is of no quorum
+  if (lifecycle_ == nullptr) return;  // it is of no quorum
   if (change.all) everything_is_news();
   if (several_) topics_.insert(change.topics.begin(), change.topics.end());
   if (!topics_.empty()) news_.notify_all();
 }
 
 void DirectoryReporter::everything_is_news() {
-  for (const auto& [name, topic] : known_image(state_).topics) topics_.insert(name);
+  for (const auto& [name, topic] : loader_->image()->topics) topics_.insert(name);
 }
 
 void DirectoryReporter::tell_failed() {
-  if (state_.lifecycle == nullptr || stopped_) return;
+  if (lifecycle_ == nullptr || stopped_) return;
   std::vector<Uuid> failed;
-  for (const log::LogDirInfo& dir : state_.logs->dirs()) {
+  for (const log::LogDirInfo& dir : setup_.storage.logs().dirs()) {
     if (!dir.online) failed.push_back(dir.directory_id);
   }
-  state_.lifecycle->set_offline_log_dirs(std::move(failed));
+  lifecycle_->set_offline_log_dirs(std::move(failed));
   if (!several_) return;
   everything_is_news();
   news_.notify_all();
@@ -94,13 +95,13 @@ Request DirectoryReporter::next_request(std::set<std::string>& topics) {
   while (!topics_.empty() && count < replicas_per_request_max) {
     const std::string name = *topics_.begin();
     topics_.erase(topics_.begin());
-    const auto topic = known_image(state_).find(name);
+    const auto topic = loader_->image()->find(name);
     if (topic == nullptr) continue;
     const std::size_t before = count;
     for (std::size_t i = 0; i < topic->partitions.size() && count < replicas_per_request_max; ++i) {
       const auto index = static_cast<std::int32_t>(i);
-      const PartitionRef& partition = state_.partitions->find(topic->id, index);
-      const auto known = topic->partitions[i].directory_of(state_.config.node_id);
+      const PartitionRef& partition = setup_.partitions.table().find(topic->id, index);
+      const auto known = topic->partitions[i].directory_of(setup_.config.node_id);
       if (partition == nullptr || !known || partition->directory().is_zero() || partition->directory() == *known) continue;
       if (known->is_zero() && !several_) continue;
       places[partition->directory()][topic->id].push_back(index);
@@ -110,7 +111,7 @@ Request DirectoryReporter::next_request(std::set<std::string>& topics) {
     topics.insert(name);
     if (count == replicas_per_request_max) topics_.insert(name);
   }
-  return request_of(state_, places);
+  return request_of(setup_.config.node_id, lifecycle_->broker_epoch(), places);
 }
 
 void DirectoryReporter::run() {
@@ -120,10 +121,10 @@ void DirectoryReporter::run() {
     std::set<std::string> topics;
     const Request request = next_request(topics);
     if (request.directories.empty()) continue;
-    const auto answer = state_.controller_channel->ask(request, runtime::deadline_in(state_.world, report_patience));
+    const auto answer = channel_->ask(request, runtime::deadline_in(setup_.world, report_patience));
     if (answer && answer->error_code == 0) continue;
     topics_.merge(topics);
-    (void)news_.wait_until(runtime::deadline_in(state_.world, back_off), [this] { return stopped_; });
+    (void)news_.wait_until(runtime::deadline_in(setup_.world, back_off), [this] { return stopped_; });
   }
 }
 

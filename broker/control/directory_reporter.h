@@ -11,22 +11,24 @@
 #include <set>
 #include <string>
 
+#include "broker/control/control_plane.h"
 #include "protocol/messages/forward.h"
 #include "runtime/condition.h"
 #include "runtime/gate.h"
 
 namespace squall::raft {
-struct MetadataDelta;
+class MetadataLoader;
 }  // namespace squall::raft
 
 namespace squall::broker {
 
-struct BrokerState;
+class BrokerLifecycle;
 
 class DirectoryReporter {
  public:
-  // `state` owns it.
-  explicit DirectoryReporter(BrokerState& state);
+  explicit DirectoryReporter(const ControlPlaneSetup& setup);
+  // The broker is a member of a quorum; until then nothing is reported. All outlive the reporter's fiber.
+  void attach(const raft::MetadataLoader& loader, BrokerLifecycle& lifecycle, ControllerChannel& channel);
 
   // The broker is registered, and has its partitions.
   void start();
@@ -45,7 +47,11 @@ class DirectoryReporter {
   [[nodiscard]] protocol::AssignReplicasToDirsRequest next_request(std::set<std::string>& topics);
   void everything_is_news();
 
-  BrokerState& state_;
+  ControlPlaneSetup setup_;
+  // What the controller of the quorum knows. A broker that comes from ZooKeeper mode has another image beside it.
+  const raft::MetadataLoader* loader_ = nullptr;
+  BrokerLifecycle* lifecycle_ = nullptr;
+  ControllerChannel* channel_ = nullptr;
   bool several_ = false;
   bool stopped_ = false;
   std::set<std::string> topics_;  // to look at

@@ -33,12 +33,12 @@ std::string_view why_refused(ErrorCode code) {
     case ErrorCode::duplicate_broker_registration:
       return "another process with this node.id is registered and alive; give each node its own node.id, or stop the other";
     case ErrorCode::inconsistent_cluster_id:
-      return "the controllers are of another cluster; see controller.quorum.voters and the cluster.id in meta.properties";
+      return "the controllers belong to another cluster; check controller.quorum.voters and the cluster.id in meta.properties";
     case ErrorCode::request_timed_out:
     case ErrorCode::not_controller:
-      return "no active controller was found; see that the controllers run, and that controller.quorum.voters (or "
-             "controller.quorum.bootstrap.servers) tells where";
-    default: return "the controller's own log may say more";
+      return "no active controller was found; check that the controllers run, and that controller.quorum.voters (or "
+             "controller.quorum.bootstrap.servers) has their addresses";
+    default: return "see the controller's log";
   }
 }
 
@@ -156,7 +156,7 @@ Duration BrokerLifecycle::State::register_once() {
     if (first && world.now() >= give_up) {
       const ErrorCode why = told_error != ErrorCode::none ? told_error : last_error;
       fail(fmt::format(
-          "node {} could not register within {} ms (initial.broker.registration.timeout.ms), the last answer was {}: {}",
+          "node {} could not register within {} ms (initial.broker.registration.timeout.ms), the last response was {}: {}",
           options.node_id, to_ms(options.registration_timeout), protocol::to_string(why), why_refused(why)));
     }
     return first ? std::min(back_off(), std::max(give_up - world.now(), Duration{0})) : back_off();

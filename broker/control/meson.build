@@ -1,9 +1,9 @@
 broker_sources += files(
-  'confirm_leadership.cc',
-  'control_plane.cc',
   'controller_channel.cc',
   'controller_watch.cc',
   'directory_reporter.cc',
+  'kraft_plane.cc',
   'lifecycle.cc',
   'producer_ids.cc',
+  'quorum_member.cc',
 )

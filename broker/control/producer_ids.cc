@@ -3,9 +3,7 @@
 #include <mutex>
 
 #include "base/reached.h"
-#include "broker/broker_state.h"
-#include "broker/control/ask_controller.h"
-#include "broker/control/lifecycle.h"
+#include "broker/control/control_plane.h"
 #include "protocol/messages/allocate_producer_ids.h"
 #include "runtime/deadline.h"
 
@@ -13,17 +11,17 @@ namespace squall::broker {
 
 using protocol::ErrorCode;
 
-std::expected<ProducerId, ErrorCode> ProducerIds::next(BrokerState& broker) {
+std::expected<ProducerId, ErrorCode> ProducerIds::next() {
   constexpr Duration patience = std::chrono::seconds{5};
-  const Instant deadline = runtime::deadline_in(broker.world, patience);
+  const Instant deadline = runtime::deadline_in(world_, patience);
   // The client asks again after either: without a controller, nobody waits for longer than for one answer.
   if (!turn_.lock_until(deadline)) return std::unexpected(ErrorCode::coordinator_load_in_progress);
   const std::lock_guard lock{turn_, std::adopt_lock};
   if (left_ == 0) {
     protocol::AllocateProducerIdsRequest request;
-    request.broker_id = broker.config.node_id.value();
-    request.broker_epoch = broker.lifecycle ? broker.lifecycle->broker_epoch() : -1;
-    const auto block = ask_controller(broker, broker.controller_channel.get(), request, deadline);
+    request.broker_id = self_.value();
+    request.broker_epoch = control_.broker_epoch();
+    const auto block = control_.ask(request, deadline);
     if (!block) {
       reached<"broker: no producer id can be had from the controller">();
       return std::unexpected(ErrorCode::coordinator_load_in_progress);

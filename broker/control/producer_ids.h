@@ -11,16 +11,20 @@
 
 namespace squall::broker {
 
-struct BrokerState;
+class ControlPlane;
 
 class ProducerIds {
  public:
-  explicit ProducerIds(runtime::World& world) : turn_{world} {}
+  ProducerIds(runtime::World& world, NodeId self, ControlPlane& control)
+      : world_{world}, self_{self}, control_{control}, turn_{world} {}
 
   // May wait: for a new block, if this one is used up.
-  [[nodiscard]] std::expected<ProducerId, protocol::ErrorCode> next(BrokerState& broker);
+  [[nodiscard]] std::expected<ProducerId, protocol::ErrorCode> next();
 
  private:
+  runtime::World& world_;
+  NodeId self_;
+  ControlPlane& control_;
   runtime::Mutex turn_;
   std::int64_t next_ = 0;
   std::int64_t left_ = 0;

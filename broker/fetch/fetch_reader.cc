@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "broker/broker_state.h"
 #include "broker/partition/core/epoch_check.h"
 #include "broker/partition/core/read_replica.h"
 #include "broker/partition/topic_lookup.h"
@@ -65,18 +64,18 @@ void read_records(const FetchPartition& wanted, const FetchLimits& limits, std::
   }
 }
 
-bool is_held_back(BrokerState& broker, const FetchLimits& limits, PartitionRead& read) {
+bool is_held_back(FetchService& fetch, const FetchLimits& limits, PartitionRead& read) {
   read.listed = read.partition->throttled_as_leader();
   if (!read.listed) return false;
-  const bool in_sync = contains(read.partition->core().leader()->in_sync(), limits.replica);
-  return is_throttled(read.listed, in_sync, broker.leader_throttle, broker.world.now());
+  const bool in_sync = broker::contains(read.partition->core().leader()->in_sync(), limits.replica);
+  return is_throttled(read.listed, in_sync, fetch.leader_throttle, fetch.world.now());
 }
 
-void read_for_replica(BrokerState& broker, const FetchPartition& wanted, const FetchLimits& limits, std::int64_t left,
+void read_for_replica(FetchService& fetch, const FetchPartition& wanted, const FetchLimits& limits, std::int64_t left,
                       FetchPass& pass, PartitionRead& read) {
   Partition& partition = *read.partition;
   const Offset leader_end = read.seen_end;
-  if (!is_held_back(broker, limits, read)) read_records(wanted, limits, left, pass, read);
+  if (!is_held_back(fetch, limits, read)) read_records(wanted, limits, left, pass, read);
   if (read.error != ErrorCode::none) return;
   if (limits.counts) {
     // Reading may have waited: the core judges whether the leadership is still the one that admitted the fetch.
@@ -97,19 +96,18 @@ void read_for_replica(BrokerState& broker, const FetchPartition& wanted, const F
 }
 
 // KIP-392: the leader names a replica that is nearer, and the consumer comes back if that does not serve it.
-std::optional<NodeId> nearer_replica(const BrokerState& broker, const FetchPartition& wanted, const FetchLimits& limits,
+std::optional<NodeId> nearer_replica(const FetchService& fetch, const FetchPartition& wanted, const FetchLimits& limits,
                                      const PartitionRead& read) {
-  if (limits.rack.empty() || !broker.selects_by_rack || !read.partition->leads()) return std::nullopt;
-  const auto image = broker.image();
+  if (limits.rack.empty() || !fetch.selects_by_rack || !read.partition->leads()) return std::nullopt;
+  const auto image = fetch.partitions.metadata.image();
   std::vector<ReadCandidate> candidates;
   for (const auto& [id, known] : image->brokers) {
     if (known.rack) candidates.push_back({.id = id, .rack = *known.rack, .live = known.is_active()});
   }
-  return preferred_read_replica(*read.partition->core().leader(), broker.config.node_id, limits.rack, wanted.fetch_offset,
-                                candidates);
+  return preferred_read_replica(*read.partition->core().leader(), fetch.node_id, limits.rack, wanted.fetch_offset, candidates);
 }
 
-void read_one(BrokerState& broker, const FetchPartition& wanted, const FetchLimits& limits, std::int64_t left, FetchPass& pass,
+void read_one(FetchService& fetch, const FetchPartition& wanted, const FetchLimits& limits, std::int64_t left, FetchPass& pass,
               PartitionRead& read) {
   read.error = admit(*read.partition, wanted, limits);
   if (read.error != ErrorCode::none) return;
@@ -124,9 +122,9 @@ void read_one(BrokerState& broker, const FetchPartition& wanted, const FetchLimi
     case FetchFit::out_of_range: read.error = ErrorCode::offset_out_of_range; return;
     case FetchFit::fits: break;
   }
-  if (limits.from_replica()) return read_for_replica(broker, wanted, limits, left, pass, read);
+  if (limits.from_replica()) return read_for_replica(fetch, wanted, limits, left, pass, read);
   if (limits.followers_serve) {
-    if (const auto nearer = nearer_replica(broker, wanted, limits, read)) {
+    if (const auto nearer = nearer_replica(fetch, wanted, limits, read)) {
       read.preferred = *nearer;
       return;
     }
@@ -147,17 +145,17 @@ void watch(const FetchPass& pass, const FetchLimits& limits, const FetchItem& it
   if (!item.state->is_in(list)) item.state->join(list);
 }
 
-void read_item(BrokerState& broker, const FetchLimits& limits, FetchPass& pass, FetchItem& item) {
+void read_item(FetchService& fetch, const FetchLimits& limits, FetchPass& pass, FetchItem& item) {
   const FetchKey& key = item.wanted.key;
   PartitionRead& read = item.read;
   const bool is_read = read.partition != nullptr || read.error != ErrorCode::none;
   if (is_read) read = {};
-  FoundPartition found = find_partition(broker, limits.naming, key.topic, key.topic_id, key.partition.value());
+  FoundPartition found = find_partition(fetch.partitions, limits.naming, key.topic, key.topic_id, key.partition.value());
   read.error = found.error;
   read.partition = std::move(found.partition);
   watch(pass, limits, item);
   const std::int64_t left = limits.max_bytes - pass.bytes;
-  if (read.error == ErrorCode::none) read_one(broker, item.wanted, limits, left, pass, read);
+  if (read.error == ErrorCode::none) read_one(fetch, item.wanted, limits, left, pass, read);
 }
 
 }  // namespace
@@ -170,13 +168,13 @@ void FetchPass::clear() {
   if (std::max(named.capacity(), items.capacity()) > kept_items) *this = FetchPass{};
 }
 
-void read_partitions(BrokerState& broker, const FetchLimits& limits, FetchPass& pass) {
+void read_partitions(FetchService& fetch, const FetchLimits& limits, FetchPass& pass) {
   pass.bytes = 0;
   pass.readable_bytes = 0;
   pass.answer_at_once = false;
   for (const std::size_t index : pass.due) {
     FetchItem& item = pass.items[index];
-    read_item(broker, limits, pass, item);
+    read_item(fetch, limits, pass, item);
     if (item.read.error != ErrorCode::none) item.read.range = {};
     pass.answer_at_once = pass.answer_at_once || is_final(item.read) || owes(item.read);
   }

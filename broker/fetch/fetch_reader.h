@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/fetch/fetch_service.h"
 #include "broker/fetch/fetch_session.h"
 #include "broker/partition/partition_table.h"
 #include "broker/partition/topic_lookup.h"
@@ -17,8 +18,6 @@
 #include "protocol/error_code.h"
 
 namespace squall::broker {
-
-struct BrokerState;
 
 struct FetchLimits {
   TopicNaming naming = TopicNaming::by_name;
@@ -80,7 +79,7 @@ struct FetchPass {
 };
 
 // Reads what is due; then nothing is. What was not due was read to its end, and had nothing. May wait.
-void read_partitions(BrokerState& broker, const FetchLimits& limits, FetchPass& pass);
+void read_partitions(FetchService& fetch, const FetchLimits& limits, FetchPass& pass);
 
 // There are records that the client has not, whether the limits let them through or not.
 [[nodiscard]] bool has_records(const FetchItem& item);

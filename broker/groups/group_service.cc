@@ -2,11 +2,10 @@
 
 #include <mutex>
 
-#include "base/assert.h"
-#include "broker/broker_state.h"
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/groups/offsets_topic.h"
 #include "broker/partition/partition_table.h"
+#include "raft/shell/metadata_loader.h"
 
 namespace squall::broker {
 
@@ -32,80 +31,60 @@ GroupConfig group_config(const BrokerConfig& config) {
   return groups;
 }
 
+// Topics that are there no more, though one of the same name may be.
+std::set<std::string> deleted_topics(const MetadataImage& before, const MetadataImage& image, const ImageChange& change) {
+  std::set<std::string> deleted;
+  const auto look = [&](const std::string& name) {
+    const MetadataImage::Topic had = before.find(name);
+    const MetadataImage::Topic has = image.find(name);
+    if (had != nullptr && (has == nullptr || has->id != had->id)) deleted.insert(name);
+  };
+  if (change.all) {
+    for (const auto& [name, topic] : before.topics) look(name);
+  } else {
+    for (const std::string& name : change.topics) look(name);
+  }
+  return deleted;
+}
+
 }  // namespace
 
-GroupService::GroupService(BrokerState& broker)
-    : broker_{broker},
-      config_{group_config(broker.config)},
-      random_{broker.world.fork_random("group-members")},
-      topic_turn_{broker.world},
-      gate_{broker.world} {}
+GroupService::GroupService(runtime::World& world, const BrokerConfig& config, const NodeStatus& status,
+                           const AppliedMetadata& applied, ControlPlane& control, protocol::Compressor& compressor)
+    : world_{world},
+      config_{config},
+      control_{control},
+      group_config_{group_config(config)},
+      topics_{applied},
+      random_{world.fork_random("group-members")},
+      topic_turn_{world},
+      shards_{world, status, offsets_topic_name, "group-coordinator", [this, &compressor](const PartitionRef& partition) {
+                return std::make_shared<GroupShard>(world_, partition, compressor,
+                                                    config_.milliseconds("offsets.commit.timeout.ms"), topics_, group_config_,
+                                                    Random{random_.next()});
+              }} {}
 
 GroupService::~GroupService() = default;
 
-void GroupService::follow(const MetadataImage& image) {
-  const MetadataImage::Topic topic = image.find(offsets_topic_name);
-  const std::size_t partitions = topic == nullptr ? 0 : topic->partitions.size();
-  for (auto at = shards_.begin(); at != shards_.end();) {
-    const PartitionRef& partition = broker_.partitions->find(offsets_topic_name, at->first);
-    if (partition != nullptr && at->second->is_of(partition)) {
-      ++at;
-    } else {
-      at->second->stop();
-      at = shards_.erase(at);
-    }
+void GroupService::topics_changed(const MetadataImage& before, const MetadataImage& image, const ImageChange& change) {
+  if (const std::set<std::string> deleted = deleted_topics(before, image, change); !deleted.empty()) {
+    for (const auto& [index, shard] : shards_.by_partition()) shard->topics_deleted(deleted);
   }
-  for (std::size_t i = 0; i < partitions && !stopping_; ++i) {
-    const PartitionRef& partition = broker_.partitions->find(offsets_topic_name, static_cast<std::int32_t>(i));
-    const bool ours = partition != nullptr && partition->online() && partition->leads();
-    if (ours && !shards_.contains(static_cast<std::int32_t>(i))) begin(partition);
-  }
-}
-
-void GroupService::begin(const PartitionRef& partition) {
-  GroupConfig config = config_;
-  config.record_bytes_max = static_cast<std::size_t>(partition->log().config().max_message_bytes);
-  auto shard = std::make_shared<GroupShard>(broker_, partition, config, Random{random_.next()});
-  shards_[partition->name().partition.value()] = shard;
-  auto inside = gate_.enter();
-  SQUALL_ASSERT(inside.has_value(), "no shard begins after the stop");
-  // Left before the broker goes.
-  struct Life {
-    std::shared_ptr<BrokerState> broker;
-    runtime::Gate::Inside inside;
-    std::shared_ptr<GroupShard> shard;
-  };
-  broker_.world.spawn("group-coordinator",
-                      [life = Life{broker_.shared_from_this(), std::move(*inside), std::move(shard)}] { life.shard->run(); });
-}
-
-void GroupService::topics_deleted(const std::set<std::string>& topics) {
-  for (const auto& [index, shard] : shards_) shard->topics_deleted(topics);
-}
-
-void GroupService::topics_changed() {
-  for (const auto& [index, shard] : shards_) shard->topics_changed();
-}
-
-void GroupService::stop() {
-  stopping_ = true;
-  for (const auto& [index, shard] : shards_) shard->stop();
-  shards_.clear();
-  gate_.close_and_wait();
+  if (!change.all && change.topics.empty()) return;
+  for (const auto& [index, shard] : shards_.by_partition()) shard->topics_changed();
 }
 
 GroupOutcome GroupService::ask_shard(const GroupAsker& asker, std::string_view group, const GroupRequest& request) {
-  const MetadataImage::Topic topic = broker_.image()->find(offsets_topic_name);
+  const MetadataImage::Topic topic = image()->find(offsets_topic_name);
   if (topic == nullptr) return std::unexpected(ErrorCode::not_coordinator);
-  const auto at = shards_.find(coordinator_partition(group, static_cast<std::int32_t>(topic->partitions.size())));
-  if (at == shards_.end()) return std::unexpected(ErrorCode::not_coordinator);
-  const std::shared_ptr<GroupShard> shard = at->second;  // it may go while this waits
+  const auto shard = shards_.find(coordinator_partition(group, static_cast<std::int32_t>(topic->partitions.size())));
+  if (shard == nullptr) return std::unexpected(ErrorCode::not_coordinator);
   return shard->ask(asker, request);
 }
 
 std::expected<std::vector<ListedGroup>, ErrorCode> GroupService::list() const {
   std::vector<ListedGroup> all;
-  for (const auto& [index, shard] : shards_) {
+  for (const auto& [index, shard] : shards_.by_partition()) {
     if (!shard->is_loaded()) return std::unexpected(ErrorCode::coordinator_load_in_progress);
     for (ListedGroup& group : shard->list()) all.push_back(std::move(group));
   }
@@ -113,10 +92,11 @@ std::expected<std::vector<ListedGroup>, ErrorCode> GroupService::list() const {
 }
 
 std::expected<std::int32_t, ErrorCode> GroupService::offsets_partitions() {
-  const auto known = [&] { return broker_.image()->find(offsets_topic_name); };
+  const auto known = [&] { return image()->find(offsets_topic_name); };
   if (known() == nullptr) {
     const std::lock_guard turn{topic_turn_};
-    if (known() == nullptr && !create_offsets_topic(broker_)) return std::unexpected(ErrorCode::coordinator_not_available);
+    if (known() == nullptr && !create_offsets_topic(world_, config_, control_))
+      return std::unexpected(ErrorCode::coordinator_not_available);
   }
   const MetadataImage::Topic topic = known();
   if (topic == nullptr) return std::unexpected(ErrorCode::coordinator_not_available);

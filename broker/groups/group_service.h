@@ -10,31 +10,29 @@
 #include <vector>
 
 #include "base/random.h"
+#include "broker/control/control_plane.h"
+#include "broker/coordinator/shard_set.h"
 #include "broker/groups/group_shard.h"
-#include "broker/node/metadata_image.h"
-#include "runtime/gate.h"
+#include "broker/groups/group_topics.h"
 #include "runtime/mutex.h"
 #include "runtime/world.h"
 
 namespace squall::broker {
 
-struct BrokerState;
-
 class GroupService {
  public:
-  explicit GroupService(BrokerState& broker);
+  GroupService(runtime::World& world, const BrokerConfig& config, const NodeStatus& status, const AppliedMetadata& applied,
+               ControlPlane& control, protocol::Compressor& compressor);
   ~GroupService();
   GroupService(const GroupService&) = delete;
   GroupService& operator=(const GroupService&) = delete;
 
   // The partitions have their roles of `image`: shards begin and end with the leaderships. Never waits.
-  void follow(const MetadataImage& image);
-  // Never waits.
-  void topics_deleted(const std::set<std::string>& topics);
-  // Some were made, or have more partitions.
-  void topics_changed();
+  void follow(const MetadataImage& image, const PartitionTable& partitions) { shards_.follow(image, partitions); }
+  // Tells the groups of the topics that `change` deleted, created or enlarged. Never waits.
+  void topics_changed(const MetadataImage& before, const MetadataImage& image, const ImageChange& change);
   // May wait: all who ask are answered with NOT_COORDINATOR, and nothing is coordinated any more.
-  void stop();
+  void stop() { shards_.stop(); }
 
   // May wait. NOT_COORDINATOR if the group belongs to another broker; others as GroupShard::ask.
   template <class Request>
@@ -44,6 +42,8 @@ class GroupService {
     if (!outcome) return std::unexpected(outcome.error());
     return std::get<typename GroupAnswerTo<Request>::Type>(std::move(*outcome));
   }
+  // The published metadata, by which handlers resolve topic ids and features.
+  [[nodiscard]] const ImageRef& image() const { return control_.image(); }
   // The groups of all shards. COORDINATOR_LOAD_IN_PROGRESS if one is not loaded.
   [[nodiscard]] std::expected<std::vector<ListedGroup>, protocol::ErrorCode> list() const;
 
@@ -53,15 +53,15 @@ class GroupService {
 
  private:
   GroupOutcome ask_shard(const GroupAsker& asker, std::string_view group, const GroupRequest& request);
-  void begin(const PartitionRef& partition);
 
-  BrokerState& broker_;
-  GroupConfig config_;
+  runtime::World& world_;
+  const BrokerConfig& config_;
+  ControlPlane& control_;
+  GroupConfig group_config_;
+  MetadataTopics topics_;
   Random random_;
-  std::map<std::int32_t, std::shared_ptr<GroupShard>> shards_;  // by partition
   runtime::Mutex topic_turn_;
-  bool stopping_ = false;
-  runtime::Gate gate_;
+  ShardSet<GroupShard> shards_;
 };
 
 }  // namespace squall::broker

@@ -2,20 +2,19 @@
 
 #include <re2/re2.h>
 
-#include "broker/broker_state.h"
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/node/metadata_image.h"
 
 namespace squall::broker {
 
 std::optional<GroupTopics::Topic> MetadataTopics::find(std::string_view name) const {
-  const MetadataImage::Topic topic = broker_.config_image->find(name);
+  const MetadataImage::Topic topic = metadata_.image().find(name);
   if (topic == nullptr) return std::nullopt;
   return Topic{topic->id, static_cast<std::int32_t>(topic->partitions.size())};
 }
 
 std::optional<std::string> MetadataTopics::name_of(Uuid id) const {
-  const MetadataImage::Topic topic = broker_.config_image->find(id);
+  const MetadataImage::Topic topic = metadata_.image().find(id);
   return topic == nullptr ? std::nullopt : std::optional{topic->name};
 }
 
@@ -23,7 +22,7 @@ std::expected<std::set<std::string>, std::string> MetadataTopics::matching(const
   const re2::RE2 expression{regex, re2::RE2::Quiet};
   if (!expression.ok()) return std::unexpected("SubscribedTopicRegex is not valid: " + expression.error());
   std::set<std::string> names;
-  for (const auto& [name, topic] : broker_.config_image->topics) {
+  for (const auto& [name, topic] : metadata_.image().topics) {
     if (name != offsets_topic_name && re2::RE2::FullMatch(name, expression)) names.insert(name);
   }
   return names;

@@ -2,14 +2,13 @@
 #pragma once
 
 #include "broker/groups/core/types.h"
+#include "broker/node/metadata_source.h"
 
 namespace squall::broker {
 
-struct BrokerState;
-
 class MetadataTopics final : public GroupTopics {
  public:
-  explicit MetadataTopics(const BrokerState& broker) : broker_{broker} {}
+  explicit MetadataTopics(const AppliedMetadata& metadata) : metadata_{metadata} {}
 
   [[nodiscard]] std::optional<Topic> find(std::string_view name) const override;
   [[nodiscard]] std::optional<std::string> name_of(Uuid id) const override;
@@ -17,7 +16,7 @@ class MetadataTopics final : public GroupTopics {
   [[nodiscard]] std::expected<std::set<std::string>, std::string> matching(const std::string& regex) const override;
 
  private:
-  const BrokerState& broker_;
+  const AppliedMetadata& metadata_;
 };
 
 }  // namespace squall::broker

@@ -1,7 +1,6 @@
 broker_sources += files(
   'group_service.cc',
   'group_shard.cc',
-  'group_shard_load.cc',
   'group_topics.cc',
   'offsets_topic.cc',
 )

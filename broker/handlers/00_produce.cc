@@ -1,10 +1,10 @@
 // Produce: appends each partition's batch, and answers once it is as safe as `acks` asks.
 #include <algorithm>
 
-#include "broker/broker_state.h"
-#include "broker/control/confirm_leadership.h"
+#include "broker/control/control_plane.h"
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/handlers/handler.h"
+#include "broker/node/node_status.h"
 #include "broker/partition/recompress.h"
 #include "broker/partition/topic_lookup.h"
 #include "protocol/messages/produce.h"
@@ -35,6 +35,10 @@ struct SequenceGap {
 
 struct ProduceCall {
   RequestContext& context;
+  const PartitionLookup& partitions;
+  NodeStatus& status;
+  ControlPlane& control;
+  protocol::Compressor& compressor;
   protocol::ProduceRequest& request;
   protocol::ProduceResponse& response;
   std::vector<Waiting> waiting;
@@ -90,24 +94,22 @@ TopicNaming naming_of(const RequestContext& context) {
 
 // The first records of many partitions would else wait for the files of one after the other.
 void make_files(const ProduceCall& call) {
-  BrokerState& broker = call.context.broker;
   std::vector<std::shared_ptr<log::Log>> logs;
   for (const auto& topic : call.request.topic_data) {
     for (const PartitionData& data : topic.partition_data) {
-      const auto found = find_partition(broker, naming_of(call.context), topic.name, topic.topic_id, data.index);
+      const auto found = find_partition(call.partitions, naming_of(call.context), topic.name, topic.topic_id, data.index);
       if (found.partition != nullptr && found.partition->leads()) logs.push_back(found.partition->log().shared_from_this());
     }
   }
-  log::make_files(broker.world, std::move(logs));
+  log::make_files(call.context.world, std::move(logs));
 }
 
 void append_one(ProduceCall& call, std::string_view topic, Uuid topic_id, const PartitionData& data, PartitionAnswer& answer) {
-  BrokerState& broker = call.context.broker;
   std::string_view why;
   if (const ErrorCode code = check_records(call.context.version, data.records, why); code != ErrorCode::none) {
     return refuse(answer, code, why);
   }
-  FoundPartition found = find_partition(broker, naming_of(call.context), topic, topic_id, data.index);
+  FoundPartition found = find_partition(call.partitions, naming_of(call.context), topic, topic_id, data.index);
   if (found.error != ErrorCode::none) return refuse(answer, found.error, {});
   const PartitionRef partition = std::move(found.partition);
   if (partition->leads() && partition->log().lacks_files()) make_files(call);
@@ -115,13 +117,13 @@ void append_one(ProduceCall& call, std::string_view topic, Uuid topic_id, const 
   if (partition->name().topic == offsets_topic_name) {
     return refuse(answer, ErrorCode::invalid_topic_exception, "Only the coordinators of groups write to this topic.");
   }
-  broker.world.charge(runtime::Cost::checksummed_byte, data.records.bytes.size());
-  broker.metrics.batches_in->add();
-  broker.metrics.records_bytes_in->add(data.records.bytes.size());
+  call.context.world.charge(runtime::Cost::checksummed_byte, data.records.bytes.size());
+  call.context.metrics.batches_in->add();
+  call.context.metrics.records_bytes_in->add(data.records.bytes.size());
   MutableBytes bytes = call.context.writable(data.records.bytes);
   Recompressed recompressed;
   if (partition->recompresses()) {
-    recompressed = recompress(broker, *partition, bytes);
+    recompressed = recompress(call.context.world, call.compressor, *partition, bytes);
     if (recompressed.error != ErrorCode::none) return refuse(answer, recompressed.error, "The batch cannot be recompressed.");
     if (!recompressed.bytes.empty()) bytes = recompressed.bytes;
   }
@@ -151,15 +153,15 @@ void append_one(ProduceCall& call, std::string_view topic, Uuid topic_id, const 
 
 // Until the high watermark has passed what was appended, or the time is up. The records are in the log: they are not kept here.
 void wait_for_replication(ProduceCall& call) {
-  BrokerState& broker = call.context.broker;
-  const Instant deadline = runtime::deadline_in(broker.world, std::chrono::milliseconds{std::max(call.request.timeout_ms, 0)});
+  const Instant deadline =
+      runtime::deadline_in(call.context.world, std::chrono::milliseconds{std::max(call.request.timeout_ms, 0)});
   call.context.slot.release_with_frame();
   for (const Waiting& one : call.waiting) {
-    Watch watch{broker.world, 2};
+    Watch watch{call.context.world, 2};
     watch.add(one.partition->watchers());
-    watch.add(broker.stop_watchers);
+    watch.add(call.status.stop_watchers());
     std::optional<ErrorCode> outcome = one.partition->outcome(one.leadership, one.end);
-    while (!outcome && !broker.stopping && watch.wait_until(deadline)) {
+    while (!outcome && !call.status.is_stopping() && watch.wait_until(deadline)) {
       outcome = one.partition->outcome(one.leadership, one.end);
     }
     if (!outcome) outcome = one.partition->outcome(one.leadership, one.end).value_or(ErrorCode::request_timed_out);
@@ -170,7 +172,7 @@ void wait_for_replication(ProduceCall& call) {
 void confirm_gaps(ProduceCall& call) {
   call.context.slot.release();
   for (const SequenceGap& gap : call.gaps) {
-    if (confirms_leadership(call.context.broker, *gap.partition, gap.epoch)) continue;
+    if (call.control.confirms_leadership(*gap.partition, gap.epoch)) continue;
     const std::int32_t index = gap.answer->index;
     *gap.answer = PartitionAnswer{};
     gap.answer->index = index;
@@ -182,30 +184,34 @@ void confirm_gaps(ProduceCall& call) {
 void hint_leaders(ProduceCall& call) {
   constexpr std::int16_t first_with_hints = 10;
   if (call.context.version < first_with_hints) return;
-  const BrokerState& broker = call.context.broker;
+  const MetadataImage& image = *call.control.image();
   const TopicNaming naming = naming_of(call.context);
   std::vector<NodeId> leaders;
   for (auto& topic : call.response.responses) {
     for (PartitionAnswer& answer : topic.partition_responses) {
       if (answer.error_code != wire(ErrorCode::not_leader_or_follower)) continue;
-      const LeaderHint hint = leader_hint(broker, naming, topic.name, topic.topic_id, answer.index);
+      const LeaderHint hint = leader_hint(image, naming, topic.name, topic.topic_id, answer.index);
       answer.current_leader = {.leader_id = hint.leader.value(), .leader_epoch = hint.epoch.value()};
       if (hint.leader != no_node) leaders.push_back(hint.leader);
     }
   }
-  list_leaders(*broker.image(), call.context.connection.listener->config.name, std::move(leaders),
-               call.response.node_endpoints);
+  list_leaders(image, call.context.connection.listener->config.name, std::move(leaders), call.response.node_endpoints);
 }
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, const PartitionLookup& partitions, NodeStatus& status, ControlPlane& control,
+                   protocol::Compressor& compressor) {
   ProduceCall call{.context = context,
+                   .partitions = partitions,
+                   .status = status,
+                   .control = control,
+                   .compressor = compressor,
                    .request = context.scratch.produce_request,
                    .response = context.scratch.produce_response,
                    .waiting = {},
                    .gaps = {}};
   if (!context.decode_body(call.request)) return Disposition::close;
   const bool acks_known = call.request.acks >= -1 && call.request.acks <= 1;
-  std::size_t partitions = 0;
+  std::size_t partition_count = 0;
   call.response.responses.resize(call.request.topic_data.size());
   call.response.node_endpoints.clear();
   for (std::size_t i = 0; i < call.request.topic_data.size(); ++i) {
@@ -223,15 +229,15 @@ Disposition handle(RequestContext& context) {
       } else {
         refuse(answer, ErrorCode::invalid_required_acks, {});
       }
-      ++partitions;
+      ++partition_count;
     }
   }
-  context.broker.world.charge(runtime::Cost::partition, partitions);
+  context.world.charge(runtime::Cost::partition, partition_count);
   if (!call.waiting.empty()) wait_for_replication(call);
   if (!call.gaps.empty()) confirm_gaps(call);
   for (const auto& topic : call.response.responses) {
     for (const PartitionAnswer& answer : topic.partition_responses) {
-      context.broker.metrics.error(answer.error_code);
+      context.metrics.error(answer.error_code);
       call.any_error = call.any_error || answer.error_code != 0;
     }
   }
@@ -244,6 +250,13 @@ Disposition handle(RequestContext& context) {
 }  // namespace
 }  // namespace produce_api
 
-const ApiHandler produce_handler{.key = 0, .min = 3, .max = 13, .advertised_min = 0, .handle = &produce_api::handle};
+ApiHandler produce_handler(const PartitionLookup& partitions, NodeStatus& status, ControlPlane& control,
+                           protocol::Compressor& compressor) {
+  return {.key = 0,
+          .min = 3,
+          .max = 13,
+          .advertised_min = 0,
+          .handle = bind_handler(&produce_api::handle, partitions, status, control, compressor)};
+}
 
 }  // namespace squall::broker

@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <limits>
 
-#include "broker/broker_state.h"
-#include "broker/control/confirm_leadership.h"
+#include "broker/control/control_plane.h"
 #include "broker/fetch/fetch_reader.h"
+#include "broker/fetch/fetch_service.h"
 #include "broker/handlers/handler.h"
+#include "broker/node/node_status.h"
 #include "broker/partition/topic_lookup.h"
 #include "protocol/messages/fetch.h"
 #include "runtime/cost.h"
@@ -22,6 +23,9 @@ constexpr std::int16_t first_with_topic_ids = 13;
 
 struct FetchCall {
   RequestContext& context;
+  FetchService& fetch;
+  NodeStatus& status;
+  ControlPlane& control;
   protocol::FetchRequest& request;
   protocol::FetchResponse& response;
   FetchPass& pass;
@@ -119,7 +123,7 @@ void enter_session(FetchCall& call, FetchSessionCache::SessionRef session) {
   call.pass.session_epoch = call.pass.session->next_epoch();
   call.pass.session->read_by({call.limits.replica, call.limits.replica_epoch, call.limits.read_committed});
   // Where the consumer should read may change at any time, without news of the partition (KIP-392).
-  if (!call.limits.rack.empty() && call.context.broker.selects_by_rack) call.pass.session->make_all_due();
+  if (!call.limits.rack.empty() && call.fetch.selects_by_rack) call.pass.session->make_all_due();
   take_due(call);
 }
 
@@ -131,8 +135,8 @@ void read_without_session(FetchPass& pass) {
 
 // Settles what is to be read. An error here is an error of the whole request.
 ErrorCode enter_session(FetchCall& call) {
-  FetchSessionCache& sessions = call.context.broker.fetch_sessions;
-  const Instant now = call.context.broker.world.now();
+  FetchSessionCache& sessions = call.fetch.sessions;
+  const Instant now = call.context.world.now();
   const bool by_topic_id = call.context.version >= first_with_topic_ids;
   const std::int32_t id = call.request.session_id;
   const std::int32_t epoch = call.request.session_epoch;
@@ -161,8 +165,8 @@ bool enough(const FetchCall& call) {
   // More than a response may hold is not worth waiting for. A request that named nothing has no session, and nothing to wait
   // for.
   return call.pass.readable_bytes >= std::min<std::int64_t>(call.request.min_bytes, call.limits.max_bytes) ||
-         call.pass.answer_at_once || (call.pass.session == nullptr && call.pass.items.empty()) ||
-         call.context.broker.stopping || (call.pass.session != nullptr && !call.pass.owns_session());
+         call.pass.answer_at_once || (call.pass.session == nullptr && call.pass.items.empty()) || call.status.is_stopping() ||
+         (call.pass.session != nullptr && !call.pass.owns_session());
 }
 
 // What was only noted waits for other news, or until the time is up: a follower's own fetch may have raised the high watermark.
@@ -193,25 +197,25 @@ void watch_partitions(const FetchCall& call, Watch& watch, std::vector<Partition
 }
 
 void read_and_wait(FetchCall& call) {
-  BrokerState& broker = call.context.broker;
-  broker.world.charge(runtime::Cost::partition, call.pass.items.size());
-  read_partitions(broker, call.limits, call.pass);
+  runtime::World& world = call.context.world;
+  world.charge(runtime::Cost::partition, call.pass.items.size());
+  read_partitions(call.fetch, call.limits, call.pass);
   call.limits.counts = false;
   if (enough(call) || call.request.max_wait_ms <= 0) return;
-  const Instant deadline = runtime::deadline_in(broker.world, std::chrono::milliseconds{call.request.max_wait_ms});
+  const Instant deadline = runtime::deadline_in(world, std::chrono::milliseconds{call.request.max_wait_ms});
   call.context.slot.release();
-  Watch watch{broker.world, call.pass.session != nullptr ? 2 : call.pass.items.size() + 1};
+  Watch watch{world, call.pass.session != nullptr ? 2 : call.pass.items.size() + 1};
   std::vector<PartitionRef> held;  // keeps the watched lists alive
   watch_partitions(call, watch, held);
-  watch.add(broker.stop_watchers);
-  broker.metrics.requests_waiting->add(1);
+  watch.add(call.status.stop_watchers());
+  call.context.metrics.requests_waiting->add(1);
   while (!enough(call)) {
     const bool news = may_have_news(call) && find_news(call);
     if (!news) (void)watch.wait_until(deadline);
-    if (news || find_news(call)) read_partitions(broker, call.limits, call.pass);  // at the deadline: what was only noted
-    if (runtime::has_passed(broker.world, deadline)) break;
+    if (news || find_news(call)) read_partitions(call.fetch, call.limits, call.pass);  // at the deadline: what was only noted
+    if (runtime::has_passed(world, deadline)) break;
   }
-  broker.metrics.requests_waiting->add(-1);
+  call.context.metrics.requests_waiting->add(-1);
 }
 
 // An offset beyond the log's end may lie within the log of a successor.
@@ -221,7 +225,7 @@ void confirm_ranges(FetchCall& call) {
     PartitionRead& read = item.read;
     if (read.error != ErrorCode::offset_out_of_range || item.wanted.fetch_offset < read.log_start) continue;
     call.context.slot.release();
-    if (!confirms_leadership(call.context.broker, *read.partition, read.epoch)) read.error = ErrorCode::not_leader_or_follower;
+    if (!call.control.confirms_leadership(*read.partition, read.epoch)) read.error = ErrorCode::not_leader_or_follower;
   }
 }
 
@@ -237,7 +241,8 @@ void hint_leader(const FetchCall& call, const FetchKey& key, protocol::FetchResp
   constexpr std::int16_t first_with_leaders = 12;
   constexpr std::int16_t first_with_endpoints = 16;
   if (call.context.version < first_with_leaders || !is_hinted(data.error_code)) return;
-  const LeaderHint hint = leader_hint(call.context.broker, call.limits.naming, key.topic, key.topic_id, key.partition.value());
+  const LeaderHint hint =
+      leader_hint(*call.control.image(), call.limits.naming, key.topic, key.topic_id, key.partition.value());
   data.current_leader = {.leader_id = hint.leader.value(), .leader_epoch = hint.epoch.value()};
   if (call.context.version >= first_with_endpoints && hint.leader != no_node) leaders.push_back(hint.leader);
 }
@@ -262,7 +267,7 @@ void fill(protocol::FetchResponse::PartitionData& data, PartitionRead& read, con
   }
   data.records = protocol::Records{};
   if (read.range.bytes > 0) {
-    if (read.listed) call.context.broker.leader_throttle.record(call.context.broker.world.now(), bytes_of(read.range));
+    if (read.listed) call.fetch.leader_throttle.record(call.context.world.now(), bytes_of(read.range));
     data.records = protocol::Records::external(read.range.bytes);
     files.push_back(std::move(read.range));
   }
@@ -314,30 +319,38 @@ void build_response(FetchCall& call) {
     data.partition_index = key.partition.value();
     fill(data, item.read, call, call.context.files);
     hint_leader(call, key, data, leaders);
-    call.context.broker.metrics.error(data.error_code);
+    call.context.metrics.error(data.error_code);
   }
   topics.resize(used);
   call.response.node_endpoints.clear();
   if (!leaders.empty()) {
-    list_leaders(*call.context.broker.image(), call.context.connection.listener->config.name, std::move(leaders),
+    list_leaders(*call.control.image(), call.context.connection.listener->config.name, std::move(leaders),
                  call.response.node_endpoints);
   }
   call.response.session_id = call.pass.session == nullptr ? 0 : call.pass.session->id();
-  call.context.broker.metrics.records_bytes_out->add(static_cast<std::uint64_t>(call.pass.bytes));
+  call.context.metrics.records_bytes_out->add(static_cast<std::uint64_t>(call.pass.bytes));
 }
 
-Disposition handle(RequestContext& context) {
+FetchPass& pass_of(RequestScratch& scratch) {
+  auto* const pass = std::any_cast<FetchPass>(&scratch.fetch_state);
+  return pass != nullptr ? *pass : scratch.fetch_state.emplace<FetchPass>();
+}
+
+Disposition handle(RequestContext& context, FetchService& fetch, NodeStatus& status, ControlPlane& control) {
   constexpr std::int64_t response_bytes_max = 0x7000'0000;  // the frame's size is a signed 32-bit number
   FetchCall call{.context = context,
+                 .fetch = fetch,
+                 .status = status,
+                 .control = control,
                  .request = context.scratch.fetch_request,
                  .response = context.scratch.fetch_response,
-                 .pass = context.scratch.fetch_pass,
+                 .pass = pass_of(context.scratch),
                  .limits = {}};
   call.response.error_code = 0;
   call.response.session_id = 0;
   if (!context.decode_body(call.request)) return Disposition::close;
   call.limits.max_bytes =
-      std::min({static_cast<std::int64_t>(call.request.max_bytes), context.broker.config.fetch_max_bytes, response_bytes_max});
+      std::min({static_cast<std::int64_t>(call.request.max_bytes), fetch.response_bytes_max, response_bytes_max});
   call.limits.naming = context.version >= first_with_topic_ids ? TopicNaming::by_id : TopicNaming::by_name;
   call.limits.read_committed = call.request.isolation_level == 1;
   call.limits.followers_serve = context.version >= first_with_racks;
@@ -347,7 +360,7 @@ Disposition handle(RequestContext& context) {
   if (const ErrorCode error = enter_session(call); error != ErrorCode::none) {
     call.response.responses.clear();
     call.response.error_code = wire(error);
-    context.broker.metrics.error(call.response.error_code);
+    context.metrics.error(call.response.error_code);
     return context.answer(call.response);
   }
   read_and_wait(call);
@@ -359,6 +372,9 @@ Disposition handle(RequestContext& context) {
 }  // namespace
 }  // namespace fetch_api
 
-const ApiHandler fetch_handler{.key = 1, .min = 4, .max = 18, .advertised_min = 4, .handle = &fetch_api::handle};
+ApiHandler fetch_handler(FetchService& fetch, NodeStatus& status, ControlPlane& control) {
+  return {
+      .key = 1, .min = 4, .max = 18, .advertised_min = 4, .handle = bind_handler(&fetch_api::handle, fetch, status, control)};
+}
 
 }  // namespace squall::broker

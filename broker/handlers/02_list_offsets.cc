@@ -1,7 +1,6 @@
 // ListOffsets: the offset of a time, or of the start or the end.
 #include <set>
 
-#include "broker/broker_state.h"
 #include "broker/handlers/handler.h"
 #include "broker/partition/topic_lookup.h"
 #include "protocol/messages/list_offsets.h"
@@ -89,7 +88,7 @@ void look_up_for(Partition& partition, std::int64_t timestamp, Reader reader, st
       wire(version >= first_with_not_available ? ErrorCode::offset_not_available : ErrorCode::leader_not_available);
 }
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
   protocol::ListOffsetsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   const Reader consumer = request.isolation_level == 1 ? Reader::committed_consumer : Reader::consumer;
@@ -99,7 +98,7 @@ Disposition handle(RequestContext& context) {
   for (const auto& topic : request.topics) {
     auto& answers = response.topics.emplace_back();
     answers.name = topic.name;
-    context.broker.world.charge(runtime::Cost::partition, topic.partitions.size());
+    context.world.charge(runtime::Cost::partition, topic.partitions.size());
     for (const auto& partition : topic.partitions) {
       Answer& answer = answers.partitions.emplace_back();
       answer.partition_index = partition.partition_index;
@@ -107,13 +106,13 @@ Disposition handle(RequestContext& context) {
       if (!seen.emplace(topic.name, partition.partition_index).second) error = ErrorCode::invalid_request;
       FoundPartition found;
       if (error == ErrorCode::none) {
-        found = find_partition(context.broker, TopicNaming::by_name, topic.name, {}, partition.partition_index);
+        found = find_partition(partitions, TopicNaming::by_name, topic.name, {}, partition.partition_index);
         error = found.error;
       }
       if (error == ErrorCode::none) error = check_leads(*found.partition, partition.current_leader_epoch);
       answer.error_code = wire(error);
       if (error == ErrorCode::none) look_up_for(*found.partition, partition.timestamp, reader, context.version, answer);
-      context.broker.metrics.error(answer.error_code);
+      context.metrics.error(answer.error_code);
     }
   }
   return context.answer(response);
@@ -122,6 +121,8 @@ Disposition handle(RequestContext& context) {
 }  // namespace
 }  // namespace list_offsets_api
 
-const ApiHandler list_offsets_handler{.key = 2, .min = 1, .max = 11, .advertised_min = 1, .handle = &list_offsets_api::handle};
+ApiHandler list_offsets_handler(const PartitionLookup& partitions) {
+  return {.key = 2, .min = 1, .max = 11, .advertised_min = 1, .handle = bind_handler(&list_offsets_api::handle, partitions)};
+}
 
 }  // namespace squall::broker

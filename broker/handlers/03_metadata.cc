@@ -1,14 +1,13 @@
 // Metadata: brokers, topics, leaders; makes a topic that does not exist if both sides allow it.
 #include <algorithm>
 
-#include "broker/broker_state.h"
-#include "broker/control/ask_controller.h"
 #include "broker/control/control_plane.h"
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/groups/offsets_topic.h"
 #include "broker/handlers/cluster_nodes.h"
 #include "broker/handlers/handler.h"
 #include "broker/partition/topic_lookup.h"
+#include "broker/storage/node_storage.h"
 #include "log/log_manager.h"
 #include "protocol/messages/metadata.h"
 #include "raft/controller/decision.h"
@@ -22,15 +21,22 @@ namespace {
 using protocol::ErrorCode;
 using Answer = protocol::MetadataResponse::MetadataResponseTopic;
 
+struct Subsystems {
+  const BrokerConfig& config;
+  const NodeStorage& storage;
+  const LocalPartitions& local;
+  ControlPlane& control;
+};
+
 // Who serves clients, looked up once for all that is described.
 struct Cluster {
-  explicit Cluster(const BrokerState& its_broker, std::shared_ptr<const MetadataImage> its_image)
-      : broker{its_broker}, image{std::move(its_image)}, may_be_offline{!broker.logs->all_usable()} {
+  explicit Cluster(const Subsystems& its_broker, std::shared_ptr<const MetadataImage> its_image)
+      : broker{its_broker}, image{std::move(its_image)}, may_be_offline{!broker.storage.logs().all_usable()} {
     for (const auto& [id, one] : image->brokers) {
       if (!one.fenced) live.push_back(id);
     }
   }
-  const BrokerState& broker;
+  const Subsystems& broker;
   std::shared_ptr<const MetadataImage> image;
   std::vector<NodeId> live{};  // sorted
   bool may_be_offline;         // replicas of this broker
@@ -60,7 +66,7 @@ void describe(const Cluster& cluster, const TopicImage& topic, Answer& answer) {
     partition.isr_nodes = image.in_sync_replicas.ids();
     bool held_offline = false;
     if (cluster.may_be_offline) {
-      const PartitionRef& held = cluster.broker.partitions->find(topic.name, partition.partition_index);
+      const PartitionRef& held = cluster.broker.local.table().find(topic.name, partition.partition_index);
       held_offline = held != nullptr && !held->online();
     }
     list_offline(cluster, image, held_offline, partition.offline_replicas);
@@ -71,13 +77,13 @@ void describe(const Cluster& cluster, const TopicImage& topic, Answer& answer) {
   }
 }
 
-ErrorCode create_missing(BrokerState& broker, const std::vector<std::string>& names,
+ErrorCode create_missing(runtime::World& world, const Subsystems& broker, const std::vector<std::string>& names,
                          std::map<std::string, ErrorCode, std::less<>>& errors) {
   protocol::CreateTopicsRequest request;
   for (const std::string& name : names) {
     auto& topic = request.topics.emplace_back();
     if (name == offsets_topic_name) {
-      topic = describe_offsets_topic(broker, *broker.image());
+      topic = describe_offsets_topic(broker.config, *broker.control.image());
       continue;
     }
     topic.name = name;
@@ -86,8 +92,8 @@ ErrorCode create_missing(BrokerState& broker, const std::vector<std::string>& na
   }
   constexpr Duration patience = std::chrono::seconds{5};
   request.timeout_ms = static_cast<std::int32_t>(to_ms(patience));
-  const Instant deadline = runtime::deadline_in(broker.world, patience);
-  const auto created = ask_controller(broker, broker.controller_channel.get(), request, deadline);
+  const Instant deadline = runtime::deadline_in(world, patience);
+  const auto created = broker.control.ask(request, deadline);
   if (!created) return ErrorCode::leader_not_available;
   for (const auto& topic : created->topics) {
     const auto code = static_cast<ErrorCode>(topic.error_code);
@@ -95,10 +101,10 @@ ErrorCode create_missing(BrokerState& broker, const std::vector<std::string>& na
   }
   // The controller knows of them before this broker does.
   const auto is_unknown = [&](const auto& one) {
-    return one.second == ErrorCode::none && broker.image()->find(one.first) == nullptr;
+    return one.second == ErrorCode::none && broker.control.image()->find(one.first) == nullptr;
   };
   while (std::ranges::any_of(errors, is_unknown)) {
-    if (!broker.control_plane->wait_until_published(broker.image()->end_offset + 1, deadline)) break;
+    if (!broker.control.wait_until_published(broker.control.image()->end_offset + 1, deadline)) break;
   }
   return ErrorCode::none;
 }
@@ -114,17 +120,18 @@ std::vector<std::string> missing_names(const MetadataImage& image, const protoco
   return names;
 }
 
-void describe_wanted(RequestContext& context, const protocol::MetadataRequest& request, protocol::MetadataResponse& response) {
-  BrokerState& broker = context.broker;
+void describe_wanted(RequestContext& context, const Subsystems& broker, const protocol::MetadataRequest& request,
+                     protocol::MetadataResponse& response) {
   std::map<std::string, ErrorCode, std::less<>> errors;
   const bool may_create = broker.config.auto_create_topics && request.allow_auto_topic_creation;
-  const std::vector<std::string> missing = may_create ? missing_names(*broker.image(), request) : std::vector<std::string>{};
+  const std::vector<std::string> missing =
+      may_create ? missing_names(*broker.control.image(), request) : std::vector<std::string>{};
   ErrorCode creation = ErrorCode::none;
   if (!missing.empty()) {
     context.slot.release();  // the controller may be long in coming
-    creation = create_missing(broker, missing, errors);
+    creation = create_missing(context.world, broker, missing, errors);
   }
-  const Cluster cluster{broker, broker.image()};
+  const Cluster cluster{broker, broker.control.image()};
   const MetadataImage& image = *cluster.image;
   for (const auto& wanted : *request.topics) {
     Answer& answer = response.topics.emplace_back();
@@ -143,7 +150,7 @@ void describe_wanted(RequestContext& context, const protocol::MetadataRequest& r
     }
     if (!by_id && creation != ErrorCode::none) error = ErrorCode::leader_not_available;
     answer.error_code = wire(error);
-    broker.metrics.error(answer.error_code);
+    context.metrics.error(answer.error_code);
     constexpr std::int16_t first_with_null_names = 12;
     if (context.version < first_with_null_names && !answer.name) answer.name = "";
   }
@@ -159,29 +166,37 @@ void list_nodes(const MetadataImage& image, std::string_view listener, protocol:
   }
 }
 
-Disposition handle(RequestContext& context) {
-  BrokerState& broker = context.broker;
+Disposition handle(RequestContext& context, const BrokerConfig& config, const NodeIdentity& identity,
+                   const NodeStorage& storage, const LocalPartitions& local, ControlPlane& control) {
+  const Subsystems broker{config, storage, local, control};
   protocol::MetadataRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::MetadataResponse response;
   const ListenerState& listener = *context.connection.listener;
-  response.cluster_id = broker.cluster_id;
+  response.cluster_id = identity.cluster_id;
   response.controller_id = broker.config.node_id.value();
   const bool all = !request.topics || (context.version == 0 && request.topics->empty());
   if (all) {
-    const Cluster cluster{broker, broker.image()};
+    const Cluster cluster{broker, broker.control.image()};
     for (const auto& [name, topic] : cluster.image->topics) describe(cluster, *topic, response.topics.emplace_back());
   } else {
-    describe_wanted(context, request, response);
+    describe_wanted(context, broker, request, response);
   }
-  list_nodes(*broker.image(), listener.config.name, response);
-  broker.world.charge(runtime::Cost::partition, response.topics.size());
+  list_nodes(*broker.control.image(), listener.config.name, response);
+  context.world.charge(runtime::Cost::partition, response.topics.size());
   return context.answer(response);
 }
 
 }  // namespace
 }  // namespace metadata_api
 
-const ApiHandler metadata_handler{.key = 3, .min = 0, .max = 13, .advertised_min = 0, .handle = &metadata_api::handle};
+ApiHandler metadata_handler(const BrokerConfig& config, const NodeIdentity& identity, const NodeStorage& storage,
+                            const LocalPartitions& local, ControlPlane& control) {
+  return {.key = 3,
+          .min = 0,
+          .max = 13,
+          .advertised_min = 0,
+          .handle = bind_handler(&metadata_api::handle, config, identity, storage, local, control)};
+}
 
 }  // namespace squall::broker

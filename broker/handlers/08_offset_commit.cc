@@ -19,12 +19,12 @@ void refuse(const OffsetCommitRequest::OffsetCommitRequestTopic& topic, ErrorCod
   for (const auto& partition : topic.partitions) answers.partitions.push_back({partition.partition_index, wire(error)});
 }
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, GroupService& groups) {
   OffsetCommitRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   const bool by_id = context.version >= first_with_topic_ids;
   OffsetCommitResponse response;
-  const auto image = context.broker.image();
+  const auto image = groups.image();
   std::erase_if(request.topics, [&](auto& topic) {
     const MetadataImage::Topic known = by_id ? image->find(topic.topic_id) : image->find(topic.name);
     if (known == nullptr) {
@@ -35,14 +35,14 @@ Disposition handle(RequestContext& context) {
     return false;
   });
   if (!request.topics.empty()) {
-    if (auto answer = ask_coordinator(context, request)) {
+    if (auto answer = ask_coordinator(context, groups, request)) {
       for (auto& topic : answer->topics) response.topics.push_back(std::move(topic));
     } else {
       for (const auto& topic : request.topics) refuse(topic, answer.error(), response);
     }
   }
   for (const auto& topic : response.topics) {
-    for (const auto& partition : topic.partitions) context.broker.metrics.error(partition.error_code);
+    for (const auto& partition : topic.partitions) context.metrics.error(partition.error_code);
   }
   return context.answer(response);
 }
@@ -50,7 +50,8 @@ Disposition handle(RequestContext& context) {
 }  // namespace
 }  // namespace offset_commit_api
 
-const ApiHandler offset_commit_handler{
-    .key = 8, .min = 2, .max = 10, .advertised_min = 2, .handle = &offset_commit_api::handle};
+ApiHandler offset_commit_handler(GroupService& groups) {
+  return {.key = 8, .min = 2, .max = 10, .advertised_min = 2, .handle = bind_handler(&offset_commit_api::handle, groups)};
+}
 
 }  // namespace squall::broker

@@ -49,13 +49,13 @@ void name_topics(const MetadataImage& image, FetchGroupOffsets& group, GroupResp
   });
 }
 
-GroupResponse fetch(RequestContext& context, FetchGroupOffsets group) {
-  const auto image = context.broker.image();
+GroupResponse fetch(RequestContext& context, GroupService& groups, FetchGroupOffsets group) {
+  const auto image = groups.image();
   const bool by_id = context.version >= first_with_topic_ids;
   GroupResponse response;
   response.group_id = group.group_id;
   if (by_id) name_topics(*image, group, response);
-  auto answer = ask_coordinator(context, group);
+  auto answer = ask_coordinator(context, groups, group);
   if (!answer) {
     response.topics.clear();
     response.error_code = wire(answer.error());
@@ -102,20 +102,20 @@ void answer_only_group(const OffsetFetchRequest& request, GroupResponse group, s
 // nothing looks for the coordinator, and asks again.
 bool must_not_be_told(const GroupResponse& group) { return group.error_code == wire(ErrorCode::coordinator_not_available); }
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, GroupService& groups) {
   OffsetFetchRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   OffsetFetchResponse response;
   if (context.version < first_with_groups) {
-    GroupResponse group = fetch(context, only_group(request));
+    GroupResponse group = fetch(context, groups, only_group(request));
     if (must_not_be_told(group)) return Disposition::unanswered;
     answer_only_group(request, std::move(group), context.version, response);
-    context.broker.metrics.error(response.error_code);
+    context.metrics.error(response.error_code);
   }
   for (FetchGroupOffsets& group : request.groups) {
-    response.groups.push_back(fetch(context, std::move(group)));
+    response.groups.push_back(fetch(context, groups, std::move(group)));
     if (must_not_be_told(response.groups.back())) return Disposition::unanswered;
-    context.broker.metrics.error(response.groups.back().error_code);
+    context.metrics.error(response.groups.back().error_code);
   }
   return context.answer(response);
 }
@@ -123,6 +123,8 @@ Disposition handle(RequestContext& context) {
 }  // namespace
 }  // namespace offset_fetch_api
 
-const ApiHandler offset_fetch_handler{.key = 9, .min = 1, .max = 10, .advertised_min = 1, .handle = &offset_fetch_api::handle};
+ApiHandler offset_fetch_handler(GroupService& groups) {
+  return {.key = 9, .min = 1, .max = 10, .advertised_min = 1, .handle = bind_handler(&offset_fetch_api::handle, groups)};
+}
 
 }  // namespace squall::broker

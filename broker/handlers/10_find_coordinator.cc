@@ -24,13 +24,12 @@ Coordinator refusal(const std::string& key, ErrorCode error, std::string_view me
   return none;
 }
 
-Coordinator find(RequestContext& context, const std::string& key, std::int8_t type) {
-  BrokerState& broker = context.broker;
+Coordinator find(RequestContext& context, GroupService& groups, const std::string& key, std::int8_t type) {
   if (type != of_group) return refusal(key, ErrorCode::invalid_request, "Only groups have coordinators here.");
   context.slot.release();  // the controller may be long in coming
-  const auto partitions = broker.groups->offsets_partitions();
+  const auto partitions = groups.offsets_partitions();
   if (!partitions) return refusal(key, partitions.error(), "The offsets topic is not there yet.");
-  const auto image = broker.image();
+  const auto image = groups.image();
   const MetadataImage::Topic topic = image->find(offsets_topic_name);
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->partition(coordinator_partition(key, *partitions));
   const BrokerImage* leader = partition == nullptr ? nullptr : image->brokers.get(partition->leader);
@@ -45,19 +44,19 @@ Coordinator find(RequestContext& context, const std::string& key, std::int8_t ty
   return found;
 }
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, GroupService& groups) {
   protocol::FindCoordinatorRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::FindCoordinatorResponse response;
   if (context.version >= first_with_keys) {
     for (const std::string& key : request.coordinator_keys) {
-      response.coordinators.push_back(find(context, key, request.key_type));
-      context.broker.metrics.error(response.coordinators.back().error_code);
+      response.coordinators.push_back(find(context, groups, key, request.key_type));
+      context.metrics.error(response.coordinators.back().error_code);
     }
     return context.answer(response);
   }
-  const Coordinator found = find(context, request.key, request.key_type);
-  context.broker.metrics.error(found.error_code);
+  const Coordinator found = find(context, groups, request.key, request.key_type);
+  context.metrics.error(found.error_code);
   response.error_code = found.error_code;
   response.error_message = found.error_message;
   response.node_id = found.node_id;
@@ -69,7 +68,8 @@ Disposition handle(RequestContext& context) {
 }  // namespace
 }  // namespace find_coordinator_api
 
-const ApiHandler find_coordinator_handler{
-    .key = 10, .min = 0, .max = 6, .advertised_min = 0, .handle = &find_coordinator_api::handle};
+ApiHandler find_coordinator_handler(GroupService& groups) {
+  return {.key = 10, .min = 0, .max = 6, .advertised_min = 0, .handle = bind_handler(&find_coordinator_api::handle, groups)};
+}
 
 }  // namespace squall::broker

@@ -6,23 +6,25 @@ namespace squall::broker {
 namespace join_group_api {
 namespace {
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, GroupService& groups) {
   protocol::JoinGroupRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::JoinGroupResponse response;
-  if (auto answer = ask_coordinator(context, request)) {
+  if (auto answer = ask_coordinator(context, groups, request)) {
     response = std::move(*answer);
   } else {
     response.error_code = wire(answer.error());
     response.member_id = request.member_id;
   }
-  context.broker.metrics.error(response.error_code);
+  context.metrics.error(response.error_code);
   return context.answer(response);
 }
 
 }  // namespace
 }  // namespace join_group_api
 
-const ApiHandler join_group_handler{.key = 11, .min = 0, .max = 9, .advertised_min = 0, .handle = &join_group_api::handle};
+ApiHandler join_group_handler(GroupService& groups) {
+  return {.key = 11, .min = 0, .max = 9, .advertised_min = 0, .handle = bind_handler(&join_group_api::handle, groups)};
+}
 
 }  // namespace squall::broker

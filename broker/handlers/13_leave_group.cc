@@ -6,14 +6,14 @@ namespace squall::broker {
 namespace leave_group_api {
 namespace {
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, GroupService& groups) {
   protocol::LeaveGroupRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   constexpr std::int16_t first_with_members = 3;
   const bool only_one = context.version < first_with_members;
   if (only_one) request.members.emplace_back().member_id = request.member_id;
   protocol::LeaveGroupResponse response;
-  if (auto answer = ask_coordinator(context, request)) {
+  if (auto answer = ask_coordinator(context, groups, request)) {
     response = std::move(*answer);
   } else {
     response.error_code = wire(answer.error());
@@ -22,13 +22,15 @@ Disposition handle(RequestContext& context) {
     if (response.error_code == 0 && !response.members.empty()) response.error_code = response.members.front().error_code;
     response.members.clear();
   }
-  context.broker.metrics.error(response.error_code);
+  context.metrics.error(response.error_code);
   return context.answer(response);
 }
 
 }  // namespace
 }  // namespace leave_group_api
 
-const ApiHandler leave_group_handler{.key = 13, .min = 0, .max = 5, .advertised_min = 0, .handle = &leave_group_api::handle};
+ApiHandler leave_group_handler(GroupService& groups) {
+  return {.key = 13, .min = 0, .max = 5, .advertised_min = 0, .handle = bind_handler(&leave_group_api::handle, groups)};
+}
 
 }  // namespace squall::broker

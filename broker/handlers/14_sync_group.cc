@@ -4,7 +4,12 @@
 
 namespace squall::broker {
 
-const ApiHandler sync_group_handler{
-    .key = 14, .min = 0, .max = 5, .advertised_min = 0, .handle = &answer_by_coordinator<protocol::SyncGroupRequest>};
+ApiHandler sync_group_handler(GroupService& groups) {
+  return {.key = 14,
+          .min = 0,
+          .max = 5,
+          .advertised_min = 0,
+          .handle = bind_handler(&answer_by_coordinator<protocol::SyncGroupRequest>, groups)};
+}
 
 }  // namespace squall::broker

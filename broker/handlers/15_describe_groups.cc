@@ -6,18 +6,19 @@ namespace squall::broker {
 namespace describe_groups_api {
 namespace {
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, GroupService& groups) {
   protocol::DescribeGroupsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::DescribeGroupsResponse response;
-  ask_for_each<DescribeGroup>(context, request.groups, response.groups);
+  ask_for_each<DescribeGroup>(context, groups, request.groups, response.groups);
   return context.answer(response);
 }
 
 }  // namespace
 }  // namespace describe_groups_api
 
-const ApiHandler describe_groups_handler{
-    .key = 15, .min = 0, .max = 6, .advertised_min = 0, .handle = &describe_groups_api::handle};
+ApiHandler describe_groups_handler(GroupService& groups) {
+  return {.key = 15, .min = 0, .max = 6, .advertised_min = 0, .handle = bind_handler(&describe_groups_api::handle, groups)};
+}
 
 }  // namespace squall::broker

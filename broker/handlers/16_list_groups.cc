@@ -18,12 +18,12 @@ bool passes(const std::vector<std::string>& filter, std::string_view word) {
   return filter.empty() || std::ranges::any_of(filter, [&](const std::string& one) { return same_word(one, word); });
 }
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, GroupService& groups) {
   protocol::ListGroupsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::ListGroupsResponse response;
-  if (const auto groups = context.broker.groups->list()) {
-    for (const ListedGroup& group : *groups) {
+  if (const auto all = groups.list()) {
+    for (const ListedGroup& group : *all) {
       if (!passes(request.states_filter, group.state) || !passes(request.types_filter, group.type)) continue;
       auto& listed = response.groups.emplace_back();
       listed.group_id = group.id;
@@ -32,15 +32,17 @@ Disposition handle(RequestContext& context) {
       listed.group_type = group.type;
     }
   } else {
-    response.error_code = wire(groups.error());
+    response.error_code = wire(all.error());
   }
-  context.broker.metrics.error(response.error_code);
+  context.metrics.error(response.error_code);
   return context.answer(response);
 }
 
 }  // namespace
 }  // namespace list_groups_api
 
-const ApiHandler list_groups_handler{.key = 16, .min = 0, .max = 5, .advertised_min = 0, .handle = &list_groups_api::handle};
+ApiHandler list_groups_handler(GroupService& groups) {
+  return {.key = 16, .min = 0, .max = 5, .advertised_min = 0, .handle = bind_handler(&list_groups_api::handle, groups)};
+}
 
 }  // namespace squall::broker

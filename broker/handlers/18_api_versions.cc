@@ -1,25 +1,20 @@
 // ApiVersions: what this broker serves, from the table of handlers.
-#include "broker/broker_state.h"
 #include "broker/control/control_plane.h"
 #include "broker/handlers/handler.h"
-#include "broker/zk_mode/control_handlers.h"
 #include "protocol/messages/api_versions.h"
 #include "raft/controller/decision.h"
 #include "raft/metadata/record_version.h"
-#include "raft/quorum/quorum.h"
-#include "raft/shell/quorum_node.h"
 
 namespace squall::broker {
 namespace api_versions_api {
 namespace {
 
 void list_apis(const RequestContext& context, protocol::ApiVersionsResponse& response) {
-  const bool znodes = context.broker.config.uses_znodes();
-  for (const ApiHandler* handler : znodes ? znode_api_handlers() : api_handlers(context.connection.listener->kind)) {
+  for (const ApiHandler& handler : context.apis.handlers()) {
     auto& api = response.api_keys.emplace_back();
-    api.api_key_ = handler->key;
-    api.min_version = handler->advertised_min;
-    api.max_version = handler->max;
+    api.api_key_ = handler.key;
+    api.min_version = handler.advertised_min;
+    api.max_version = handler.max;
   }
 }
 
@@ -33,15 +28,14 @@ bool is_software_word(std::string_view text) {
   return plain(text.front()) && plain(text.back());
 }
 
-void list_features(const RequestContext& context, protocol::ApiVersionsResponse& response) {
-  const BrokerState& broker = context.broker;
+void list_features(const RequestContext& context, const ControlPlane& control, protocol::ApiVersionsResponse& response) {
   // Java's clients from 3.3 to 3.7 throw over a feature that may be at level 0, at every connection (KAFKA-17492).
   constexpr std::int16_t first_with_level_0 = 4;
   for (const auto& [name, levels] : raft::supported_features()) {
     if (levels.min == 0 && context.version < first_with_level_0) continue;
     response.supported_features.push_back({name, levels.min, levels.max});
   }
-  const auto& image = broker.image();
+  const auto& image = control.image();
   for (const auto& [name, level] : image->features) {
     auto& feature = response.finalized_features.emplace_back();
     feature.name = name;
@@ -49,9 +43,8 @@ void list_features(const RequestContext& context, protocol::ApiVersionsResponse&
     feature.min_version_level = level;
   }
   response.finalized_features_epoch = image->end_offset.value() - 1;
-  if (broker.config.uses_znodes()) return;
   // A matter of the quorum, and not of the image; level 0 is that of a cluster which never heard of it.
-  if (const std::int16_t level = broker.control_plane->quorum->core().kraft_version(); level > 0) {
+  if (const std::int16_t level = control.kraft_version(); level > 0) {
     auto& feature = response.finalized_features.emplace_back();
     feature.name = raft::kraft_version_feature;
     feature.max_version_level = level;
@@ -59,7 +52,7 @@ void list_features(const RequestContext& context, protocol::ApiVersionsResponse&
   }
 }
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, ControlPlane& control) {
   protocol::ApiVersionsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::ApiVersionsResponse response;
@@ -70,21 +63,29 @@ Disposition handle(RequestContext& context) {
     return context.answer(response);
   }
   list_apis(context, response);
-  list_features(context, response);
+  list_features(context, control, response);
   return context.answer(response);
+}
+
+// Responds in version 0 to a request in a version that is not known (KIP-511).
+Disposition reject_version(RequestContext& context, protocol::ErrorCode code) {
+  protocol::ApiVersionsResponse response;
+  response.error_code = wire(code);
+  list_apis(context, response);
+  const auto done = encode(context.response, 0, response);
+  return done ? Disposition::respond : Disposition::close;
 }
 
 }  // namespace
 }  // namespace api_versions_api
 
-Disposition answer_unsupported_api_versions(RequestContext& context) {
-  protocol::ApiVersionsResponse response;
-  response.error_code = wire(protocol::ErrorCode::unsupported_version);
-  api_versions_api::list_apis(context, response);
-  const auto done = encode(context.response, 0, response);
-  return done ? Disposition::respond : Disposition::close;
+ApiHandler api_versions_handler(ControlPlane& control) {
+  return {.key = 18,
+          .min = 0,
+          .max = 4,
+          .advertised_min = 0,
+          .handle = bind_handler(&api_versions_api::handle, control),
+          .refuse = &api_versions_api::reject_version};
 }
-
-const ApiHandler api_versions_handler{.key = 18, .min = 0, .max = 4, .advertised_min = 0, .handle = &api_versions_api::handle};
 
 }  // namespace squall::broker

@@ -1,8 +1,8 @@
 // DeleteRecords: moves the start of a partition's log; -1 means "up to the high watermark".
 #include <algorithm>
 
-#include "broker/broker_state.h"
 #include "broker/handlers/handler.h"
+#include "broker/node/node_status.h"
 #include "broker/partition/topic_lookup.h"
 #include "protocol/messages/delete_records.h"
 #include "runtime/cost.h"
@@ -23,11 +23,11 @@ struct Waiting {
   Offset offset;
 };
 
-void delete_before(BrokerState& broker, std::string_view topic, const Wanted& wanted, Answer& answer,
+void delete_before(const PartitionLookup& partitions, std::string_view topic, const Wanted& wanted, Answer& answer,
                    std::vector<Waiting>& waiting) {
   answer.partition_index = wanted.partition_index;
   answer.low_watermark = -1;
-  const FoundPartition found = find_partition(broker, TopicNaming::by_name, topic, {}, wanted.partition_index);
+  const FoundPartition found = find_partition(partitions, TopicNaming::by_name, topic, {}, wanted.partition_index);
   ErrorCode error = found.error;
   if (error == ErrorCode::none) error = check_leads(*found.partition, no_epoch.value());
   if (error == ErrorCode::none && wanted.offset < -1) error = ErrorCode::offset_out_of_range;
@@ -48,16 +48,15 @@ void delete_before(BrokerState& broker, std::string_view topic, const Wanted& wa
 }
 
 // Until all live replicas have deleted, or the time is up.
-void wait_for_replicas(RequestContext& context, std::int32_t timeout_ms, std::vector<Waiting>& waiting) {
-  BrokerState& broker = context.broker;
-  const Instant deadline = runtime::deadline_in(broker.world, std::chrono::milliseconds{std::max(timeout_ms, 0)});
+void wait_for_replicas(RequestContext& context, NodeStatus& status, std::int32_t timeout_ms, std::vector<Waiting>& waiting) {
+  const Instant deadline = runtime::deadline_in(context.world, std::chrono::milliseconds{std::max(timeout_ms, 0)});
   context.slot.release();
   for (const Waiting& one : waiting) {
     const auto led = [&] { return one.partition->leads() && one.partition->leaderships_ended() == one.leadership; };
-    const auto done = [&] { return !led() || one.partition->low_watermark() >= one.offset || broker.stopping; };
-    Watch watch{broker.world, 2};
+    const auto done = [&] { return !led() || one.partition->low_watermark() >= one.offset || status.is_stopping(); };
+    Watch watch{context.world, 2};
     watch.add(one.partition->low_watermark_watchers());
-    watch.add(broker.stop_watchers);
+    watch.add(status.stop_watchers());
     while (!done() && watch.wait_until(deadline)) {
     }
     if (!led()) {
@@ -69,7 +68,7 @@ void wait_for_replicas(RequestContext& context, std::int32_t timeout_ms, std::ve
   }
 }
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, const PartitionLookup& partitions, NodeStatus& status) {
   protocol::DeleteRecordsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::DeleteRecordsResponse response;
@@ -80,14 +79,14 @@ Disposition handle(RequestContext& context) {
     auto& answers = response.topics[i];
     answers.name = topic.name;
     answers.partitions.resize(topic.partitions.size());
-    context.broker.world.charge(runtime::Cost::partition, topic.partitions.size());
+    context.world.charge(runtime::Cost::partition, topic.partitions.size());
     for (std::size_t j = 0; j < topic.partitions.size(); ++j) {
-      delete_before(context.broker, topic.name, topic.partitions[j], answers.partitions[j], waiting);
+      delete_before(partitions, topic.name, topic.partitions[j], answers.partitions[j], waiting);
     }
   }
-  if (!waiting.empty()) wait_for_replicas(context, request.timeout_ms, waiting);
+  if (!waiting.empty()) wait_for_replicas(context, status, request.timeout_ms, waiting);
   for (const auto& topic : response.topics) {
-    for (const Answer& answer : topic.partitions) context.broker.metrics.error(answer.error_code);
+    for (const Answer& answer : topic.partitions) context.metrics.error(answer.error_code);
   }
   return context.answer(response);
 }
@@ -95,7 +94,12 @@ Disposition handle(RequestContext& context) {
 }  // namespace
 }  // namespace delete_records_api
 
-const ApiHandler delete_records_handler{
-    .key = 21, .min = 0, .max = 2, .advertised_min = 0, .handle = &delete_records_api::handle};
+ApiHandler delete_records_handler(const PartitionLookup& partitions, NodeStatus& status) {
+  return {.key = 21,
+          .min = 0,
+          .max = 2,
+          .advertised_min = 0,
+          .handle = bind_handler(&delete_records_api::handle, partitions, status)};
+}
 
 }  // namespace squall::broker

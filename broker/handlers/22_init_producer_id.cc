@@ -1,5 +1,5 @@
 // InitProducerId, for idempotent producers: a fresh id with epoch 0. Transactional ids need a coordinator, which is not served.
-#include "broker/broker_state.h"
+#include "broker/control/producer_ids.h"
 #include "broker/handlers/handler.h"
 #include "protocol/messages/init_producer_id.h"
 
@@ -9,7 +9,7 @@ namespace {
 
 using protocol::ErrorCode;
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, ProducerIds& producer_ids) {
   protocol::InitProducerIdRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   context.slot.release();  // the controller may be long in coming
@@ -19,20 +19,22 @@ Disposition handle(RequestContext& context) {
   if (request.transactional_id) {
     response.error_code =
         wire(request.transactional_id->empty() ? ErrorCode::invalid_request : ErrorCode::coordinator_not_available);
-  } else if (const auto id = context.broker.producer_ids.next(context.broker)) {
+  } else if (const auto id = producer_ids.next()) {
     response.producer_id = id->value();
     response.producer_epoch = 0;
   } else {
     response.error_code = wire(id.error());
   }
-  context.broker.metrics.error(response.error_code);
+  context.metrics.error(response.error_code);
   return context.answer(response);
 }
 
 }  // namespace
 }  // namespace init_producer_id_api
 
-const ApiHandler init_producer_id_handler{
-    .key = 22, .min = 0, .max = 5, .advertised_min = 0, .handle = &init_producer_id_api::handle};
+ApiHandler init_producer_id_handler(ProducerIds& producer_ids) {
+  return {
+      .key = 22, .min = 0, .max = 5, .advertised_min = 0, .handle = bind_handler(&init_producer_id_api::handle, producer_ids)};
+}
 
 }  // namespace squall::broker

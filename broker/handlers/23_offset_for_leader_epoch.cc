@@ -1,5 +1,4 @@
 // OffsetForLeaderEpoch: where an epoch ended, so that a reader can tell whether its log and this one part ways (KIP-320).
-#include "broker/broker_state.h"
 #include "broker/handlers/handler.h"
 #include "broker/partition/topic_lookup.h"
 #include "protocol/messages/offset_for_leader_epoch.h"
@@ -11,18 +10,18 @@ namespace {
 
 using protocol::ErrorCode;
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
   protocol::OffsetForLeaderEpochRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::OffsetForLeaderEpochResponse response;
   for (const auto& topic : request.topics) {
     auto& answers = response.topics.emplace_back();
     answers.topic = topic.topic;
-    context.broker.world.charge(runtime::Cost::partition, topic.partitions.size());
+    context.world.charge(runtime::Cost::partition, topic.partitions.size());
     for (const auto& partition : topic.partitions) {
       auto& answer = answers.partitions.emplace_back();
       answer.partition = partition.partition;
-      const FoundPartition found = find_partition(context.broker, TopicNaming::by_name, topic.topic, {}, partition.partition);
+      const FoundPartition found = find_partition(partitions, TopicNaming::by_name, topic.topic, {}, partition.partition);
       ErrorCode error = found.error;
       if (error == ErrorCode::none) error = check_leads(*found.partition, partition.current_leader_epoch);
       if (error == ErrorCode::none) {
@@ -33,7 +32,7 @@ Disposition handle(RequestContext& context) {
         answer.end_offset = end.end_offset.value();
       }
       answer.error_code = wire(error);
-      context.broker.metrics.error(answer.error_code);
+      context.metrics.error(answer.error_code);
     }
   }
   return context.answer(response);
@@ -42,7 +41,12 @@ Disposition handle(RequestContext& context) {
 }  // namespace
 }  // namespace offset_for_leader_epoch_api
 
-const ApiHandler offset_for_leader_epoch_handler{
-    .key = 23, .min = 2, .max = 4, .advertised_min = 2, .handle = &offset_for_leader_epoch_api::handle};
+ApiHandler offset_for_leader_epoch_handler(const PartitionLookup& partitions) {
+  return {.key = 23,
+          .min = 2,
+          .max = 4,
+          .advertised_min = 2,
+          .handle = bind_handler(&offset_for_leader_epoch_api::handle, partitions)};
+}
 
 }  // namespace squall::broker

@@ -3,9 +3,9 @@
 #include <charconv>
 
 #include "base/quote.h"
-#include "broker/broker_state.h"
 #include "broker/handlers/handler.h"
 #include "broker/node/metadata_image.h"
+#include "broker/node/metadata_source.h"
 #include "protocol/messages/describe_configs.h"
 #include "raft/controller/decision.h"
 
@@ -39,14 +39,13 @@ void add_synonym(Entry& entry, std::string_view name, std::optional<std::string>
   synonym.source = static_cast<std::int8_t>(origin);
 }
 
-void describe_topic(const BrokerState& broker, const Resource& resource, const protocol::DescribeConfigsRequest& request,
-                    Result& result) {
-  const auto image = broker.image();
-  const ConfigValues& set = image->config_of(ConfigResource::topic, resource.resource_name);
-  const ConfigValues& cluster = image->config_of(ConfigResource::broker, "");
+void describe_topic(const BrokerConfig& config, const MetadataImage& image, const Resource& resource,
+                    const protocol::DescribeConfigsRequest& request, Result& result) {
+  const ConfigValues& set = image.config_of(ConfigResource::topic, resource.resource_name);
+  const ConfigValues& cluster = image.config_of(ConfigResource::broker, "");
   for (const TopicConfigKey& row : topic_config_keys()) {
     if (!is_wanted(resource, row.key.name)) continue;
-    EffectiveValue value = effective_value(row, set, broker.config, cluster);
+    EffectiveValue value = effective_value(row, set, config, cluster);
     Entry& entry = result.configs.emplace_back();
     if (request.include_synonyms) {
       if (value.origin == ConfigOrigin::topic) add_synonym(entry, row.key.name, value.value, ConfigOrigin::topic);
@@ -55,9 +54,9 @@ void describe_topic(const BrokerState& broker, const Resource& resource, const p
       }
       for (const Synonym& synonym : row.synonyms) {
         if (synonym.broker_key.empty()) break;
-        const bool given = broker.config.given().contains(synonym.broker_key);
-        if (given || broker.config.text(synonym.broker_key)) {
-          add_synonym(entry, synonym.broker_key, broker.config.text(synonym.broker_key),
+        const bool given = config.given().contains(synonym.broker_key);
+        if (given || config.text(synonym.broker_key)) {
+          add_synonym(entry, synonym.broker_key, config.text(synonym.broker_key),
                       given ? ConfigOrigin::static_broker : ConfigOrigin::fallback);
         }
       }
@@ -66,26 +65,25 @@ void describe_topic(const BrokerState& broker, const Resource& resource, const p
   }
 }
 
-void describe_broker(const BrokerState& broker, const Resource& resource, const protocol::DescribeConfigsRequest& request,
+void describe_broker(const BrokerConfig& config, const Resource& resource, const protocol::DescribeConfigsRequest& request,
                      Result& result) {
   for (const ConfigKey& key : broker_config_keys()) {
     if (!is_wanted(resource, key.name) || find_dynamic_broker_config_key(key.name) != nullptr) continue;
-    const bool given = broker.config.given().contains(key.name);
+    const bool given = config.given().contains(key.name);
     const ConfigOrigin origin = given ? ConfigOrigin::static_broker : ConfigOrigin::fallback;
     Entry& entry = result.configs.emplace_back();
-    if (request.include_synonyms) add_synonym(entry, key.name, broker.config.text(key.name), origin);
-    fill(entry, key, broker.config.text(key.name), origin, request.include_documentation);
+    if (request.include_synonyms) add_synonym(entry, key.name, config.text(key.name), origin);
+    fill(entry, key, config.text(key.name), origin, request.include_documentation);
     entry.read_only = true;
   }
 }
 
 // What is set while brokers run: for this broker (`own`), or by default for all.
-void describe_dynamic(const BrokerState& broker, const Resource& resource, const protocol::DescribeConfigsRequest& request,
-                      bool own, Result& result) {
-  const auto image = broker.image();
-  const ConfigValues& cluster = image->config_of(ConfigResource::broker, "");
+void describe_dynamic(const BrokerConfig& config, const MetadataImage& image, const Resource& resource,
+                      const protocol::DescribeConfigsRequest& request, bool own, Result& result) {
+  const ConfigValues& cluster = image.config_of(ConfigResource::broker, "");
   const ConfigValues none;
-  const ConfigValues& set = own ? image->config_of(ConfigResource::broker, resource.resource_name) : none;
+  const ConfigValues& set = own ? image.config_of(ConfigResource::broker, resource.resource_name) : none;
   for (const ConfigKey& key : dynamic_broker_config_keys()) {
     if (!is_wanted(resource, key.name)) continue;
     const auto mine = set.find(key.name);
@@ -94,7 +92,7 @@ void describe_dynamic(const BrokerState& broker, const Resource& resource, const
     Entry& entry = result.configs.emplace_back();
     std::string value{*key.default_value};
     auto origin = ConfigOrigin::fallback;
-    if (const auto at = broker.config.given().find(key.name); at != broker.config.given().end()) {
+    if (const auto at = config.given().find(key.name); at != config.given().end()) {
       value = at->second;
       origin = ConfigOrigin::static_broker;
     }
@@ -121,26 +119,26 @@ void refuse(Result& result, ErrorCode code, std::string message) {
   result.error_message = std::move(message);
 }
 
-void describe(const BrokerState& broker, const Resource& resource, const protocol::DescribeConfigsRequest& request,
-              Result& result) {
+void describe(const BrokerConfig& config, const MetadataImage& image, const Resource& resource,
+              const protocol::DescribeConfigsRequest& request, Result& result) {
   switch (static_cast<ConfigResource>(resource.resource_type)) {
     case ConfigResource::topic:
       if (raft::check_topic_name(resource.resource_name)) {
         return refuse(result, ErrorCode::invalid_topic_exception, "The topic name is invalid.");
       }
-      if (broker.image()->find(resource.resource_name) == nullptr) {
+      if (image.find(resource.resource_name) == nullptr) {
         return refuse(result, ErrorCode::unknown_topic_or_partition, "The topic does not exist.");
       }
-      return describe_topic(broker, resource, request, result);
+      return describe_topic(config, image, resource, request, result);
     case ConfigResource::broker:
-      if (!resource.resource_name.empty() && resource.resource_name != std::to_string(broker.config.node_id.value())) {
+      if (!resource.resource_name.empty() && resource.resource_name != std::to_string(config.node_id.value())) {
         return refuse(result, ErrorCode::invalid_request,
-                      "Unexpected broker id, expected " + std::to_string(broker.config.node_id.value()) + ", but received " +
+                      "Unexpected broker id, expected " + std::to_string(config.node_id.value()) + ", but received " +
                           quote(resource.resource_name));
       }
       // Without a name: the defaults of all brokers.
-      if (!resource.resource_name.empty()) describe_broker(broker, resource, request, result);
-      describe_dynamic(broker, resource, request, !resource.resource_name.empty(), result);
+      if (!resource.resource_name.empty()) describe_broker(config, resource, request, result);
+      describe_dynamic(config, image, resource, request, !resource.resource_name.empty(), result);
       return;
     case ConfigResource::client_metrics:
     case ConfigResource::group: break;
@@ -148,7 +146,7 @@ void describe(const BrokerState& broker, const Resource& resource, const protoco
   refuse(result, ErrorCode::invalid_request, "Unsupported resource type.");
 }
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, const BrokerConfig& config, const MetadataSource& metadata) {
   protocol::DescribeConfigsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::DescribeConfigsResponse response;
@@ -157,8 +155,8 @@ Disposition handle(RequestContext& context) {
     result.error_message = std::nullopt;
     result.resource_type = resource.resource_type;
     result.resource_name = resource.resource_name;
-    describe(context.broker, resource, request, result);
-    context.broker.metrics.error(result.error_code);
+    describe(config, *metadata.image(), resource, request, result);
+    context.metrics.error(result.error_code);
   }
   return context.answer(response);
 }
@@ -166,7 +164,12 @@ Disposition handle(RequestContext& context) {
 }  // namespace
 }  // namespace describe_configs_api
 
-const ApiHandler describe_configs_handler{
-    .key = 32, .min = 1, .max = 4, .advertised_min = 1, .handle = &describe_configs_api::handle};
+ApiHandler describe_configs_handler(const BrokerConfig& config, const MetadataSource& metadata) {
+  return {.key = 32,
+          .min = 1,
+          .max = 4,
+          .advertised_min = 1,
+          .handle = bind_handler(&describe_configs_api::handle, config, metadata)};
+}
 
 }  // namespace squall::broker

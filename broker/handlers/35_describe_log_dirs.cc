@@ -1,8 +1,8 @@
 // DescribeLogDirs: what lies in each log directory.
 #include <algorithm>
 
-#include "broker/broker_state.h"
 #include "broker/handlers/handler.h"
+#include "broker/storage/node_storage.h"
 #include "log/log_manager.h"
 #include "protocol/messages/describe_log_dirs.h"
 #include "raft/metadata/metadata_topic.h"
@@ -33,11 +33,11 @@ void describe(const protocol::DescribeLogDirsRequest& request, const log::LogDir
   }
 }
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, const NodeStorage& storage) {
   protocol::DescribeLogDirsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::DescribeLogDirsResponse response;
-  for (const log::LogDirInfo& dir : context.broker.logs->dirs()) {
+  for (const log::LogDirInfo& dir : storage.logs().dirs()) {
     Result& result = response.results.emplace_back();
     result.log_dir = dir.path;
     result.total_bytes = -1;
@@ -47,7 +47,7 @@ Disposition handle(RequestContext& context) {
       continue;
     }
     describe(request, dir, result);
-    if (const auto space = context.broker.world.space(dir.path)) {
+    if (const auto space = context.world.space(dir.path)) {
       result.total_bytes = static_cast<std::int64_t>(space->total_bytes);
       result.usable_bytes = static_cast<std::int64_t>(space->usable_bytes);
     }
@@ -58,7 +58,8 @@ Disposition handle(RequestContext& context) {
 }  // namespace
 }  // namespace describe_log_dirs_api
 
-const ApiHandler describe_log_dirs_handler{
-    .key = 35, .min = 1, .max = 4, .advertised_min = 1, .handle = &describe_log_dirs_api::handle};
+ApiHandler describe_log_dirs_handler(const NodeStorage& storage) {
+  return {.key = 35, .min = 1, .max = 4, .advertised_min = 1, .handle = bind_handler(&describe_log_dirs_api::handle, storage)};
+}
 
 }  // namespace squall::broker

@@ -6,18 +6,19 @@ namespace squall::broker {
 namespace delete_groups_api {
 namespace {
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, GroupService& groups) {
   protocol::DeleteGroupsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::DeleteGroupsResponse response;
-  ask_for_each<DeleteGroup>(context, request.groups_names, response.results);
+  ask_for_each<DeleteGroup>(context, groups, request.groups_names, response.results);
   return context.answer(response);
 }
 
 }  // namespace
 }  // namespace delete_groups_api
 
-const ApiHandler delete_groups_handler{
-    .key = 42, .min = 0, .max = 2, .advertised_min = 0, .handle = &delete_groups_api::handle};
+ApiHandler delete_groups_handler(GroupService& groups) {
+  return {.key = 42, .min = 0, .max = 2, .advertised_min = 0, .handle = bind_handler(&delete_groups_api::handle, groups)};
+}
 
 }  // namespace squall::broker

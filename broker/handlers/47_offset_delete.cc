@@ -4,7 +4,12 @@
 
 namespace squall::broker {
 
-const ApiHandler offset_delete_handler{
-    .key = 47, .min = 0, .max = 0, .advertised_min = 0, .handle = &answer_by_coordinator<protocol::OffsetDeleteRequest>};
+ApiHandler offset_delete_handler(GroupService& groups) {
+  return {.key = 47,
+          .min = 0,
+          .max = 0,
+          .advertised_min = 0,
+          .handle = bind_handler(&answer_by_coordinator<protocol::OffsetDeleteRequest>, groups)};
+}
 
 }  // namespace squall::broker

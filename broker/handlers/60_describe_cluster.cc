@@ -1,10 +1,10 @@
 // DescribeCluster, for admin clients: on a broker's listener the brokers, on a controller's the voters of the quorum (KIP-919).
 #include <fmt/format.h>
 
-#include "broker/broker_state.h"
-#include "broker/control/control_plane.h"
+#include "broker/control/quorum_member.h"
 #include "broker/handlers/cluster_nodes.h"
 #include "broker/handlers/handler.h"
+#include "broker/node/metadata_source.h"
 #include "protocol/messages/describe_cluster.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/quorum_node.h"
@@ -20,13 +20,12 @@ constexpr std::int8_t controller_endpoints = 2;
 
 std::string_view name_of(std::int8_t type) { return type == broker_endpoints ? "BROKER" : "CONTROLLER"; }
 
-void describe_brokers(const RequestContext& context, const protocol::DescribeClusterRequest& request,
-                      protocol::DescribeClusterResponse& response) {
+void describe_brokers(const RequestContext& context, NodeId self, const MetadataImage& image,
+                      const protocol::DescribeClusterRequest& request, protocol::DescribeClusterResponse& response) {
   constexpr std::int16_t first_with_fenced = 2;
   const bool with_fenced = context.version >= first_with_fenced && request.include_fenced_brokers;
-  const auto image = context.broker.image();
-  response.controller_id = context.broker.config.node_id.value();  // any broker does: it hands on what is the controller's
-  for (const ClusterNode& known : cluster_nodes(*image, context.connection.listener->config.name, with_fenced)) {
+  response.controller_id = self.value();  // any broker does: it hands on what is the controller's
+  for (const ClusterNode& known : cluster_nodes(image, context.connection.listener->config.name, with_fenced)) {
     auto& node = response.brokers.emplace_back();
     node.broker_id = known.id.value();
     node.host = known.endpoint->host;
@@ -48,12 +47,13 @@ void describe_voters(const raft::Quorum& quorum, protocol::DescribeClusterRespon
   }
 }
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, const BrokerConfig& config, const NodeIdentity& identity,
+                   const MetadataSource& metadata, const QuorumMember& member) {
   protocol::DescribeClusterRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   const bool is_broker = context.connection.listener->kind == ListenerKind::broker;
   protocol::DescribeClusterResponse response;
-  response.cluster_id = context.broker.cluster_id;
+  response.cluster_id = identity.cluster_id;
   response.controller_id = -1;
   response.error_message = std::nullopt;
   response.endpoint_type = is_broker ? broker_endpoints : controller_endpoints;
@@ -65,9 +65,9 @@ Disposition handle(RequestContext& context) {
     response.error_message = fmt::format("The request was sent to an endpoint of type {}, but we wanted an endpoint of type {}",
                                          name_of(response.endpoint_type), name_of(request.endpoint_type));
   } else if (is_broker) {
-    describe_brokers(context, request, response);
+    describe_brokers(context, config.node_id, *metadata.image(), request, response);
   } else {
-    describe_voters(context.broker.control_plane->quorum->core(), response);
+    describe_voters(member.quorum().core(), response);
   }
   return context.answer(response);
 }
@@ -75,7 +75,13 @@ Disposition handle(RequestContext& context) {
 }  // namespace
 }  // namespace describe_cluster_api
 
-const ApiHandler describe_cluster_handler{
-    .key = 60, .min = 0, .max = 2, .advertised_min = 0, .handle = &describe_cluster_api::handle};
+ApiHandler describe_cluster_handler(const BrokerConfig& config, const NodeIdentity& identity, const MetadataSource& metadata,
+                                    const QuorumMember& member) {
+  return {.key = 60,
+          .min = 0,
+          .max = 2,
+          .advertised_min = 0,
+          .handle = bind_handler(&describe_cluster_api::handle, config, identity, metadata, member)};
+}
 
 }  // namespace squall::broker

@@ -8,20 +8,25 @@ namespace {
 
 using protocol::ConsumerGroupHeartbeatRequest;
 
-Disposition handle(RequestContext& context) {
-  if (has_consumer_protocol(context)) return answer_by_coordinator<ConsumerGroupHeartbeatRequest>(context);
+Disposition handle(RequestContext& context, GroupService& groups) {
+  if (has_consumer_protocol(groups)) return answer_by_coordinator<ConsumerGroupHeartbeatRequest>(context, groups);
   ConsumerGroupHeartbeatRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::ConsumerGroupHeartbeatResponse response;
   response.error_code = wire(protocol::ErrorCode::unsupported_version);
-  context.broker.metrics.error(response.error_code);
+  context.metrics.error(response.error_code);
   return context.answer(response);
 }
 
 }  // namespace
 }  // namespace consumer_group_heartbeat_api
 
-const ApiHandler consumer_group_heartbeat_handler{
-    .key = 68, .min = 0, .max = 1, .advertised_min = 0, .handle = &consumer_group_heartbeat_api::handle};
+ApiHandler consumer_group_heartbeat_handler(GroupService& groups) {
+  return {.key = 68,
+          .min = 0,
+          .max = 1,
+          .advertised_min = 0,
+          .handle = bind_handler(&consumer_group_heartbeat_api::handle, groups)};
+}
 
 }  // namespace squall::broker

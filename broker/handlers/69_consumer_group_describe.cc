@@ -6,19 +6,19 @@ namespace squall::broker {
 namespace consumer_group_describe_api {
 namespace {
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, GroupService& groups) {
   protocol::ConsumerGroupDescribeRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::ConsumerGroupDescribeResponse response;
-  if (has_consumer_protocol(context)) {
-    ask_for_each<DescribeConsumerGroup>(context, request.group_ids, response.groups);
+  if (has_consumer_protocol(groups)) {
+    ask_for_each<DescribeConsumerGroup>(context, groups, request.group_ids, response.groups);
     return context.answer(response);
   }
   for (const std::string& group : request.group_ids) {
     auto& refused = response.groups.emplace_back();
     refused.group_id = group;
     refused.error_code = wire(protocol::ErrorCode::unsupported_version);
-    context.broker.metrics.error(refused.error_code);
+    context.metrics.error(refused.error_code);
   }
   return context.answer(response);
 }
@@ -26,7 +26,9 @@ Disposition handle(RequestContext& context) {
 }  // namespace
 }  // namespace consumer_group_describe_api
 
-const ApiHandler consumer_group_describe_handler{
-    .key = 69, .min = 0, .max = 1, .advertised_min = 0, .handle = &consumer_group_describe_api::handle};
+ApiHandler consumer_group_describe_handler(GroupService& groups) {
+  return {
+      .key = 69, .min = 0, .max = 1, .advertised_min = 0, .handle = bind_handler(&consumer_group_describe_api::handle, groups)};
+}
 
 }  // namespace squall::broker

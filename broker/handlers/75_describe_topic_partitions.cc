@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <set>
 
-#include "broker/broker_state.h"
 #include "broker/handlers/handler.h"
 #include "broker/node/metadata_image.h"
+#include "broker/node/metadata_source.h"
 #include "protocol/messages/describe_topic_partitions.h"
 #include "raft/controller/decision.h"
 
@@ -48,13 +48,13 @@ std::optional<std::int32_t> describe(const TopicImage& topic, std::int32_t first
   return std::nullopt;
 }
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, const BrokerConfig& config, const MetadataSource& metadata) {
   Request request;
   if (!context.decode_body(request)) return Disposition::close;
-  const auto image = context.broker.image();
+  const auto image = metadata.image();
   Response response;
-  std::int64_t left = std::min<std::int64_t>(std::max(request.response_partition_limit, 1),
-                                             context.broker.config.integer("max.request.partition.size.limit"));
+  std::int64_t left =
+      std::min<std::int64_t>(std::max(request.response_partition_limit, 1), config.integer("max.request.partition.size.limit"));
   for (const std::string& name : wanted_topics(request, *image)) {
     if (left <= 0) {
       response.next_cursor.emplace();
@@ -67,7 +67,7 @@ Disposition handle(RequestContext& context) {
       answer.name = name;
       answer.error_code =
           wire(raft::check_topic_name(name) ? ErrorCode::invalid_topic_exception : ErrorCode::unknown_topic_or_partition);
-      context.broker.metrics.error(answer.error_code);
+      context.metrics.error(answer.error_code);
       continue;
     }
     const bool resumed = request.cursor && request.cursor->topic_name == name;
@@ -84,7 +84,12 @@ Disposition handle(RequestContext& context) {
 }  // namespace
 }  // namespace describe_topic_partitions_api
 
-const ApiHandler describe_topic_partitions_handler{
-    .key = 75, .min = 0, .max = 0, .advertised_min = 0, .handle = &describe_topic_partitions_api::handle};
+ApiHandler describe_topic_partitions_handler(const BrokerConfig& config, const MetadataSource& metadata) {
+  return {.key = 75,
+          .min = 0,
+          .max = 0,
+          .advertised_min = 0,
+          .handle = bind_handler(&describe_topic_partitions_api::handle, config, metadata)};
+}
 
 }  // namespace squall::broker

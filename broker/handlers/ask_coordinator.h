@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "broker/broker_state.h"
 #include "broker/groups/group_service.h"
 #include "broker/handlers/handler.h"
 #include "raft/metadata/record_version.h"
@@ -14,47 +13,47 @@ namespace squall::broker {
 
 // May wait for long, as members do for each other.
 template <class Request>
-auto ask_coordinator(RequestContext& context, const Request& request) {
+auto ask_coordinator(RequestContext& context, GroupService& groups, const Request& request) {
   context.slot.release();
   const GroupAsker asker{.version = context.version,
                          .client_id = context.client_id,
                          .client_host = context.connection.peer_host,
                          .connection = context.connection.id};
-  return context.broker.groups->ask(asker, request);
+  return groups.ask(asker, request);
 }
 
 // Whether the cluster has come so far that groups may use the consumer protocol.
-[[nodiscard]] inline bool has_consumer_protocol(const RequestContext& context) {
-  return context.broker.image()->feature(raft::group_version_feature) >= 1;
+[[nodiscard]] inline bool has_consumer_protocol(const GroupService& groups) {
+  return groups.image()->feature(raft::group_version_feature) >= 1;
 }
 
 // For APIs that name several groups: an answer or an error for each, which `Ask` asks for.
 template <class Ask, class Answers>
-void ask_for_each(RequestContext& context, const std::vector<std::string>& groups, Answers& answers) {
-  for (const std::string& group : groups) {
+void ask_for_each(RequestContext& context, GroupService& groups, const std::vector<std::string>& ids, Answers& answers) {
+  for (const std::string& group : ids) {
     auto& result = answers.emplace_back();
-    if (auto answer = ask_coordinator(context, Ask{group})) {
+    if (auto answer = ask_coordinator(context, groups, Ask{group})) {
       result = std::move(*answer);
     } else {
       result.group_id = group;
       result.error_code = wire(answer.error());
     }
-    context.broker.metrics.error(result.error_code);
+    context.metrics.error(result.error_code);
   }
 }
 
 // The whole handler of an API whose answer has one error for all.
 template <class Request>
-Disposition answer_by_coordinator(RequestContext& context) {
+Disposition answer_by_coordinator(RequestContext& context, GroupService& groups) {
   Request request;
   if (!context.decode_body(request)) return Disposition::close;
   typename Request::Response response;
-  if (auto answer = ask_coordinator(context, request)) {
+  if (auto answer = ask_coordinator(context, groups, request)) {
     response = std::move(*answer);
   } else {
     response.error_code = wire(answer.error());
   }
-  context.broker.metrics.error(response.error_code);
+  context.metrics.error(response.error_code);
   return context.answer(response);
 }
 

@@ -4,7 +4,6 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/broker_state.h"
 #include "broker/node/metadata_image.h"
 
 namespace squall::broker {

@@ -1,9 +1,6 @@
 #include "broker/handlers/forwarding.h"
 
-#include "broker/broker_state.h"
 #include "broker/control/control_plane.h"
-#include "broker/handlers/controller/controller_handlers.h"
-#include "broker/zk_mode/znode_plane.h"
 #include "protocol/api.h"
 #include "runtime/deadline.h"
 
@@ -17,16 +14,13 @@ std::size_t header_bytes(const RequestContext& context) {
 
 }  // namespace
 
-Disposition forward_to_controller(RequestContext& context) {
-  BrokerState& broker = context.broker;
-  const ApiHandler& handler = *find_handler(ListenerKind::controller, context.api_key);
+Disposition forward_to_controller(RequestContext& context, ControlPlane& control, const ApiHandler& handler) {
   // Where there are znodes, any broker writes them, until a quorum does.
-  const bool writes_znodes = broker.znodes() != nullptr && !broker.znodes()->is_led_by_quorum();
-  if (writes_znodes) return handler.handle(context);
+  if (!control.forwards_requests()) return handler.handle(context);
   context.slot.release();
   constexpr Duration patience = std::chrono::seconds{30};  // request.timeout.ms of most clients
-  const Instant deadline = runtime::deadline_in(broker.world, patience);
-  const auto answer = broker.controller_channel->forward(context.frame, {}, as_bytes(context.connection.peer_host), deadline);
+  const Instant deadline = runtime::deadline_in(context.world, patience);
+  const auto answer = control.forward(context.frame, as_bytes(context.connection.peer_host), deadline);
   if (!answer || answer->size() < header_bytes(context)) {
     const protocol::ErrorCode why = answer ? protocol::ErrorCode::unknown_server_error : answer.error();
     // Who the controller is, or that there is none, is no matter of the client's.

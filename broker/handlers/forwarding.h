@@ -1,13 +1,13 @@
 // Requests of clients that the controller decides on, as a broker hands them on (KIP-590).
 #pragma once
 
-#include "broker/network/request_context.h"
+#include "broker/handlers/handler.h"
 
 namespace squall::broker {
 
 // The handler of such an API on a broker's listener. May wait. Whoever is the active controller is asked: this node by a call,
 // another in an Envelope; again while there is none, or when who was asked is deposed before it has decided, for as long as the
-// client waits for an answer at most.
-[[nodiscard]] Disposition forward_to_controller(RequestContext& context);
+// client waits for an answer at most. `handler` is the controller's own.
+[[nodiscard]] Disposition forward_to_controller(RequestContext& context, ControlPlane& control, const ApiHandler& handler);
 
 }  // namespace squall::broker

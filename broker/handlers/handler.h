@@ -1,58 +1,53 @@
-// The tables of the APIs that a node serves: one for the listeners of the broker role, one for those of the controller role.
-// Each API has a handler with its versions beside it; the ApiVersions answer is made from the table.
+// The handlers of the APIs that a broker serves itself, one file each. Each function binds a handler to the subsystems that it
+// uses, and states its versions. broker/api_tables.cc lists them.
 #pragma once
 
-#include <cstdint>
-#include <span>
+#include "broker/network/api_table.h"
 
-#include "broker/config/listener_kind.h"
-#include "broker/network/request_context.h"
+namespace squall::protocol {
+class Compressor;
+}  // namespace squall::protocol
 
 namespace squall::broker {
 
-struct ApiHandler {
-  std::int16_t key = 0;
-  std::int16_t min = 0;
-  std::int16_t max = 0;
-  // What ApiVersions claims as the lowest version; differs from `min` for Produce alone (KAFKA-18659).
-  std::int16_t advertised_min = 0;
-  Disposition (*handle)(RequestContext& context) = nullptr;
-  // Answers the request with one error for all that it asks; null if the API has no such answer.
-  Disposition (*refuse)(RequestContext& context, protocol::ErrorCode code) = nullptr;
-};
+class ControlPlane;
+struct FetchService;
+class GroupService;
+class LocalPartitions;
+class MetadataSource;
+class NodeStatus;
+class NodeStorage;
+struct PartitionLookup;
+class ProducerIds;
+class QuorumMember;
 
-extern const ApiHandler produce_handler;
-extern const ApiHandler fetch_handler;
-extern const ApiHandler list_offsets_handler;
-extern const ApiHandler metadata_handler;
-extern const ApiHandler offset_commit_handler;
-extern const ApiHandler offset_fetch_handler;
-extern const ApiHandler find_coordinator_handler;
-extern const ApiHandler join_group_handler;
-extern const ApiHandler heartbeat_handler;
-extern const ApiHandler leave_group_handler;
-extern const ApiHandler sync_group_handler;
-extern const ApiHandler describe_groups_handler;
-extern const ApiHandler list_groups_handler;
-extern const ApiHandler api_versions_handler;
-extern const ApiHandler delete_records_handler;
-extern const ApiHandler init_producer_id_handler;
-extern const ApiHandler offset_for_leader_epoch_handler;
-extern const ApiHandler describe_configs_handler;
-extern const ApiHandler describe_log_dirs_handler;
-extern const ApiHandler delete_groups_handler;
-extern const ApiHandler offset_delete_handler;
-extern const ApiHandler describe_cluster_handler;
-extern const ApiHandler consumer_group_heartbeat_handler;
-extern const ApiHandler consumer_group_describe_handler;
-extern const ApiHandler describe_topic_partitions_handler;
-
-// By key, rising.
-[[nodiscard]] std::span<const ApiHandler* const> api_handlers(ListenerKind kind);
-// Null if the API is not served there.
-[[nodiscard]] const ApiHandler* find_handler(ListenerKind kind, std::int16_t key);
-
-// An ApiVersions answer in version 0 with UNSUPPORTED_VERSION, for a version that is not known (KIP-511).
-[[nodiscard]] Disposition answer_unsupported_api_versions(RequestContext& context);
+[[nodiscard]] ApiHandler produce_handler(const PartitionLookup& partitions, NodeStatus& status, ControlPlane& control,
+                                         protocol::Compressor& compressor);
+[[nodiscard]] ApiHandler fetch_handler(FetchService& fetch, NodeStatus& status, ControlPlane& control);
+[[nodiscard]] ApiHandler list_offsets_handler(const PartitionLookup& partitions);
+[[nodiscard]] ApiHandler metadata_handler(const BrokerConfig& config, const NodeIdentity& identity, const NodeStorage& storage,
+                                          const LocalPartitions& local, ControlPlane& control);
+[[nodiscard]] ApiHandler offset_commit_handler(GroupService& groups);
+[[nodiscard]] ApiHandler offset_fetch_handler(GroupService& groups);
+[[nodiscard]] ApiHandler find_coordinator_handler(GroupService& groups);
+[[nodiscard]] ApiHandler join_group_handler(GroupService& groups);
+[[nodiscard]] ApiHandler heartbeat_handler(GroupService& groups);
+[[nodiscard]] ApiHandler leave_group_handler(GroupService& groups);
+[[nodiscard]] ApiHandler sync_group_handler(GroupService& groups);
+[[nodiscard]] ApiHandler describe_groups_handler(GroupService& groups);
+[[nodiscard]] ApiHandler list_groups_handler(GroupService& groups);
+[[nodiscard]] ApiHandler api_versions_handler(ControlPlane& control);
+[[nodiscard]] ApiHandler delete_records_handler(const PartitionLookup& partitions, NodeStatus& status);
+[[nodiscard]] ApiHandler init_producer_id_handler(ProducerIds& producer_ids);
+[[nodiscard]] ApiHandler offset_for_leader_epoch_handler(const PartitionLookup& partitions);
+[[nodiscard]] ApiHandler describe_configs_handler(const BrokerConfig& config, const MetadataSource& metadata);
+[[nodiscard]] ApiHandler describe_log_dirs_handler(const NodeStorage& storage);
+[[nodiscard]] ApiHandler delete_groups_handler(GroupService& groups);
+[[nodiscard]] ApiHandler offset_delete_handler(GroupService& groups);
+[[nodiscard]] ApiHandler describe_cluster_handler(const BrokerConfig& config, const NodeIdentity& identity,
+                                                  const MetadataSource& metadata, const QuorumMember& member);
+[[nodiscard]] ApiHandler consumer_group_heartbeat_handler(GroupService& groups);
+[[nodiscard]] ApiHandler consumer_group_describe_handler(GroupService& groups);
+[[nodiscard]] ApiHandler describe_topic_partitions_handler(const BrokerConfig& config, const MetadataSource& metadata);
 
 }  // namespace squall::broker

@@ -26,5 +26,4 @@ broker_sources += files(
   '75_describe_topic_partitions.cc',
   'cluster_nodes.cc',
   'forwarding.cc',
-  'table.cc',
 )

@@ -2,7 +2,6 @@
 
 #include <string>
 
-#include "broker/handlers/handler.h"
 #include "protocol/api.h"
 
 namespace squall::broker {
@@ -20,16 +19,13 @@ BrokerMetrics::BrokerMetrics(runtime::Metrics& metrics)
       requests_waiting{&metrics.gauge("squall_broker_requests_in_purgatory")},
       request_memory{&metrics.gauge("squall_broker_request_memory_bytes")} {
   requests_.fill(&metrics.counter("squall_broker_requests_total{api=\"other\"}"));
+}
+
+void BrokerMetrics::add_api(runtime::Metrics& metrics, std::int16_t key) {
+  const protocol::ApiInfo* info = protocol::api_info(key);
   std::string name{"squall_broker_requests_total{api=\""};
-  const std::size_t stem = name.size();
-  for (const ListenerKind kind : {ListenerKind::broker, ListenerKind::controller}) {
-    for (const ApiHandler* handler : api_handlers(kind)) {
-      const protocol::ApiInfo* info = protocol::api_info(handler->key);
-      name.resize(stem);
-      name.append(info == nullptr ? "unknown" : info->name).append("\"}");
-      requests_[index(handler->key)] = &metrics.counter(name);
-    }
-  }
+  name.append(info == nullptr ? "unknown" : info->name).append("\"}");
+  requests_[index(key)] = &metrics.counter(name);
 }
 
 }  // namespace squall::broker

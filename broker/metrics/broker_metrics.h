@@ -12,6 +12,8 @@ namespace squall::broker {
 struct BrokerMetrics {
   explicit BrokerMetrics(runtime::Metrics& metrics);
 
+  // Gives an API a request counter of its own.
+  void add_api(runtime::Metrics& metrics, std::int16_t key);
   // Of one API by key; keys that are not served share one counter.
   runtime::Counter& requests(std::int16_t key) { return *requests_[index(key)]; }
   // An error code told to a client.

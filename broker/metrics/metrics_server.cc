@@ -6,7 +6,6 @@
 
 #include "base/assert.h"
 #include "broker/metrics/metrics_text.h"
-#include "broker/network/server.h"
 #include "runtime/deadline.h"
 
 namespace squall::broker {

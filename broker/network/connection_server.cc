@@ -5,10 +5,8 @@
 #include <cstring>
 #include <utility>
 
-#include "broker/broker_state.h"
-#include "broker/handlers/handler.h"
+#include "broker/network/api_table.h"
 #include "broker/network/server.h"
-#include "broker/zk_mode/control_handlers.h"
 #include "protocol/api.h"
 #include "protocol/request.h"
 #include "runtime/cost.h"
@@ -49,9 +47,9 @@ std::size_t records_bytes(const protocol::ProduceRequest& request) {
 
 }  // namespace
 
-ConnectionServer::ConnectionServer(BrokerState& broker, Server& server, runtime::Connection& connection,
-                                   const ListenerState& listener, std::int64_t id)
-    : broker_{broker}, server_{server}, connection_{connection}, info_{id, connection.peer().host, &listener} {}
+ConnectionServer::ConnectionServer(const ServerSetup& setup, Server& server, const ApiTable& apis,
+                                   runtime::Connection& connection, const ListenerState& listener, std::int64_t id)
+    : setup_{setup}, server_{server}, apis_{apis}, connection_{connection}, info_{id, connection.peer().host, &listener} {}
 
 ConnectionServer::~ConnectionServer() { server_.buffers().give_back(std::move(buffer_)); }
 
@@ -89,9 +87,9 @@ void ConnectionServer::stop_now() {
 // Moving the deadline at every request would cost a timer each: it is moved when an eighth of the idle time has gone, so that
 // an idle connection lives for the configured time and at most an eighth more.
 void ConnectionServer::refresh_deadline() {
-  const Instant now = broker_.world.now();
+  const Instant now = setup_.world.now();
   if (now < deadline_holds_until_) return;
-  const Duration idle = broker_.config.connections_max_idle;
+  const Duration idle = setup_.config.connections_max_idle;
   deadline_holds_until_ = runtime::later(now, idle / 8);
   connection_.set_deadline(runtime::later(now, idle + idle / 8));
 }
@@ -105,7 +103,7 @@ ConnectionServer::Ended ConnectionServer::fill(std::size_t wanted) {
     if (!got) return reason_of(got.error());
     if (*got == 0) return end_ == begin_ ? std::string_view{"peer-closed"} : std::string_view{"truncated"};
     end_ += *got;
-    broker_.metrics.bytes_in->add(*got);
+    setup_.metrics.bytes_in->add(*got);
   }
   return std::nullopt;
 }
@@ -149,7 +147,7 @@ std::expected<ConnectionServer::Frame, std::string_view> ConnectionServer::read_
   if (const Ended ended = fill(size_bytes)) return std::unexpected(*ended);
   const auto size = load_be<std::int32_t>(buffer_.data.get() + begin_);
   if (size < static_cast<std::int32_t>(smallest_request) ||
-      static_cast<std::size_t>(size) > broker_.config.socket_request_max_bytes) {
+      static_cast<std::size_t>(size) > setup_.config.socket_request_max_bytes) {
     return std::unexpected(*reject(size < 0 ? "negative-size" : size < 8 ? "undersize" : "oversize", -1, -1));
   }
   const auto length = static_cast<std::size_t>(size);
@@ -161,9 +159,9 @@ std::expected<ConnectionServer::Frame, std::string_view> ConnectionServer::read_
 }
 
 ConnectionServer::Ended ConnectionServer::reject(std::string_view reason, std::int16_t api_key, std::int16_t version) {
-  broker_.metrics.rejected->add();
-  broker_.world.emit(runtime::EventName::request_rejected,
-                     {{"connection", info_.id}, {"reason", reason}, {"api", api_key}, {"version", version}});
+  setup_.metrics.rejected->add();
+  setup_.world.emit(runtime::EventName::request_rejected,
+                    {{"connection", info_.id}, {"reason", reason}, {"api", api_key}, {"version", version}});
   return reason;
 }
 
@@ -177,7 +175,9 @@ ConnectionServer::Ended ConnectionServer::handle(Frame& frame) {
   files_.clear();
   splices_.clear();
   protocol::Writer writer{response_, splices_};
-  RequestContext context{.broker = broker_,
+  RequestContext context{.world = setup_.world,
+                         .metrics = setup_.metrics,
+                         .apis = apis_,
                          .connection = info_,
                          .api_key = header_.request_api_key,
                          .version = header_.request_api_version,
@@ -189,17 +189,14 @@ ConnectionServer::Ended ConnectionServer::handle(Frame& frame) {
                          .files = files_,
                          .scratch = scratch_,
                          .slot = slot};
-  broker_.world.charge(runtime::Cost::request, 1);
+  setup_.world.charge(runtime::Cost::request, 1);
   return dispatch(context);
 }
 
 ConnectionServer::Ended ConnectionServer::dispatch(RequestContext& context) {
-  broker_.metrics.requests(context.api_key).add();
-  const bool znodes = broker_.config.uses_znodes();
-  const ApiHandler* handler =
-      znodes ? find_znode_handler(context.api_key) : find_handler(info_.listener->kind, context.api_key);
-  // Before it knows its partitions it serves its controller alone; others try again.
-  if (znodes && !broker_.started && !is_control(context.api_key) && context.api_key != api_versions_key) return "starting";
+  setup_.metrics.requests(context.api_key).add();
+  if (!setup_.status.has_started() && !apis_.serves_while_starting(context.api_key)) return "starting";
+  const ApiHandler* handler = apis_.find(context.api_key);
   if (handler == nullptr) return reject("unknown-api", context.api_key, context.version);
   const bool known = context.version >= handler->min && context.version <= handler->max;
   if (!known && context.api_key != api_versions_key) return reject("unsupported-version", context.api_key, context.version);
@@ -207,7 +204,8 @@ ConnectionServer::Ended ConnectionServer::dispatch(RequestContext& context) {
   context.response.integer<std::int32_t>(0);  // the size, patched once it is known
   context.response.integer<std::int32_t>(context.correlation_id);
   if (known && protocol::response_header_version(context.api_key, context.version) > 0) context.response.unsigned_varint(0);
-  const Disposition disposition = known ? handler->handle(context) : answer_unsupported_api_versions(context);
+  const Disposition disposition =
+      known ? handler->handle(context) : handler->refuse(context, protocol::ErrorCode::unsupported_version);
   switch (disposition) {
     case Disposition::respond:
       context.slot.release();  // the peer may take its time to read: that must hold up nobody else
@@ -288,7 +286,7 @@ ConnectionServer::Ended ConnectionServer::send(protocol::Writer& writer) {
   store_be<std::int32_t>(response_.data(), static_cast<std::int32_t>(total));
   SQUALL_ASSERT(writer.splices().size() == files_.size(), "every splice has its file range");
   if (const Ended ended = total <= joined_response_bytes ? send_joined(writer) : send_pieces(writer)) return ended;
-  broker_.metrics.bytes_out->add(total + size_bytes);
+  setup_.metrics.bytes_out->add(total + size_bytes);
   files_.clear();
   if (response_.capacity() > kept_response_bytes) {
     response_ = ByteBuffer{};

@@ -18,11 +18,12 @@
 namespace squall::broker {
 
 class Server;
+struct ServerSetup;
 
 class ConnectionServer {
  public:
-  ConnectionServer(BrokerState& broker, Server& server, runtime::Connection& connection, const ListenerState& listener,
-                   std::int64_t id);
+  ConnectionServer(const ServerSetup& setup, Server& server, const ApiTable& apis, runtime::Connection& connection,
+                   const ListenerState& listener, std::int64_t id);
   ~ConnectionServer();
   ConnectionServer(const ConnectionServer&) = delete;
   ConnectionServer& operator=(const ConnectionServer&) = delete;
@@ -58,8 +59,9 @@ class ConnectionServer {
   Ended send_range(const log::FileRange& range, runtime::More more);
   Ended reject(std::string_view reason, std::int16_t api_key, std::int16_t version);
 
-  BrokerState& broker_;
+  const ServerSetup& setup_;
   Server& server_;
+  const ApiTable& apis_;
   runtime::Connection& connection_;
   ConnectionInfo info_;
 

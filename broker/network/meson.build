@@ -1,4 +1,5 @@
 broker_sources += files(
+  'api_table.cc',
   'buffer_pool.cc',
   'connection_server.cc',
   'request_context.cc',

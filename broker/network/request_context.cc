@@ -1,7 +1,6 @@
 #include "broker/network/request_context.h"
 
 #include "base/assert.h"
-#include "broker/broker_state.h"
 #include "runtime/events.h"
 
 namespace squall::broker {
@@ -14,8 +13,8 @@ MutableBytes RequestContext::writable(ByteView view) const {
 }
 
 void RequestContext::note_unencodable(std::string_view field, std::string_view what) {
-  broker.world.emit(runtime::EventName::request_rejected,
-                    {{"api", api_key}, {"version", version}, {"field", field}, {"reason", what}});
+  world.emit(runtime::EventName::request_rejected,
+             {{"api", api_key}, {"version", version}, {"field", field}, {"reason", what}});
 }
 
 }  // namespace squall::broker

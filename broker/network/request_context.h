@@ -1,6 +1,7 @@
 // One request on its way through the broker: what a handler is given and where it leaves its answer.
 #pragma once
 
+#include <any>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -8,19 +9,20 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "broker/fetch/fetch_reader.h"
+#include "broker/metrics/broker_metrics.h"
 #include "broker/network/request_memory.h"
+#include "broker/node/node_identity.h"
 #include "log/file_range.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/produce.h"
 #include "protocol/reader.h"
 #include "protocol/writer.h"
+#include "runtime/world.h"
 
 namespace squall::broker {
 
-struct BrokerState;
-struct ListenerState;
+class ApiTable;
 
 enum class Disposition : std::uint8_t {
   respond,      // send what the context holds
@@ -44,11 +46,13 @@ struct RequestScratch {
   protocol::ProduceResponse produce_response;
   protocol::FetchRequest fetch_request;
   protocol::FetchResponse fetch_response;
-  FetchPass fetch_pass;
+  std::any fetch_state;  // belongs to the Fetch handler
 };
 
 struct RequestContext {
-  BrokerState& broker;
+  runtime::World& world;
+  BrokerMetrics& metrics;
+  const ApiTable& apis;  // of the listener
   const ConnectionInfo& connection;
   std::int16_t api_key = 0;
   std::int16_t version = 0;

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <map>
 #include <memory>
@@ -15,31 +16,42 @@
 
 #include "broker/config/config.h"
 #include "broker/config/listener_kind.h"
+#include "broker/network/api_table.h"
 #include "broker/network/buffer_pool.h"
 #include "broker/network/request_memory.h"
+#include "broker/node/node_status.h"
 #include "runtime/gate.h"
 #include "runtime/io.h"
 #include "runtime/semaphore.h"
 
 namespace squall::broker {
 
-struct BrokerState;
-struct ListenerState;
 class ConnectionServer;
+
+// What the servers of both roles use. All of it outlives them.
+struct ServerSetup {
+  runtime::World& world;
+  const BrokerConfig& config;
+  BrokerMetrics& metrics;
+  const NodeStatus& status;
+  std::vector<ListenerState>& listeners;  // `bind` adds to them
+  std::int64_t& last_connection;          // connection ids are unique across both roles
+};
 
 class Server {
  public:
-  Server(BrokerState& broker, ListenerKind kind);
+  Server(const ServerSetup& setup, ListenerKind kind, const ApiTable& apis);
   ~Server();
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
-  // May wait. Binds the listeners of its role into `BrokerState::listeners`; fails with one clear line.
+  // May wait. Binds the listeners of its role into `ServerSetup::listeners`; fails with one clear line.
   [[nodiscard]] std::expected<void, std::string> bind();
   // Begins to accept.
   void start();
   // Accepts nothing more; waits for requests in flight until `deadline`, closes all connections, and waits for their fibers.
-  void stop(Instant deadline);
+  // If requests are still in flight at the deadline, `end_waits` must make their handlers return.
+  void stop(Instant deadline, const std::function<void()>& end_waits = {});
 
   [[nodiscard]] RequestMemory& memory() { return memory_; }
   [[nodiscard]] BufferPool& buffers() { return buffers_; }
@@ -49,7 +61,7 @@ class Server {
  private:
   struct Socket {
     std::unique_ptr<runtime::Listener> socket;
-    std::size_t listener;  // in BrokerState::listeners
+    std::size_t listener;  // in ServerSetup::listeners
   };
 
   [[nodiscard]] std::expected<void, std::string> bind_one(const ListenerConfig& config);
@@ -59,7 +71,7 @@ class Server {
 
   // What a fiber of the server holds while it lives; the gate is left before the broker goes.
   struct Life {
-    std::shared_ptr<BrokerState> broker;
+    std::shared_ptr<void> broker;
     runtime::Gate::Inside inside;
   };
 
@@ -73,8 +85,9 @@ class Server {
     std::string host;
   };
 
-  BrokerState& broker_;
+  ServerSetup setup_;
   ListenerKind kind_;
+  const ApiTable& apis_;
   RequestMemory memory_;
   BufferPool buffers_;
   runtime::Semaphore slots_;  // queued.max.requests

@@ -1,3 +1,4 @@
 broker_sources += files(
   'fetch_watch.cc',
+  'node_status.cc',
 )

@@ -96,6 +96,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void brokers_changed(const Brokers& brokers);
   // Serves as the leader of `leader_epoch`.
   [[nodiscard]] bool leads() const { return leads_; }
+  [[nodiscard]] bool leads_in(LeaderEpoch epoch) const { return leads_ && leader_epoch() == epoch; }
   [[nodiscard]] LeaderEpoch leader_epoch() const { return core_.registration().leader_epoch; }
   // Counts how often this broker has ceased to lead the partition.
   [[nodiscard]] std::uint64_t leaderships_ended() const { return leaderships_ended_; }

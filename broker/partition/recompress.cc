@@ -2,7 +2,6 @@
 
 #include <vector>
 
-#include "broker/broker_state.h"
 #include "log/validation.h"
 #include "protocol/record_batch.h"
 #include "protocol/record_batch_builder.h"
@@ -27,13 +26,13 @@ Codec codec_of(TopicCompression compression, Codec of_producer) {
 
 }  // namespace
 
-Recompressed recompress(BrokerState& broker, const Partition& partition, ByteView bytes) {
+Recompressed recompress(runtime::World& world, protocol::Compressor& compressor, const Partition& partition, ByteView bytes) {
   const protocol::RecordBatchView batch{bytes};
   if (const auto valid = batch.validate_from_producer(); !valid) return {{}, protocol::error_code_of(valid.error())};
   const Codec wanted = codec_of(partition.compression(), batch.codec());
   if (wanted == batch.codec()) return {};
   ByteBuffer scratch;
-  auto reader = protocol::RecordReader::open(batch, broker.compressor, scratch, log::decompressed_bytes_max);
+  auto reader = protocol::RecordReader::open(batch, compressor, scratch, log::decompressed_bytes_max);
   if (!reader) return {{}, protocol::error_code_of(reader.error())};
   protocol::RecordBatchBuilder builder;
   builder.start({.codec = wanted,
@@ -53,8 +52,8 @@ Recompressed recompress(BrokerState& broker, const Partition& partition, ByteVie
     builder.append(record.timestamp_ms, record.key, record.value, headers);
   }
   if (reader->failed()) return {{}, protocol::ErrorCode::invalid_record};
-  broker.world.charge(runtime::Cost::compressed_byte, scratch.size());
-  const ByteView built = builder.finish(broker.compressor);
+  world.charge(runtime::Cost::compressed_byte, scratch.size());
+  const ByteView built = builder.finish(compressor);
   return {{built.begin(), built.end()}, protocol::ErrorCode::none};
 }
 

@@ -3,11 +3,10 @@
 
 #include "base/bytes.h"
 #include "broker/partition/partition.h"
+#include "protocol/compression.h"
 #include "protocol/error_code.h"
 
 namespace squall::broker {
-
-struct BrokerState;
 
 struct Recompressed {
   ByteBuffer bytes;  // empty without an error: the batch has the topic's codec already
@@ -15,6 +14,7 @@ struct Recompressed {
 };
 
 // One batch of a client, which has been framed but not validated.
-[[nodiscard]] Recompressed recompress(BrokerState& broker, const Partition& partition, ByteView batch);
+[[nodiscard]] Recompressed recompress(runtime::World& world, protocol::Compressor& compressor, const Partition& partition,
+                                      ByteView batch);
 
 }  // namespace squall::broker

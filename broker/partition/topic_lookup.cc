@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "broker/broker_state.h"
 #include "broker/node/metadata_image.h"
 
 namespace squall::broker {
@@ -30,15 +29,16 @@ ErrorCode error_code_of(log::LogError error) {
   return ErrorCode::unknown_server_error;
 }
 
-FoundPartition find_partition(const BrokerState& broker, TopicNaming naming, std::string_view topic, Uuid topic_id,
+FoundPartition find_partition(const PartitionLookup& partitions, TopicNaming naming, std::string_view topic, Uuid topic_id,
                               std::int32_t index) {
   const bool by_id = naming == TopicNaming::by_id;
-  const PartitionRef& partition = by_id ? broker.partitions->find(topic_id, index) : broker.partitions->find(topic, index);
+  const PartitionTable& table = partitions.local.table();
+  const PartitionRef& partition = by_id ? table.find(topic_id, index) : table.find(topic, index);
   if (partition != nullptr && !partition->removed()) {
     if (!partition->online()) return {nullptr, ErrorCode::kafka_storage_error};
     return {partition, ErrorCode::none};
   }
-  const MetadataImage& image = *broker.image();
+  const MetadataImage& image = *partitions.metadata.image();
   const MetadataImage::Topic known = by_id ? image.find(topic_id) : image.find(topic);
   if (known != nullptr && index >= 0 && static_cast<std::size_t>(index) < known->partitions.size()) {
     return {nullptr, ErrorCode::not_leader_or_follower};
@@ -59,9 +59,8 @@ ErrorCode check_leads(const Partition& partition, std::int32_t current_leader_ep
   return partition.leads() ? ErrorCode::none : ErrorCode::not_leader_or_follower;
 }
 
-LeaderHint leader_hint(const BrokerState& broker, TopicNaming naming, std::string_view topic, Uuid topic_id,
+LeaderHint leader_hint(const MetadataImage& image, TopicNaming naming, std::string_view topic, Uuid topic_id,
                        std::int32_t index) {
-  const MetadataImage& image = *broker.image();
   const MetadataImage::Topic known = naming == TopicNaming::by_id ? image.find(topic_id) : image.find(topic);
   const PartitionImage* partition = known == nullptr ? nullptr : known->partition(index);
   if (partition == nullptr) return {};

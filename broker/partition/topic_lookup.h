@@ -6,16 +6,20 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/node/metadata_image.h"
-#include "broker/partition/partition_table.h"
+#include "broker/node/metadata_source.h"
+#include "broker/partition/local_partitions.h"
 #include "log/log_error.h"
 #include "protocol/error_code.h"
 
 namespace squall::broker {
 
-struct BrokerState;
-
 [[nodiscard]] protocol::ErrorCode error_code_of(log::LogError error);
+
+// Where requests find partitions: the replicas on this broker, and the published metadata for all others.
+struct PartitionLookup {
+  const LocalPartitions& local;
+  const MetadataSource& metadata;
+};
 
 struct FoundPartition {
   PartitionRef partition;  // set only without an error; its log may be used
@@ -28,7 +32,7 @@ enum class TopicNaming : std::uint8_t { by_name, by_id };
 
 // By `topic_id` or by `topic`, as `naming` says. Besides "unknown": NOT_LEADER_OR_FOLLOWER if it is in the metadata but not
 // here, KAFKA_STORAGE_ERROR if its directory has failed.
-[[nodiscard]] FoundPartition find_partition(const BrokerState& broker, TopicNaming naming, std::string_view topic,
+[[nodiscard]] FoundPartition find_partition(const PartitionLookup& partitions, TopicNaming naming, std::string_view topic,
                                             Uuid topic_id, std::int32_t index);
 
 // KIP-320: what a client knows of the leader epoch must be what it is; -1 asks for no check.
@@ -41,7 +45,7 @@ struct LeaderHint {
   NodeId leader = no_node;
   LeaderEpoch epoch = no_epoch;
 };
-[[nodiscard]] LeaderHint leader_hint(const BrokerState& broker, TopicNaming naming, std::string_view topic, Uuid topic_id,
+[[nodiscard]] LeaderHint leader_hint(const MetadataImage& image, TopicNaming naming, std::string_view topic, Uuid topic_id,
                                      std::int32_t index);
 // Where clients of `listener` reach the broker; null: nowhere.
 [[nodiscard]] const BrokerEndpointImage* endpoint_of(const BrokerImage& broker, std::string_view listener);

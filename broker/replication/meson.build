@@ -2,5 +2,5 @@ broker_sources += files(
   'replica_fetcher.cc',
   'replica_manager.cc',
   'replica_manager_isr.cc',
-  'replication_shell.cc',
+  'replication_service.cc',
 )

@@ -4,10 +4,12 @@
 
 #include <algorithm>
 
-#include "broker/control/control_plane.h"
+#include "broker/config/config_schema.h"
 #include "log/files.h"
 #include "log/meta_properties.h"
 #include "log/topic_partition.h"
+#include "raft/controller/features.h"
+#include "raft/metadata/record_version.h"
 #include "raft/shell/format.h"
 
 namespace squall::broker {
@@ -86,6 +88,13 @@ std::expected<std::string, StartError> formatted_cluster(runtime::World& world, 
   const auto properties = read_properties(world, config.metadata_log_dir);
   if (!properties) return std::unexpected(properties.error());
   return *properties ? (*properties)->cluster_id : std::string{};
+}
+
+raft::Records first_records(const BrokerConfig& config) {
+  const std::map<std::string, std::int16_t> features{{std::string{raft::metadata_version_feature}, raft::metadata_version_max},
+                                                     {std::string{raft::elr_version_feature}, 1},
+                                                     {std::string{raft::group_version_feature}, 1}};
+  return raft::bootstrap_records(features, BrokerConfigSchema{config});
 }
 
 std::string new_cluster_id(runtime::World& world) {

@@ -7,8 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "broker/broker.h"
+#include "broker/config/config.h"
+#include "broker/node/start_error.h"
 #include "broker/storage/format_options.h"
+#include "raft/controller/decision.h"
+#include "runtime/world.h"
 
 namespace squall::broker {
 
@@ -19,6 +22,10 @@ namespace squall::broker {
 
 // May wait. The cluster that the directory of the metadata log belongs to; empty if the directory is not formatted.
 [[nodiscard]] std::expected<std::string, StartError> formatted_cluster(runtime::World& world, const BrokerConfig& config);
+
+// What a new cluster begins with: the levels of its features, eligible leader replicas (KIP-966) among them as in Kafka
+// from 4.1.
+[[nodiscard]] raft::Records first_records(const BrokerConfig& config);
 
 // A random cluster id.
 [[nodiscard]] std::string new_cluster_id(runtime::World& world);

@@ -3,7 +3,6 @@
 #include <mutex>
 #include <set>
 
-#include "broker/broker_state.h"
 #include "broker/config/config_keys.h"
 #include "broker/zk_mode/znode_plane.h"
 #include "zookeeper/controller/znodes.h"

@@ -4,10 +4,10 @@
 #include <array>
 #include <vector>
 
-#include "broker/broker_state.h"
-#include "broker/handlers/controller/controller_handlers.h"
 #include "broker/zk_mode/znode_plane.h"
+#include "broker/zk_mode/zookeeper_plane.h"
 #include "protocol/messages/alter_configs.h"
+#include "protocol/messages/api_versions.h"
 #include "runtime/deadline.h"
 
 namespace squall::broker {
@@ -16,52 +16,40 @@ namespace {
 constexpr Duration decision_patience = std::chrono::seconds{30};
 
 template <class Request>
-Disposition take_from_controller(RequestContext& context) {
+Disposition take_from_controller(RequestContext& context, ZooKeeperPlane& plane) {
   Request request;
   if (!context.decode_body(request)) return Disposition::close;
   context.slot.release();
-  const auto response = context.broker.znodes()->take(request);
-  context.broker.metrics.error(response.error_code);
+  const auto response = plane.znodes().take(request);
+  context.metrics.error(response.error_code);
   return context.answer(response);
 }
 
 template <class Request>
-Disposition decide_as_controller(RequestContext& context) {
+Disposition decide_as_controller(RequestContext& context, ZooKeeperPlane& plane) {
   Request request;
   if (!context.decode_body(request)) return Disposition::close;
   context.slot.release();
-  const Instant deadline = runtime::deadline_in(context.broker.world, decision_patience);
-  auto decided = context.broker.znodes()->decide(request, deadline);
+  const Instant deadline = runtime::deadline_in(context.world, decision_patience);
+  auto decided = plane.znodes().decide(request, deadline);
   typename Request::Response response;
   if (decided) {
     response = std::move(*decided);
   } else {
     response.error_code = wire(decided.error());
   }
-  context.broker.metrics.error(response.error_code);
+  context.metrics.error(response.error_code);
   return context.answer(response);
 }
 
 template <class Request>
-constexpr ApiHandler control_handler(Disposition (*handle)(RequestContext&), std::int16_t min) {
-  return {.key = Request::api_key, .min = min, .max = Request::version_max, .advertised_min = min, .handle = handle};
+ApiHandler control_handler(Disposition (*handle)(RequestContext&, ZooKeeperPlane&), ZooKeeperPlane& plane, std::int16_t min) {
+  return {.key = Request::api_key,
+          .min = min,
+          .max = Request::version_max,
+          .advertised_min = min,
+          .handle = bind_handler(handle, plane)};
 }
-
-// The versions that name topics by id.
-constexpr ApiHandler leader_and_isr_handler =
-    control_handler<protocol::LeaderAndIsrRequest>(&take_from_controller<protocol::LeaderAndIsrRequest>, 5);
-constexpr ApiHandler stop_replica_handler =
-    control_handler<protocol::StopReplicaRequest>(&take_from_controller<protocol::StopReplicaRequest>, 3);
-constexpr ApiHandler update_metadata_handler =
-    control_handler<protocol::UpdateMetadataRequest>(&take_from_controller<protocol::UpdateMetadataRequest>, 7);
-constexpr ApiHandler controlled_shutdown_handler =
-    control_handler<protocol::ControlledShutdownRequest>(&decide_as_controller<protocol::ControlledShutdownRequest>, 0);
-constexpr ApiHandler znode_alter_partition_handler =
-    control_handler<protocol::AlterPartitionRequest>(&decide_as_controller<protocol::AlterPartitionRequest>, 2);
-
-constexpr std::array<const ApiHandler*, 5> control_handlers{&leader_and_isr_handler, &stop_replica_handler,
-                                                            &update_metadata_handler, &controlled_shutdown_handler,
-                                                            &znode_alter_partition_handler};
 
 // Of what a KRaft broker hands on to its controller: any broker writes the znodes, or asks the active controller.
 constexpr std::array decided_keys{protocol::CreateTopicsRequest::api_key,
@@ -73,31 +61,24 @@ constexpr std::array decided_keys{protocol::CreateTopicsRequest::api_key,
                                   protocol::AlterPartitionReassignmentsRequest::api_key,
                                   protocol::ListPartitionReassignmentsRequest::api_key};
 
-std::vector<const ApiHandler*> all_handlers() {
-  std::vector<const ApiHandler*> handlers{control_handlers.begin(), control_handlers.end()};
-  for (const ApiHandler* const handler : api_handlers(ListenerKind::broker)) {
-    if (!is_forwarded(handler->key) || std::ranges::find(decided_keys, handler->key) != decided_keys.end())
-      handlers.push_back(handler);
-  }
-  std::ranges::sort(handlers, {}, &ApiHandler::key);
-  return handlers;
-}
-
 }  // namespace
 
-std::span<const ApiHandler* const> znode_api_handlers() {
-  static const std::vector<const ApiHandler*> made = all_handlers();
-  return made;
-}
+bool is_decided_in_zookeeper_mode(std::int16_t key) { return std::ranges::find(decided_keys, key) != decided_keys.end(); }
 
-const ApiHandler* find_znode_handler(std::int16_t key) {
-  const auto handlers = znode_api_handlers();
-  const auto found = std::ranges::lower_bound(handlers, key, {}, &ApiHandler::key);
-  return found != handlers.end() && (*found)->key == key ? *found : nullptr;
-}
-
-bool is_control(std::int16_t key) {
-  return std::ranges::any_of(control_handlers, [key](const ApiHandler* handler) { return handler->key == key; });
+void add_control_apis(ApiTable& table, ZooKeeperPlane& plane) {
+  using namespace protocol;
+  std::vector<std::int16_t> startup_keys{ApiVersionsRequest::api_key};
+  const auto add = [&](ApiHandler handler) {
+    startup_keys.push_back(handler.key);
+    table.add(std::move(handler));
+  };
+  // The versions that name topics by id.
+  add(control_handler<LeaderAndIsrRequest>(&take_from_controller<LeaderAndIsrRequest>, plane, 5));
+  add(control_handler<StopReplicaRequest>(&take_from_controller<StopReplicaRequest>, plane, 3));
+  add(control_handler<UpdateMetadataRequest>(&take_from_controller<UpdateMetadataRequest>, plane, 7));
+  add(control_handler<ControlledShutdownRequest>(&decide_as_controller<ControlledShutdownRequest>, plane, 0));
+  add(control_handler<AlterPartitionRequest>(&decide_as_controller<AlterPartitionRequest>, plane, 2));
+  table.serve_only_while_starting(std::move(startup_keys));
 }
 
 }  // namespace squall::broker

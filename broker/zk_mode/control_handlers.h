@@ -2,17 +2,15 @@
 // what the active controller tells it; and what other brokers ask of it while it is the controller itself.
 #pragma once
 
-#include <span>
-
-#include "broker/handlers/handler.h"
+#include "broker/network/api_table.h"
 
 namespace squall::broker {
 
-// By key, rising.
-[[nodiscard]] std::span<const ApiHandler* const> znode_api_handlers();
-// Null if the API is not served.
-[[nodiscard]] const ApiHandler* find_znode_handler(std::int16_t key);
-// Of controllers and brokers among each other: served before the broker knows its partitions.
-[[nodiscard]] bool is_control(std::int16_t key);
+class ZooKeeperPlane;
+
+// Of the APIs that a KRaft broker forwards to its controller: whether a broker in ZooKeeper mode serves it.
+[[nodiscard]] bool is_decided_in_zookeeper_mode(std::int16_t key);
+// Adds the APIs between controllers and brokers. Until the broker knows its partitions, it serves only those and ApiVersions.
+void add_control_apis(ApiTable& table, ZooKeeperPlane& plane);
 
 }  // namespace squall::broker

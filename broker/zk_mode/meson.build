@@ -13,4 +13,5 @@ broker_sources += files(
   'told.cc',
   'topic_writes.cc',
   'znode_plane.cc',
+  'zookeeper_plane.cc',
 )

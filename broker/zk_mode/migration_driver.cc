@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "broker/broker_state.h"
-#include "broker/control/control_plane.h"
 #include "raft/controller/controller.h"
 #include "raft/shell/controller_node.h"
 #include "raft/shell/metadata_loader.h"
@@ -24,30 +22,35 @@ MigrationSettings migration_settings(const BrokerConfig& config) {
 
 }  // namespace
 
-MigrationDriver::MigrationDriver(BrokerState& state)
-    : state_{state},
-      gate_{state.world},
-      news_{state.world},
-      core_{migration_settings(state.config)},
-      link_{state.world, link_options()},
-      keeper_{state.world, session_options()} {}
+MigrationDriver::MigrationDriver(runtime::World& world, const BrokerConfig& config, const NodeStatus& status,
+                                 raft::ControllerNode& controller, raft::MetadataLoader& loader)
+    : world_{world},
+      config_{config},
+      status_{status},
+      controller_{controller},
+      loader_{loader},
+      gate_{world},
+      news_{world},
+      core_{migration_settings(config)},
+      link_{world, link_options()},
+      keeper_{world, session_options()} {}
 
 MigrationDriver::~MigrationDriver() = default;
 
 // Every fiber of the driver holds the node, and is waited for by `stop`.
 std::shared_ptr<void> MigrationDriver::life() {
   struct Life {
-    std::shared_ptr<BrokerState> state;
+    std::shared_ptr<void> node;
     runtime::Gate::Inside inside;
   };
   auto inside = gate_.enter();
-  return inside ? std::make_shared<Life>(Life{state_.shared_from_this(), std::move(*inside)}) : nullptr;
+  return inside ? std::make_shared<Life>(Life{status_.keep_alive(), std::move(*inside)}) : nullptr;
 }
 
 // Nothing follows from what brokers answer: they are told what is decided, and ask the quorum themselves.
 CoreLink::Options MigrationDriver::link_options() {
-  return {.node_id = state_.config.node_id,
-          .listener = migration_settings(state_.config).listener,
+  return {.node_id = config_.node_id,
+          .listener = migration_settings(config_).listener,
           .life = [this] { return life(); },
           .on_znode = [this](zookeeper::ZnodeAnswered answer) { post(std::move(answer)); },
           .on_broker = [](const zookeeper::BrokerAnswered&) {}};
@@ -55,7 +58,7 @@ CoreLink::Options MigrationDriver::link_options() {
 
 SessionKeeper::Options MigrationDriver::session_options() {
   SessionKeeper::Options options;
-  options.session = session_options_of(state_.config);
+  options.session = session_options_of(config_);
   options.life = [this] { return life(); };
   options.on_opened = [this](CoreLink::SessionRef session) { post(CoreLink::Opened{std::move(session)}); };
   options.on_watch = [this](zookeeper::WatchFired event) { post(std::move(event)); };
@@ -65,29 +68,28 @@ SessionKeeper::Options MigrationDriver::session_options() {
 
 void MigrationDriver::start() {
   keeper_.keep_open();
-  if (auto held = life()) state_.world.spawn("migration", [this, held = std::move(held)] { run(); });
+  if (auto held = life()) world_.spawn("migration", [this, held = std::move(held)] { run(); });
 }
 
 void MigrationDriver::begin_stop(Duration grace) {
   stopping_ = true;
-  const ControlPlane& plane = *state_.control_plane;
-  plane.controller->stop();
-  const Offset decided = plane.controller->core().committed_image()->end_offset;
-  (void)plane.loader->wait_until_published(decided, runtime::deadline_in(state_.world, grace));
+  controller_.stop();
+  const Offset decided = controller_.core().committed_image()->end_offset;
+  (void)loader_.wait_until_published(decided, runtime::deadline_in(world_, grace));
 }
 
 void MigrationDriver::stop(Duration grace) {
   const auto is_done = [this] { return events_.empty() && core_.is_up_to_date(); };
-  const Instant deadline = runtime::deadline_in(state_.world, grace);
+  const Instant deadline = runtime::deadline_in(world_, grace);
   // What failed, or was too much for once, is done with the next image: the last one is told again.
-  while (leads_ && !is_done() && !runtime::has_passed(state_.world, deadline)) {
-    published(state_.control_plane->loader->image(), {});
-    (void)news_.wait_until(std::min(deadline, runtime::deadline_in(state_.world, between_images)), is_done);
+  while (leads_ && !is_done() && !runtime::has_passed(world_, deadline)) {
+    published(loader_.image(), {});
+    (void)news_.wait_until(std::min(deadline, runtime::deadline_in(world_, between_images)), is_done);
   }
   stopped_ = true;
   link_.stop();
   news_.tell();
-  keeper_.stop(runtime::deadline_in(state_.world, grace));
+  keeper_.stop(runtime::deadline_in(world_, grace));
   gate_.close_and_wait();
 }
 
@@ -97,7 +99,7 @@ void MigrationDriver::led(LeaderEpoch epoch, Offset end) {
 }
 
 void MigrationDriver::published(const std::shared_ptr<const raft::MetadataImage>& image, const raft::MetadataDelta& delta) {
-  if (leads_ && !stopping_ && !state_.control_plane->controller->is_active()) {
+  if (leads_ && !stopping_ && !controller_.is_active()) {
     leads_ = false;
     post(QuorumLost{});
   }
@@ -143,18 +145,18 @@ void MigrationDriver::tell(const MigrationPhase& phase) {
   const std::int64_t epoch = phase.epoch.value();
   const auto partitions = static_cast<std::int64_t>(phase.partitions);
   if (phase.why.empty()) {
-    state_.world.emit(EventName::controller_phase, {{"phase", phase.name}, {"epoch", epoch}, {"partitions", partitions}});
+    world_.emit(EventName::controller_phase, {{"phase", phase.name}, {"epoch", epoch}, {"partitions", partitions}});
   } else {
-    state_.world.emit(EventName::controller_phase, {{"phase", phase.name}, {"epoch", epoch}, {"why", phase.why}});
+    world_.emit(EventName::controller_phase, {{"phase", phase.name}, {"epoch", epoch}, {"why", phase.why}});
   }
 }
 
 void MigrationDriver::copy(raft::Records records) {
   auto held = life();
   if (held == nullptr) return;
-  state_.world.spawn("migration-copy", [this, held = std::move(held), request = raft::MigrationRequest{std::move(records)}] {
-    const Instant deadline = runtime::deadline_in(state_.world, copy_patience);
-    const auto copied = state_.control_plane->controller->submit(request, deadline);
+  world_.spawn("migration-copy", [this, held = std::move(held), request = raft::MigrationRequest{std::move(records)}] {
+    const Instant deadline = runtime::deadline_in(world_, copy_patience);
+    const auto copied = controller_.submit(request, deadline);
     post(MetadataCopied{copied ? copied->error_message : std::string{protocol::to_string(copied.error())}});
   });
 }

@@ -1,4 +1,4 @@
-// Drives the migration from ZooKeeper mode (broker/migration) on a controller of the quorum: keeps a session with the ensemble,
+// Drives the migration from ZooKeeper mode (migration/) on a controller of the quorum: keeps a session with the ensemble,
 // hands over what happens there and in the metadata, and carries out what is to be done.
 #pragma once
 
@@ -6,36 +6,33 @@
 #include <memory>
 #include <variant>
 
-#include "broker/broker.h"
+#include "broker/control/quorum_member.h"
 #include "broker/zk_mode/core_link.h"
 #include "broker/zk_mode/migration/migration.h"
 #include "broker/zk_mode/session_keeper.h"
 #include "runtime/gate.h"
 #include "runtime/news.h"
 
-namespace squall::raft {
-struct MetadataDelta;
-}  // namespace squall::raft
-
 namespace squall::broker {
 
-class MigrationDriver {
+class MigrationDriver final : public ControllerExtension {
  public:
-  explicit MigrationDriver(BrokerState& state);
-  ~MigrationDriver();
+  MigrationDriver(runtime::World& world, const BrokerConfig& config, const NodeStatus& status, raft::ControllerNode& controller,
+                  raft::MetadataLoader& loader);
+  ~MigrationDriver() override;
   MigrationDriver(const MigrationDriver&) = delete;
   MigrationDriver& operator=(const MigrationDriver&) = delete;
-  void start();
+  void start() override;
   // Both may wait, each for at most `grace`. A cluster that goes back finds nothing but the znodes: so the first stops the
   // controller, and waits until all that it has decided is published; the second writes that there. In between, the loader and
   // the quorum are stopped.
-  void begin_stop(Duration grace);
-  void stop(Duration grace);
+  void begin_stop(Duration grace) override;
+  void stop(Duration grace) override;
 
   // ---- never wait ----
   // This node's controller is active: its image ends at `end`.
-  void led(LeaderEpoch epoch, Offset end);
-  void published(const std::shared_ptr<const raft::MetadataImage>& image, const raft::MetadataDelta& delta);
+  void led(LeaderEpoch epoch, Offset end) override;
+  void published(const std::shared_ptr<const raft::MetadataImage>& image, const raft::MetadataDelta& delta) override;
 
  private:
   using Event = std::variant<CoreLink::Opened, QuorumLed, QuorumLost, ImagePublished, MetadataCopied, zookeeper::SessionExpired,
@@ -50,7 +47,11 @@ class MigrationDriver {
   void tell(const MigrationPhase& phase);
   void copy(raft::Records records);
 
-  BrokerState& state_;
+  runtime::World& world_;
+  const BrokerConfig& config_;
+  const NodeStatus& status_;
+  raft::ControllerNode& controller_;
+  raft::MetadataLoader& loader_;
   runtime::Gate gate_;
   runtime::News news_;
   bool stopping_ = false;

@@ -2,8 +2,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/broker_state.h"
-#include "broker/control/control_plane.h"
 #include "broker/partition/topic_lookup.h"
 #include "broker/zk_mode/config_writes.h"
 #include "broker/zk_mode/topic_writes.h"
@@ -31,7 +29,7 @@ const raft::ControllerSettings& decision_settings() {
 template <class Request, class Decide>
 auto ZnodePlane::decided(const Request& request, Instant deadline, Decide decide) {
   const Image image = image_;
-  const raft::DecisionContext context{*image, decision_settings(), state_.control_plane->schema, random_};
+  const raft::DecisionContext context{*image, decision_settings(), schema_, random_};
   FencedZnodes znodes{session_};
   return decide(znodes, context, request, deadline);
 }
@@ -65,8 +63,8 @@ bool ZnodePlane::wait_until_deleted(const std::string& topic, Instant deadline) 
   while (true) {
     const auto there = session_.call(mark, deadline);
     if (!there) return there.error().code == zookeeper::ErrorCode::no_node;
-    const Instant next = std::min(deadline, runtime::deadline_in(state_.world, controller_retry_pause));
-    if (news_.wait_until(next, [this] { return stopped_; }) || state_.world.now() >= deadline) return false;
+    const Instant next = std::min(deadline, runtime::deadline_in(setup_.world, controller_retry_pause));
+    if (news_.wait_until(next, [this] { return stopped_; }) || setup_.world.now() >= deadline) return false;
   }
 }
 
@@ -135,12 +133,12 @@ ControllerResult<protocol::ListPartitionReassignmentsResponse> ZnodePlane::submi
 }
 
 bool ZnodePlane::begin_controlled_shutdown(Instant deadline) {
-  while (!stopped_ && !led_by_quorum_ && state_.world.now() < deadline) {
-    const protocol::ControlledShutdownRequest request{.broker_id = state_.config.node_id.value(),
+  while (!stopped_ && !led_by_quorum_ && setup_.world.now() < deadline) {
+    const protocol::ControlledShutdownRequest request{.broker_id = setup_.config.node_id.value(),
                                                       .broker_epoch = session_.broker_epoch().value()};
     const auto answer = ask_active(request, deadline);
     if (answer && answer->error_code == 0 && answer->remaining_partitions.empty()) return true;
-    (void)news_.wait_until(runtime::deadline_in(state_.world, controller_retry_pause), [this] { return stopped_; });
+    (void)news_.wait_until(runtime::deadline_in(setup_.world, controller_retry_pause), [this] { return stopped_; });
   }
   return false;
 }
@@ -148,12 +146,12 @@ bool ZnodePlane::begin_controlled_shutdown(Instant deadline) {
 std::shared_ptr<client::Connection> ZnodePlane::connection_to(NodeId broker, Instant deadline) {
   if (connection_ != nullptr && connected_to_ == broker && !connection_->broken()) return connection_;
   const raft::BrokerImage* const known = image_->brokers.get(broker);
-  const auto* const endpoint = known == nullptr ? nullptr : endpoint_of(*known, state_.config.inter_broker_listener);
+  const auto* const endpoint = known == nullptr ? nullptr : endpoint_of(*known, setup_.config.inter_broker_listener);
   if (endpoint == nullptr) return nullptr;
   client::ConnectionOptions options;
-  options.client_id = "broker-" + std::to_string(state_.config.node_id.value());
-  const Instant patience = std::min(deadline, runtime::deadline_in(state_.world, controller_connect_max));
-  auto opened = client::Connection::open(state_.world, {endpoint->host, endpoint->port}, options, patience);
+  options.client_id = "broker-" + std::to_string(setup_.config.node_id.value());
+  const Instant patience = std::min(deadline, runtime::deadline_in(setup_.world, controller_connect_max));
+  auto opened = client::Connection::open(setup_.world, {endpoint->host, endpoint->port}, options, patience);
   if (!opened || stopped_) return nullptr;
   connected_to_ = broker;
   connection_ = std::move(*opened);
@@ -162,16 +160,16 @@ std::shared_ptr<client::Connection> ZnodePlane::connection_to(NodeId broker, Ins
 
 template <class Request>
 ControllerResult<typename Request::Response> ZnodePlane::ask_active(const Request& request, Instant deadline) {
-  while (!stopped_ && !led_by_quorum_ && state_.world.now() < deadline) {
+  while (!stopped_ && !led_by_quorum_ && setup_.world.now() < deadline) {
     const NodeId active = driver_.core().seen_controller();
-    if (active == state_.config.node_id) {
+    if (active == setup_.config.node_id) {
       auto answer = driver_.ask(request, deadline);
       if (answer || answer.error() != ErrorCode::not_controller) return answer;
     } else if (const auto connection = active == no_node ? nullptr : connection_to(active, deadline)) {
       auto answer = connection->call(request, deadline);
       if (answer && answer->error_code != protocol::to_wire(ErrorCode::not_controller)) return std::move(*answer);
     }
-    (void)news_.wait_until(runtime::deadline_in(state_.world, controller_retry_pause), [this] { return stopped_; });
+    (void)news_.wait_until(runtime::deadline_in(setup_.world, controller_retry_pause), [this] { return stopped_; });
   }
   return std::unexpected(ErrorCode::not_controller);
 }

@@ -3,8 +3,6 @@
 #include <mutex>
 #include <utility>
 
-#include "broker/broker_state.h"
-#include "broker/replication/replication_shell.h"
 #include "broker/zk_mode/znode_plane.h"
 #include "client/connection.h"
 #include "log/log_manager.h"
@@ -30,7 +28,7 @@ ErrorCode ZnodePlane::admit(const Request& request) {
   if (!session_.wait_until_registered()) return ErrorCode::stale_broker_epoch;
   if (request.controller_epoch < controller_epoch_.value()) return ErrorCode::stale_controller_epoch;
   // A quorum has taken over, of which this broker was not told (zookeeper.metadata.migration.enable): it could not ask it.
-  if (request.is_kraft_controller && state_.lifecycle == nullptr) return ErrorCode::stale_controller_epoch;
+  if (request.is_kraft_controller && !accepts_kraft_controller_) return ErrorCode::stale_controller_epoch;
   if (request.broker_epoch != -1 && request.broker_epoch < session_.broker_epoch().value())
     return ErrorCode::stale_broker_epoch;
   if (!is_sound(*image_, request)) return ErrorCode::invalid_request;
@@ -73,13 +71,13 @@ void ZnodePlane::publish(raft::Records records, bool complete) {
   if (stopped_) return;
   if (!records.empty()) {
     const ImageUpdate update = updated(*image_, records);
-    if (loaded_) apply_image(state_, update.image, update.change);
+    if (loaded_) setup_.host.apply_image(update.image, update.change);
     image_ = update.image;
   }
-  if (!loaded_ && complete && image_->brokers.contains(state_.config.node_id)) {
+  if (!loaded_ && complete && image_->brokers.contains(setup_.config.node_id)) {
     publish_broker_configs(end_of_time);  // no write may be accepted under a weaker static min.insync.replicas
     if (stopped_) return;
-    load_partitions(state_);
+    setup_.host.load_partitions(led_by_quorum_ ? UnassignedLogs::set_aside : UnassignedLogs::remove_moved);
     loaded_ = true;
   }
   news_.tell();
@@ -87,26 +85,26 @@ void ZnodePlane::publish(raft::Records records, bool complete) {
 
 protocol::UpdateMetadataResponse ZnodePlane::take(const protocol::UpdateMetadataRequest& request) {
   const std::lock_guard turn{turn_};
-  state_.world.charge(runtime::Cost::told_partition, partitions_told(request));
+  setup_.world.charge(runtime::Cost::told_partition, partitions_told(request));
   const ErrorCode error = admit(request);
-  if (error == ErrorCode::none) publish(records_of(*image_, request, state_.config.node_id), request.type == full_update);
+  if (error == ErrorCode::none) publish(records_of(*image_, request, setup_.config.node_id), request.type == full_update);
   return {.error_code = protocol::to_wire(error)};
 }
 
 protocol::LeaderAndIsrResponse ZnodePlane::take(const protocol::LeaderAndIsrRequest& request) {
   const std::lock_guard turn{turn_};
-  state_.world.charge(runtime::Cost::told_partition, partitions_told(request));
+  setup_.world.charge(runtime::Cost::told_partition, partitions_told(request));
   protocol::LeaderAndIsrResponse response;
   const ErrorCode error = admit(request);
   response.error_code = protocol::to_wire(error);
   if (error != ErrorCode::none) return response;
-  publish(records_of(*image_, request, state_.config.node_id), false);
+  publish(records_of(*image_, request, setup_.config.node_id), false);
   for (const auto& topic : request.topic_states) {
     auto& results = response.topics.emplace_back();
     results.topic_id = topic.topic_id;
     for (const auto& told : topic.partition_states) {
       const PartitionRef partition =
-          state_.partitions == nullptr ? nullptr : state_.partitions->find(topic.topic_id, told.partition_index);
+          setup_.partitions.is_loaded() ? setup_.partitions.table().find(topic.topic_id, told.partition_index) : nullptr;
       const bool broken = partition != nullptr && !partition->online();
       const ErrorCode result = broken ? ErrorCode::kafka_storage_error : ErrorCode::none;
       results.partition_errors.push_back({{}, told.partition_index, protocol::to_wire(result)});
@@ -118,7 +116,7 @@ protocol::LeaderAndIsrResponse ZnodePlane::take(const protocol::LeaderAndIsrRequ
 // A follower that is to stop because its broker shuts down goes on until it does: it is no longer in the ISR.
 protocol::StopReplicaResponse ZnodePlane::take(const protocol::StopReplicaRequest& request) {
   const std::lock_guard turn{turn_};
-  state_.world.charge(runtime::Cost::told_partition, partitions_told(request));
+  setup_.world.charge(runtime::Cost::told_partition, partitions_told(request));
   protocol::StopReplicaResponse response;
   const ErrorCode error = admit(request);
   response.error_code = protocol::to_wire(error);
@@ -138,7 +136,7 @@ protocol::StopReplicaResponse ZnodePlane::take(const protocol::StopReplicaReques
   // Of a topic that went while this broker was away there is nothing but logs.
   for (const auto& topic : request.topic_states) {
     for (const auto& told : topic.partition_states) {
-      if (is_deleted(told)) (void)state_.logs->remove_log({topic.topic_name, PartitionIndex{told.partition_index}});
+      if (is_deleted(told)) (void)setup_.storage.logs().remove_log({topic.topic_name, PartitionIndex{told.partition_index}});
     }
   }
   return response;

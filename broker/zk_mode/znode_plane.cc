@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/broker_state.h"
 #include "broker/partition/partition.h"
 #include "raft/metadata/record_version.h"
 #include "runtime/deadline.h"
@@ -27,31 +26,32 @@ std::shared_ptr<const raft::MetadataImage> first_image() {
 
 }  // namespace
 
-ZnodePlane::ZnodePlane(BrokerState& state)
-    : state_{state},
-      gate_{state.world},
-      news_{state.world},
-      turn_{state.world},
+ZnodePlane::ZnodePlane(const ControlPlaneSetup& setup)
+    : setup_{setup},
+      schema_{setup.config},
+      gate_{setup.world},
+      news_{setup.world},
+      turn_{setup.world},
       image_{first_image()},
-      random_{state.world.fork_random("topics")},
-      driver_{state.world, driver_options()},
-      session_{state.world, session_options()} {}
+      random_{setup.world.fork_random("topics")},
+      driver_{setup.world, driver_options()},
+      session_{setup.world, session_options()} {}
 
 ZnodePlane::~ZnodePlane() = default;
 
 // Every fiber of the plane holds the broker, and is waited for by `stop`.
 std::shared_ptr<void> ZnodePlane::life() {
   struct Life {
-    std::shared_ptr<BrokerState> state;
+    std::shared_ptr<void> node;
     runtime::Gate::Inside inside;
   };
   auto inside = gate_.enter();
-  return inside ? std::make_shared<Life>(Life{state_.shared_from_this(), std::move(*inside)}) : nullptr;
+  return inside ? std::make_shared<Life>(Life{setup_.status.keep_alive(), std::move(*inside)}) : nullptr;
 }
 
 SessionKeeper::Options ZnodePlane::session_options() {
   SessionKeeper::Options options;
-  options.session = session_options_of(state_.config);
+  options.session = session_options_of(setup_.config);
   options.session.in_flight_max += 2;  // the controller bounds its own; the rest is for what the broker asks beside it
   options.life = [this] { return life(); };
   options.on_opened = [this](SessionKeeper::SessionRef session) { driver_.opened(std::move(session)); };
@@ -67,7 +67,7 @@ SessionKeeper::Options ZnodePlane::session_options() {
 }
 
 ControllerDriverOptions ZnodePlane::driver_options() {
-  const BrokerConfig& config = state_.config;
+  const BrokerConfig& config = setup_.config;
   ControllerDriverOptions options;
   options.controller = {.node_id = config.node_id,
                         .listener = config.inter_broker_listener,
@@ -85,7 +85,7 @@ std::expected<std::string, StartError> ZnodePlane::learn_cluster_id() {
   const auto give_up = [&path](ZnodeError error) {
     return cannot_start(
         ExitCode::corrupt_metadata,
-        fmt::format("{}: the ensemble answers '{}'; see to what zookeeper.connect names", path, to_string(error)));
+        fmt::format("{}: the ensemble returned '{}'; check the servers in zookeeper.connect", path, to_string(error)));
   };
   while (!stopped_) {
     const auto there = session_.call(zookeeper::GetDataRequest{.path = path}, end_of_time);
@@ -106,34 +106,34 @@ std::expected<std::string, StartError> ZnodePlane::learn_cluster_id() {
     if (stopped_ || created || created.error().code == ZnodeError::node_exists) continue;
     return give_up(created.error().code);
   }
-  return cannot_start(ExitCode::not_admitted, "it was stopped before it had found its cluster");
+  return cannot_start(ExitCode::not_admitted, "stopped before the node found its cluster");
 }
 
 void ZnodePlane::start() {
-  zookeeper::BrokerRegistration registration{.endpoints = {}, .rack = state_.config.rack};
-  for (const ListenerState& listener : state_.listeners) {
+  zookeeper::BrokerRegistration registration{.endpoints = {}, .rack = setup_.config.rack};
+  for (const ListenerState& listener : setup_.identity.listeners) {
     registration.endpoints.push_back({listener.config.name, listener.advertised_host, listener.advertised_port, 0});
   }
   driver_.start();
-  session_.register_broker(state_.config.node_id, std::move(registration));
+  session_.register_broker(setup_.config.node_id, std::move(registration));
   if (auto life = this->life()) {
-    state_.world.spawn("config-follower", [this, life = std::move(life)] {
+    setup_.world.spawn("config-follower", [this, life = std::move(life)] {
       if (session_.wait_until_registered()) follow_configs();  // there is /config/changes then
     });
   }
 }
 
 bool ZnodePlane::wait_until_loaded() {
-  (void)news_.wait_until(end_of_time, [this] { return loaded_ || stopped_ || state_.failure; });
-  return loaded_ && !stopped_ && !state_.failure;
+  (void)news_.wait_until(end_of_time, [this] { return loaded_ || stopped_ || setup_.status.failure(); });
+  return loaded_ && !stopped_ && !setup_.status.failure();
 }
 
 void ZnodePlane::tell_directory_failed() {
   auto life = this->life();
   if (life == nullptr) return;
-  state_.world.spawn("directory-note", [this, life = std::move(life)] {
+  setup_.world.spawn("directory-note", [this, life = std::move(life)] {
     const zookeeper::CreateRequest note{.path = zookeeper::child_path(zookeeper::log_dir_events_path, "log_dir_event_"),
-                                        .data = zookeeper::encode_log_dir_event(state_.config.node_id),
+                                        .data = zookeeper::encode_log_dir_event(setup_.config.node_id),
                                         .mode = zookeeper::CreateMode::persistent_sequential};
     // There is no such path before the first broker has registered: then the controller has told nobody anything yet.
     (void)session_.call(note, end_of_time);
@@ -166,7 +166,7 @@ bool ZnodePlane::still_leads(const Partition& partition, LeaderEpoch epoch, Inst
   const auto there = session_.call(zookeeper::GetDataRequest{.path = path}, deadline);
   if (!there) return false;
   const auto stands = zookeeper::decode_state(there->response.data.value_or(ByteBuffer{}), there->response.stat.version);
-  return stands && stands->leader == state_.config.node_id && stands->leader_epoch == epoch;
+  return stands && stands->leader == setup_.config.node_id && stands->leader_epoch == epoch;
 }
 
 }  // namespace squall::broker

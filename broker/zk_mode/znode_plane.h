@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "broker/broker.h"
-#include "broker/control/controller_channel.h"
+#include "broker/config/config_schema.h"
+#include "broker/control/control_plane.h"
 #include "broker/zk_mode/controller_driver.h"
 #include "broker/zk_mode/metadata_updates.h"
 #include "broker/zk_mode/session_keeper.h"
@@ -29,20 +29,19 @@ class Connection;
 
 namespace squall::broker {
 
-struct BrokerState;
-class Partition;
-
 class ZnodePlane {
  public:
   using Image = std::shared_ptr<const raft::MetadataImage>;
 
-  explicit ZnodePlane(BrokerState& state);
+  explicit ZnodePlane(const ControlPlaneSetup& setup);
   ~ZnodePlane();
   ZnodePlane(const ZnodePlane&) = delete;
   ZnodePlane& operator=(const ZnodePlane&) = delete;
 
   // May wait for the ensemble. The cluster's id, which its first broker makes.
   [[nodiscard]] std::expected<std::string, StartError> learn_cluster_id();
+  // The broker has joined the quorum that the cluster migrates to, so it can obey a controller of that quorum.
+  void accept_kraft_controller() { accepts_kraft_controller_ = true; }
   // The listeners are bound, and accept. Registers the broker, and makes it a candidate.
   void start();
   // May wait. False if it was stopped, or the node has failed.
@@ -128,12 +127,14 @@ class ZnodePlane {
   [[nodiscard]] ControllerResult<typename Request::Response> ask_active(const Request& request, Instant deadline);
   [[nodiscard]] std::shared_ptr<client::Connection> connection_to(NodeId broker, Instant deadline);
 
-  BrokerState& state_;
+  ControlPlaneSetup setup_;
+  BrokerConfigSchema schema_;
   runtime::Gate gate_;
   runtime::News news_;   // an image, or the end
   runtime::Mutex turn_;  // of what the controller says, and of configurations
   bool stopped_ = false;
   bool loaded_ = false;
+  bool accepts_kraft_controller_ = false;
   bool configs_changed_ = false;                     // there may be notes that were not read
   zookeeper::ControllerEpoch controller_epoch_{-1};  // the newest that was heard of
   bool led_by_quorum_ = false;                       // as of that epoch

@@ -3,7 +3,6 @@
 
 #include <gmock/gmock.h>
 
-#include "broker/handlers/handler.h"
 #include "broker/storage/format.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/alter_configs.h"

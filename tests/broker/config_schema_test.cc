@@ -17,6 +17,18 @@ constexpr std::string_view leader_rate = "leader.replication.throttled.rate";
 
 BrokerConfig plain_config() { return broker_config_from({})->config; }
 
+TEST(ThrottledReplicas, AreListedByPartitionAndBroker) {
+  const auto some = ThrottledReplicas::parse("0:101, 1:102,1:103");
+  ASSERT_TRUE(some);
+  EXPECT_TRUE(some->contains(PartitionIndex{1}, NodeId{103}));
+  EXPECT_FALSE(some->contains(PartitionIndex{0}, NodeId{103}));
+  EXPECT_TRUE(ThrottledReplicas::parse("*")->contains(PartitionIndex{7}, NodeId{7}));
+  EXPECT_FALSE(ThrottledReplicas::parse("")->contains(PartitionIndex{0}, NodeId{0}));
+  for (const char* bad : {"1", "1:", ":1", "1:2,", "a:1", "1:2:3", "-1:2", "*,1:2"}) {
+    EXPECT_FALSE(ThrottledReplicas::parse(bad)) << bad;
+  }
+}
+
 TEST(BrokerConfigs, RatesOfThrottledReplicationAndTheMinimumOfReplicasAreSetWhileBrokersRun) {
   const BrokerConfig config = plain_config();
   const BrokerConfigSchema schema{config};

@@ -1,5 +1,4 @@
 // What a controller serves on its listener, and refuses.
-#include "broker/handlers/handler.h"
 #include "protocol/messages/add_raft_voter.h"
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/begin_quorum_epoch.h"
@@ -119,7 +118,7 @@ TEST(ControllerListener, ServesTheVersionsThatItTellsOf) {
       Caller caller = call();
       const auto told = caller.ask<protocol::ApiVersionsResponse>(protocol::ApiVersionsRequest{}, 0);
       ASSERT_TRUE(told.has_value());
-      ASSERT_EQ(told->api_keys.size(), api_handlers(kind).size());
+      ASSERT_EQ(told->api_keys.size(), served_apis(world, kind).size());
       for (const auto& api : told->api_keys) {
         if (api.api_key_ == 18) continue;  // answers what it does not know, too
         for (const std::int16_t version : {static_cast<std::int16_t>(api.max_version + 1), std::int16_t{-1}}) {

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "broker/broker.h"
-#include "broker/network/request_context.h"
+#include "broker/network/api_table.h"
 #include "protocol/api.h"
 #include "protocol/error_code.h"
 #include "protocol/reader.h"
@@ -83,6 +83,14 @@ class Caller {
   std::int32_t correlation_ = 0;
   ByteBuffer last_;  // records of the last response point into it
 };
+
+// The keys and versions that a KRaft node serves on a kind of listener.
+inline std::vector<ApiHandler> served_apis(runtime::World& world, ListenerKind kind) {
+  const Broker broker{world, broker_config_from({{"log.dirs", "/data"}})->config};
+  std::vector<ApiHandler> apis;
+  for (const ApiHandler& api : broker.apis(kind).handlers()) apis.push_back({.key = api.key, .min = api.min, .max = api.max});
+  return apis;
+}
 
 struct BrokerTest : testing::Test {
   BrokerTest() {

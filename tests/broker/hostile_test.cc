@@ -1,7 +1,6 @@
 // Frames that nobody should send, and versions: each is closed on or answered with an error, and the broker goes on.
 #include <gtest/gtest.h>
 
-#include "broker/handlers/handler.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/metadata.h"
@@ -60,7 +59,7 @@ TEST_F(HostileTest, AnUnknownVersionOfApiVersionsIsAnsweredInVersionZero) {
     protocol::ApiVersionsResponse response;
     ASSERT_TRUE(decode(reader, 0, response));
     EXPECT_EQ(response.error_code, wire(protocol::ErrorCode::unsupported_version));
-    EXPECT_EQ(response.api_keys.size(), api_handlers(ListenerKind::broker).size());
+    EXPECT_EQ(response.api_keys.size(), served_apis(caller.world(), ListenerKind::broker).size());
   });
 }
 
@@ -92,9 +91,10 @@ TEST_F(HostileTest, RandomBodiesNeverTakeTheBrokerDown) {
   start();
   talk([](Caller& caller) {
     Random random{7};
+    const auto apis = served_apis(caller.world(), ListenerKind::broker);
     for (int i = 0; i < 300; ++i) {
       Caller hostile{caller.world(), "broker"};
-      const ApiHandler& handler = *api_handlers(ListenerKind::broker)[random.below(api_handlers(ListenerKind::broker).size())];
+      const ApiHandler& handler = apis[random.below(apis.size())];
       ByteBuffer bytes(4 + 10 + random.below(60));
       random.fill(bytes);
       store_be<std::int32_t>(bytes.data(), static_cast<std::int32_t>(bytes.size() - 4));

@@ -1,6 +1,7 @@
 test('broker', executable('broker_test',
   files('../raft/shell/controller_cluster.cc', 'admin_client_test.cc', 'broker_test.cc', 'config_schema_test.cc', 'config_test.cc',
-    'control_plane_test.cc', 'controller_channel_test.cc', 'fetch_session_test.cc', 'format_test.cc', 'group_requests_test.cc', 'hostile_test.cc',
+    'control_plane_test.cc', 'controller_channel_test.cc', 'coordinator_shard_test.cc',
+    'fetch_session_test.cc', 'format_test.cc', 'group_requests_test.cc', 'hostile_test.cc',
     'lifecycle_test.cc', 'lone_node_test.cc', 'node_start_test.cc', 'refusals_test.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [broker, client, sim, gtest, gmock]), suite: 'unit', timeout: 600,
   env: {'SQUALL_SOURCE_DIR': meson.project_source_root()})
@@ -14,7 +15,7 @@ test('voters', executable('voters_test',
 subdir('groups')
 subdir('replication')
 test('migration', executable('migration_test',
-  files('../zookeeper/controller/znode_tree.cc', 'migration/migration_test.cc', 'migration/quorum_model.cc'),
+  files('../zookeeper/controller/znode_tree.cc', 'zk_mode/migration/migration_test.cc', 'zk_mode/migration/quorum_model.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [migration, gtest, gmock]), suite: 'unit')
 test('zookeeper_mode', executable('zookeeper_mode_test',
   files('zk_mode/metadata_updates_test.cc', 'zk_mode/znode_cluster.cc', 'zk_mode/zookeeper_mode_test.cc'),

@@ -80,8 +80,8 @@ class Layers(CheckTest):
 
     def test_find_the_log_in_the_pure_cores_of_replication(self):
         self.write("broker/meson.build", LIBRARY.format("broker", "base, log"))
-        self.write("broker/replication/leader.h", '#include "log/store.h"\n')
-        self.assert_finds("layers", "the pure cores of broker/replication/")
+        self.write("broker/partition/core/leader.h", '#include "log/store.h"\n')
+        self.assert_finds("layers", "the pure cores of broker/partition/core/")
 
     def test_find_the_real_world_above_the_seam(self):
         self.write("runtime/linux/reactor.h", "")
@@ -99,6 +99,43 @@ class Layers(CheckTest):
     def test_find_a_page_that_disagrees_with_the_link_list(self):
         self.write("docs/internals/architecture.md", "| `log/` | store | `base` |\n")
         self.assert_finds("layers", "docs/internals/architecture.md: `log/`")
+
+
+class Subsystems(CheckTest):
+    def setUp(self):
+        super().setUp()
+        self.write("broker/meson.build", LIBRARY.format("broker", "base"))
+        self.write("broker/config/config.h", "")
+        self.write("broker/fetch/core/reader.h", '#include "broker/config/config.h"\n')
+        self.write("broker/broker.h", '#include "broker/fetch/core/reader.h"\n')
+        self.table()
+
+    def table(self, config=""):
+        self.write("layers.toml", f'[files_max]\nbroker = 2\n[may_include]\n"broker/config" = [{config}]\n'
+                                  '"broker/fetch" = ["broker/config"]\nbroker = ["broker/fetch"]\n')
+
+    def test_accept_the_listed_dependencies(self):
+        self.assert_passes("layers")
+
+    def test_find_an_include_of_a_higher_subsystem(self):
+        self.write("broker/config/config.cc", '#include "broker/fetch/core/reader.h"\n')
+        self.assert_finds("layers", "config.cc:1: includes broker/fetch/core/reader.h: layers.toml does not let broker/config use broker/fetch")
+
+    def test_find_an_include_of_the_composition_root(self):
+        self.write("broker/fetch/session.cc", '#include "broker/broker.h"\n')
+        self.assert_finds("layers", "does not let broker/fetch use broker")
+
+    def test_find_a_cycle_in_the_table(self):
+        self.table(config='"broker/fetch"')
+        self.assert_finds("layers", "broker/config depends on broker/fetch, which is not listed above it")
+
+    def test_find_a_folder_that_is_not_listed(self):
+        self.write("broker/security/acl.h", "")
+        self.assert_finds("layers", "broker/security/acl.h: its folder is not listed")
+
+    def test_find_too_many_files_in_the_root(self):
+        self.write("broker/loose.h", "")
+        self.assert_finds("layers", "broker/ holds 3 files")
 
 
 class Words(CheckTest):

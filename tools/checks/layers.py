@@ -3,12 +3,14 @@
 
 The `dependencies` of `FOLDER = declare_dependency(...)` in FOLDER/meson.build are the allowed folders and libraries. On top of that:
 the pure folders never include runtime/, and nothing but tools, tests and itself knows runtime/linux/.
+Dependencies between subfolders are listed in layers.toml.
 """
 
 import re
 import sys
 
 from common import CODE, files, root_from_arguments, tell
+from subsystems import check_subsystems
 
 # Folders that may use nothing of the seam, nor what stands on it: each other alone.
 PURE = ("base", "protocol", "raft")
@@ -16,7 +18,7 @@ PURE = ("base", "protocol", "raft")
 SHELLS = {"raft/shell": "raft_shell"}
 # Pure cores inside a folder that is not: they include themselves and these folders alone.
 PURE_PARTS = {
-    "broker/groups/core/": ("base/", "protocol/"),
+    "broker/groups/core/": ("base/", "protocol/", "broker/coordinator/record.h"),
     "broker/zk_mode/migration/": ("base/", "protocol/", "raft/", "zookeeper/controller/", "zookeeper/wire/"),
     "broker/partition/core/": ("base/", "protocol/"),
     "broker/replication/core/": ("base/", "protocol/", "broker/partition/core/"),
@@ -125,7 +127,7 @@ def check_include(path, include, folders, allowed):
 
 
 def check_tree(root):
-    findings = []
+    findings = list(check_subsystems(root))
     paths = [path for path in files(root, CODE) if path.parts[0] not in ("tools", "tests")]
     folders = {path.parts[0] for path in files(root, CODE)}
     rules = {folder: declared(root, folder) for folder in sorted(folders | set(SHELLS))}

@@ -13,6 +13,7 @@
 #include "base/bytes.h"
 #include "base/time.h"
 #include "base/uuid.h"
+#include "broker/coordinator/record.h"
 #include "protocol/messages/consumer_group_describe.h"
 #include "protocol/messages/consumer_group_heartbeat.h"
 #include "protocol/messages/delete_groups.h"
@@ -69,7 +70,7 @@ struct GroupMoment {
 };
 
 // The shell's name for a request, by which it is answered; never used twice.
-using GroupRequestId = std::uint64_t;
+using GroupRequestId = CoordinatorRequestId;
 
 struct GroupCall {
   GroupMoment at;
@@ -132,13 +133,10 @@ using GroupRequest =
 // ---- effects ----
 
 // How many records a coordinator has written since it was loaded; what it was loaded from counts as the first.
-using GroupPosition = std::uint64_t;
+using GroupPosition = CoordinatorPosition;
 
 // As it stands in `__consumer_offsets`; without a value it is a tombstone.
-struct GroupRecord {
-  ByteBuffer key;
-  std::optional<ByteBuffer> value;
-};
+using GroupRecord = CoordinatorRecord;
 
 struct GroupReply {
   GroupRequestId request = 0;

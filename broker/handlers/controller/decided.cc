@@ -2,10 +2,8 @@
 #include <algorithm>
 #include <concepts>
 
-#include "broker/broker_state.h"
 #include "broker/control/control_plane.h"
 #include "broker/handlers/controller/controller_handlers.h"
-#include "broker/zk_mode/znode_plane.h"
 #include "protocol/messages/allocate_producer_ids.h"
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/alter_partition.h"
@@ -22,9 +20,6 @@
 #include "protocol/messages/list_partition_reassignments.h"
 #include "protocol/messages/unregister_broker.h"
 #include "protocol/messages/update_features.h"
-#include "raft/controller/controller.h"
-#include "raft/shell/controller_node.h"
-#include "raft/shell/metadata_loader.h"
 #include "runtime/deadline.h"
 #include "runtime/events.h"
 
@@ -91,13 +86,13 @@ void refuse(const Request& request, Response& response, ErrorCode code)
 // ---- before: what this node's configuration forbids ----
 
 template <class Request>
-ErrorCode forbidden(const RequestContext&, const Request&) {
+ErrorCode forbidden(const RequestContext&, const BrokerConfig&, const Request&) {
   return ErrorCode::none;
 }
 
-ErrorCode forbidden(const RequestContext& context, const DeleteTopicsRequest&) {
+ErrorCode forbidden(const RequestContext& context, const BrokerConfig& config, const DeleteTopicsRequest&) {
   constexpr std::int16_t first_with_disabled_code = 3;
-  if (context.broker.config.boolean("delete.topic.enable")) return ErrorCode::none;
+  if (config.boolean("delete.topic.enable")) return ErrorCode::none;
   return context.version < first_with_disabled_code ? ErrorCode::invalid_request : ErrorCode::topic_deletion_disabled;
 }
 
@@ -105,22 +100,22 @@ ErrorCode forbidden(const RequestContext& context, const DeleteTopicsRequest&) {
 
 template <class Request, class Response>
 void finish(RequestContext& context, const Request&, Response& response) {
-  if constexpr (requires { response.error_code; }) context.broker.metrics.error(response.error_code);
+  if constexpr (requires { response.error_code; }) context.metrics.error(response.error_code);
 }
 
 void finish(RequestContext& context, const CreateTopicsRequest&, CreateTopicsResponse& response) {
   for (auto& topic : response.topics) {
-    context.broker.metrics.error(topic.error_code);
+    context.metrics.error(topic.error_code);
     if (topic.error_code != 0) topic.configs = std::nullopt;
   }
 }
 
 void finish(RequestContext& context, const DeleteTopicsRequest&, DeleteTopicsResponse& response) {
-  for (const auto& topic : response.responses) context.broker.metrics.error(topic.error_code);
+  for (const auto& topic : response.responses) context.metrics.error(topic.error_code);
 }
 
 void finish(RequestContext& context, const CreatePartitionsRequest&, CreatePartitionsResponse& response) {
-  for (const auto& result : response.results) context.broker.metrics.error(result.error_code);
+  for (const auto& result : response.results) context.metrics.error(result.error_code);
 }
 
 template <class Request, class Response>
@@ -128,10 +123,9 @@ void finish(RequestContext& context, const Request& request, Response& response)
   requires requires { request.resources; }
 {
   for (const auto& result : response.responses) {
-    context.broker.metrics.error(result.error_code);
+    context.metrics.error(result.error_code);
     if (result.error_code != 0 || request.validate_only) continue;
-    context.broker.world.emit(runtime::EventName::config_changed,
-                              {{"type", result.resource_type}, {"name", result.resource_name}});
+    context.world.emit(runtime::EventName::config_changed, {{"type", result.resource_type}, {"name", result.resource_name}});
   }
 }
 
@@ -149,7 +143,7 @@ Duration patience_of(const Request& request) {
 template <class Request>
 ControllerResult<typename Request::Response> submit_to(ControlPlane& plane, const Request& request, Instant deadline,
                                                        Offset* end) {
-  return plane.znodes ? plane.znodes->submit(request, deadline) : plane.controller->submit(request, deadline, end);
+  return plane.decide(request, deadline, end);
 }
 
 // The older way to alter configurations, which many clients know alone: what it does not name goes back to its default.
@@ -177,7 +171,7 @@ IncrementalAlterConfigsRequest in_increments(const AlterConfigsRequest& request,
 
 ControllerResult<AlterConfigsResponse> submit_to(ControlPlane& plane, const AlterConfigsRequest& request, Instant deadline,
                                                  Offset* end) {
-  const auto image = plane.znodes ? plane.image() : plane.controller->core().image();
+  const auto image = plane.decision_image();
   const auto altered = submit_to(plane, in_increments(request, *image), deadline, end);
   if (!altered) return std::unexpected(altered.error());
   AlterConfigsResponse response;
@@ -190,27 +184,26 @@ ControllerResult<AlterConfigsResponse> submit_to(ControlPlane& plane, const Alte
   return response;
 }
 
-template <class Request>
-Disposition decide(RequestContext& context) {
-  BrokerState& broker = context.broker;
+enum class Sender : std::uint8_t { client, node };
+
+template <class Request, Sender sender>
+Disposition decide(RequestContext& context, const BrokerConfig& config, ControlPlane& plane) {
   Request request;
   if (!context.decode_body(request)) return Disposition::close;
   context.slot.release();
   typename Request::Response response;
-  if (const ErrorCode code = forbidden(context, request); code != ErrorCode::none) {
+  if (const ErrorCode code = forbidden(context, config, request); code != ErrorCode::none) {
     refuse(request, response, code);
     return context.answer(response);
   }
-  const Instant deadline = runtime::deadline_in(broker.world, patience_of(request));
-  ControlPlane& plane = *broker.control_plane;
+  const Instant deadline = runtime::deadline_in(context.world, patience_of(request));
   Offset end = no_offset;
   auto decided = submit_to(plane, request, deadline, &end);
   if (decided) {
     response = std::move(*decided);
     // A client that asks this node next finds what it made. Brokers ask for no such thing: their heartbeats, of which one waits
     // for the other, are not to wait for this broker's own disks.
-    if (broker.config.is_broker && is_forwarded(Request::api_key) && !plane.znodes)
-      (void)plane.loader->wait_until_published(end, deadline);
+    if (sender == Sender::client) plane.wait_until_visible(end, deadline);
   } else {
     context.not_controller = decided.error() == ErrorCode::not_controller;
     refuse(request, response, decided.error());
@@ -229,33 +222,38 @@ Disposition refuse_all(RequestContext& context, ErrorCode code) {
   return context.answer(response);
 }
 
-template <class Request>
-constexpr ApiHandler decided_handler(std::int16_t min, std::int16_t max) {
+template <class Request, Sender sender>
+ApiHandler decided_handler(const BrokerConfig& config, ControlPlane& plane, std::int16_t min, std::int16_t max) {
   return {.key = Request::api_key,
           .min = min,
           .max = max,
           .advertised_min = min,
-          .handle = &decide<Request>,
+          .handle = bind_handler(&decide<Request, sender>, config, plane),
           .refuse = &refuse_all<Request>};
 }
 
 }  // namespace
 
-const ApiHandler create_topics_handler = decided_handler<CreateTopicsRequest>(2, 7);
-const ApiHandler delete_topics_handler = decided_handler<DeleteTopicsRequest>(1, 6);
-const ApiHandler create_partitions_handler = decided_handler<CreatePartitionsRequest>(0, 3);
-const ApiHandler elect_leaders_handler = decided_handler<ElectLeadersRequest>(0, 2);
-const ApiHandler alter_configs_handler = decided_handler<AlterConfigsRequest>(0, 2);
-const ApiHandler incremental_alter_configs_handler = decided_handler<IncrementalAlterConfigsRequest>(0, 1);
-const ApiHandler alter_partition_reassignments_handler = decided_handler<AlterPartitionReassignmentsRequest>(0, 1);
-const ApiHandler list_partition_reassignments_handler = decided_handler<ListPartitionReassignmentsRequest>(0, 0);
-const ApiHandler alter_partition_handler = decided_handler<AlterPartitionRequest>(2, 3);
-const ApiHandler assign_replicas_to_dirs_handler = decided_handler<AssignReplicasToDirsRequest>(0, 0);
-const ApiHandler update_features_handler = decided_handler<UpdateFeaturesRequest>(0, 2);
-const ApiHandler broker_registration_handler = decided_handler<BrokerRegistrationRequest>(0, 4);
-const ApiHandler broker_heartbeat_handler = decided_handler<BrokerHeartbeatRequest>(0, 1);
-const ApiHandler unregister_broker_handler = decided_handler<UnregisterBrokerRequest>(0, 0);
-const ApiHandler allocate_producer_ids_handler = decided_handler<AllocateProducerIdsRequest>(0, 0);
-const ApiHandler controller_registration_handler = decided_handler<ControllerRegistrationRequest>(0, 0);
+void add_client_decisions(ApiTable& table, const BrokerConfig& config, ControlPlane& control) {
+  table.add(decided_handler<CreateTopicsRequest, Sender::client>(config, control, 2, 7));
+  table.add(decided_handler<DeleteTopicsRequest, Sender::client>(config, control, 1, 6));
+  table.add(decided_handler<CreatePartitionsRequest, Sender::client>(config, control, 0, 3));
+  table.add(decided_handler<ElectLeadersRequest, Sender::client>(config, control, 0, 2));
+  table.add(decided_handler<AlterConfigsRequest, Sender::client>(config, control, 0, 2));
+  table.add(decided_handler<IncrementalAlterConfigsRequest, Sender::client>(config, control, 0, 1));
+  table.add(decided_handler<AlterPartitionReassignmentsRequest, Sender::client>(config, control, 0, 1));
+  table.add(decided_handler<ListPartitionReassignmentsRequest, Sender::client>(config, control, 0, 0));
+  table.add(decided_handler<UpdateFeaturesRequest, Sender::client>(config, control, 0, 2));
+  table.add(decided_handler<UnregisterBrokerRequest, Sender::client>(config, control, 0, 0));
+}
+
+void add_node_decisions(ApiTable& table, const BrokerConfig& config, ControlPlane& control) {
+  table.add(decided_handler<AlterPartitionRequest, Sender::node>(config, control, 2, 3));
+  table.add(decided_handler<AssignReplicasToDirsRequest, Sender::node>(config, control, 0, 0));
+  table.add(decided_handler<BrokerRegistrationRequest, Sender::node>(config, control, 0, 4));
+  table.add(decided_handler<BrokerHeartbeatRequest, Sender::node>(config, control, 0, 1));
+  table.add(decided_handler<AllocateProducerIdsRequest, Sender::node>(config, control, 0, 0));
+  table.add(decided_handler<ControllerRegistrationRequest, Sender::node>(config, control, 0, 0));
+}
 
 }  // namespace squall::broker

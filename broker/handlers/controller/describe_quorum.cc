@@ -1,8 +1,7 @@
 // DescribeQuorum: who votes, who follows, and how far each has come (KIP-595). Answered by the leader alone.
 #include "protocol/messages/describe_quorum.h"
 
-#include "broker/broker_state.h"
-#include "broker/control/control_plane.h"
+#include "broker/control/quorum_member.h"
 #include "broker/handlers/controller/controller_handlers.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/quorum.h"
@@ -25,25 +24,24 @@ std::int64_t wall_ms(const runtime::World& world, std::optional<Instant> at) {
 // From this version on replicas have directories, and their nodes addresses (KIP-853).
 constexpr std::int16_t first_with_nodes = 2;
 
-void describe(const BrokerState& broker, const raft::Quorum& quorum, std::int16_t version, Partition& partition) {
+void describe(const runtime::World& world, const raft::Quorum& quorum, std::int16_t version, Partition& partition) {
   partition.leader_id = quorum.leader().value();
   partition.leader_epoch = quorum.epoch().value();
   partition.high_watermark = quorum.high_watermark().value();
-  for (const raft::ReplicaDescription& replica : quorum.describe_replicas(broker.world.now())) {
+  for (const raft::ReplicaDescription& replica : quorum.describe_replicas(world.now())) {
     auto& state = replica.is_voter ? partition.current_voters.emplace_back() : partition.observers.emplace_back();
     state.replica_id = replica.key.id.value();
     if (version >= first_with_nodes) state.replica_directory_id = replica.key.directory;
     state.log_end_offset = replica.log_end.value();
-    state.last_fetch_timestamp = wall_ms(broker.world, replica.last_fetch);
-    state.last_caught_up_timestamp = wall_ms(broker.world, replica.last_caught_up);
+    state.last_fetch_timestamp = wall_ms(world, replica.last_fetch);
+    state.last_caught_up_timestamp = wall_ms(world, replica.last_caught_up);
   }
 }
 
-Disposition handle(RequestContext& context) {
+Disposition handle(RequestContext& context, const QuorumMember& member) {
   protocol::DescribeQuorumRequest request;
   if (!context.decode_body(request)) return Disposition::close;
-  const BrokerState& broker = context.broker;
-  const raft::Quorum& quorum = broker.control_plane->quorum->core();
+  const raft::Quorum& quorum = member.quorum().core();
   Response response;
   response.error_message = std::nullopt;
   for (const auto& topic : request.topics) {
@@ -62,7 +60,7 @@ Disposition handle(RequestContext& context) {
         partition.error_code = wire(ErrorCode::not_leader_or_follower);
         context.not_controller = true;
       } else {
-        describe(broker, quorum, context.version, partition);
+        describe(context.world, quorum, context.version, partition);
       }
     }
   }
@@ -83,7 +81,7 @@ Disposition handle(RequestContext& context) {
 Disposition refuse(RequestContext& context, ErrorCode code) {
   protocol::DescribeQuorumRequest request;
   if (!context.decode_body(request)) return Disposition::close;
-  context.broker.metrics.error(wire(code));
+  context.metrics.error(wire(code));
   Response response;
   response.error_code = wire(code);
   response.error_message = std::nullopt;
@@ -93,11 +91,13 @@ Disposition refuse(RequestContext& context, ErrorCode code) {
 }  // namespace
 }  // namespace describe_quorum_api
 
-const ApiHandler describe_quorum_handler{.key = 55,
-                                         .min = 0,
-                                         .max = 2,
-                                         .advertised_min = 0,
-                                         .handle = &describe_quorum_api::handle,
-                                         .refuse = &describe_quorum_api::refuse};
+ApiHandler describe_quorum_handler(const QuorumMember& member) {
+  return {.key = 55,
+          .min = 0,
+          .max = 2,
+          .advertised_min = 0,
+          .handle = bind_handler(&describe_quorum_api::handle, member),
+          .refuse = &describe_quorum_api::refuse};
+}
 
 }  // namespace squall::broker

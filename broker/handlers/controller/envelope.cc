@@ -4,7 +4,6 @@
 // elsewhere: the client never hears of it.
 #include "protocol/messages/envelope.h"
 
-#include "broker/broker_state.h"
 #include "broker/control/control_plane.h"
 #include "broker/handlers/controller/controller_handlers.h"
 #include "protocol/api.h"
@@ -15,21 +14,20 @@ namespace {
 
 using protocol::ErrorCode;
 
-const ApiHandler* inner_handler(const protocol::RequestHeader& header) {
-  if (!is_forwarded(header.request_api_key)) return nullptr;
-  const ApiHandler* handler = find_handler(ListenerKind::controller, header.request_api_key);
+const ApiHandler* inner_handler(const ApiTable& apis, const protocol::RequestHeader& header) {
+  const ApiHandler* handler = apis.find(header.request_api_key);
   const std::int16_t version = header.request_api_version;
   return handler != nullptr && version >= handler->min && version <= handler->max ? handler : nullptr;
 }
 
 }  // namespace
 
-ControllerResult<ByteBuffer> serve_forwarded(BrokerState& broker, const ConnectionInfo& connection, MutableBytes frame) {
-  if (!broker.control_plane->is_active_controller()) return std::unexpected(ErrorCode::not_controller);
+ControllerResult<ByteBuffer> ForwardedRequests::serve(const ConnectionInfo& connection, MutableBytes frame) const {
+  if (!control.is_active_controller()) return std::unexpected(ErrorCode::not_controller);
   protocol::Reader reader{frame};
   protocol::RequestHeader header;
   if (!protocol::decode_request_header(reader, header)) return std::unexpected(ErrorCode::invalid_request);
-  const ApiHandler* handler = inner_handler(header);
+  const ApiHandler* handler = inner_handler(apis, header);
   if (handler == nullptr) return std::unexpected(ErrorCode::unsupported_version);
   ByteBuffer bytes;
   protocol::Writer writer{bytes};
@@ -38,7 +36,9 @@ ControllerResult<ByteBuffer> serve_forwarded(BrokerState& broker, const Connecti
   std::vector<log::FileRange> files;
   RequestScratch scratch;
   RequestRoom no_slot;
-  RequestContext inner{.broker = broker,
+  RequestContext inner{.world = world,
+                       .metrics = metrics,
+                       .apis = apis,
                        .connection = connection,
                        .api_key = header.request_api_key,
                        .version = header.request_api_version,
@@ -50,7 +50,7 @@ ControllerResult<ByteBuffer> serve_forwarded(BrokerState& broker, const Connecti
                        .files = files,
                        .scratch = scratch,
                        .slot = no_slot};
-  broker.metrics.requests(inner.api_key).add();
+  metrics.requests(inner.api_key).add();
   const Disposition disposition = handler->handle(inner);
   if (inner.not_controller || disposition == Disposition::unanswered) return std::unexpected(ErrorCode::not_controller);
   if (disposition != Disposition::respond) return std::unexpected(ErrorCode::invalid_request);
@@ -60,21 +60,23 @@ ControllerResult<ByteBuffer> serve_forwarded(BrokerState& broker, const Connecti
 
 namespace {
 
-Disposition handle(RequestContext& context) {
+Disposition handle_envelope(RequestContext& context, const ForwardedRequests& forwarded) {
   protocol::EnvelopeRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   context.slot.release();
-  auto served = serve_forwarded(context.broker, context.connection, request.request_data);
+  auto served = forwarded.serve(context.connection, request.request_data);
   protocol::EnvelopeResponse response;
   response.error_code = wire(served ? ErrorCode::none : served.error());
   response.response_data = std::nullopt;
   if (served) response.response_data = std::move(*served);
-  context.broker.metrics.error(response.error_code);
+  context.metrics.error(response.error_code);
   return context.answer(response);
 }
 
 }  // namespace
 
-const ApiHandler envelope_handler{.key = 58, .min = 0, .max = 0, .advertised_min = 0, .handle = &handle};
+ApiHandler envelope_handler(const ForwardedRequests& forwarded) {
+  return {.key = 58, .min = 0, .max = 0, .advertised_min = 0, .handle = bind_handler(&handle_envelope, forwarded)};
+}
 
 }  // namespace squall::broker

@@ -1,52 +1,11 @@
 #include "broker/partition/core/throttle.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/assert.h"
 #include "base/uint128.h"
 
 namespace squall::broker {
-namespace {
-
-std::optional<std::int32_t> number(std::string_view text) {
-  std::int32_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size() || value < 0) return std::nullopt;
-  return value;
-}
-
-std::string_view trimmed(std::string_view text) {
-  const auto first = text.find_first_not_of(' ');
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(' ') - first + 1);
-}
-
-}  // namespace
-
-std::optional<ThrottledReplicas> ThrottledReplicas::parse(std::string_view text) {
-  ThrottledReplicas replicas;
-  text = trimmed(text);
-  if (text == "*") replicas.all_ = true;
-  if (text.empty() || text == "*") return replicas;
-  while (true) {
-    const std::string_view item = trimmed(text.substr(0, text.find(',')));
-    const auto colon = item.find(':');
-    if (colon == std::string_view::npos) return std::nullopt;
-    const auto partition = number(item.substr(0, colon));
-    const auto replica = number(item.substr(colon + 1));
-    if (!partition || !replica) return std::nullopt;
-    replicas.listed_.emplace_back(PartitionIndex{*partition}, NodeId{*replica});
-    if (text.find(',') == std::string_view::npos) break;
-    text.remove_prefix(text.find(',') + 1);
-  }
-  std::ranges::sort(replicas.listed_);
-  return replicas;
-}
-
-bool ThrottledReplicas::contains(PartitionIndex partition, NodeId replica) const {
-  return all_ || std::ranges::binary_search(listed_, std::pair{partition, replica});
-}
 
 void ThrottleWindow::expire(Instant now) {
   while (!samples_.empty() && now - samples_.front().start >= sample_ * samples_max_) {

@@ -7,28 +7,10 @@
 
 #include <cstdint>
 #include <deque>
-#include <optional>
-#include <string_view>
-#include <utility>
-#include <vector>
 
 #include "base/time.h"
-#include "base/types.h"
 
 namespace squall::broker {
-
-// One topic's list: "0:101,0:102,1:101", "*" for all, or empty for none.
-class ThrottledReplicas {
- public:
-  // Empty if it is none of these.
-  [[nodiscard]] static std::optional<ThrottledReplicas> parse(std::string_view text);
-  [[nodiscard]] bool contains(PartitionIndex partition, NodeId replica) const;
-  bool operator==(const ThrottledReplicas&) const = default;
-
- private:
-  bool all_ = false;
-  std::vector<std::pair<PartitionIndex, NodeId>> listed_;  // sorted
-};
 
 // Bytes over a window that slides by samples, as Kafka measures them: replication.quota.window.num samples of
 // replication.quota.window.size.seconds each. Whole requests are let through while the rate is not exceeded, so a large one

@@ -1,4 +1,4 @@
-#include "tests/broker/migration/quorum_model.h"
+#include "tests/broker/zk_mode/migration/quorum_model.h"
 
 #include <algorithm>
 #include <set>

@@ -1,7 +1,7 @@
 // The core of the migration from ZooKeeper mode, by plain calls.
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/delete_topics.h"
-#include "tests/broker/migration/quorum_model.h"
+#include "tests/broker/zk_mode/migration/quorum_model.h"
 #include "zookeeper/controller/znodes.h"
 
 namespace squall::broker {

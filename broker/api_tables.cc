@@ -1,0 +1,67 @@
+// Which APIs each listener serves, and which subsystems each handler gets.
+#include "broker/broker_node.h"
+#include "broker/handlers/forwarding.h"
+#include "broker/handlers/handler.h"
+#include "broker/zk_mode/control_handlers.h"
+
+namespace squall::broker {
+
+void BrokerNode::add_broker_apis() {
+  ApiTable& table = broker_apis_;
+  table.add(produce_handler(lookup_, status_, *control_, compressor_));
+  table.add(fetch_handler(fetch_, status_, *control_));
+  table.add(list_offsets_handler(lookup_));
+  table.add(metadata_handler(config_, identity_, storage_, partitions_, *control_));
+  table.add(offset_commit_handler(groups_));
+  table.add(offset_fetch_handler(groups_));
+  table.add(find_coordinator_handler(groups_));
+  table.add(join_group_handler(groups_));
+  table.add(heartbeat_handler(groups_));
+  table.add(leave_group_handler(groups_));
+  table.add(sync_group_handler(groups_));
+  table.add(describe_groups_handler(groups_));
+  table.add(list_groups_handler(groups_));
+  table.add(delete_records_handler(lookup_, status_));
+  table.add(init_producer_id_handler(producer_ids_));
+  table.add(offset_for_leader_epoch_handler(lookup_));
+  table.add(describe_log_dirs_handler(storage_));
+  table.add(delete_groups_handler(groups_));
+  table.add(offset_delete_handler(groups_));
+  table.add(consumer_group_heartbeat_handler(groups_));
+  table.add(consumer_group_describe_handler(groups_));
+  table.add(describe_topic_partitions_handler(config_, *control_));
+}
+
+void BrokerNode::build_api_tables() {
+  add_broker_apis();
+
+  add_raft_apis(controller_apis_, config_, identity_, member_);
+  add_node_decisions(controller_apis_, config_, *control_);
+  controller_apis_.add(envelope_handler(forwarded_));
+
+  for (ApiTable* table : {&broker_apis_, &controller_apis_}) {
+    table->add(api_versions_handler(*control_));
+    table->add(describe_configs_handler(config_, *control_));
+    table->add(describe_cluster_handler(config_, identity_, *control_, member_));
+  }
+
+  // Clients send these to any broker, which forwards them to the controller.
+  add_client_decisions(forwardable_apis_, config_, *control_);
+  add_voter_changes(forwardable_apis_, config_, identity_, member_);
+  forwardable_apis_.add(describe_quorum_handler(member_));
+  for (const ApiHandler& handler : forwardable_apis_.handlers()) {
+    controller_apis_.add(handler);
+    if (zookeeper_ != nullptr && !is_decided_in_zookeeper_mode(handler.key)) continue;
+    ApiHandler forwarder = handler;
+    forwarder.handle = bind_handler(&forward_to_controller, *control_, handler);
+    broker_apis_.add(std::move(forwarder));
+  }
+
+  for (const ApiTable* table : {&broker_apis_, &controller_apis_}) {
+    for (const ApiHandler& handler : table->handlers()) metrics_.add_api(world_.metrics(), handler.key);
+  }
+  // Added last: the requests of a ZooKeeper-mode controller are counted as api="other".
+  if (zookeeper_ != nullptr) add_control_apis(broker_apis_, *zookeeper_);
+}
+
+}  // namespace squall::broker

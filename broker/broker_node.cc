@@ -1,0 +1,188 @@
+#include "broker/broker_node.h"
+
+#include <fmt/format.h>
+
+#include <mutex>
+#include <utility>
+
+#include "broker/control/kraft_plane.h"
+#include "broker/zk_mode/migration_driver.h"
+#include "broker/zk_mode/zookeeper_plane.h"
+#include "runtime/deadline.h"
+#include "runtime/events.h"
+
+namespace squall::broker {
+
+// ---- composition ----
+
+std::shared_ptr<BrokerNode> BrokerNode::create(runtime::World& world, BrokerConfig config) {
+  auto node = std::make_shared<BrokerNode>(world, std::move(config));
+  node->status_.set_owner(node);
+  return node;
+}
+
+BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config)
+    : world_{world},
+      config_{std::move(config)},
+      metrics_{world.metrics()},
+      status_{world, [this] { control_->on_node_failed(); }},
+      applied_{config_},
+      metadata_turn_{world},
+      storage_{world,
+               config_,
+               applied_,
+               {.on_dir_failed = [this](const std::string& dir) { on_dir_failed(dir); },
+                .on_log_start_moved = [this](const log::TopicPartition& name) { partitions_.log_start_moved(name); }}},
+      member_{control_setup(), migration_factory()},
+      control_{make_control_plane()},
+      lookup_{partitions_, *control_},
+      fetch_{world, config_, lookup_},
+      replication_{world, config_, applied_, fetch_, *control_},
+      producer_ids_{world, config_.node_id, *control_},
+      groups_{world, config_, status_, applied_, *control_, compressor_},
+      forwarded_{world, metrics_, *control_, forwardable_apis_} {
+  build_api_tables();
+}
+
+BrokerNode::~BrokerNode() = default;
+
+ControlPlaneSetup BrokerNode::control_setup() { return {world_, config_, status_, identity_, storage_, partitions_, *this}; }
+
+QuorumMember::MakeExtension BrokerNode::migration_factory() {
+  if (!config_.boolean("zookeeper.metadata.migration.enable")) return {};
+  return [this](raft::ControllerNode& controller, raft::MetadataLoader& loader) {
+    return std::make_unique<MigrationDriver>(world_, config_, status_, controller, loader);
+  };
+}
+
+std::unique_ptr<ControlPlane> BrokerNode::make_control_plane() {
+  if (!config_.uses_znodes()) return std::make_unique<KRaftPlane>(control_setup(), member_);
+  auto plane = std::make_unique<ZooKeeperPlane>(control_setup(), member_);
+  zookeeper_ = plane.get();
+  return plane;
+}
+
+// ---- start and stop ----
+
+std::expected<void, StartError> BrokerNode::start() {
+  SQUALL_ASSERT(broker_server_ == nullptr, "a broker is started once");
+  if (status_.is_stop_requested()) return status_.start_aborted();
+  Random incarnations = world_.fork_random("incarnation");
+  identity_.incarnation = Uuid::random(incarnations);
+  status_.begin_start();
+  auto started = start_subsystems();
+  status_.end_start(started.has_value());
+  return started;
+}
+
+std::expected<void, StartError> BrokerNode::start_subsystems() {
+  if (auto found = control_->find_cluster(); !found) return found;
+  if (auto opened = storage_.open(identity_.cluster_id); !opened) return opened;
+  if (auto bound = bind_listeners(); !bound) return bound;
+  return control_->join_cluster();
+}
+
+std::expected<void, StartError> BrokerNode::bind_listeners() {
+  const ServerSetup setup{world_, config_, metrics_, status_, identity_.listeners, last_connection_};
+  broker_server_ = std::make_unique<Server>(setup, ListenerKind::broker, broker_apis_);
+  controller_server_ = std::make_unique<Server>(setup, ListenerKind::controller, controller_apis_);
+  for (Server* server : {broker_server_.get(), controller_server_.get()}) {
+    if (auto bound = server->bind(); !bound) return cannot_start(ExitCode::bad_usage, bound.error());
+  }
+  for (const ListenerState& listener : identity_.listeners) endpoints_.push_back(listener.local);
+
+  const auto port = static_cast<std::uint16_t>(config_.integer("squall.metrics.port"));
+  if (port == 0) return {};
+  const runtime::Endpoint endpoint{*config_.text("squall.metrics.host"), port};
+  auto server = MetricsServer::open(world_, endpoint);
+  if (!server) {
+    return cannot_start(ExitCode::bad_usage, fmt::format("cannot listen on {} for the metrics: {}; change squall.metrics.port",
+                                                         to_string(endpoint), runtime::to_string(server.error())));
+  }
+  metrics_server_ = std::move(*server);
+  return {};
+}
+
+void BrokerNode::stop() {
+  if (!status_.request_stop()) return;
+  if (status_.is_starting()) control_->abort_start();
+  status_.wait_until_start_ended();
+  const Duration grace = config_.milliseconds("squall.shutdown.grace.ms");
+  if (broker_server_ == nullptr) {
+    status_.begin_stop();
+    control_->stop(grace);
+    if (storage_.is_open()) storage_.shutdown(clean_shutdown_epoch());
+    return status_.end_stop();
+  }
+  // Skip controlled shutdown after a fatal error: the broker's log or the controller's has failed.
+  if (status_.has_started() && !status_.failure() && config_.boolean("controlled.shutdown.enable")) {
+    control_->controlled_shutdown(grace);
+  }
+  status_.begin_stop();
+  control_->begin_stop();
+  groups_.stop();  // responds to members that wait for others
+  // A failed quorum responds to nobody, so requests that wait for the controller get no grace period.
+  if (status_.failure()) control_->cancel_client_requests();
+  broker_server_->stop(runtime::deadline_in(world_, grace), [this] { control_->end_waits(); });
+  if (metrics_server_) metrics_server_->stop();
+  replication_.stop();
+  control_->stop(grace);
+  controller_server_->stop(runtime::deadline_in(world_, grace));
+  storage_.shutdown(clean_shutdown_epoch());
+  world_.emit(runtime::EventName::node_stopped, {{"node_id", config_.node_id.value()}});
+  status_.end_stop();
+}
+
+// The broker epoch in the clean-shutdown marker. A broker that stops before it registers has not written to its partitions, so
+// it keeps the previous epoch. Otherwise the controller would treat its next start as one after a crash (KIP-966).
+std::int64_t BrokerNode::clean_shutdown_epoch() const {
+  const std::int64_t epoch = control_->broker_epoch();
+  return epoch < 0 && !partitions_.is_loaded() ? storage_.logs().previous_broker_epoch() : epoch;
+}
+
+void BrokerNode::on_dir_failed(const std::string& dir) {
+  if (!storage_.is_open()) return;  // `open` returns the error
+  for (const log::LogDirInfo& info : storage_.logs().dirs()) {
+    if (info.path == dir) partitions_.fail_directory(info.directory_id);
+  }
+  control_->on_directory_failed();
+  if (auto error = storage_.fatal_error_after(dir)) status_.fail(std::move(*error));
+}
+
+// ---- for the control plane ----
+
+void BrokerNode::load_partitions(UnassignedLogs unassigned) {
+  const std::lock_guard turn{metadata_turn_};
+  applied_.set_image(control_->image());
+  partitions_.set_loaded(replication_.load(storage_.logs(), unassigned));
+  groups_.follow(applied_.image(), partitions_.table());
+}
+
+void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
+  const std::lock_guard turn{metadata_turn_};
+  if (!partitions_.is_loaded()) return;
+  const ImageRef before = applied_.set_image(image);
+  replication_.update_throttles();
+  partitions_.table().apply(*image, change);
+  control_->on_partitions_changed(change);
+  groups_.follow(*image, partitions_.table());
+  groups_.topics_changed(*before, *image, change);
+}
+
+void BrokerNode::accept_connections(ListenerKind kind) {
+  (kind == ListenerKind::broker ? broker_server_ : controller_server_)->start();
+}
+
+void BrokerNode::begin_serving() {
+  storage_.start();
+  world_.emit(runtime::EventName::node_started, {{"node_id", config_.node_id.value()}, {"cluster", identity_.cluster_id}});
+  replication_.start();
+}
+
+ControllerResult<ByteBuffer> BrokerNode::serve_forwarded(ByteView request, ByteView client_address) {
+  ByteBuffer frame{request.begin(), request.end()};
+  const ConnectionInfo connection{0, std::string{as_text(client_address)}, &identity_.listeners.front()};
+  return forwarded_.serve(connection, frame);
+}
+
+}  // namespace squall::broker

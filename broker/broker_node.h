@@ -1,0 +1,102 @@
+// The composition root: the only class that knows all subsystems. It creates them, connects them, and starts and stops them in
+// order. Subsystems never include this file; they reach upwards only through the callbacks and interfaces given to them here.
+#pragma once
+
+#include <expected>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "broker/control/control_plane.h"
+#include "broker/control/producer_ids.h"
+#include "broker/control/quorum_member.h"
+#include "broker/fetch/fetch_service.h"
+#include "broker/groups/group_service.h"
+#include "broker/handlers/controller/controller_handlers.h"
+#include "broker/metrics/broker_metrics.h"
+#include "broker/metrics/metrics_server.h"
+#include "broker/network/server.h"
+#include "broker/replication/replication_service.h"
+#include "runtime/mutex.h"
+
+namespace squall::broker {
+
+class ZooKeeperPlane;
+
+class BrokerNode final : private ControlPlaneHost {
+ public:
+  // Shared, because every fiber of the node keeps it alive.
+  [[nodiscard]] static std::shared_ptr<BrokerNode> create(runtime::World& world, BrokerConfig config);
+  // Use `create`. Does no I/O and starts no fiber.
+  BrokerNode(runtime::World& world, BrokerConfig config);
+  ~BrokerNode();
+  BrokerNode(const BrokerNode&) = delete;
+  BrokerNode& operator=(const BrokerNode&) = delete;
+
+  // As in Broker.
+  [[nodiscard]] std::expected<void, StartError> start();
+  void stop();
+  [[nodiscard]] std::optional<StartError> wait_until_failed() { return status_.wait_until_failed(); }
+
+  [[nodiscard]] const BrokerConfig& config() const { return config_; }
+  [[nodiscard]] const ControlPlane& control() const { return *control_; }
+  [[nodiscard]] const QuorumMember& member() const { return member_; }
+  [[nodiscard]] const LocalPartitions& partitions() const { return partitions_; }
+  [[nodiscard]] const std::vector<runtime::Endpoint>& endpoints() const { return endpoints_; }
+  [[nodiscard]] const ApiTable& apis(ListenerKind kind) const {
+    return kind == ListenerKind::broker ? broker_apis_ : controller_apis_;
+  }
+
+ private:
+  [[nodiscard]] ControlPlaneSetup control_setup();
+  [[nodiscard]] QuorumMember::MakeExtension migration_factory();
+  [[nodiscard]] std::unique_ptr<ControlPlane> make_control_plane();
+
+  // ---- api_tables.cc ----
+  void build_api_tables();
+  void add_broker_apis();
+
+  [[nodiscard]] std::expected<void, StartError> start_subsystems();
+  [[nodiscard]] std::expected<void, StartError> bind_listeners();
+  void on_dir_failed(const std::string& dir);
+  [[nodiscard]] std::int64_t clean_shutdown_epoch() const;
+
+  void load_partitions(UnassignedLogs unassigned) override;
+  void apply_image(const ImageRef& image, const ImageChange& change) override;
+  void accept_connections(ListenerKind kind) override;
+  void begin_serving() override;
+  ControllerResult<ByteBuffer> serve_forwarded(ByteView request, ByteView client_address) override;
+
+  runtime::World& world_;
+  BrokerConfig config_;
+  BrokerMetrics metrics_;
+  NodeStatus status_;
+  NodeIdentity identity_;
+  AppliedMetadata applied_;
+  runtime::Mutex metadata_turn_;     // one image is applied at a time
+  protocol::Compressor compressor_;  // never held across a wait
+
+  NodeStorage storage_;
+  LocalPartitions partitions_;
+  QuorumMember member_;
+  ZooKeeperPlane* zookeeper_ = nullptr;  // `control_`, in ZooKeeper mode
+  std::unique_ptr<ControlPlane> control_;
+  PartitionLookup lookup_;
+  FetchService fetch_;
+  ReplicationService replication_;
+  ProducerIds producer_ids_;
+  GroupService groups_;
+
+  ApiTable forwardable_apis_;  // the controller's handlers of the requests that brokers forward
+  ForwardedRequests forwarded_;
+  ApiTable broker_apis_;
+  ApiTable controller_apis_;
+  std::int64_t last_connection_ = 0;
+  std::vector<runtime::Endpoint> endpoints_;
+  // Null until the logs are open.
+  std::unique_ptr<Server> broker_server_;
+  std::unique_ptr<Server> controller_server_;
+  std::shared_ptr<MetricsServer> metrics_server_;  // null: none
+};
+
+}  // namespace squall::broker

@@ -1,0 +1,130 @@
+#include "broker/control/kraft_plane.h"
+
+#include "broker/control/controller_watch.h"
+#include "broker/control/lifecycle.h"
+#include "raft/controller/controller.h"
+#include "raft/quorum/quorum.h"
+#include "raft/shell/controller_node.h"
+#include "raft/shell/metadata_loader.h"
+#include "raft/shell/metadata_log.h"
+#include "raft/shell/quorum_node.h"
+#include "runtime/deadline.h"
+
+namespace squall::broker {
+
+const ImageRef& KRaftPlane::image() const { return member_.loader().image(); }
+
+bool KRaftPlane::wait_until_published(Offset offset, Instant deadline) {
+  return member_.loader().wait_until_published(offset, deadline);
+}
+
+std::expected<void, StartError> KRaftPlane::join_cluster() {
+  auto opened =
+      member_.open([this](const ImageRef& next, const ImageChange& change) { setup_.host.apply_image(next, change); });
+  if (!opened) return opened;
+  if (setup_.status.is_stop_requested() || setup_.status.failure()) return setup_.status.start_aborted();
+  member_.start();
+  setup_.host.accept_connections(ListenerKind::controller);
+  watch_controller(setup_, member_);
+  if (!setup_.config.controller_listeners.empty()) announcer_ = announce_controller(setup_, member_);
+  if (setup_.config.is_broker) {
+    if (auto registered = register_broker(); !registered) return registered;
+  }
+  setup_.host.begin_serving();
+  setup_.host.accept_connections(ListenerKind::broker);
+  return {};
+}
+
+// The broker loads its partitions from metadata that is at least as new as its registration, and only then asks to be unfenced.
+std::expected<void, StartError> KRaftPlane::register_broker() {
+  const NodeStatus& status = setup_.status;
+  member_.open_lifecycle();
+  BrokerLifecycle& lifecycle = *member_.lifecycle();
+  lifecycle.start();
+  if (!lifecycle.wait_until_registered(end_of_time)) return status.start_aborted();
+  if (!lifecycle.wait_until_caught_up(end_of_time)) return status.start_aborted();
+  setup_.host.load_partitions(UnassignedLogs::set_aside);
+  member_.directories().start();
+  lifecycle.set_ready();
+  if (!lifecycle.wait_until_unfenced(end_of_time) || status.is_stop_requested() || status.failure()) {
+    return status.start_aborted();
+  }
+  return {};
+}
+
+void KRaftPlane::controlled_shutdown(Duration grace) {
+  if (BrokerLifecycle* const lifecycle = member_.lifecycle()) {
+    (void)lifecycle->begin_controlled_shutdown(runtime::deadline_in(setup_.world, grace));
+  }
+}
+
+void KRaftPlane::end_waits() {
+  member_.cancel_client_requests();
+  if (!member_.is_open()) return;
+  member_.loader().stop();
+  if (member_.controller() != nullptr) member_.controller()->stop();
+}
+
+void KRaftPlane::stop(Duration grace) {
+  member_.stop_lifecycle();
+  member_.stop_channels();
+  setup_.world.cancel(announcer_);  // stopping a channel does not end a connect that gets no response
+  member_.stop(grace);
+}
+
+std::optional<ControlPlaneStanding> KRaftPlane::standing() const {
+  if (!member_.is_open()) return std::nullopt;
+  const raft::Quorum& quorum = member_.quorum().core();
+  return ControlPlaneStanding{.epoch = quorum.epoch(),
+                              .leader = quorum.leader(),
+                              .is_active_controller = is_active_controller(),
+                              .high_watermark = quorum.high_watermark(),
+                              .log_end = quorum.log().end(),
+                              .committed = member_.quorum().committed(),
+                              .log_start = member_.log().log_start()};
+}
+
+bool KRaftPlane::is_active_controller() const { return member_.controller() != nullptr && member_.controller()->is_active(); }
+
+std::int16_t KRaftPlane::kraft_version() const { return member_.quorum().core().kraft_version(); }
+
+bool KRaftPlane::confirms_leadership(const Partition& partition, LeaderEpoch epoch) {
+  if (!partition.leads_in(epoch)) return false;
+  const Instant deadline = setup_.world.now() + setup_.config.milliseconds("controller.quorum.request.timeout.ms");
+  return member_.loader().wait_until_current(deadline) && partition.leads_in(epoch);
+}
+
+ControllerResult<protocol::CreateTopicsResponse> KRaftPlane::ask(const protocol::CreateTopicsRequest& request,
+                                                                 Instant deadline) {
+  return member_.client_channel().ask(request, deadline);
+}
+
+ControllerResult<protocol::AllocateProducerIdsResponse> KRaftPlane::ask(const protocol::AllocateProducerIdsRequest& request,
+                                                                        Instant deadline) {
+  return member_.client_channel().ask(request, deadline);
+}
+
+ControllerResult<protocol::AlterPartitionResponse> KRaftPlane::ask(const protocol::AlterPartitionRequest& request,
+                                                                   Instant deadline) {
+  return member_.replication_channel().ask(request, deadline);
+}
+
+ControllerResult<ByteBuffer> KRaftPlane::forward(ByteView request, ByteView client_address, Instant deadline) {
+  return member_.client_channel().forward(request, {}, client_address, deadline);
+}
+
+#define SQUALL_DEFINE_DECIDE(name)                                                                                        \
+  ControllerResult<protocol::name##Response> KRaftPlane::decide(const protocol::name##Request& request, Instant deadline, \
+                                                                Offset* end) {                                            \
+    return member_.controller()->submit(request, deadline, end);                                                          \
+  }
+SQUALL_CONTROLLER_REQUESTS(SQUALL_DEFINE_DECIDE)
+#undef SQUALL_DEFINE_DECIDE
+
+ImageRef KRaftPlane::decision_image() const { return member_.controller()->core().image(); }
+
+void KRaftPlane::wait_until_visible(Offset end, Instant deadline) {
+  if (setup_.config.is_broker) (void)wait_until_published(end, deadline);
+}
+
+}  // namespace squall::broker

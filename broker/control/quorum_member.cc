@@ -1,0 +1,329 @@
+#include "broker/control/quorum_member.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+
+#include "broker/control/lifecycle.h"
+#include "broker/storage/format.h"
+#include "log/log_manager.h"
+#include "raft/controller/controller.h"
+#include "raft/controller/features.h"
+#include "raft/metadata/metadata_topic.h"
+#include "raft/metadata/record_version.h"
+#include "raft/quorum/quorum.h"
+#include "raft/shell/controller_node.h"
+#include "raft/shell/format.h"
+#include "raft/shell/metadata_loader.h"
+#include "raft/shell/metadata_log.h"
+#include "raft/shell/quorum_node.h"
+#include "runtime/deadline.h"
+
+namespace squall::broker {
+namespace {
+
+std::string log_path(const ControlPlaneSetup& state) { return raft::metadata_log_path(state.config.metadata_log_dir); }
+
+// The identity of the directory that holds the metadata log: with the node id, the replica's (KIP-853).
+Uuid directory_id(const ControlPlaneSetup& state) {
+  for (const log::LogDirInfo& dir : state.storage.metadata_logs().dirs()) {
+    if (dir.path == state.config.metadata_log_dir) return dir.directory_id;
+  }
+  return {};
+}
+
+raft::Endpoints own_endpoints(const ControlPlaneSetup& state) {
+  raft::Endpoints endpoints;
+  for (const ListenerState& listener : state.identity.listeners) {
+    if (listener.kind != ListenerKind::controller) continue;
+    endpoints.push_back({listener.config.name, listener.advertised_host, listener.advertised_port});
+  }
+  return endpoints;
+}
+
+// Voters that the configuration names. A node that names none, itself or others, is a quorum of its own.
+raft::VoterSet static_voters(const ControlPlaneSetup& state) {
+  const BrokerConfig& config = state.config;
+  std::vector<raft::Voter> voters;
+  for (const QuorumVoter& voter : config.quorum_voters) {
+    voters.push_back({.key = {.id = voter.id, .directory = {}},
+                      .endpoints = {{config.controller_listener_name, voter.endpoint.host, voter.endpoint.port}},
+                      .kraft_versions = {raft::static_voters_version, raft::dynamic_voters_version}});
+  }
+  if (voters.empty() && config.bootstrap_servers.empty()) {
+    voters.push_back({.key = {.id = config.node_id, .directory = {}},
+                      .endpoints = own_endpoints(state),
+                      .kraft_versions = {raft::static_voters_version, raft::dynamic_voters_version}});
+  }
+  return raft::VoterSet{std::move(voters)};
+}
+
+raft::QuorumNodeOptions quorum_options(const ControlPlaneSetup& state) {
+  const BrokerConfig& config = state.config;
+  raft::QuorumNodeOptions options;
+  options.cluster_id = state.identity.cluster_id;
+  options.listener = config.controller_listener_name;
+  raft::QuorumConfig& quorum = options.quorum;
+  quorum.local = {.id = config.node_id, .directory = directory_id(state)};
+  quorum.endpoints = own_endpoints(state);
+  quorum.may_vote = config.is_controller;
+  quorum.auto_join = config.is_controller && config.boolean("controller.quorum.auto.join.enable");
+  quorum.election_timeout = config.milliseconds("controller.quorum.election.timeout.ms");
+  quorum.election_stagger_max = quorum.election_timeout / 4;
+  quorum.fetch_timeout = config.milliseconds("controller.quorum.fetch.timeout.ms");
+  quorum.election_backoff_max = config.milliseconds("controller.quorum.election.backoff.max.ms");
+  quorum.request_timeout = config.milliseconds("controller.quorum.request.timeout.ms");
+  quorum.retry_backoff = config.milliseconds("controller.quorum.retry.backoff.ms");
+  // Fetches of an idle quorum come back twice a fetch time-out, and in Kafka's 500 ms at most.
+  quorum.fetch_wait_max = std::min<Duration>(std::chrono::milliseconds{500}, quorum.fetch_timeout / 4);
+  for (const runtime::Endpoint& server : config.bootstrap_servers) {
+    options.bootstrap_servers.push_back(server);
+    quorum.bootstrap_servers.push_back(NodeId{-1 - static_cast<std::int32_t>(options.bootstrap_servers.size())});
+  }
+  return options;
+}
+
+raft::ControllerSettings controller_settings(const ControlPlaneSetup& state) {
+  const BrokerConfig& config = state.config;
+  raft::ControllerSettings settings;
+  settings.node_id = config.node_id;
+  settings.cluster_id = state.identity.cluster_id;
+  settings.features = raft::supported_features();
+  if (config.is_broker) settings.own_broker = state.identity.incarnation;
+  settings.session_timeout = config.milliseconds("broker.session.timeout.ms");
+  settings.leader_imbalance_check_interval = std::chrono::seconds{config.integer("leader.imbalance.check.interval.seconds")};
+  settings.unclean_election_interval = config.milliseconds("unclean.leader.election.interval.ms");
+  settings.no_op_interval = config.milliseconds("metadata.max.idle.interval.ms");
+  if (*settings.no_op_interval == Duration{0}) settings.no_op_interval.reset();
+  settings.migrates = config.boolean("zookeeper.metadata.migration.enable");
+  settings.auto_leader_rebalance = config.boolean("auto.leader.rebalance.enable");
+  return settings;
+}
+
+raft::MetadataLoaderOptions loader_options(const ControlPlaneSetup& state) {
+  const BrokerConfig& config = state.config;
+  raft::MetadataLoaderOptions options;
+  options.on_failure = [&status = state.status](std::string reason) { status.fail(std::move(reason)); };
+  options.snapshot_bytes = static_cast<std::uint64_t>(config.integer("metadata.log.max.record.bytes.between.snapshots"));
+  options.snapshot_interval = config.milliseconds("metadata.log.max.snapshot.interval.ms");
+  options.retention.bytes = static_cast<std::uint64_t>(config.integer("metadata.max.retention.bytes"));
+  options.retention.ms = config.integer("metadata.max.retention.ms");
+  return options;
+}
+
+// What a voter had synced it may have acknowledged: without it, it would help to elect a leader that lacks what was committed.
+// A node that only follows fetches it again.
+std::expected<void, StartError> check_nothing_lost(const ControlPlaneSetup& state, const log::TopicPartition& name,
+                                                   Offset end) {
+  const auto lost = state.storage.metadata_logs().lost_below(name);
+  if (!state.config.is_controller || !lost || *lost <= end) return {};
+  return cannot_start(
+      ExitCode::corrupt_metadata,
+      fmt::format("{}: the metadata log ends at offset {}, but this voter had synced it up to {}; restore the "
+                  "directory from a backup, or, if a majority of the voters is intact without this one, empty its log "
+                  "directories and format it again",
+                  log_path(state), end, *lost));
+}
+
+// The log itself. Missing metadata beside logs of topics is a lost directory, never a new cluster.
+std::expected<std::shared_ptr<log::Log>, StartError> open_log(const ControlPlaneSetup& state) {
+  const log::TopicPartition name{std::string{raft::metadata_topic_name}, PartitionIndex{0}};
+  if (state.storage.metadata_logs().find(name) == nullptr) {
+    if (auto whole = check_nothing_lost(state, name, Offset{0}); !whole) return std::unexpected(whole.error());
+  }
+  auto opened = state.storage.metadata_logs().create_log(name, metadata_topic_id, log::PartitionAge::known,
+                                                         state.config.metadata_log_dir);
+  if (!opened) {
+    return cannot_start(ExitCode::storage_failed,
+                        fmt::format("{}: cannot open the metadata log: {}; check the disk and restart the node",
+                                    state.config.metadata_log_dir, log::to_string(opened.error())));
+  }
+  if ((*opened)->path() != log_path(state)) {
+    return cannot_start(ExitCode::corrupt_metadata,
+                        fmt::format("{}: the metadata log is here, and not in {}; restore the original order of log.dirs, "
+                                    "or set metadata.log.dir to its directory",
+                                    (*opened)->path(), state.config.metadata_log_dir));
+  }
+  const bool others =
+      std::ranges::any_of(state.storage.logs().logs(), [&](const auto& held) { return held->partition() != name; });
+  const bool empty = (*opened)->log_end_offset() == Offset{0} && !(*opened)->quarantined();
+  if (state.config.is_controller && empty && others) {
+    return cannot_start(
+        ExitCode::corrupt_metadata,
+        fmt::format("{}: the metadata is gone, but topic logs exist; set zookeeper.connect if the metadata is in "
+                    "ZooKeeper, restore the directory from a backup, or remove the log directories to start a new cluster",
+                    log_path(state)));
+  }
+  return std::move(*opened);
+}
+
+LifecycleOptions lifecycle_options(const ControlPlaneSetup& state) {
+  const BrokerConfig& config = state.config;
+  log::LogManager& logs = state.storage.logs();
+  LifecycleOptions options;
+  options.node_id = config.node_id;
+  options.cluster_id = state.identity.cluster_id;
+  options.incarnation = state.identity.incarnation;
+  options.features = raft::supported_features();
+  options.rack = config.rack;
+  if (logs.was_clean_shutdown()) options.previous_epoch = logs.previous_broker_epoch();
+  for (const log::LogDirInfo& dir : logs.dirs()) {
+    if (dir.online) options.log_dirs.push_back(dir.directory_id);
+  }
+  for (const ListenerState& listener : state.identity.listeners) {
+    if (listener.kind != ListenerKind::broker) continue;
+    options.listeners.push_back({listener.config.name, listener.advertised_host, listener.advertised_port});
+  }
+  options.heartbeat_interval = config.milliseconds("broker.heartbeat.interval.ms");
+  options.session_timeout = config.milliseconds("broker.session.timeout.ms");
+  options.registration_timeout = config.milliseconds("initial.broker.registration.timeout.ms");
+  options.migrates = config.uses_znodes();
+  // A quorum that is not there yet is no reason for a broker in ZooKeeper mode to give up.
+  if (options.migrates) options.registration_timeout = std::chrono::years{1};
+  options.on_failure = [&status = state.status](std::string reason) { status.fail(std::move(reason), ExitCode::not_admitted); };
+  return options;
+}
+
+}  // namespace
+
+struct QuorumMember::Parts {
+  std::unique_ptr<raft::MetadataLog> log;
+  std::unique_ptr<raft::QuorumNode> quorum;
+  std::unique_ptr<raft::ControllerNode> controller;  // null: not a controller
+  std::unique_ptr<raft::MetadataLoader> loader;
+  std::unique_ptr<ControllerExtension> extension;  // null: none
+};
+
+QuorumMember::QuorumMember(const ControlPlaneSetup& setup, MakeExtension make_extension)
+    : setup_{setup}, make_extension_{std::move(make_extension)}, schema_{setup.config}, directories_{setup} {}
+
+QuorumMember::~QuorumMember() = default;
+
+const raft::MetadataLog& QuorumMember::log() const { return *parts_->log; }
+raft::QuorumNode& QuorumMember::quorum() const { return *parts_->quorum; }
+raft::MetadataLoader& QuorumMember::loader() const { return *parts_->loader; }
+raft::ControllerNode* QuorumMember::controller() const { return parts_->controller.get(); }
+std::int64_t QuorumMember::broker_epoch() const { return lifecycle_ ? lifecycle_->broker_epoch() : -1; }
+
+std::expected<void, StartError> QuorumMember::open(OnImage on_image) {
+  auto opened = open_log(setup_);
+  if (!opened) return std::unexpected(opened.error());
+  auto parts = std::make_unique<Parts>();
+  auto metadata_log = raft::MetadataLog::open(setup_.world, std::move(*opened),
+                                              {.dir = log_path(setup_), .static_voters = static_voters(setup_)});
+  if (!metadata_log) return cannot_start(ExitCode::corrupt_metadata, metadata_log.error());
+  const log::TopicPartition name{std::string{raft::metadata_topic_name}, PartitionIndex{0}};
+  if (auto whole = check_nothing_lost(setup_, name, (*metadata_log)->log_end()); !whole) return whole;
+  parts->log = std::move(*metadata_log);
+
+  raft::QuorumNodeOptions for_quorum = quorum_options(setup_);
+  for_quorum.on_failure = [this](std::string reason) {
+    const bool stranger = is_open() && quorum().core().is_stranger();
+    setup_.status.fail(std::move(reason), stranger ? ExitCode::not_admitted : ExitCode::storage_failed);
+  };
+  parts->quorum = std::make_unique<raft::QuorumNode>(setup_.world, *parts->log, std::move(for_quorum));
+  if (setup_.config.is_controller) {
+    if (auto done = open_controller(*parts); !done) return done;
+  }
+
+  raft::MetadataLoaderOptions for_loader = loader_options(setup_);
+  for_loader.on_image = [this, apply = std::move(on_image)](const ImageRef& image, const ImageChange& change) {
+    apply(image, change);
+    if (parts_->extension) parts_->extension->published(image, change);
+    if (lifecycle_) lifecycle_->metadata_changed(*image);
+  };
+  parts->loader = std::make_unique<raft::MetadataLoader>(setup_.world, *parts->quorum, std::move(for_loader));
+  if (parts->controller && make_extension_) parts->extension = make_extension_(*parts->controller, *parts->loader);
+  parts_ = std::move(parts);
+
+  const Duration request_timeout = setup_.config.milliseconds("request.timeout.ms");
+  // A heartbeat that got stuck must leave time for another one within the session (KAFKA-14392).
+  const Duration heartbeat_timeout = setup_.config.milliseconds("broker.session.timeout.ms") / 2;
+  client_channel_ = open_channel(request_timeout);
+  lifecycle_channel_ = open_channel(std::min(request_timeout, heartbeat_timeout));
+  replication_channel_ = open_channel(request_timeout);
+  return {};
+}
+
+std::expected<void, StartError> QuorumMember::open_controller(Parts& parts) {
+  auto bootstrap = raft::read_bootstrap_records(setup_.world, setup_.config.metadata_log_dir);
+  if (!bootstrap) return cannot_start(ExitCode::corrupt_metadata, bootstrap.error());
+  raft::ControllerNodeOptions options;
+  options.settings = controller_settings(setup_);
+  options.bootstrap = *bootstrap ? std::move(**bootstrap) : first_records(setup_.config);
+  options.on_failure = [this](std::string reason) { setup_.status.fail(std::move(reason)); };
+  options.on_active = [this] { on_controller_active(); };
+  parts.controller = std::make_unique<raft::ControllerNode>(setup_.world, *parts.quorum, schema_, std::move(options));
+  return {};
+}
+
+void QuorumMember::on_controller_active() {
+  if (parts_->extension) parts_->extension->led(quorum().core().epoch(), controller()->core().image()->end_offset);
+  for (ControllerChannel* const channel : {client_channel_.get(), lifecycle_channel_.get(), replication_channel_.get()}) {
+    if (channel != nullptr) channel->retry_now();
+  }
+}
+
+// A request that is not answered within `request_timeout` takes its connection with it.
+std::unique_ptr<ControllerChannel> QuorumMember::open_channel(Duration request_timeout) {
+  ControllerChannelOptions options;
+  options.connection.client_id = fmt::format("broker-{}", setup_.config.node_id);
+  options.connection.request_timeout = request_timeout;
+  options.serve = [this](ByteView request, const Principal&, ByteView client_address, Instant) {
+    return setup_.host.serve_forwarded(request, client_address);
+  };
+  auto channel = std::make_unique<ControllerChannel>(setup_.world, quorum(), controller(), std::move(options));
+  channel->start();
+  return channel;
+}
+
+void QuorumMember::open_lifecycle() {
+  lifecycle_ = std::make_unique<BrokerLifecycle>(setup_.world, LifecycleSurroundings::of(*lifecycle_channel_, loader()),
+                                                 lifecycle_options(setup_));
+  directories_.attach(loader(), *lifecycle_, *client_channel_);
+}
+
+void QuorumMember::start() {
+  quorum().start();
+  if (parts_->extension) parts_->extension->start();
+  if (parts_->controller) parts_->controller->start();
+  loader().start();
+}
+
+void QuorumMember::abort_start() {
+  if (lifecycle_channel_) lifecycle_channel_->stop();
+  stop_lifecycle();
+}
+
+void QuorumMember::on_node_failed() {
+  if (!setup_.status.is_starting()) return;
+  if (lifecycle_channel_) lifecycle_channel_->stop();
+  if (lifecycle_) lifecycle_->abandon();
+}
+
+void QuorumMember::cancel_client_requests() {
+  if (client_channel_) client_channel_->stop();
+}
+
+void QuorumMember::stop_lifecycle() {
+  if (lifecycle_) lifecycle_->stop();
+}
+
+void QuorumMember::stop_channels() {
+  for (ControllerChannel* const channel : {client_channel_.get(), lifecycle_channel_.get(), replication_channel_.get()}) {
+    if (channel != nullptr) channel->stop();
+  }
+  directories_.wait();
+}
+
+void QuorumMember::stop(Duration grace) {
+  if (!is_open()) return;
+  if (parts_->extension) parts_->extension->begin_stop(grace);
+  loader().stop();
+  if (parts_->controller) parts_->controller->stop();
+  quorum().stop(grace);  // another one leads while the rest of this waits
+  if (parts_->extension) parts_->extension->stop(grace);
+}
+
+}  // namespace squall::broker

@@ -1,0 +1,161 @@
+// The life of a shard: records on their way to the log, and what waits for them.
+#include "broker/coordinator/coordinator_shard.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "runtime/deadline.h"
+#include "runtime/events.h"
+
+namespace squall::broker {
+
+using protocol::ErrorCode;
+using runtime::EventName;
+
+CoordinatorShard::CoordinatorShard(runtime::World& world, PartitionRef partition, protocol::Compressor& compressor)
+    : world_{world},
+      partition_{std::move(partition)},
+      compressor_{compressor},
+      leadership_{partition_->leaderships_ended()},
+      batch_bytes_max_{static_cast<std::size_t>(partition_->log().config().max_message_bytes)} {}
+
+bool CoordinatorShard::remains() const {
+  return !stopped_ && partition_->online() && partition_->leaderships_ended() == leadership_;
+}
+
+bool CoordinatorShard::leads() const {
+  return !stopped_ && partition_->online() && partition_->leads() && partition_->leaderships_ended() == leadership_;
+}
+
+bool CoordinatorShard::is_of(const PartitionRef& partition) const { return partition == partition_ && leads(); }
+
+bool CoordinatorShard::may_write() const { return leads() && partition_->admit_produce(-1) == ErrorCode::none; }
+
+void CoordinatorShard::stop() {
+  stopped_ = true;
+  work_.notify();
+}
+
+void CoordinatorShard::run() {
+  constexpr Duration pause = std::chrono::seconds{1};
+  while (remains()) {
+    if (load()) {
+      work();
+    } else if (remains()) {
+      runtime::sleep_for(world_, pause);
+    }
+  }
+  unload();
+}
+
+void CoordinatorShard::work() {
+  Watch watch{world_, 2};
+  watch.add(partition_->watchers());
+  watch.add(work_);
+  Instant quiet_until{};
+  while (remains()) {
+    if (may_write() && world_.now() >= quiet_until) run_timers(std::exchange(has_refused_, false));
+    if (!append_written()) return refuse_all(ErrorCode::coordinator_not_available);
+    if (!remains()) return;
+    release_committed();
+    // While nothing can be written time stands still for the coordinator; the partition tells when that changes.
+    sleeps_until_ = may_write() ? std::max(next_deadline(), quiet_until) : end_of_time;
+    // A node that stood still finds that sessions have ended, and in its sockets the heartbeats that came in time: those are
+    // heard first. So that it notices, however soon before its return a session ended, it looks at the clock now and then.
+    constexpr Duration noticeable = std::chrono::milliseconds{500};
+    constexpr Duration hearing = std::chrono::seconds{1};
+    const Instant look = sleeps_until_ == end_of_time ? end_of_time : std::min(sleeps_until_, world_.now() + noticeable);
+    (void)watch.wait_until(look);
+    if (const Instant now = world_.now(); now - look >= noticeable) quiet_until = now + hearing;
+  }
+}
+
+void CoordinatorShard::unload() {
+  const bool was_loaded = loaded_;
+  refuse_all(ErrorCode::not_coordinator);
+  if (was_loaded) world_.emit(EventName::coordinator_unloaded, {{"partition", log::directory_name(partition_->name())}});
+}
+
+void CoordinatorShard::refuse_all(ErrorCode error) {
+  loaded_ = false;
+  written_.clear();
+  held_.clear();
+  marks_.clear();
+  discard(error);
+}
+
+ErrorCode CoordinatorShard::admit(bool writes) {
+  if (!leads()) return ErrorCode::not_coordinator;
+  if (!loaded_) return ErrorCode::coordinator_load_in_progress;
+  if (writes && !may_write()) {
+    has_refused_ = true;
+    return ErrorCode::coordinator_not_available;
+  }
+  return ErrorCode::none;
+}
+
+void CoordinatorShard::write(std::vector<CoordinatorRecord> records) {
+  SQUALL_ASSERT(loaded_ && !records.empty(), "a loaded state machine writes at least one record");
+  written_.push_back(std::move(records));
+}
+
+void CoordinatorShard::hold_until_committed(CoordinatorPosition position, std::move_only_function<void()> action) {
+  SQUALL_ASSERT(!is_committed(position), "only uncommitted positions are waited for");
+  held_.emplace(position, std::move(action));
+}
+
+void CoordinatorShard::stepped(bool wrote) {
+  if (wrote || next_deadline() < sleeps_until_) work_.notify();
+}
+
+void CoordinatorShard::release_committed() {
+  while (!marks_.empty() && marks_.front().end <= partition_->high_watermark()) {
+    committed_ = marks_.front().position;
+    marks_.pop_front();
+  }
+  while (!held_.empty() && held_.begin()->first <= committed_) {
+    auto node = held_.extract(held_.begin());
+    node.mapped()();
+  }
+}
+
+bool CoordinatorShard::append_written() {
+  while (!written_.empty()) {
+    if (!leads()) return true;  // nobody is told of it
+    if (!append_batch()) return false;
+  }
+  return true;
+}
+
+// As many steps as a batch holds; one that is larger than that is split, for each of its records is true by itself.
+bool CoordinatorShard::append_batch() {
+  const std::int64_t now_ms = to_ms(world_.wall_now());
+  const auto bytes_of = [](const CoordinatorRecord& record) {
+    const protocol::NullableBytes value = record.value ? protocol::NullableBytes{*record.value} : std::nullopt;
+    return protocol::RecordBatchBuilder::record_bytes_max(ByteView{record.key}, value);
+  };
+  builder_.start({});
+  while (!written_.empty()) {
+    std::vector<CoordinatorRecord>& step = written_.front();
+    std::size_t bytes = 0;
+    for (const CoordinatorRecord& record : step) bytes += bytes_of(record);
+    const bool empty = builder_.record_count() == 0;
+    if (!empty && builder_.size_bytes() + bytes > batch_bytes_max_) break;
+    std::size_t taken = 0;
+    for (const CoordinatorRecord& record : step) {
+      if (builder_.record_count() > 0 && builder_.size_bytes() + bytes_of(record) > batch_bytes_max_) break;
+      builder_.append(now_ms, ByteView{record.key}, record.value ? protocol::NullableBytes{*record.value} : std::nullopt);
+      ++taken;
+    }
+    appended_ += taken;
+    step.erase(step.begin(), step.begin() + static_cast<std::ptrdiff_t>(taken));
+    if (!step.empty()) break;
+    written_.pop_front();
+  }
+  const auto appended = partition_->append(builder_.finish());
+  if (!appended) return false;
+  marks_.push_back({appended_, appended->end_offset()});
+  return true;
+}
+
+}  // namespace squall::broker

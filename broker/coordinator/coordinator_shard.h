@@ -1,0 +1,115 @@
+// The I/O shell of a coordinator, for one partition of an internal topic that this broker leads. A derived class supplies the
+// state machine (see groups/group_shard.h).
+//
+// One fiber does everything that takes time. It loads the state machine from the log, appends the records that the state
+// machine writes, runs held actions when the high watermark has passed their records, and runs the timers. Records written
+// during one append go into the next. If an append fails, the state machine is discarded and loaded again.
+//
+// Invariant: the state machine is stepped only while the broker leads the partition, within one leadership.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <vector>
+
+#include "broker/coordinator/record.h"
+#include "broker/node/fetch_watch.h"
+#include "broker/partition/partition.h"
+#include "protocol/compression.h"
+#include "protocol/error_code.h"
+#include "protocol/record_batch_builder.h"
+
+namespace squall::broker {
+
+class CoordinatorShard {
+ public:
+  // `compressor` is shared, and never held across a wait.
+  CoordinatorShard(runtime::World& world, PartitionRef partition, protocol::Compressor& compressor);
+  virtual ~CoordinatorShard() = default;
+  CoordinatorShard(const CoordinatorShard&) = delete;
+  CoordinatorShard& operator=(const CoordinatorShard&) = delete;
+
+  // The shard's fiber. Returns when the leadership has ended, or after `stop`.
+  void run();
+  void stop();
+  // Whether it works for the leadership that `partition` has now.
+  [[nodiscard]] bool is_of(const PartitionRef& partition) const;
+  [[nodiscard]] bool is_loaded() const { return loaded_ && leads(); }
+
+ protected:
+  [[nodiscard]] runtime::World& world() const { return world_; }
+  [[nodiscard]] const Partition& partition() const { return *partition_; }
+  // Unlike `is_loaded`, this stays true while the leadership is suspended.
+  [[nodiscard]] bool has_finished_loading() const { return loaded_; }
+  // The size limit of an appended batch.
+  [[nodiscard]] std::size_t batch_bytes_max() const { return batch_bytes_max_; }
+
+  // Whether a request may step the state machine now. If not: NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, or, for a request
+  // that `writes` while the ISR is too small, COORDINATOR_NOT_AVAILABLE.
+  [[nodiscard]] protocol::ErrorCode admit(bool writes);
+  // Queues the records of one step. They go into one batch if they fit. Call `stepped` afterwards.
+  void write(std::vector<CoordinatorRecord> records);
+  [[nodiscard]] bool is_committed(CoordinatorPosition position) const { return position <= committed_; }
+  // Runs `action` on the shard's fiber when `position` is committed, or never if the state machine is discarded first.
+  void hold_until_committed(CoordinatorPosition position, std::move_only_function<void()> action);
+  // Wakes the shard's fiber if the step `wrote` records or moved a timer forward.
+  void stepped(bool wrote);
+  void wake() { work_.notify(); }
+
+ private:
+  // ---- the state machine; none of these may wait ----
+  // Creates an empty state machine, replacing any other.
+  virtual void begin_load() = 0;
+  // Called for every record of the log, in order, including those of control batches.
+  virtual void replay(const protocol::RecordBatchView& batch, const protocol::RecordView& record) = 0;
+  // The log is replayed, and the state machine is at `loaded_position`. It may now write.
+  virtual void end_load() = 0;
+  // Destroys the state machine, and fails every pending request with `error`.
+  virtual void discard(protocol::ErrorCode error) = 0;
+  // Runs the timers that are due. Time stands still while nothing can be written; `resumed` is true if a request was rejected
+  // for that reason since the last call.
+  virtual void run_timers(bool resumed) = 0;
+  [[nodiscard]] virtual Instant next_deadline() const = 0;
+
+  struct Mark {
+    CoordinatorPosition position = 0;
+    Offset end;  // of the log, once it held all records up to that position
+  };
+
+  // Whether the leadership continues. It may be suspended while a new leader epoch is made durable.
+  [[nodiscard]] bool remains() const;
+  [[nodiscard]] bool leads() const;
+  [[nodiscard]] bool may_write() const;
+
+  bool load();
+  bool replay_log(Offset end);
+  void replay_batch(const protocol::RecordBatchView& batch);
+
+  void work();
+  bool append_written();
+  bool append_batch();
+  void release_committed();
+  void refuse_all(protocol::ErrorCode error);
+  void unload();
+
+  runtime::World& world_;
+  PartitionRef partition_;
+  protocol::Compressor& compressor_;
+  std::uint64_t leadership_;
+  std::size_t batch_bytes_max_;
+  bool loaded_ = false;
+  bool stopped_ = false;
+  bool has_refused_ = false;            // a request, since the timers last ran
+  WatchList work_;                      // the fiber watches it
+  Instant sleeps_until_ = end_of_time;  // unless it is woken
+
+  std::deque<std::vector<CoordinatorRecord>> written_;  // to be appended: the records of each step
+  CoordinatorPosition appended_ = 0;
+  std::deque<Mark> marks_;
+  CoordinatorPosition committed_ = 0;
+  std::multimap<CoordinatorPosition, std::move_only_function<void()>> held_;
+  protocol::RecordBatchBuilder builder_;
+};
+
+}  // namespace squall::broker

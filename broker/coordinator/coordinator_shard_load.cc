@@ -1,0 +1,59 @@
+// A coordinator is what the log says: all of its partition is read and replayed before the first request is served.
+#include <algorithm>
+
+#include "broker/coordinator/coordinator_shard.h"
+#include "log/validation.h"
+#include "runtime/io.h"
+
+namespace squall::broker {
+namespace {
+
+constexpr std::uint64_t load_bytes = std::uint64_t{1} << 20;
+
+}  // namespace
+
+bool CoordinatorShard::load() {
+  begin_load();
+  // A leader's log has no other writer, and it is never cut.
+  const Offset end = partition_->log().log_end_offset();
+  if (!replay_log(end) || !leads()) return false;
+  loaded_ = true;
+  committed_ = 0;
+  // What was loaded may not be committed yet, and what is said of it must not be taken back.
+  appended_ = loaded_position;
+  marks_.push_back({loaded_position, end});
+  end_load();
+  return true;
+}
+
+bool CoordinatorShard::replay_log(Offset end) {
+  Offset next = partition_->log().log_start_offset();
+  ByteBuffer bytes;
+  while (next < end) {
+    if (!leads()) return false;
+    const auto read = partition_->log().read(next, {.max_bytes = load_bytes, .upper_bound = end, .min_one_message = true});
+    if (!read || read->range.bytes == 0) return false;
+    bytes.resize(static_cast<std::size_t>(read->range.bytes));
+    const auto got = runtime::pread_full(*read->range.file, bytes, read->range.position);
+    if (!got || *got < bytes.size()) return false;
+    protocol::BatchCursor cursor{bytes};
+    const Offset before = next;
+    for (protocol::RecordBatchView batch; cursor.next(batch);) {
+      if (!batch.validate()) return false;
+      next = batch.next_offset();
+      replay_batch(batch);
+    }
+    if (next == before) return false;
+    world_.yield();  // others are served meanwhile, however long the log is
+  }
+  return true;
+}
+
+void CoordinatorShard::replay_batch(const protocol::RecordBatchView& batch) {
+  ByteBuffer scratch;
+  auto records = protocol::RecordReader::open(batch, compressor_, scratch, log::decompressed_bytes_max);
+  if (!records) return;
+  for (protocol::RecordView record; records->next(record);) replay(batch, record);
+}
+
+}  // namespace squall::broker

@@ -1,0 +1,112 @@
+#include "broker/replication/replication_service.h"
+
+#include <mutex>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "broker/partition/topic_lookup.h"
+
+namespace squall::broker {
+namespace {
+
+std::int32_t small_integer(const BrokerConfig& config, std::string_view key) {
+  return static_cast<std::int32_t>(config.integer(key));
+}
+
+ReplicationConfig replication_of(const BrokerConfig& config) {
+  ReplicationConfig replication;
+  replication.lag_max = config.milliseconds("replica.lag.time.max.ms");
+  replication.fetch_backoff = config.milliseconds("replica.fetch.backoff.ms");
+  replication.min_in_sync = small_integer(config, "min.insync.replicas");
+  return replication;
+}
+
+const BrokerEndpointImage* endpoint_among_brokers(const MetadataImage& image, std::string_view listener, NodeId id) {
+  const BrokerImage* broker = image.brokers.get(id);
+  return broker == nullptr ? nullptr : endpoint_of(*broker, listener);
+}
+
+BrokerEpoch own_epoch(const MetadataImage& image, NodeId id) {
+  const BrokerImage* self = image.brokers.get(id);
+  return self == nullptr ? no_broker_epoch : known_epoch(*self);
+}
+
+// A broker's own value, else that of all brokers (KIP-226).
+std::int64_t rate_of(const MetadataImage& image, NodeId id, std::string_view key) {
+  for (const std::string& name : {std::to_string(id.value()), std::string{}}) {
+    const auto& values = image.config_of(ConfigResource::broker, name);
+    if (const auto at = values.find(key); at != values.end()) {
+      if (const auto rate = parse_integer(at->second)) return *rate;
+    }
+  }
+  return ThrottleWindow::unlimited;
+}
+
+}  // namespace
+
+ReplicationService::ReplicationService(runtime::World& world, const BrokerConfig& config, const AppliedMetadata& metadata,
+                                       FetchService& fetch, ControlPlane& control)
+    : world_{world}, config_{config}, metadata_{metadata}, fetch_{fetch}, control_{control} {}
+
+ReplicaManagerOptions ReplicationService::manager_options() {
+  const BrokerConfig& config = config_;
+  ReplicaManagerOptions options;
+  options.self = config.node_id;
+  options.fetchers = small_integer(config, "num.replica.fetchers");
+  options.limits.max_wait_ms = small_integer(config, "replica.fetch.wait.max.ms");
+  options.limits.min_bytes = small_integer(config, "replica.fetch.min.bytes");
+  options.limits.partition_max_bytes = small_integer(config, "replica.fetch.max.bytes");
+  options.limits.max_bytes = small_integer(config, "replica.fetch.response.max.bytes");
+  options.limits.state_high_watermark = fetch_.selects_by_rack;
+  options.replication = replication_of(config);
+  options.socket_timeout = config.milliseconds("replica.socket.timeout.ms");
+  options.follower_throttle = replication_throttle(config);
+  options.endpoint_of = [this](NodeId id) {
+    return endpoint_among_brokers(metadata_.image(), config_.inter_broker_listener, id);
+  };
+  options.broker_epoch = [this] { return own_epoch(metadata_.image(), config_.node_id); };
+  options.rounds_of = [this](const Partition& partition) {
+    return fetch_.sessions.rounds_of({partition.topic_id(), partition.name().topic, partition.name().partition});
+  };
+  options.controller = this;
+  return options;
+}
+
+client::Result<protocol::AlterPartitionResponse> ReplicationService::send(const protocol::AlterPartitionRequest& request,
+                                                                          Instant deadline) {
+  auto answer = control_.ask(request, deadline);
+  if (!answer) return std::unexpected(client::Error{.failure = client::Failure::timed_out, .detail = "no controller"});
+  return std::move(*answer);
+}
+
+std::unique_ptr<PartitionTable> ReplicationService::load(log::LogManager& logs, UnassignedLogs unassigned) {
+  manager_ = std::make_shared<ReplicaManager>(world_, manager_options());
+  const PartitionSetup setup{.self = config_.node_id, .replication = replication_of(config_), .host = manager_.get()};
+  auto partitions = std::make_unique<PartitionTable>(world_, logs, setup,
+                                                     [this](std::string_view topic) { return metadata_.topic_config(topic); });
+  update_throttles();
+  partitions->load(metadata_.image());
+  if (unassigned == UnassignedLogs::remove_moved) {
+    partitions->remove_moved();
+  } else {
+    partitions->set_strays_aside();
+  }
+  return partitions;
+}
+
+void ReplicationService::update_throttles() {
+  const MetadataImage& image = metadata_.image();
+  fetch_.leader_throttle.set_rate(rate_of(image, config_.node_id, "leader.replication.throttled.rate"));
+  manager_->follower_throttle().set_rate(rate_of(image, config_.node_id, "follower.replication.throttled.rate"));
+}
+
+void ReplicationService::start() {
+  if (manager_) manager_->start();
+}
+
+void ReplicationService::stop() {
+  if (manager_) manager_->stop();
+}
+
+}  // namespace squall::broker

@@ -1,0 +1,40 @@
+// How a broker's partitions follow the metadata, wherever that comes from.
+#pragma once
+
+#include <memory>
+
+#include "broker/control/control_plane.h"
+#include "broker/fetch/fetch_service.h"
+#include "broker/node/metadata_image.h"
+#include "broker/partition/partition_table.h"
+#include "broker/replication/replica_manager.h"
+
+namespace squall::broker {
+
+class ReplicationService final : private AlterPartitionSender {
+ public:
+  ReplicationService(runtime::World& world, const BrokerConfig& config, const AppliedMetadata& metadata, FetchService& fetch,
+                     ControlPlane& control);
+
+  // May wait. Opens the replicas of the applied image, and gives them their roles.
+  [[nodiscard]] std::unique_ptr<PartitionTable> load(log::LogManager& logs, UnassignedLogs unassigned);
+  // Takes the throttle rates from the applied image.
+  void update_throttles();
+  // Both do nothing before `load`. `stop` may wait.
+  void start();
+  void stop();
+
+ private:
+  client::Result<protocol::AlterPartitionResponse> send(const protocol::AlterPartitionRequest& request,
+                                                        Instant deadline) override;
+  [[nodiscard]] ReplicaManagerOptions manager_options();
+
+  runtime::World& world_;
+  const BrokerConfig& config_;
+  const AppliedMetadata& metadata_;
+  FetchService& fetch_;
+  ControlPlane& control_;
+  std::shared_ptr<ReplicaManager> manager_;  // null before `load`
+};
+
+}  // namespace squall::broker

@@ -1,0 +1,115 @@
+#include "broker/storage/node_storage.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/storage/format.h"
+#include "log/meta_properties.h"
+#include "raft/metadata/metadata_topic.h"
+#include "raft/shell/metadata_log.h"
+
+namespace squall::broker {
+
+NodeStorage::NodeStorage(runtime::World& world, const BrokerConfig& config, const AppliedMetadata& metadata,
+                         Callbacks callbacks)
+    : world_{world}, config_{config}, metadata_{metadata}, callbacks_{std::move(callbacks)} {}
+
+std::expected<void, StartError> NodeStorage::open(std::string& cluster_id) {
+  if (auto known = read_cluster_id(cluster_id); !known) return known;
+  const std::vector<std::string> log_dirs =
+      config_.is_broker ? config_.log_dirs : std::vector<std::string>{config_.metadata_log_dir};
+  const bool shared = std::ranges::find(log_dirs, config_.metadata_log_dir) != log_dirs.end();
+  for (const std::string& dir : log_dirs) create_dirs(world_, dir);
+  if (!shared) create_dirs(world_, config_.metadata_log_dir);
+
+  auto logs = open_manager(log_dirs, cluster_id);
+  if (!logs) return std::unexpected(logs.error());
+  logs_ = std::move(*logs);
+  cluster_id = logs_->cluster_id();
+  if (shared) return {};
+  auto metadata_logs = open_manager({config_.metadata_log_dir}, cluster_id);
+  if (!metadata_logs) return std::unexpected(metadata_logs.error());
+  metadata_logs_ = std::move(*metadata_logs);
+  return {};
+}
+
+void NodeStorage::start() {
+  logs_->start();
+  if (metadata_logs_) metadata_logs_->start();
+}
+
+void NodeStorage::shutdown(std::int64_t broker_epoch) {
+  if (logs_) logs_->shutdown(broker_epoch);
+  if (metadata_logs_) metadata_logs_->shutdown(broker_epoch);
+}
+
+std::optional<std::string> NodeStorage::fatal_error_after(const std::string& dir) const {
+  constexpr std::string_view remedy = "check the disk and its free space, then restart the node";
+  auto dirs = logs_->dirs();
+  if (std::ranges::none_of(dirs, &log::LogDirInfo::online)) {
+    std::string why;
+    for (const log::LogDirInfo& info : dirs) why += fmt::format("{}{}: {}", why.empty() ? "" : "; ", info.path, info.failure);
+    return fmt::format("all log directories have failed ({}); {}", why, remedy);
+  }
+  if (dir != config_.metadata_log_dir || config_.uses_znodes()) return std::nullopt;
+  if (metadata_logs_) dirs = metadata_logs_->dirs();
+  const auto lost = std::ranges::find(dirs, dir, &log::LogDirInfo::path);
+  const std::string why = lost == dirs.end() ? "while it was opened" : lost->failure;
+  return fmt::format("{}: the directory of the metadata log has failed ({}); {}", dir, why, remedy);
+}
+
+std::expected<void, StartError> NodeStorage::read_cluster_id(std::string& cluster_id) const {
+  const auto formatted = formatted_cluster(world_, config_);
+  if (!formatted) return std::unexpected(formatted.error());
+  if (config_.uses_znodes()) {
+    if (formatted->empty() || *formatted == cluster_id) return {};
+    return cannot_start(ExitCode::corrupt_metadata,
+                        fmt::format("{}: belongs to cluster {}, but the ensemble in zookeeper.connect belongs to cluster {}; "
+                                    "correct log.dirs or zookeeper.connect",
+                                    config_.metadata_log_dir, *formatted, cluster_id));
+  }
+  cluster_id = *formatted;
+  if (!cluster_id.empty() || config_.is_alone()) return {};
+  return cannot_start(ExitCode::corrupt_metadata,
+                      fmt::format("{}: not formatted; if node {} is new, run `squall-broker format` with its configuration "
+                                  "and its cluster id; otherwise its data is lost: restore it from a backup, or, only if "
+                                  "other in-sync replicas hold all of it, format it and let it replicate everything again",
+                                  config_.metadata_log_dir, config_.node_id));
+}
+
+log::LogManagerOptions NodeStorage::manager_options(const std::vector<std::string>& dirs, const std::string& cluster_id) const {
+  log::LogManagerOptions options;
+  options.log_dirs = dirs;
+  options.cluster_id = cluster_id;
+  options.node_id = config_.node_id;
+  options.config_of = [this](std::string_view topic) {
+    if (topic != raft::metadata_topic_name) return metadata_.topic_config(topic).log;
+    return raft::metadata_log_config(static_cast<std::int32_t>(config_.integer("metadata.log.segment.bytes")),
+                                     config_.integer("metadata.log.segment.ms"));
+  };
+  options.retention_check_interval_ms = config_.integer("log.retention.check.interval.ms");
+  options.recovery_point_checkpoint_interval_ms = config_.integer("log.flush.offset.checkpoint.interval.ms");
+  options.log_start_checkpoint_interval_ms = config_.integer("log.flush.start.offset.checkpoint.interval.ms");
+  options.high_watermark_checkpoint_interval_ms = config_.integer("replica.high.watermark.checkpoint.interval.ms");
+  options.producer_id_expiration_ms = config_.integer("producer.id.expiration.ms");
+  options.producer_id_expiration_check_interval_ms = config_.integer("producer.id.expiration.check.interval.ms");
+  options.recovery_fibers_per_dir = static_cast<std::int32_t>(config_.integer("num.recovery.threads.per.data.dir"));
+  options.on_dir_failed = callbacks_.on_dir_failed;
+  options.on_log_start_moved = callbacks_.on_log_start_moved;
+  return options;
+}
+
+std::expected<std::unique_ptr<log::LogManager>, StartError> NodeStorage::open_manager(const std::vector<std::string>& dirs,
+                                                                                      const std::string& cluster_id) const {
+  auto logs = std::make_unique<log::LogManager>(world_, manager_options(dirs, cluster_id));
+  if (auto opened = logs->open(); !opened) {
+    const bool identity = opened.error().reason.starts_with(log::meta_properties_name);
+    return cannot_start(identity ? ExitCode::corrupt_metadata : ExitCode::storage_failed,
+                        fmt::format("{}: {}", opened.error().dir, opened.error().reason));
+  }
+  return logs;
+}
+
+}  // namespace squall::broker

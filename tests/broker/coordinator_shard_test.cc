@@ -1,0 +1,204 @@
+// The coordinator shell with a state machine that knows nothing of groups: a counter.
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "broker/coordinator/request_shard.h"
+#include "log/log_manager.h"
+#include "runtime/deadline.h"
+#include "sim/simulation.h"
+
+namespace squall::broker {
+namespace coordinator_shard_test {
+namespace {
+
+using namespace std::chrono_literals;
+using protocol::ErrorCode;
+
+constexpr Duration commit_timeout = 5s;
+
+class CounterShard final : public RequestShard<int> {
+ public:
+  using RequestShard::RequestShard;
+
+  Outcome add(std::uint8_t amount) {
+    return serve(true, [&](CoordinatorRequestId id) {
+      append(amount);
+      reply(id, position_, sum_);
+      stepped(true);
+    });
+  }
+  Outcome read() {
+    return serve(false, [&](CoordinatorRequestId id) { reply(id, position_, sum_); });
+  }
+  void add_ten_at(Instant at) {
+    timer_ = at;
+    stepped(false);
+  }
+
+ private:
+  void append(std::uint8_t amount) {
+    sum_ += amount;
+    ++position_;
+    write({{.key = {'k'}, .value = ByteBuffer{amount}}});
+  }
+  void begin_load() override { sum_ = 0; }
+  void replay(const protocol::RecordBatchView&, const protocol::RecordView& record) override { sum_ += record.value->front(); }
+  void end_load() override { position_ = loaded_position; }
+  void destroy_state_machine() override { sum_ = -1; }
+  void run_timers(bool) override {
+    if (timer_ > world().now()) return;
+    timer_ = end_of_time;
+    append(10);
+  }
+  [[nodiscard]] Instant next_deadline() const override { return timer_; }
+
+  int sum_ = -1;
+  CoordinatorPosition position_ = 0;
+  Instant timer_ = end_of_time;
+};
+
+// Broker 0's replica of a partition that broker 1 replicates too.
+struct Replica {
+  explicit Replica(runtime::World& its_world)
+      : world{its_world},
+        logs{world,
+             {.log_dirs = {"/data"},
+              .cluster_id = "AAAAAAAAAAAAAAAAAAAAew",
+              .node_id = NodeId{0},
+              .config_of = [](std::string_view) { return log::LogConfig{}; },
+              .on_dir_failed = [](const std::string&) {},
+              .on_log_start_moved = {}}} {
+    EXPECT_TRUE(logs.open().has_value());
+    const log::TopicPartition name{"counters", PartitionIndex{0}};
+    PartitionSetup setup{.self = NodeId{0}, .replication = {}};
+    setup.replication.min_in_sync = 2;
+    partition = std::make_shared<Partition>(world, name, Uuid{1, 2}, *logs.create_log(name, Uuid{1, 2}), setup);
+    elect(NodeId{0});
+  }
+
+  void elect(NodeId leader) {
+    registration.leader = leader;
+    ++registration.leader_epoch;
+    update();
+  }
+  void update() {
+    ++registration.partition_epoch;
+    partition->apply(registration, brokers);
+  }
+  std::shared_ptr<CounterShard> start_shard() {
+    auto shard = std::make_shared<CounterShard>(world, partition, compressor, commit_timeout);
+    world.spawn("shard", [shard] { shard->run(); });
+    return shard;
+  }
+  // Runs a request in a fiber of its own; the result is empty while it waits.
+  std::shared_ptr<std::optional<CounterShard::Outcome>> send(std::function<CounterShard::Outcome()> request) {
+    auto result = std::make_shared<std::optional<CounterShard::Outcome>>();
+    world.spawn("request", [result, call = std::move(request)] { *result = call(); });
+    settle();
+    return result;
+  }
+  void follower_catches_up() {
+    const Offset end = partition->log().log_end_offset();
+    EXPECT_EQ(partition->replica_fetched(registration.leader_epoch, NodeId{1}, {.fetch_offset = end, .leader_end = end}),
+              ErrorCode::none);
+    settle();
+  }
+  void settle() { runtime::sleep_for(world, 500ms); }
+
+  runtime::World& world;
+  log::LogManager logs;
+  protocol::Compressor compressor;
+  Brokers brokers = std::make_shared<const BrokerDirectory>(std::vector<BrokerStanding>{{.id = NodeId{0}}, {.id = NodeId{1}}});
+  PartitionRegistration registration{.replicas = {NodeId{0}, NodeId{1}}, .in_sync = {NodeId{0}, NodeId{1}}};
+  PartitionRef partition;
+};
+
+void with_shard(const std::function<void(Replica&, CounterShard&)>& test) {
+  sim::Simulation simulation{{}};
+  sim::NodeOptions options;
+  options.name = "broker";
+  bool ended = false;
+  simulation.add_node(options).start("test", [&](runtime::World& world) {
+    Replica replica{world};
+    const auto shard = replica.start_shard();
+    replica.settle();
+    test(replica, *shard);
+    shard->stop();
+    replica.settle();
+    ended = true;
+  });
+  simulation.run_for(60s);
+  EXPECT_TRUE(ended);
+}
+
+CounterShard::Outcome error(ErrorCode code) { return std::unexpected(code); }
+
+TEST(CoordinatorShard, RepliesWaitUntilTheirRecordsAreReplicated) {
+  with_shard([](Replica& replica, CounterShard& shard) {
+    const auto added = replica.send([&] { return shard.add(3); });
+    const auto read = replica.send([&] { return shard.read(); });
+    EXPECT_FALSE(added->has_value());
+    EXPECT_FALSE(read->has_value());
+    replica.follower_catches_up();
+    EXPECT_EQ(*added, CounterShard::Outcome{3});
+    EXPECT_EQ(*read, CounterShard::Outcome{3});
+  });
+}
+
+TEST(CoordinatorShard, ReplyThatIsNotCommittedInTimeBecomesAnError) {
+  with_shard([](Replica& replica, CounterShard& shard) {
+    const Instant start = replica.world.now();
+    EXPECT_EQ(shard.add(3), error(ErrorCode::coordinator_not_available));
+    EXPECT_GE(replica.world.now() - start, commit_timeout);
+    replica.follower_catches_up();
+    EXPECT_EQ(shard.read(), CounterShard::Outcome{3});
+  });
+}
+
+TEST(CoordinatorShard, NextLeadershipLoadsTheLogAndWaitsUntilItIsCommitted) {
+  with_shard([](Replica& replica, CounterShard& shard) {
+    const auto added = replica.send([&] { return shard.add(4); });
+    replica.elect(NodeId{1});
+    replica.settle();
+    EXPECT_EQ(*added, error(ErrorCode::not_coordinator));
+
+    replica.elect(NodeId{0});
+    EXPECT_EQ(shard.read(), error(ErrorCode::not_coordinator));
+    const auto next = replica.start_shard();
+    EXPECT_EQ(next->read(), error(ErrorCode::coordinator_load_in_progress));
+    replica.settle();
+    const auto read = replica.send([&] { return next->read(); });
+    EXPECT_FALSE(read->has_value());
+    replica.follower_catches_up();
+    EXPECT_EQ(*read, CounterShard::Outcome{4});
+    next->stop();
+  });
+}
+
+TEST(CoordinatorShard, BelowMinIsrReadsAreServedWhileWritesAndTimersStop) {
+  with_shard([](Replica& replica, CounterShard& shard) {
+    replica.registration.in_sync = {NodeId{0}};
+    replica.update();
+    shard.add_ten_at(replica.world.now() + 100ms);
+    replica.settle();
+    EXPECT_EQ(shard.add(1), error(ErrorCode::coordinator_not_available));
+    EXPECT_EQ(shard.read(), CounterShard::Outcome{0});
+  });
+}
+
+TEST(CoordinatorShard, RecordsOfTimersAreAppended) {
+  with_shard([](Replica& replica, CounterShard& shard) {
+    shard.add_ten_at(replica.world.now() + 100ms);
+    replica.settle();
+    EXPECT_EQ(replica.partition->log().log_end_offset(), Offset{1});
+    replica.follower_catches_up();
+    EXPECT_EQ(shard.read(), CounterShard::Outcome{10});
+  });
+}
+
+}  // namespace
+}  // namespace coordinator_shard_test
+}  // namespace squall::broker

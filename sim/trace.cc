@@ -15,11 +15,6 @@
 namespace squall::sim {
 namespace {
 
-std::string field_text(const runtime::EventField& field) {
-  if (const auto* number = std::get_if<std::int64_t>(&field.value)) return fmt::format(" {}={}", field.key, *number);
-  return fmt::format(" {}={}", field.key, std::get<std::string_view>(field.value));
-}
-
 std::string seconds(std::int64_t at) { return fmt::format("{:>5}.{:09} s", at / 1'000'000'000, at % 1'000'000'000); }
 
 }  // namespace
@@ -56,28 +51,6 @@ std::string_view to_string(Crossing crossing) {
 }
 
 std::string to_string(const TraceHash& hash) { return fmt::format("{:016x}{:016x}", hash.high, hash.low); }
-
-std::optional<std::int64_t> ProductEvent::number(std::string_view key) const {
-  for (const auto& field : fields) {
-    if (field.key != key) continue;
-    if (const auto* value = std::get_if<std::int64_t>(&field.value)) return *value;
-  }
-  return std::nullopt;
-}
-
-std::optional<std::string_view> ProductEvent::text(std::string_view key) const {
-  for (const auto& field : fields) {
-    if (field.key != key) continue;
-    if (const auto* value = std::get_if<std::string_view>(&field.value)) return *value;
-  }
-  return std::nullopt;
-}
-
-std::string to_string(const ProductEvent& event) {
-  std::string result{to_string(event.name)};
-  for (const auto& field : event.fields) result += field_text(field);
-  return result;
-}
 
 std::uint64_t digest_of(ByteView bytes) { return XXH3_64bits(bytes.data(), bytes.size()); }
 std::uint64_t digest_of(std::string_view text) { return XXH3_64bits(text.data(), text.size()); }
@@ -130,11 +103,11 @@ std::string Trace::describe(const KeptEvent& event) {
     if (length == is_number) {
       std::int64_t number = 0;
       std::memcpy(&number, next, sizeof number);
-      result += field_text({event.keys[i], number});
+      result += runtime::field_text({event.keys[i], number});
       next += sizeof number;
     } else {
       const std::string_view text{next, static_cast<std::size_t>(length)};
-      result += field_text({event.keys[i], text});
+      result += runtime::field_text({event.keys[i], text});
       next += text.size();
     }
   }

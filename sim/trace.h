@@ -19,7 +19,7 @@
 #include "base/bytes.h"
 #include "base/time.h"
 #include "base/uint128.h"
-#include "runtime/event_fields.h"
+#include "runtime/product_event.h"
 
 namespace squall::sim {
 
@@ -71,20 +71,8 @@ struct TraceHash {
 // 32 hexadecimal digits.
 [[nodiscard]] std::string to_string(const TraceHash& hash);
 
-// A product event as an observer sees it: valid during the call.
-struct ProductEvent {
-  Instant at;  // virtual time, the simulation's own clock
-  std::uint32_t node = 0;
-  std::string_view node_name;
-  runtime::EventName name{};
-  std::span<const runtime::EventField> fields;
-
-  // Nothing when there is no such field, or it is of the other type.
-  [[nodiscard]] std::optional<std::int64_t> number(std::string_view key) const;
-  [[nodiscard]] std::optional<std::string_view> text(std::string_view key) const;
-};
-// "leader-elected topic=orders partition=3 …"
-[[nodiscard]] std::string to_string(const ProductEvent& event);
+using runtime::ProductEvent;
+using runtime::to_string;
 
 using EventObserver = std::function<void(const ProductEvent&)>;
 using TraceSink = std::function<void(const TraceRecord&)>;

@@ -1,4 +1,5 @@
-// All checks of a run, the history they compare with, and what they found. Every observation of a client comes in here.
+// All checks of a run, and the violations that they found: the checks on client history (history/), which work on every
+// target, and the checks that inspect nodes (nodes/).
 #pragma once
 
 #include <memory>
@@ -7,64 +8,36 @@
 #include <string>
 #include <vector>
 
-#include "harness/checks/history/check.h"
-#include "harness/checks/history/group_checks.h"
-#include "harness/checks/history/metadata_durable.h"
-#include "harness/checks/history/stays_available.h"
-#include "harness/checks/history/znode_checks.h"
-#include "harness/checks/nodes/cluster_checks.h"
-#include "harness/checks/nodes/identity_kept.h"
-#include "harness/checks/nodes/nothing_leaks.h"
+#include "harness/checks/history/history_checks.h"
 
 namespace squall::scenarios {
 
-// What the workloads of a run did, for its gates and its report.
-struct Tally {
-  std::uint64_t records_sent = 0;
-  std::uint64_t records_acked = 0;
-  std::uint64_t records_failed = 0;  // given up: may or may not be there
-  std::uint64_t records_read = 0;
-  std::uint64_t records_swept = 0;
-  std::uint64_t records_excused = 0;  // not held to account, for a fault that may destroy them
-  std::uint64_t batches_acked = 0;
-  std::uint64_t operations = 0;  // admin operations that succeeded
-  std::uint64_t client_errors = 0;
-  std::uint64_t corruption_detected = 0;
-};
+struct NodeChecks;
 
-class CheckSet {
+class CheckSet : public HistoryChecks {
  public:
   explicit CheckSet(AvailabilityBounds bounds);
+  ~CheckSet();
   CheckSet(const CheckSet&) = delete;
   CheckSet& operator=(const CheckSet&) = delete;
 
-  [[nodiscard]] History& history() { return history_; }
-  [[nodiscard]] Tally& tally() { return tally_; }
-  [[nodiscard]] const Tally& tally() const { return tally_; }
-  [[nodiscard]] MetadataDurable& metadata() { return *metadata_; }
-  [[nodiscard]] StaysAvailable& availability() { return *availability_; }
-  [[nodiscard]] NothingLeaks& leaks() { return *leaks_; }
-  [[nodiscard]] IdentityKept& identity() { return *identity_; }
-  [[nodiscard]] const ClusterChecks& cluster() { return cluster_; }
-  [[nodiscard]] const GroupChecks& groups() { return groups_; }
-  [[nodiscard]] const ZnodeChecks& znodes() const { return znodes_; }
+  [[nodiscard]] const NodeChecks& nodes() const { return *nodes_; }
+  [[nodiscard]] bool inspects_nodes(const Check& check) const;
 
-  // ---- observations ----
-  void acked(const AckedBatch& batch);
-  // `batch.session` is brought up to date.
-  void read(ReadBatch batch);
-  void looked_up(const TimeLookup& lookup);
-  void thrown_out(const ThrownOut& consumer);
-  // Fills in `tag`, `state` and `foreign` from the bytes of a record's value.
-  void identify(PartitionId partition, ByteView value, ObservedRecord& record) const;
-  void finish(Instant at);
+  // ---- waivers that concern both sets ----
+  // A fault destroyed the metadata: the cluster may start from scratch.
+  void forget_metadata();
+  // A fault destroyed the data of a ZooKeeper server: a majority may lack acknowledged writes.
+  void forget_znodes();
+  // A fault corrupted that data, so the server may also fail to start.
+  void znodes_damaged();
 
   // A finding of the runner itself, such as a livelock.
   void report(Finding finding);
 
   // In the order in which they were found; each check keeps its first few.
   [[nodiscard]] const std::vector<Finding>& findings() const { return findings_; }
-  [[nodiscard]] std::span<const std::unique_ptr<Check>> checks() const { return checks_; }
+  [[nodiscard]] std::span<const Check* const> checks() const { return checks_; }
   [[nodiscard]] const Check& named(std::string_view name) const;
   // Called at the first finding.
   void on_first_finding(std::function<void()> callback) { on_first_ = std::move(callback); }
@@ -72,21 +45,8 @@ class CheckSet {
   static constexpr std::size_t findings_kept = 20;
 
  private:
-  template <class Concrete, class... Arguments>
-  Concrete* add(Arguments&&... arguments);
-  void adopt(std::unique_ptr<Check> check);
-
-  History history_;
-  Tally tally_;
-  std::vector<std::unique_ptr<Check>> checks_;
-  std::vector<Check*> record_checks_;  // those that look at records
-  MetadataDurable* metadata_ = nullptr;
-  StaysAvailable* availability_ = nullptr;
-  NothingLeaks* leaks_ = nullptr;
-  IdentityKept* identity_ = nullptr;
-  ClusterChecks cluster_;
-  GroupChecks groups_;
-  ZnodeChecks znodes_;
+  std::unique_ptr<NodeChecks> nodes_;
+  std::vector<const Check*> checks_;
   std::vector<Finding> findings_;
   std::function<void()> on_first_;
 };

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "harness/checks/nodes/node_checks.h"
+
 namespace squall::scenarios {
 namespace {
 
@@ -85,8 +87,8 @@ void Atlas::lose_metadata_with(NodeId server) {
   lost_controllers_.insert(server);
   if (2 * static_cast<std::int64_t>(lost_controllers_.size()) < plan_.controller_count()) return;
   checks_.metadata().forget_all();
-  checks_.identity().forget();
-  checks_.cluster().forget_metadata();
+  checks_.nodes().identity->forget();
+  checks_.forget_metadata();
   // With its metadata a topic may be gone, and be made anew.
   for (PartitionId id = 0; id < checks_.history().size(); ++id) {
     damaged_.insert(id);
@@ -154,7 +156,7 @@ void Atlas::struck(Harm harm, NodeId server, Instant now) {
   // Who may not vote does not wait for its disk: of what it has replayed a power cut may take the end.
   const bool forgets = plan != plan_.servers.end() && (harm == Harm::stored || !plan->is_controller);
   if (forgets) forgetful_servers_.insert(server);
-  if (forgets) checks_.cluster().never_truncated->forget(plan->name);
+  if (forgets) checks_.nodes().never_truncated->forget(plan->name);
   if (harm == Harm::stored) {
     stored_harm_ = true;
     lose_metadata_with(server);

@@ -1,7 +1,6 @@
 // What the parts of one run share. Belongs to the runner; everything in it is used from its thread alone.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -15,19 +14,16 @@
 #include "client/cluster.h"
 #include "harness/checks/check_set.h"
 #include "harness/context/atlas.h"
-#include "harness/context/serve_check.h"
 #include "harness/context/timeline.h"
 #include "harness/language/scenario.h"
 #include "harness/plan/plan.h"
 #include "harness/plan/zookeeper_mode.h"
 #include "harness/targets/cluster_view.h"
-#include "harness/targets/sim/ensemble_node.h"
-#include "sim/simulation.h"
+#include "harness/targets/target.h"
 
-namespace squall::broker {
-class Broker;
-class BrokerConfig;
-}  // namespace squall::broker
+namespace squall::raft {
+struct MetadataImage;
+}
 namespace squall::client {
 class GroupConsumer;
 }
@@ -35,10 +31,14 @@ class GroupConsumer;
 namespace squall::scenarios {
 
 class ImpactMeter;
+class ServeCheck;
+class ServerInspector;
+class ZooKeeperInspector;
 
 // A client node and what runs on it.
 struct ClientNode {
-  sim::Node* node = nullptr;
+  NodeIndex node = 0;
+  std::string name;
   std::size_t workload = 0;  // index in the plan
   std::size_t number = 0;    // within its workload, from 0
   std::uint32_t incarnations = 0;
@@ -54,38 +54,33 @@ struct ClientNode {
 
 // A broker, a controller, or both, and its process.
 struct ServerNode {
-  sim::Node* node = nullptr;
+  NodeIndex node = 0;
+  std::string name;
   const ServerPlan* plan = nullptr;
   std::shared_ptr<const broker::BrokerConfig> config;  // of its next start
   MetadataMode mode = MetadataMode::quorum;            // as that says
   MetadataMode runs_in = MetadataMode::quorum;         // as that of its last start said
   bool absent = false;                                 // it is no part of the cluster: not yet, or no more
-  const NodeInsight* insight = nullptr;                // while its process runs and can tell; a cluster of one needs none
-  const broker::Broker* broker = nullptr;              // while its process runs
   bool serving = false;                                // started and not ended
   bool wanted = true;                                  // the supervisor starts it again when its process ends
   bool dir_failed = false;                             // a log directory is offline since its last start
   bool metadata_damaged = false;                       // its last start was refused for that
-  bool ever_formatted = false;                         // what is formatted again is no first voter
-  bool formatted = false;  // its directories have their identity; a cluster of one needs no formatting
-  bool leaving = false;    // a remove_broker step has begun: it gets no new replicas
-  std::uint32_t failed_starts = 0;
-  std::uint32_t unasked_ends = 0;  // the process ended by itself
+  bool leaving = false;                                // a remove_broker step has begun: it gets no new replicas
 
   [[nodiscard]] bool is_current_broker() const { return plan->is_broker && !absent; }
 };
 
-struct RunContext {
-  RunContext(const Scenario& the_scenario, Plan the_plan, std::uint64_t the_seed, sim::SimulationOptions options,
-             AvailabilityBounds bounds, bool keep_all_events)
-      : scenario{the_scenario},
-        plan{std::move(the_plan)},
-        seed{the_seed},
-        checks{bounds},
-        timeline{keep_all_events},
-        atlas{plan, checks},
-        simulation{options} {}
+// A server of the ZooKeeper ensemble, and its process.
+struct EnsembleNode {
+  NodeIndex node = 0;
+  std::string name;
+  bool wanted = true;  // the supervisor starts it again when its process ends
+};
 
+struct RunContext {
+  RunContext(Target& the_target, const Scenario& the_scenario, std::uint64_t the_seed, bool keep_all_events);
+
+  Target& target;
   const Scenario& scenario;
   Plan plan;
   std::uint64_t seed;
@@ -97,15 +92,16 @@ struct RunContext {
   std::vector<EnsembleNode> ensemble;
   bool znodes_decide = in_zookeeper_mode(plan);                     // a broker is the controller, and each is told on its own
   std::string cluster_id = Uuid{0x53'5155'414c, 0x4c}.to_string();  // as its nodes tell it, or are to be formatted with
-  std::unique_ptr<ClusterView> view;                                // set when the servers are there
   std::vector<std::unique_ptr<ClientNode>> clients;
   std::vector<PartitionId> partitions;  // of the declared topics
-  sim::Node* control = nullptr;
-  Instant begun{};        // when the topics were there: faults and workloads count from here
-  bool sending = true;    // workloads go on
-  int voter_changes = 0;  // asked for, and not done
-  bool healed = false;    // members of groups neither come and go any more, nor take their time
-  bool stopping = false;  // clients end
+  NodeIndex control = 0;                // the run's own client
+  std::vector<std::string> node_names;  // by index
+  NodeInspector* inspector;             // null if the target has none, and after a failed assert
+  Instant begun{};                      // when the topics were there: faults and workloads count from here
+  bool sending = true;                  // workloads go on
+  int voter_changes = 0;                // asked for, and not done
+  bool healed = false;                  // members of groups neither come and go any more, nor take their time
+  bool stopping = false;                // clients end
   // Of members of a group, by the poisonous record that they died of.
   std::map<std::tuple<std::string, PartitionId, std::int64_t>, int> deaths;
   ClientId next_client = 0;
@@ -116,27 +112,41 @@ struct RunContext {
     bool by_all = false;
   };
   std::optional<Served> served;
-  std::optional<ServeCheck> serve_check;
+  std::shared_ptr<ServeCheck> serve_check;  // shared, so that this header needs no definition
   // Whether these images, of all brokers, say the same.
   struct Told {
     std::vector<std::shared_ptr<const raft::MetadataImage>> images;
     bool alike = false;
   };
   mutable Told told;
-  sim::Simulation simulation;  // last: its nodes use all of the above while they are unwound
 
-  [[nodiscard]] Instant now() const { return simulation.now(); }
+  [[nodiscard]] Instant now() const { return target.now(); }
+  [[nodiscard]] const ClusterView& view() const { return target.view(); }
+  [[nodiscard]] runtime::World& control_world() const { return target.world(control); }
+  [[nodiscard]] std::vector<runtime::Endpoint> ensemble_endpoints() const;
   [[nodiscard]] client::ClusterOptions cluster_options(std::string client_id, Duration request_timeout) const;
+
+  // Each is null if the node has another role.
+  [[nodiscard]] ServerNode* server_at(NodeIndex node) { return node < servers.size() ? &servers[node] : nullptr; }
+  [[nodiscard]] ClientNode* client_at(NodeIndex node);
+  [[nodiscard]] EnsembleNode* ensemble_at(NodeIndex node);
+  // Null while the server has no process, or if nodes cannot be inspected.
+  [[nodiscard]] const ServerInspector* inspect(const ServerNode& server) const;
+  [[nodiscard]] const ZooKeeperInspector* inspect(const EnsembleNode& server) const;
+
   // Up and not frozen.
-  [[nodiscard]] static bool is_up(const ServerNode& server) {
-    return server.node->state() == sim::NodeState::running && !server.node->paused();
-  }
+  [[nodiscard]] bool is_up(const ServerNode& server) const { return target.state(server.node) == ProcessState::running; }
+  [[nodiscard]] bool is_up(const EnsembleNode& server) const;
+  // The live leader of the newest epoch that has a majority. Null if there is none, or if nodes cannot be inspected.
+  [[nodiscard]] const EnsembleNode* ensemble_leader() const;
+  // The newest metadata image of the servers that are up, or that `counts` accepts. Null if none has one.
+  [[nodiscard]] std::shared_ptr<const raft::MetadataImage> newest_image() const;
+  [[nodiscard]] std::shared_ptr<const raft::MetadataImage> newest_image(
+      const std::function<bool(const ServerNode&)>& counts) const;
   // Whether a majority of the voters is up, and so many in-sync replicas of each declared partition as it wants.
   [[nodiscard]] bool could_serve();
   // Whether the server runs, and is one of the voters.
-  [[nodiscard]] static bool is_voter(const ServerNode& server, const std::vector<VoterView>& voters) {
-    return server.insight != nullptr && std::ranges::find(voters, server.insight->self()) != voters.end();
-  }
+  [[nodiscard]] bool is_voter(const ServerNode& server, const std::vector<VoterView>& voters) const;
   [[nodiscard]] bool controllers_suffice() const;    // a majority of them is up
   [[nodiscard]] bool has_active_controller() const;  // and it is up
   // One past the last metadata record that the active controller has written; nothing while there is none.
@@ -145,11 +155,16 @@ struct RunContext {
   // whether all have been told the same.
   [[nodiscard]] bool brokers_have_heard(Offset end) const;
   [[nodiscard]] bool brokers_told_alike() const;
+  // Records a fault that the harness carries out itself, and that always has an effect.
+  [[nodiscard]] FaultId record_effective_fault(std::string_view kind, std::string subject);
   void settle_clients() {
     for (const auto& one : clients) {
       if (one->settle) one->settle();
     }
   }
 };
+
+// A copy of the image without its offset. ZooKeeper-mode brokers receive metadata in different steps, so their offsets differ.
+[[nodiscard]] std::shared_ptr<const raft::MetadataImage> at_no_offset(const raft::MetadataImage& image);
 
 }  // namespace squall::scenarios

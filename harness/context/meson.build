@@ -1,6 +1,9 @@
 harness_sources += files(
   'atlas.cc',
+  'cluster_status.cc',
+  'context.cc',
   'series.cc',
   'serve_check.cc',
+  'supervisor.cc',
   'timeline.cc',
 )

@@ -34,7 +34,7 @@ constexpr bool is_frequent(EventName name) {
   }
 }
 
-Weight weight_of(const sim::ProductEvent& event) {
+Weight weight_of(const runtime::ProductEvent& event) {
   switch (event.name) {
     case EventName::node_started:
     case EventName::node_stopped:
@@ -84,15 +84,15 @@ std::map<EventName, std::uint64_t> Timeline::counts() const {
   return happened;
 }
 
-void Timeline::add(Instant at, EntryKind kind, std::string text, std::string node, Duration lasts, sim::FaultId fault) {
+void Timeline::add(Instant at, EntryKind kind, std::string text, std::string node, Duration lasts, FaultId fault) {
   if (kind != EntryKind::event) recent_ = {};
   entries_.push_back({at, kind, std::move(text), lasts, std::move(node), fault});
 }
 
-void Timeline::event(const sim::ProductEvent& event) {
+void Timeline::event(const runtime::ProductEvent& event) {
   ++counts_[static_cast<std::size_t>(event.name)];
   if (keep_all_events_ && traced_.size() < traced_kept) {
-    traced_.push_back({event.at, event.node, event.name, sim::to_string(event)});
+    traced_.push_back({event.at, event.node, event.name, runtime::to_string(event)});
   }
   if (is_frequent(event.name)) return;
   const Weight weight = weight_of(event);
@@ -102,7 +102,7 @@ void Timeline::event(const sim::ProductEvent& event) {
     ++entries_.back().left_out;
     return;
   }
-  add(event.at, EntryKind::event, sim::to_string(event), std::string{event.node_name});
+  add(event.at, EntryKind::event, runtime::to_string(event), std::string{event.node_name});
   entries_.back().weight = weight;
 }
 

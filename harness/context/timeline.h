@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/time.h"
-#include "sim/ledger.h"
-#include "sim/trace.h"
+#include "harness/targets/fault_statistics.h"
+#include "runtime/product_event.h"
 
 namespace squall::scenarios {
 
@@ -26,7 +26,7 @@ struct TimelineEntry {
   std::string text;
   Duration lasts{};            // of a fault; 0: a moment, or until the end
   std::string node;            // where
-  sim::FaultId fault = 0;      // in the ledger
+  FaultId fault = 0;           // in the ledger
   Weight weight{};             // of an event
   std::uint64_t left_out = 0;  // events between this entry and the next that were too many to keep
 };
@@ -43,10 +43,10 @@ class Timeline {
  public:
   explicit Timeline(bool keep_all_events);
 
-  void add(Instant at, EntryKind kind, std::string text, std::string node = {}, Duration lasts = {}, sim::FaultId fault = 0);
+  void add(Instant at, EntryKind kind, std::string text, std::string node = {}, Duration lasts = {}, FaultId fault = 0);
   // Sets the duration of an entry whose end was unknown when it was added.
   void end(std::size_t entry, Instant at) { entries_[entry].lasts = at - entries_[entry].at; }
-  void event(const sim::ProductEvent& event);
+  void event(const runtime::ProductEvent& event);
 
   [[nodiscard]] const std::vector<TimelineEntry>& entries() const { return entries_; }
   // By name, only those that happened.

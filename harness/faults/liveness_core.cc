@@ -6,12 +6,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "harness/targets/fault_injector.h"
+
 namespace squall::scenarios {
 
 std::optional<LivenessCore> LivenessCore::cut_out(RunContext& run) {
   const Plan& plan = run.plan;
   const auto destroys = [](const FaultSpec& fault) { return fault_info(fault.kind).harm == Harm::stored; };
-  std::vector<std::pair<sim::Node*, NodeId>> spare;
+  std::vector<std::pair<NodeIndex, NodeId>> spare;
   for (const ServerNode& server : run.servers) {
     const bool needed = (server.plan->is_controller && (plan.controller_count() < 3 || plan.dynamic_voters)) ||
                         (server.plan->is_broker && std::ranges::count_if(run.servers, &ServerNode::is_current_broker) < 2);
@@ -24,18 +26,17 @@ std::optional<LivenessCore> LivenessCore::cut_out(RunContext& run) {
     run.timeline.add(run.now(), EntryKind::phase, "the cluster can do without no server: its core is all of it");
     return std::nullopt;
   }
-  Random random = run.simulation.fork_random("outside the core");
+  Random random = run.target.fork_random("outside the core");
   const auto [outsider, id] = spare[random.below(spare.size())];
-  for (std::size_t index = 0; index < run.simulation.node_count(); ++index) {
-    if (index != outsider->index()) run.simulation.network().partition(*outsider, run.simulation.node(index));
-  }
-  run.timeline.add(run.now(), EntryKind::phase, fmt::format("the core is healed, and {} cut off from it", outsider->name()));
-  return LivenessCore{run, *outsider, id};
+  run.target.fault_injector()->isolate(outsider);
+  run.timeline.add(run.now(), EntryKind::phase,
+                   fmt::format("the core is healed, and {} cut off from it", run.node_names[outsider]));
+  return LivenessCore{run, outsider, id};
 }
 
 bool LivenessCore::is_settled(PartitionId partition) {
   const PartitionHistory& history = run_->checks.history().partition(partition);
-  const auto known = run_->view->partition(history.topic(), history.partition());
+  const auto known = run_->view().partition(history.topic(), history.partition());
   if (!known) return false;
   const auto inside = [this](const std::vector<NodeId>& nodes) { return std::ssize(nodes) - std::ranges::count(nodes, id_); };
   const std::int64_t replicas = inside(known->replicas);
@@ -52,20 +53,20 @@ bool LivenessCore::is_settled(PartitionId partition) {
 std::optional<std::string> LivenessCore::lacks() {
   for (const ServerNode& server : run_->servers) {
     if (server.absent) continue;
-    if (server.node != outsider_ && (!server.serving || server.dir_failed)) return server.node->name() + " does not serve";
+    if (server.node != outsider_ && (!server.serving || server.dir_failed)) return server.name + " does not serve";
   }
-  if (!run_->has_active_controller() || run_->view->active_controller() == id_) return "it has no active controller";
+  if (!run_->has_active_controller() || run_->view().active_controller() == id_) return "it has no active controller";
   std::erase_if(awaited_, [this](PartitionId partition) { return is_settled(partition); });
   if (awaited_.empty()) return std::nullopt;
   const PartitionHistory& history = run_->checks.history().partition(awaited_.front());
-  const PartitionView known = run_->view->partition(history.topic(), history.partition()).value_or(PartitionView{});
+  const PartitionView known = run_->view().partition(history.topic(), history.partition()).value_or(PartitionView{});
   return fmt::format("{}/{} has leader {} and ISR [{}] of replicas [{}]", history.topic(), history.partition(), known.leader,
                      fmt::join(known.in_sync, ", "), fmt::join(known.replicas, ", "));
 }
 
 void LivenessCore::fail(std::string_view what) const {
   run_->checks.report({"core_recovers",
-                       fmt::format("the cluster does not work without {} within {}: {}", outsider_->name(),
+                       fmt::format("the cluster does not work without {} within {}: {}", run_->node_names[outsider_],
                                    show(run_->scenario.run.heal), what),
                        run_->now()});
 }

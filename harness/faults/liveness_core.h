@@ -26,12 +26,12 @@ class LivenessCore {
   void fail(std::string_view what) const;
 
  private:
-  LivenessCore(RunContext& run, const sim::Node& outsider, NodeId id)
-      : run_{&run}, outsider_{&outsider}, id_{id}, awaited_{run.partitions} {}
+  LivenessCore(RunContext& run, NodeIndex outsider, NodeId id)
+      : run_{&run}, outsider_{outsider}, id_{id}, awaited_{run.partitions} {}
   [[nodiscard]] bool is_settled(PartitionId partition);
 
   RunContext* run_;
-  const sim::Node* outsider_;
+  NodeIndex outsider_;
   NodeId id_;  // of the outsider; `no_node` if it is of the ensemble
   std::vector<PartitionId> awaited_;
   std::vector<PartitionId> writable_;

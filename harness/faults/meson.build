@@ -2,6 +2,7 @@ harness_sources += files(
   'fault_actions.cc',
   'fault_scheduler.cc',
   'liveness_core.cc',
+  'node_roles.cc',
   'struck.cc',
   'voter_changes.cc',
 )

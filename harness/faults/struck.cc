@@ -41,8 +41,8 @@ std::string_view kind_of_file(std::string_view path) {
   return "other file";  // properties, locks, marks
 }
 
-void name_struck(std::vector<sim::FaultEntry>& faults, const Plan& plan) {
-  for (sim::FaultEntry& fault : faults) {
+void name_struck(std::vector<FaultEntry>& faults, const Plan& plan) {
+  for (FaultEntry& fault : faults) {
     const std::string_view target = fault.target;
     if (!fault.struck.empty() || target.contains(':')) continue;  // a disk
     const std::size_t arrow = target.find(' ');
@@ -56,17 +56,17 @@ void name_struck(std::vector<sim::FaultEntry>& faults, const Plan& plan) {
   }
 }
 
-std::vector<StruckKind> sum_up(const std::vector<sim::FaultEntry>& faults) {
+std::vector<StruckKind> sum_up(const std::vector<FaultEntry>& faults) {
   std::map<std::pair<std::string, std::string>, StruckKind> kinds;
-  const auto add = [&](const sim::FaultEntry& fault, const std::string& what, std::uint64_t effects) {
+  const auto add = [&](const FaultEntry& fault, const std::string& what, std::uint64_t effects) {
     StruckKind& kind = kinds[{fault.kind, what}];
     ++kind.injected;
     kind.changed += effects > 0 ? 1 : 0;
     kind.effects += static_cast<std::int64_t>(effects);
   };
-  for (const sim::FaultEntry& fault : faults) {
+  for (const FaultEntry& fault : faults) {
     if (fault.struck.empty()) add(fault, "", 0);
-    for (const sim::Struck& struck : fault.struck) add(fault, struck.what, struck.effects);
+    for (const auto& struck : fault.struck) add(fault, struck.what, struck.effects);
   }
   std::vector<StruckKind> list;
   for (auto& [name, kind] : kinds) {

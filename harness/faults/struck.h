@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "harness/plan/plan.h"
-#include "sim/ledger.h"
+#include "harness/targets/fault_statistics.h"
 
 namespace squall::scenarios {
 
@@ -15,7 +15,7 @@ namespace squall::scenarios {
 [[nodiscard]] std::string_view kind_of_file(std::string_view path);
 
 // Fills in `struck` of the faults that struck no files: a "broker", or for a link "broker-controller". Its effects may be 0.
-void name_struck(std::vector<sim::FaultEntry>& faults, const Plan& plan);
+void name_struck(std::vector<FaultEntry>& faults, const Plan& plan);
 
 // What all faults of one kind did to one kind of thing.
 struct StruckKind {
@@ -26,6 +26,6 @@ struct StruckKind {
   std::int64_t effects = 0;
 };
 // By fault, then by what it struck.
-[[nodiscard]] std::vector<StruckKind> sum_up(const std::vector<sim::FaultEntry>& faults);
+[[nodiscard]] std::vector<StruckKind> sum_up(const std::vector<FaultEntry>& faults);
 
 }  // namespace squall::scenarios

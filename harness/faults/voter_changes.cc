@@ -6,9 +6,9 @@
 #include <memory>
 
 #include "client/connection.h"
+#include "harness/context/supervisor.h"
 #include "harness/faults/fault_scheduler.h"
-#include "harness/plan/node_config.h"
-#include "harness/plan/server_config.h"
+#include "harness/targets/node_inspector.h"
 #include "protocol/messages/add_raft_voter.h"
 #include "protocol/messages/remove_raft_voter.h"
 #include "runtime/deadline.h"
@@ -49,10 +49,10 @@ class Operator {
 
  private:
   [[nodiscard]] bool done() const {
-    const std::vector<VoterView> voters = run_.view->voters();
+    const std::vector<VoterView> voters = run_.view().voters();
     const auto votes = [&](const VoterView& one) { return std::ranges::find(voters, one) != voters.end(); };
     if (voters.empty() || (change_.former && votes(*change_.former))) return false;
-    return !change_.adds || RunContext::is_voter(*change_.server, voters);
+    return !change_.adds || run_.is_voter(*change_.server, voters);
   }
 
   void ask() {
@@ -63,7 +63,7 @@ class Operator {
       request.voter_directory_id = change_.former->directory;
       call(request);
     }
-    const NodeInsight* insight = change_.server->insight;
+    const NodeInsight* insight = run_.inspect(*change_.server);
     if (!change_.adds || insight == nullptr || insight->self().directory.is_zero()) return;
     protocol::AddRaftVoterRequest request;
     request.cluster_id = std::nullopt;
@@ -72,8 +72,9 @@ class Operator {
     request.voter_directory_id = insight->self().directory;
     auto& listener = request.listeners.emplace_back();
     listener.name = "CONTROLLER";
-    listener.host = change_.server->node->host();
-    listener.port = controller_port;
+    const runtime::Endpoint endpoint = run_.target.endpoint(change_.server->node, ListenerKind::controller);
+    listener.host = endpoint.host;
+    listener.port = endpoint.port;
     call(request);
   }
 
@@ -98,39 +99,37 @@ class Operator {
 }  // namespace
 
 // The new disk is formatted as that of a controller which is to be added.
-void FaultScheduler::lose_voter_disk(ServerNode& server, Duration lasts, std::vector<Strike>& into) {
+void FaultScheduler::lose_voter_disk(ServerNode& server, Duration lasts, Injected& into) {
   run_.settle_clients();
   server.wanted = false;
   server.serving = false;
   run_.atlas.struck(Harm::stored, server.plan->id, run_.now());
-  Strike strike{.lasts = lasts, .fault = server.node->wipe(), .text = {}};
-  server.formatted = false;
-  strike.text = fmt::format("{} loses its disk, and is to be replaced", server.node->name());
+  AppliedFault strike{.lasts = lasts, .id = injector_->replace_disks(server.node)};
+  strike.description = fmt::format("{} loses its disk, and is to be replaced", server.name);
   into.push_back(std::move(strike));
-  later(lasts, [this, &server] { start_again(run_, *server.node); });
+  later(lasts, [this, &server] { start_again(run_, server.node); });
 }
 
-void FaultScheduler::change_voters(const FaultSpec& spec, sim::Node& node, Random& random, std::vector<Strike>& into) {
-  ServerNode* server = server_at(run_, node);
-  if (server == nullptr || !server->plan->is_controller || server->insight == nullptr) return;
+void FaultScheduler::change_voters(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into) {
+  ServerNode* server = run_.server_at(node);
+  if (server == nullptr || !server->plan->is_controller || run_.inspect(*server) == nullptr) return;
   // One change at a time; and of two voters none can be spared.
-  const std::vector<VoterView> voters = run_.view->voters();
+  const std::vector<VoterView> voters = run_.view().voters();
   const bool adds = spec.kind == FaultKind::add_voter;
-  if (run_.voter_changes > 0 || RunContext::is_voter(*server, voters) == adds || (!adds && voters.size() < 3)) return;
+  if (run_.voter_changes > 0 || run_.is_voter(*server, voters) == adds || (!adds && voters.size() < 3)) return;
   VoterChange change{.server = server, .adds = spec.kind != FaultKind::remove_voter, .former = std::nullopt};
-  if (!adds) change.former = server->insight->self();
+  if (!adds) change.former = run_.inspect(*server)->self();
   if (spec.kind == FaultKind::replace_voter) {
     lose_voter_disk(*server, spec.value("for").draw_duration(random), into);
   } else {
-    Strike strike{.lasts = {}, .fault = run_.simulation.inject(adds ? "add-voter" : "remove-voter", node.name()), .text = {}};
-    run_.simulation.hit(strike.fault);
-    strike.text = fmt::format("{} is to {}", node.name(), change.adds ? "become a voter" : "vote no more");
+    AppliedFault strike{.id = run_.record_effective_fault(adds ? "add-voter" : "remove-voter", server->name)};
+    strike.description = fmt::format("{} is to {}", server->name, change.adds ? "become a voter" : "vote no more");
     into.push_back(std::move(strike));
   }
   const std::uint64_t first = random.below(64);
   ++run_.voter_changes;
-  run_.control->spawn("operator", [this, change, first] {
-    Operator{run_, run_.control->world(), change, first}.pursue();
+  run_.control_world().spawn("operator", [this, change, first] {
+    Operator{run_, run_.control_world(), change, first}.pursue();
     --run_.voter_changes;
   });
 }

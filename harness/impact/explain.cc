@@ -43,7 +43,7 @@ struct ChainQuery {
 
 class ChainBuilder {
  public:
-  ChainBuilder(const Journal& journal, std::span<const TimelineEntry> timeline, std::span<const sim::FaultEntry> ledger)
+  ChainBuilder(const Journal& journal, std::span<const TimelineEntry> timeline, std::span<const FaultEntry> ledger)
       : journal_{journal}, faults_{injected_faults(timeline)}, ledger_{ledger} {}
 
   [[nodiscard]] Explanation build(std::string subject, const ChainQuery& query, ExplanationStep outcome) const {
@@ -111,7 +111,7 @@ class ChainBuilder {
 
   const Journal& journal_;
   std::vector<InjectedFault> faults_;
-  std::span<const sim::FaultEntry> ledger_;
+  std::span<const FaultEntry> ledger_;
 };
 
 // A violation names its partition or group in its message.
@@ -172,7 +172,7 @@ std::vector<InjectedFault> injected_faults(std::span<const TimelineEntry> timeli
 }
 
 std::vector<Explanation> explain(const Impact& impact, std::span<const Finding> findings, const Journal& journal,
-                                 std::span<const TimelineEntry> timeline, std::span<const sim::FaultEntry> ledger) {
+                                 std::span<const TimelineEntry> timeline, std::span<const FaultEntry> ledger) {
   const ChainBuilder chains{journal, timeline, ledger};
   std::vector<Explanation> all;
   const std::string_view violated = findings.empty() ? "" : findings.front().check;

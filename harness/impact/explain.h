@@ -13,8 +13,7 @@ namespace squall::scenarios {
 
 // Explains the first violation, the largest losses, the first expiry and the longest write outage, in that order.
 [[nodiscard]] std::vector<Explanation> explain(const Impact& impact, std::span<const Finding> findings, const Journal& journal,
-                                               std::span<const TimelineEntry> timeline,
-                                               std::span<const sim::FaultEntry> ledger);
+                                               std::span<const TimelineEntry> timeline, std::span<const FaultEntry> ledger);
 
 // The faults of a timeline. A fault that hit several nodes or links at once is one entry.
 struct InjectedFault {
@@ -22,7 +21,7 @@ struct InjectedFault {
   Duration lasts;
   std::string name;
   std::vector<std::string_view> texts;  // one for each node or link; they point into the timeline
-  sim::FaultId first_id;
+  FaultId first_id;
 
   [[nodiscard]] std::string text() const;
 };

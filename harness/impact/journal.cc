@@ -13,7 +13,7 @@ void Journal::add(std::string subject, ExplanationStep step) {
   entries_.push_back({std::move(subject), std::move(step)});
 }
 
-void Journal::event(const sim::ProductEvent& event) {
+void Journal::event(const runtime::ProductEvent& event) {
   using enum runtime::EventName;
   const auto number = [&](std::string_view key) { return event.number(key).value_or(0); };
   const auto keep = [&](std::string_view kind, std::string text) {
@@ -47,7 +47,7 @@ void Journal::poll_timeout(const std::string& group, ExplanationStep step, Insta
   add(group_subject(group), std::move(step));
 }
 
-void Journal::rebalance(const sim::ProductEvent& event) {
+void Journal::rebalance(const runtime::ProductEvent& event) {
   const std::string group{event.text("group").value_or("")};
   std::string reason{event.text("reason").value_or("")};
   std::erase_if(poll_timeouts_, [&](const auto& one) { return one.second < event.at; });

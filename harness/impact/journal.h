@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "harness/impact/impact.h"
-#include "sim/trace.h"
+#include "runtime/product_event.h"
 
 namespace squall::scenarios {
 
@@ -21,7 +21,7 @@ class Journal {
   static constexpr std::size_t entries_max = 50'000;  // the oldest are dropped
 
   void add(std::string subject, ExplanationStep step);
-  void event(const sim::ProductEvent& event);
+  void event(const runtime::ProductEvent& event);
   // A member left because it did not poll in time. The coordinator only sees it leave or expire, by `noticed_by`.
   void poll_timeout(const std::string& group, ExplanationStep step, Instant noticed_by);
 
@@ -29,7 +29,7 @@ class Journal {
   [[nodiscard]] const std::vector<RebalanceCount>& rebalances() const { return rebalances_; }
 
  private:
-  void rebalance(const sim::ProductEvent& event);
+  void rebalance(const runtime::ProductEvent& event);
 
   std::deque<Entry> entries_;
   std::vector<RebalanceCount> rebalances_;

@@ -7,7 +7,7 @@
 namespace squall::scenarios {
 namespace {
 
-std::optional<LossCause> storage_harm_of(const sim::FaultEntry& fault) {
+std::optional<LossCause> storage_harm_of(const FaultEntry& fault) {
   if (fault.kind == "power_cut") return LossCause::power_cut;
   if (fault.kind == "wipe" || fault.kind == "replace_voter") return LossCause::disk_wipe;
   if (fault.kind == "disk_fail_sync" || fault.kind == "disk_eio") return LossCause::disk_error;
@@ -19,7 +19,7 @@ std::optional<LossCause> storage_harm_of(const sim::FaultEntry& fault) {
 
 }  // namespace
 
-LossCause cause_of(const LostRange& range, std::span<const sim::FaultEntry> faults) {
+LossCause cause_of(const LostRange& range, std::span<const FaultEntry> faults) {
   if (range.acks == AcksMode::none) return LossCause::acks0;
   // The question is why this broker led without the records.
   const NodeId leader = range.election ? range.election->leader : range.acked_by;
@@ -27,7 +27,7 @@ LossCause cause_of(const LostRange& range, std::span<const sim::FaultEntry> faul
   const Instant until = range.election ? range.election->at : range.loss.at;
   std::set<LossCause> on_leader;  // since the records were sent
   std::set<LossCause> anywhere;
-  for (const sim::FaultEntry& fault : faults) {
+  for (const FaultEntry& fault : faults) {
     const auto harm = storage_harm_of(fault);
     if (!harm || fault.injected_at > until) continue;
     anywhere.insert(*harm);

@@ -4,10 +4,10 @@
 #include <span>
 
 #include "harness/impact/record_ledger.h"
-#include "sim/ledger.h"
+#include "harness/targets/fault_statistics.h"
 
 namespace squall::scenarios {
 
-[[nodiscard]] LossCause cause_of(const LostRange& range, std::span<const sim::FaultEntry> faults);
+[[nodiscard]] LossCause cause_of(const LostRange& range, std::span<const FaultEntry> faults);
 
 }  // namespace squall::scenarios

@@ -64,11 +64,11 @@ void ImpactMeter::start() {
   }
   for (const auto& client : run_.clients) {
     const WorkloadPlan& workload = run_.plan.workloads[client->workload];
-    members_.push_back(workload.kind == WorkloadKind::consume ? &consumer(workload).member(client->node->name()) : nullptr);
+    members_.push_back(workload.kind == WorkloadKind::consume ? &consumer(workload).member(client->name) : nullptr);
   }
 }
 
-void ImpactMeter::event(const sim::ProductEvent& event) {
+void ImpactMeter::event(const runtime::ProductEvent& event) {
   using enum runtime::EventName;
   switch (event.name) {
     case records_appended:
@@ -87,7 +87,7 @@ void ImpactMeter::event(const sim::ProductEvent& event) {
   if (event.name != group_rebalancing || !run_.stopping) journal_.event(event);
 }
 
-void ImpactMeter::replica_event(const sim::ProductEvent& event) {
+void ImpactMeter::replica_event(const runtime::ProductEvent& event) {
   using enum runtime::EventName;
   // Servers are the first nodes. These events begin with the partition and, if they have one, the offset.
   if (event.node >= run_.servers.size()) return;
@@ -116,7 +116,7 @@ void ImpactMeter::replica_event(const sim::ProductEvent& event) {
   check_loss();
 }
 
-void ImpactMeter::elected(MeteredPartition& partition, NodeId leader, const sim::ProductEvent& event) {
+void ImpactMeter::elected(MeteredPartition& partition, NodeId leader, const runtime::ProductEvent& event) {
   const std::string_view topic_id = event.text("topic_id").value_or("");
   const std::int64_t epoch = event.number("epoch").value_or(0);
   const std::int64_t start = event.number("log_end").value_or(0);
@@ -136,10 +136,10 @@ void ImpactMeter::elected(MeteredPartition& partition, NodeId leader, const sim:
   for (ConsumerMeter& one : consumers_) one.truncated({partition.topic, PartitionIndex{partition.index}}, start);
 }
 
-bool ImpactMeter::journal_isr(const sim::ProductEvent& event) {
+bool ImpactMeter::journal_isr(const runtime::ProductEvent& event) {
   const auto found = by_directory_.find(event.text("partition").value_or(""));
   if (found == by_directory_.end()) return false;
-  const auto view = run_.view->partition(found->second->topic, found->second->index);
+  const auto view = run_.view().partition(found->second->topic, found->second->index);
   if (!view || view->leader_epoch.value() != event.number("epoch")) return false;
   if (event.number("in_sync").value_or(std::ssize(view->in_sync)) != std::ssize(view->in_sync)) return false;
   std::vector<std::int32_t> isr;
@@ -155,7 +155,7 @@ bool ImpactMeter::journal_isr(const sim::ProductEvent& event) {
 void ImpactMeter::sample(SeriesSet& series) {
   const Instant now = run_.now();
   for (std::size_t at = 0; at < members_.size(); ++at) {
-    if (members_[at] != nullptr) members_[at]->paused = run_.clients[at]->node->paused();
+    if (members_[at] != nullptr) members_[at]->paused = run_.target.state(run_.clients[at]->node) == ProcessState::paused;
   }
   for (ConsumerMeter& one : consumers_) {
     one.sample(now);

@@ -31,7 +31,7 @@ class ImpactMeter {
   explicit ImpactMeter(RunContext& run);
 
   // ---- the runner ----
-  void event(const sim::ProductEvent& event);
+  void event(const runtime::ProductEvent& event);
   // The topics exist, and the workloads start now.
   void start();
   // Called about every 100 virtual milliseconds until the clients stop.
@@ -68,9 +68,9 @@ class ImpactMeter {
   [[nodiscard]] MeteredPartition* find(PartitionId id) const { return id < by_id_.size() ? by_id_[id] : nullptr; }
   [[nodiscard]] ConsumerMeter& add_consumer(const WorkloadPlan& workload);
   // Events give only the size of the ISR. Returns false if the metadata does not name its members yet.
-  [[nodiscard]] bool journal_isr(const sim::ProductEvent& event);
-  void replica_event(const sim::ProductEvent& event);
-  void elected(MeteredPartition& partition, NodeId leader, const sim::ProductEvent& event);
+  [[nodiscard]] bool journal_isr(const runtime::ProductEvent& event);
+  void replica_event(const runtime::ProductEvent& event);
+  void elected(MeteredPartition& partition, NodeId leader, const runtime::ProductEvent& event);
 
   // bounds.cc
   void check_loss();

@@ -91,7 +91,7 @@ void ImpactMeter::add_partition(MeteredPartition& partition, Impact& impact) {
   for (const LostRange& range : ledger.lost_ranges()) {
     Loss& loss = impact.losses.emplace_back(range.loss);
     loss.partition = partition.name;
-    loss.cause = cause_of(range, run_.simulation.ledger().entries());
+    loss.cause = cause_of(range, run_.target.fault_statistics().entries());
   }
   impact.complete &= ledger.is_fully_read();
   impact.records_acked += partition.load.records;

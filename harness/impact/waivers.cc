@@ -82,8 +82,8 @@ void waive_for_servers(RunContext& run, std::vector<Waiver>& into) {
                     "at least half of the controllers were wiped or corrupted"});
   }
   Waiver ensemble{{}, "ZooKeeper ensemble", "a disk of the ensemble was wiped or corrupted"};
-  for (const auto& check : run.checks.checks()) {
-    const auto* const znode_check = dynamic_cast<const ZnodeCheck*>(check.get());
+  for (const Check* check : run.checks.checks()) {
+    const auto* const znode_check = dynamic_cast<const ZnodeCheck*>(check);
     if (znode_check != nullptr && znode_check->destroyed()) ensemble.checks.push_back(check->name());
   }
   if (!ensemble.checks.empty()) into.push_back(std::move(ensemble));

@@ -6,9 +6,9 @@
 #include <map>
 
 #include "base/assert.h"
-#include "broker/broker.h"
-#include "harness/plan/server_config.h"
-#include "harness/targets/sim/replica_files.h"
+#include "broker/config/config.h"
+#include "harness/checks/nodes/node_checks.h"
+#include "harness/targets/node_inspector.h"
 #include "log/topic_partition.h"
 #include "raft/metadata/metadata_image.h"
 #include "raft/metadata/metadata_topic.h"
@@ -20,14 +20,14 @@ namespace {
 using runtime::EventName;
 using Image = std::shared_ptr<const raft::MetadataImage>;
 
-std::int64_t number(const sim::ProductEvent& event, std::string_view key) { return event.number(key).value_or(-1); }
-Offset offset(const sim::ProductEvent& event, std::string_view key) { return Offset{number(event, key)}; }
-LeaderEpoch epoch(const sim::ProductEvent& event) { return LeaderEpoch{static_cast<std::int32_t>(number(event, "epoch"))}; }
-NodeId leader(const sim::ProductEvent& event) { return NodeId{static_cast<std::int32_t>(number(event, "leader"))}; }
+std::int64_t number(const runtime::ProductEvent& event, std::string_view key) { return event.number(key).value_or(-1); }
+Offset offset(const runtime::ProductEvent& event, std::string_view key) { return Offset{number(event, key)}; }
+LeaderEpoch epoch(const runtime::ProductEvent& event) { return LeaderEpoch{static_cast<std::int32_t>(number(event, "epoch"))}; }
+NodeId leader(const runtime::ProductEvent& event) { return NodeId{static_cast<std::int32_t>(number(event, "leader"))}; }
 
-Image image_of(const ServerNode& server) {
-  const bool lives = server.broker != nullptr && server.node->state() == sim::NodeState::running;
-  return lives ? server.broker->image() : nullptr;
+Image image_of(const RunContext& run, const ServerNode& server) {
+  const ServerInspector* process = run.inspect(server);
+  return process != nullptr && run.target.has_process(server.node) ? process->image() : nullptr;
 }
 
 class ImageView final : public MetadataDurable::NodeView {
@@ -49,12 +49,12 @@ class ImageView final : public MetadataDurable::NodeView {
 
 }  // namespace
 
-const ServerNode* ClusterWatch::server(const sim::ProductEvent& event) const {
-  // Servers are the first nodes of the simulation.
+const ServerNode* ClusterWatch::server(const runtime::ProductEvent& event) const {
+  // Servers are the first nodes.
   return event.node < run_.servers.size() ? &run_.servers[event.node] : nullptr;
 }
 
-void ClusterWatch::event(const sim::ProductEvent& event) {
+void ClusterWatch::event(const runtime::ProductEvent& event) {
   const ServerNode* from = server(event);
   if (from == nullptr) return;
   switch (event.name) {
@@ -78,27 +78,27 @@ void ClusterWatch::event(const sim::ProductEvent& event) {
   }
 }
 
-HighWatermarkMonotonic& ClusterWatch::high_watermarks(const sim::ProductEvent& event) {
+HighWatermarkMonotonic& ClusterWatch::high_watermarks(const runtime::ProductEvent& event) {
   if (incarnations_.size() < run_.servers.size()) incarnations_.resize(run_.servers.size());
-  const std::uint32_t incarnation = run_.servers[event.node].node->incarnation();
+  const std::uint32_t incarnation = run_.target.incarnation(event.node);
   if (std::exchange(incarnations_[event.node], incarnation) != incarnation) checks_.high_watermarks->started(event.node);
   return *checks_.high_watermarks;
 }
 
 // It comes with most requests: its two fields are not looked for by name.
-void ClusterWatch::high_watermark_moved(const sim::ProductEvent& event) {
+void ClusterWatch::high_watermark_moved(const runtime::ProductEvent& event) {
   const auto* partition = std::get_if<std::string_view>(&event.fields[0].value);
   const auto* to = std::get_if<std::int64_t>(&event.fields[1].value);
   SQUALL_ASSERT(partition != nullptr && to != nullptr, "it tells the partition, then the offset");
   high_watermarks(event).moved(event.node, event.node_name, *partition, Offset{*to}, event.at);
 }
 
-void ClusterWatch::role_changed(const sim::ProductEvent& event) {
+void ClusterWatch::role_changed(const runtime::ProductEvent& event) {
   if (metadata_destroyed()) return;
   checks_.one_leader->quorum_leader(event.node_name, epoch(event), leader(event), event.at);
-  const broker::Broker* broker = server(event)->broker;
+  const ServerInspector* broker = run_.inspect(*server(event));
   if (event.text("role") != "leader" || broker == nullptr) return;
-  const auto standing = broker->standing();
+  const auto standing = broker->quorum();
   if (!standing) return;
   note_high_watermarks();
   checks_.completeness->elected(
@@ -106,7 +106,7 @@ void ClusterWatch::role_changed(const sim::ProductEvent& event) {
       [broker](Offset before) { return broker->metadata_epoch_before(before); }, event.at);
 }
 
-void ClusterWatch::metadata_replayed(const sim::ProductEvent& event) {
+void ClusterWatch::metadata_replayed(const runtime::ProductEvent& event) {
   if (metadata_destroyed()) return;
   const CommittedBatchSeen batch{.base = offset(event, "base"),
                                  .end = offset(event, "end"),
@@ -117,7 +117,7 @@ void ClusterWatch::metadata_replayed(const sim::ProductEvent& event) {
   checks_.completeness->replayed(batch.end, batch.epoch);
 }
 
-void ClusterWatch::log_truncated(const sim::ProductEvent& event) {
+void ClusterWatch::log_truncated(const runtime::ProductEvent& event) {
   const std::string_view name = event.text("partition").value_or("");
   Truncation cut{.end = offset(event, "offset"),
                  .high_watermark = offset(event, "high_watermark"),
@@ -134,8 +134,9 @@ void ClusterWatch::log_truncated(const sim::ProductEvent& event) {
 
 void ClusterWatch::note_high_watermarks() {
   for (const ServerNode& server : run_.servers) {
-    if (server.broker == nullptr || server.node->state() != sim::NodeState::running) continue;
-    if (const auto standing = server.broker->standing()) checks_.completeness->high_watermark(standing->high_watermark);
+    const ServerInspector* process = run_.inspect(server);
+    if (process == nullptr || !run_.target.has_process(server.node)) continue;
+    if (const auto standing = process->quorum()) checks_.completeness->high_watermark(standing->high_watermark);
   }
 }
 
@@ -143,7 +144,7 @@ void ClusterWatch::sample() {
   if (metadata_destroyed()) return;
   note_high_watermarks();
   if (!healed_) return;
-  const Image newest = newest_image(run_, [](const ServerNode& one) { return one.node->state() == sim::NodeState::running; });
+  const Image newest = run_.newest_image([this](const ServerNode& one) { return run_.target.has_process(one.node); });
   const bool before = checks_.recovers->recovered();
   // Until a broker that has started again is admitted, the metadata speaks of its former life: unfenced, and in every ISR.
   const auto starting =
@@ -168,15 +169,12 @@ void ClusterWatch::healed() {
   Duration lag{};
   Duration session{};
   Duration grace{};
-  Duration quorum{};
   for (const ServerNode& server : run_.servers) {
     const broker::BrokerConfig& config = *server.config;
     lag = std::max(lag, config.milliseconds("replica.lag.time.max.ms"));
     session = std::max(session,
                        config.milliseconds(run_.znodes_decide ? "zookeeper.session.timeout.ms" : "broker.session.timeout.ms"));
     grace = std::max(grace, config.milliseconds("squall.shutdown.grace.ms"));
-    quorum = std::max(quorum, config.milliseconds("controller.quorum.fetch.timeout.ms") +
-                                  config.milliseconds("controller.quorum.election.timeout.ms"));
   }
   const auto& bound = run_.scenario.expect.full_isr_after_heal;
   recover_by_ = run_.now() + (bound ? Duration{bound->least()} : lag + session);
@@ -184,8 +182,6 @@ void ClusterWatch::healed() {
   // anew.
   const bool stops_one = std::ranges::any_of(run_.servers, [](const ServerNode& server) { return server.dir_failed; });
   if (stops_one) recover_by_ += grace + session;
-  // A controller that nobody follows has stepped down by then.
-  checks_.linearizable->judge_refusals(run_.now() + 2 * quorum);
 }
 
 bool ClusterWatch::recovered() const { return metadata_destroyed() || checks_.recovers->recovered(); }
@@ -196,7 +192,7 @@ bool ClusterWatch::settled() const {
   Offset end = no_offset;
   for (const ServerNode& server : run_.servers) {
     if (server.absent) continue;
-    const Image image = image_of(server);
+    const Image image = image_of(run_, server);
     if (image == nullptr || (end != no_offset && image->end_offset != end)) return false;
     end = image->end_offset;
   }
@@ -204,17 +200,17 @@ bool ClusterWatch::settled() const {
 }
 
 void ClusterWatch::compare() {
-  const auto is_there = [](const ServerNode& server) { return server.absent || image_of(server) != nullptr; };
+  const auto is_there = [this](const ServerNode& server) { return server.absent || image_of(run_, server) != nullptr; };
   const bool all_told = run_.znodes_decide && std::ranges::all_of(run_.servers, is_there);
   if (!settled() && !all_told) {
     Offset newest = no_offset;
     for (const ServerNode& server : run_.servers) {
-      if (const Image image = image_of(server)) newest = std::max(newest, image->end_offset);
+      if (const Image image = image_of(run_, server)) newest = std::max(newest, image->end_offset);
     }
     for (const ServerNode& server : run_.servers) {
-      const Image image = image_of(server);
+      const Image image = image_of(run_, server);
       const Offset end = image == nullptr ? no_offset : image->end_offset;
-      if (end < newest && !server.absent) checks_.recovers->lags(server.node->name(), end, newest, run_.now());
+      if (end < newest && !server.absent) checks_.recovers->lags(server.name, end, newest, run_.now());
     }
     return;
   }
@@ -227,16 +223,16 @@ void ClusterWatch::compare_metadata() {
   std::vector<ReplicaContent> logs;
   for (const ServerNode& server : run_.servers) {
     if (server.absent) continue;
-    const Image image = image_of(server);
-    images.push_back({server.node->name(), run_.znodes_decide ? at_no_offset(*image) : image});
-    run_.checks.metadata().replayed(server.node->name(), ImageView{*images.back().image}, run_.now());
+    const Image image = image_of(run_, server);
+    images.push_back({server.name, run_.znodes_decide ? at_no_offset(*image) : image});
+    run_.checks.metadata().replayed(server.name, ImageView{*images.back().image}, run_.now());
     if (run_.znodes_decide) continue;
-    const auto standing = server.broker->standing();
+    const auto standing = run_.inspect(server)->quorum();
     if (!standing || run_.atlas.damaged_servers().contains(server.plan->id)) continue;
-    logs.push_back({.node = server.node->name(),
+    logs.push_back({.node = server.name,
                     .log_start = standing->log_start,
                     .high_watermark = standing->committed,
-                    .batches = stored_batches(*server.node, server.broker->metadata_log_path())});
+                    .batches = run_.inspector->stored_batches(server.node, run_.inspect(server)->metadata_log_path())});
   }
   checks_.replayed_equally->compare(images, run_.now());
   checks_.log_matching->files(logs, run_.now());
@@ -245,12 +241,12 @@ void ClusterWatch::compare_metadata() {
 void ClusterWatch::compare_replicas() {
   struct Found {
     const ServerNode* server;
-    broker::Broker::ReplicaStanding standing;
+    ReplicaStatus standing;
   };
   std::map<std::pair<std::string, std::int32_t>, std::vector<Found>> partitions;
   for (const ServerNode& server : run_.servers) {
-    if (server.broker == nullptr || run_.atlas.damaged_servers().contains(server.plan->id)) continue;
-    for (auto& replica : server.broker->replicas()) {
+    if (run_.inspect(server) == nullptr || run_.atlas.damaged_servers().contains(server.plan->id)) continue;
+    for (auto& replica : run_.inspect(server)->replicas()) {
       const std::pair name{replica.topic, replica.partition};
       partitions[name].push_back({&server, std::move(replica)});
     }
@@ -260,18 +256,18 @@ void ClusterWatch::compare_replicas() {
     const std::string shown = fmt::format("{}/{}", name.first, name.second);
     std::vector<ReplicaContent> contents;
     for (const Found& one : replicas) {
-      contents.push_back({.node = one.server->node->name(),
+      contents.push_back({.node = one.server->name,
                           .log_start = one.standing.log_start,
                           .high_watermark = one.standing.high_watermark,
-                          .batches = stored_batches(*one.server->node, one.standing.path)});
+                          .batches = run_.inspector->stored_batches(one.server->node, one.standing.path)});
     }
     checks_.replicas_equal->compare(shown, contents, run_.now());
-    const auto partition = run_.view->partition(name.first, name.second);
+    const auto partition = run_.view().partition(name.first, name.second);
     const auto leads = std::ranges::find_if(replicas, [](const Found& one) { return one.standing.leads; });
     if (!partition || leads == replicas.end() || leads->server->plan->id != partition->leader) continue;
     for (const Found& one : replicas) {
       if (std::ranges::find(partition->in_sync, one.server->plan->id) == partition->in_sync.end()) continue;
-      checks_.replicas_equal->in_sync(shown, one.server->node->name(), one.standing.log_end, leads->standing.high_watermark,
+      checks_.replicas_equal->in_sync(shown, one.server->name, one.standing.log_end, leads->standing.high_watermark,
                                       run_.now());
     }
   }

@@ -10,11 +10,13 @@
 
 namespace squall::scenarios {
 
+class HighWatermarkMonotonic;
+
 class ClusterWatch {
  public:
-  explicit ClusterWatch(RunContext& run) : run_{run}, checks_{run.checks.cluster()} {}
+  explicit ClusterWatch(RunContext& run) : run_{run}, checks_{run.checks.nodes()} {}
 
-  void event(const sim::ProductEvent& event);
+  void event(const runtime::ProductEvent& event);
   // About every hundred virtual milliseconds.
   void sample();
 
@@ -29,19 +31,19 @@ class ClusterWatch {
 
  private:
   [[nodiscard]] bool metadata_destroyed() const { return run_.checks.metadata().destroyed(); }
-  [[nodiscard]] const ServerNode* server(const sim::ProductEvent& event) const;
+  [[nodiscard]] const ServerNode* server(const runtime::ProductEvent& event) const;
   // The check, which has forgotten what a process before the event's own had told.
-  [[nodiscard]] HighWatermarkMonotonic& high_watermarks(const sim::ProductEvent& event);
-  void high_watermark_moved(const sim::ProductEvent& event);
-  void role_changed(const sim::ProductEvent& event);
-  void metadata_replayed(const sim::ProductEvent& event);
-  void log_truncated(const sim::ProductEvent& event);
+  [[nodiscard]] HighWatermarkMonotonic& high_watermarks(const runtime::ProductEvent& event);
+  void high_watermark_moved(const runtime::ProductEvent& event);
+  void role_changed(const runtime::ProductEvent& event);
+  void metadata_replayed(const runtime::ProductEvent& event);
+  void log_truncated(const runtime::ProductEvent& event);
   void note_high_watermarks();
   void compare_metadata();
   void compare_replicas();
 
   RunContext& run_;
-  const ClusterChecks& checks_;
+  const NodeChecks& checks_;
   std::vector<std::uint32_t> incarnations_;  // of the servers, as `high_watermarks` last saw them
   Instant recover_by_ = end_of_time;
   bool healed_ = false;

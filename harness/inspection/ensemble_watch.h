@@ -10,7 +10,7 @@ class EnsembleWatch {
  public:
   explicit EnsembleWatch(RunContext& run) : run_{run}, checks_{run.checks.znodes()} {}
 
-  void event(const sim::ProductEvent& event);
+  void event(const runtime::ProductEvent& event);
   // Whether every server serves, and all have come as far.
   [[nodiscard]] bool settled() const;
   // Compares them, once they have settled or should have.

@@ -6,36 +6,37 @@
 #include <algorithm>
 #include <tuple>
 
-#include "broker/broker.h"
 #include "harness/context/context.h"
-#include "harness/targets/sim/message_log.h"
-#include "zookeeper/node.h"
+#include "harness/targets/node_inspector.h"
 
 namespace squall::scenarios {
 namespace {
 
-std::string_view process_state(const sim::Node& node, bool serving) {
-  switch (node.state()) {
-    case sim::NodeState::off: return "not running";
-    case sim::NodeState::powered_off: return "without power";
-    case sim::NodeState::running: return node.paused() ? "frozen" : serving ? "running" : "starting";
+std::string_view process_state(ProcessState state, bool serving) {
+  switch (state) {
+    case ProcessState::stopped: return "not running";
+    case ProcessState::powered_off: return "without power";
+    case ProcessState::paused: return "frozen";
+    case ProcessState::running: return serving ? "running" : "starting";
   }
   return "";
 }
 
-std::string ensemble_text(const EnsembleNode& one) {
-  if (one.server == nullptr) return std::string{process_state(*one.node, false)};
-  const zookeeper::Node::Standing standing = one.server->standing();
-  using Role = zookeeper::Node::Role;
+std::string ensemble_text(const RunContext& run, const EnsembleNode& one) {
+  const ZooKeeperInspector* process = run.inspect(one);
+  if (process == nullptr) return std::string{process_state(run.target.state(one.node), false)};
+  const ZooKeeperStatus standing = process->status();
+  using Role = ZooKeeperStatus::Role;
   const std::string role = standing.role == Role::looking ? "looks for a leader"
                            : standing.role == Role::leading
                                ? fmt::format("leads epoch {}", standing.epoch)
                                : fmt::format("follows server {} in epoch {}", standing.leader, standing.epoch);
-  return fmt::format("{}, {}; {:#x} applied, {} sessions, {} connections, {} znodes", process_state(*one.node, standing.serves),
-                     role, standing.applied.value(), standing.sessions, standing.connections, standing.znodes);
+  return fmt::format("{}, {}; {:#x} applied, {} sessions, {} connections, {} znodes",
+                     process_state(run.target.state(one.node), standing.serves), role, standing.applied.value(),
+                     standing.sessions, standing.connections, standing.znodes);
 }
 
-std::string quorum_text(const broker::Broker::Standing& standing) {
+std::string quorum_text(const QuorumStatus& standing) {
   const std::string role = standing.is_active_controller ? fmt::format("active controller of epoch {}", standing.epoch)
                            : standing.leader == no_node
                                ? fmt::format("knows no controller in epoch {}", standing.epoch)
@@ -46,7 +47,7 @@ std::string quorum_text(const broker::Broker::Standing& standing) {
 
 std::string ids_text(const std::vector<NodeId>& nodes) { return fmt::format("{}", fmt::join(nodes, " ")); }
 
-std::string replica_text(const broker::Broker::ReplicaStanding& replica, const ClusterView& view) {
+std::string replica_text(const ReplicaStatus& replica, const ClusterView& view) {
   std::string text = fmt::format("{}-{}: {} in epoch {}, from {} to {}, high watermark {}", replica.topic, replica.partition,
                                  replica.leads ? "leads" : "follows", replica.leader_epoch, replica.log_start, replica.log_end,
                                  replica.high_watermark);
@@ -66,7 +67,7 @@ std::string_view stage_text(OpenRequest::Stage stage) {
 
 bool wants_no_answer(const RunContext& run, const OpenRequest& request) {
   return request.api == "Produce" && std::ranges::any_of(run.clients, [&](const auto& client) {
-           return client->node->index() == request.from && run.plan.workloads[client->workload].acks == "0";
+           return client->node == request.from && run.plan.workloads[client->workload].acks == "0";
          });
 }
 
@@ -77,8 +78,8 @@ void add_waits(RunContext& run, std::vector<OpenRequest> requests, std::vector<N
   std::ranges::sort(requests, {}, [](const OpenRequest& one) { return std::tie(one.sent, one.from, one.to, one.api); });
   for (std::size_t at = 0; at < std::min(told_max, requests.size()); ++at) {
     const OpenRequest& one = requests[at];
-    states.push_back({run.simulation.node(one.from).name(),
-                      fmt::format("waits for {}: its {} of {} ago {}", run.simulation.node(one.to).name(), one.api,
+    states.push_back({run.node_names[one.from],
+                      fmt::format("waits for {}: its {} of {} ago {}", run.node_names[one.to], one.api,
                                   show(run.now() - one.sent), stage_text(one.stage)),
                       {}});
   }
@@ -88,18 +89,18 @@ void add_waits(RunContext& run, std::vector<OpenRequest> requests, std::vector<N
 
 }  // namespace
 
-std::vector<NodeState> node_states(RunContext& run, const MessageLog& messages) {
+std::vector<NodeState> node_states(RunContext& run) {
   std::vector<NodeState> states;
   for (const ServerNode& server : run.servers) {
-    NodeState state{server.node->name(), std::string{process_state(*server.node, server.serving)}, {}};
-    if (server.broker != nullptr) {
-      if (const auto standing = server.broker->standing()) state.process += ", " + quorum_text(*standing);
-      for (const auto& replica : server.broker->replicas()) state.replicas.push_back(replica_text(replica, *run.view));
+    NodeState state{server.name, std::string{process_state(run.target.state(server.node), server.serving)}, {}};
+    if (const ServerInspector* process = run.inspect(server)) {
+      if (const auto standing = process->quorum()) state.process += ", " + quorum_text(*standing);
+      for (const auto& replica : process->replicas()) state.replicas.push_back(replica_text(replica, run.view()));
     }
     states.push_back(std::move(state));
   }
-  for (const EnsembleNode& one : run.ensemble) states.push_back({one.node->name(), ensemble_text(one), {}});
-  add_waits(run, messages.open_requests(), states);
+  for (const EnsembleNode& one : run.ensemble) states.push_back({one.name, ensemble_text(run, one), {}});
+  if (const NodeInspector* inspector = run.target.inspector()) add_waits(run, inspector->open_requests(), states);
   return states;
 }
 

@@ -6,7 +6,6 @@
 
 namespace squall::scenarios {
 
-class MessageLog;
 struct RunContext;
 
 struct NodeState {
@@ -16,6 +15,6 @@ struct NodeState {
 };
 
 // Each server; then who waits for whom: the requests that have been open for longest, each under the name of its sender.
-[[nodiscard]] std::vector<NodeState> node_states(RunContext& run, const MessageLog& messages);
+[[nodiscard]] std::vector<NodeState> node_states(RunContext& run);
 
 }  // namespace squall::scenarios

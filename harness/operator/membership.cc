@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "harness/context/supervisor.h"
 #include "harness/operator/procedures.h"
-#include "harness/plan/server_config.h"
 
 namespace squall::scenarios {
 namespace {
@@ -25,7 +25,7 @@ std::optional<NodeId> choose_replacement(const RunningStep& step, const std::vec
       const ServerNode* other = step.find_broker(replica);
       return stays_in_cluster(other) && other->plan->rack == server.plan->rack;
     });
-    candidates.emplace_back(!RunContext::is_up(server), in_rack, load[id], id);
+    candidates.emplace_back(!step.run.is_up(server), in_rack, load[id], id);
   }
   if (candidates.empty()) return std::nullopt;
   const NodeId chosen = std::get<NodeId>(std::ranges::min(candidates));
@@ -86,8 +86,8 @@ StepResult stop_and_unregister(RunningStep& step, ServerNode& server) {
   const NodeId id = server.plan->id;
   step.note(server.plan->name + " has no replicas left and stops");
   server.absent = true;
-  while (server.node->state() == sim::NodeState::running) {
-    if (server.serving) server.node->request_stop();
+  while (step.run.target.has_process(server.node)) {
+    if (server.serving) step.run.target.request_stop(server.node);
     step.wait(server.plan->name + " to stop");
   }
   // In ZooKeeper mode the registration ends with the broker's session.
@@ -112,22 +112,22 @@ StepResult run_add_broker(RunningStep& step) {
       static_cast<std::size_t>(run.plan.broker_count() + std::ranges::count(earlier, FaultKind::add_broker, &FaultSpec::kind));
   const ServerPlan& broker = run.plan.servers[index];
   step.begin("add " + broker.name + (broker.rack > 0 ? " in " + rack_name(broker.rack) : ""), broker.name);
-  start_server(run, index);
+  start_server(run, run.servers[index]);
   const ServerNode& server = run.servers[index];
   step.wait_until(broker.name + " to register",
                   [&] { return server.absent || (server.serving && step.image()->is_active(broker.id)); });
   return {};
 }
 
-StepResult run_remove_broker(RunningStep& step, std::span<sim::Node* const> targets, std::int64_t throttle) {
+StepResult run_remove_broker(RunningStep& step, std::span<const NodeIndex> targets, std::int64_t throttle) {
   std::vector<ServerNode*> brokers;
   std::vector<std::string> names;
-  for (const sim::Node* node : targets) {
-    ServerNode* server = server_at(step.run, *node);
+  for (NodeIndex node : targets) {
+    ServerNode* server = step.run.server_at(node);
     if (!stays_in_cluster(server)) continue;
-    if (server->plan->is_controller) return std::unexpected(node->name() + " is also a controller");
+    if (server->plan->is_controller) return std::unexpected(server->name + " is also a controller");
     brokers.push_back(server);
-    names.push_back(node->name());
+    names.push_back(server->name);
   }
   if (brokers.empty()) return std::unexpected("`node` matches no broker that can be removed");
   step.begin(fmt::format("remove {}", fmt::join(names, ", ")), names.front());

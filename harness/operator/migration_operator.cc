@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "harness/context/supervisor.h"
 #include "harness/plan/server_config.h"
 #include "harness/workloads/workloads.h"
 #include "runtime/deadline.h"
@@ -26,15 +27,15 @@ std::string_view mode_text(MetadataMode mode) {
 }  // namespace
 
 void MigrationOperator::start() {
-  run_.control->spawn("operator", [this] {
-    runtime::sleep_for(run_.control->world(), plan_.at);
+  run_.control_world().spawn("operator", [this] {
+    runtime::sleep_for(run_.control_world(), plan_.at);
     if (!move()) go_back();
     begin(turned_back_ ? "the migration is undone" : "the migration is over");
     ended_ = true;
   });
 }
 
-void MigrationOperator::event(const sim::ProductEvent& event) {
+void MigrationOperator::event(const runtime::ProductEvent& event) {
   if (event.name != runtime::EventName::controller_phase) return;
   if (event.text("phase") == "claimed") run_.znodes_decide = false;
   if (event.text("phase") == "mirrored") mirrored_ = true;
@@ -42,8 +43,8 @@ void MigrationOperator::event(const sim::ProductEvent& event) {
 
 bool MigrationOperator::move() {
   begin("the controllers start");
-  for (std::size_t index = 0; index < run_.servers.size(); ++index) {
-    if (run_.servers[index].plan->is_controller) start_server(run_, index);
+  for (ServerNode& server : run_.servers) {
+    if (server.plan->is_controller) start_server(run_, server);
   }
   if (!restart_all_in(MetadataMode::migrating, false)) return false;
   begin("the quorum takes over");
@@ -62,7 +63,7 @@ void MigrationOperator::go_back() {
   }
   stop_controllers();
   begin("/controller and /migration are deleted");
-  remove_znodes(run_, run_.control->world(), {"/controller", "/migration"});
+  remove_znodes(run_, run_.control_world(), {"/controller", "/migration"});
   run_.znodes_decide = true;
   static_cast<void>(restart_all_in(MetadataMode::znodes, false));
 }
@@ -72,12 +73,11 @@ void MigrationOperator::stop_controllers() {
   for (ServerNode& server : run_.servers) {
     if (!server.plan->is_controller) continue;
     server.absent = true;
-    server.node->request_stop();
+    run_.target.request_stop(server.node);
   }
   static_cast<void>(wait_until([this] {
-    return std::ranges::none_of(run_.servers, [](const ServerNode& server) {
-      return server.absent && server.node->state() == sim::NodeState::running;
-    });
+    return std::ranges::none_of(
+        run_.servers, [this](const ServerNode& server) { return server.absent && run_.target.has_process(server.node); });
   }));
 }
 
@@ -90,7 +90,7 @@ bool MigrationOperator::wait_until(const std::function<bool()>& holds) {
   const auto turns_back = [this] { return !turned_back_ && plan_.back_at && run_.now() >= run_.begun + *plan_.back_at; };
   while (!turns_back()) {
     if (holds()) return true;
-    runtime::sleep_for(run_.control->world(), between_looks);
+    runtime::sleep_for(run_.control_world(), between_looks);
   }
   return false;
 }
@@ -102,12 +102,12 @@ bool MigrationOperator::restart_all_in(MetadataMode mode, bool controllers) {
 
 // A server that is down starts with its new properties when it comes back.
 bool MigrationOperator::restart_in(ServerNode& server, MetadataMode mode) {
-  begin(fmt::format("{} is started again, {}", server.node->name(), mode_text(mode)));
+  begin(fmt::format("{} is started again, {}", server.name, mode_text(mode)));
   server.mode = mode;
   server.config = std::make_shared<const broker::BrokerConfig>(*configure_server(run_.scenario, run_.plan, *server.plan, mode));
   return wait_until([&] {
     if (server.runs_in == mode) return server.serving && is_in_sync(server);
-    if (server.serving) server.node->request_stop();  // the supervisor starts it again
+    if (server.serving) run_.target.request_stop(server.node);  // the supervisor starts it again
     return false;
   });
 }
@@ -115,7 +115,7 @@ bool MigrationOperator::restart_in(ServerNode& server, MetadataMode mode) {
 bool MigrationOperator::is_in_sync(const ServerNode& server) const {
   return std::ranges::all_of(run_.partitions, [&](PartitionId id) {
     const PartitionHistory& history = run_.checks.history().partition(id);
-    const auto known = run_.view->partition(history.topic(), history.partition());
+    const auto known = run_.view().partition(history.topic(), history.partition());
     const auto has = [&](const std::vector<NodeId>& nodes) { return std::ranges::find(nodes, server.plan->id) != nodes.end(); };
     return known && (!has(known->replicas) || has(known->in_sync));
   });

@@ -17,7 +17,7 @@ class MigrationOperator {
   // The workloads begin.
   void start();
   // Takes note of who decides.
-  void event(const sim::ProductEvent& event);
+  void event(const runtime::ProductEvent& event);
   [[nodiscard]] bool ended() const { return ended_; }
   // What he does, or waits for.
   [[nodiscard]] const std::string& step() const { return step_; }

@@ -6,12 +6,11 @@
 #include <utility>
 
 #include "harness/operator/procedures.h"
-#include "harness/plan/server_config.h"
 
 namespace squall::scenarios {
 namespace {
 
-StepResult run_procedure(RunningStep& step, const std::vector<sim::Node*>& targets, Random& random) {
+StepResult run_procedure(RunningStep& step, const std::vector<NodeIndex>& targets, Random& random) {
   switch (step.spec.kind) {
     case FaultKind::add_broker: return run_add_broker(step);
     case FaultKind::remove_broker: return run_remove_broker(step, targets, step.spec.value("throttle").draw(random));
@@ -25,21 +24,21 @@ StepResult run_procedure(RunningStep& step, const std::vector<sim::Node*>& targe
 
 OperatorSteps::OperatorSteps(RunContext& run) : run_{run}, state_{std::make_shared<OperatorState>()} {}
 
-void OperatorSteps::start(const FaultSpec& spec, std::vector<sim::Node*> targets, Random& random,
+void OperatorSteps::start(const FaultSpec& spec, std::vector<NodeIndex> targets, Random& random,
                           std::function<void()> on_done) {
   accounted_.insert(spec.name);
-  std::erase_if(targets, [this](const sim::Node* node) { return client_at(run_, *node) != nullptr; });
+  std::erase_if(targets, [this](NodeIndex node) { return run_.client_at(node) != nullptr; });
   const StepId id = ++state_->last_id;
   state_->running[id] = {spec.name, "its start"};
-  run_.control->spawn("operator",
-                      [this, &spec, &random, id, state = state_, targets = std::move(targets), on_done = std::move(on_done)] {
-                        RunningStep step{run_, *state, spec, id};
-                        const StepResult result = run_procedure(step, targets, random);
-                        step.end(result);
-                        state->running.erase(id);
-                        if (result) return on_done();
-                        problems_.push_back(fmt::format("step \"{}\" was rejected: {}", spec.name, result.error()));
-                      });
+  run_.control_world().spawn(
+      "operator", [this, &spec, &random, id, state = state_, targets = std::move(targets), on_done = std::move(on_done)] {
+        RunningStep step{run_, *state, spec, id};
+        const StepResult result = run_procedure(step, targets, random);
+        step.end(result);
+        state->running.erase(id);
+        if (result) return on_done();
+        problems_.push_back(fmt::format("step \"{}\" was rejected: {}", spec.name, result.error()));
+      });
 }
 
 bool OperatorSteps::idle() const { return state_->running.empty(); }

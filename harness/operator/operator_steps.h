@@ -18,7 +18,7 @@ class OperatorSteps {
   explicit OperatorSteps(RunContext& run);
 
   // `targets` are the nodes that the step's selector named. `on_done` is called only if the step succeeds.
-  void start(const FaultSpec& spec, std::vector<sim::Node*> targets, Random& random, std::function<void()> on_done);
+  void start(const FaultSpec& spec, std::vector<NodeIndex> targets, Random& random, std::function<void()> on_done);
   [[nodiscard]] bool idle() const;
   // The time that running steps get after the heal.
   [[nodiscard]] Duration time_limit() const;

@@ -4,16 +4,15 @@
 
 #include <span>
 
-#include "broker/config/config.h"
 #include "harness/operator/running_step.h"
 
 namespace squall::scenarios {
 
 [[nodiscard]] StepResult run_add_broker(RunningStep& step);
-[[nodiscard]] StepResult run_remove_broker(RunningStep& step, std::span<sim::Node* const> targets, std::int64_t throttle);
+[[nodiscard]] StepResult run_remove_broker(RunningStep& step, std::span<const NodeIndex> targets, std::int64_t throttle);
 [[nodiscard]] StepResult run_reassign(RunningStep& step, std::int64_t throttle);
 [[nodiscard]] StepResult run_alter_config(RunningStep& step);
-[[nodiscard]] StepResult run_rolling_restart(RunningStep& step, std::span<sim::Node* const> targets, Random& random);
+[[nodiscard]] StepResult run_rolling_restart(RunningStep& step, std::span<const NodeIndex> targets, Random& random);
 
 // Sets the throttle, reassigns the partitions, waits for them, and removes the throttle.
 [[nodiscard]] StepResult move_replicas(RunningStep& step, const ReplicaMoves& moves, std::int64_t throttle);
@@ -23,8 +22,5 @@ namespace squall::scenarios {
 [[nodiscard]] std::string moved_partitions_text(const ReplicaMoves& moves);
 // "retention.ms=1000, segment.ms=500"
 [[nodiscard]] std::string settings_text(const ConfigEntries& settings);
-// A server's configuration after its server.properties has been edited.
-[[nodiscard]] std::expected<broker::BrokerConfig, std::string> with_settings(const broker::BrokerConfig& config,
-                                                                             const ConfigEntries& settings);
 
 }  // namespace squall::scenarios

@@ -166,7 +166,7 @@ StepResult run_reassign(RunningStep& step, std::int64_t throttle) {
   for (const auto& [topic, only] : step.spec.step.partitions) {
     const std::int32_t end = only ? *only + 1 : std::ranges::find(step.run.plan.topics, topic, &TopicPlan::name)->partitions;
     for (std::int32_t index = only.value_or(0); index < end; ++index) {
-      moves[{topic, PartitionIndex{index}}] = {step.run.view->partition(topic, index).value_or(PartitionView{}).replicas, to};
+      moves[{topic, PartitionIndex{index}}] = {step.run.view().partition(topic, index).value_or(PartitionView{}).replicas, to};
     }
   }
   step.begin(fmt::format("reassign {} to {}", moved_partitions_text(moves), fmt::join(names, ", ")), names.front());

@@ -4,25 +4,25 @@
 
 #include <algorithm>
 
+#include "harness/context/supervisor.h"
 #include "harness/operator/procedures.h"
-#include "harness/plan/ensemble_config.h"
 #include "harness/plan/server_config.h"
-#include "zookeeper/node.h"
+#include "harness/targets/node_inspector.h"
 
 namespace squall::scenarios {
 namespace {
 
-bool was_removed(RunContext& run, const sim::Node& node) {
-  const ServerNode* server = server_at(run, node);
+bool was_removed(RunContext& run, NodeIndex node) {
+  const ServerNode* server = run.server_at(node);
   return server != nullptr && server->absent;
 }
 
-void await_serving(RunningStep& step, const sim::Node& node) {
-  step.wait_until(node.name() + " to serve", [&] {
-    if (const ServerNode* server = server_at(step.run, node))
-      return server->absent || (server->serving && RunContext::is_up(*server));
-    const EnsembleNode& member = *ensemble_at(step.run, node);
-    return member.is_up() && member.server != nullptr && member.server->standing().serves;
+void await_serving(RunningStep& step, NodeIndex node) {
+  step.wait_until(step.run.node_names[node] + " to serve", [&] {
+    if (const ServerNode* server = step.run.server_at(node))
+      return server->absent || (server->serving && step.run.is_up(*server));
+    const EnsembleNode& member = *step.run.ensemble_at(node);
+    return step.run.is_up(member) && step.run.inspect(member)->status().serves;
   });
 }
 
@@ -58,54 +58,44 @@ StepResult edit_properties(ServerNode& server, const ConfigEntries& settings) {
   return {};
 }
 
-void await_process(RunningStep& step, const sim::Node& node) {
-  step.wait_until(node.name() + " to start",
-                  [&] { return node.state() == sim::NodeState::running || was_removed(step.run, node); });
+void await_process(RunningStep& step, NodeIndex node) {
+  step.wait_until(step.run.node_names[node] + " to start",
+                  [&] { return step.run.target.has_process(node) || was_removed(step.run, node); });
 }
 
 // Returns when the process has exited. It starts again `down` later.
-StepResult stop_for(RunningStep& step, sim::Node& node, Duration down) {
+StepResult stop_for(RunningStep& step, NodeIndex node, Duration down) {
   RunContext& run = step.run;
   await_process(step, node);
   if (was_removed(run, node)) return {};
-  if (ServerNode* server = server_at(run, node)) {
+  if (ServerNode* server = run.server_at(node)) {
     if (auto edited = edit_properties(*server, step.spec.step.config); !edited) return edited;
     server->wanted = false;
     server->serving = false;
   } else {
-    ensemble_at(run, node)->wanted = false;
+    run.ensemble_at(node)->wanted = false;
   }
-  step.note(fmt::format("{} stops for {}", node.name(), show(down)), down);
-  const std::uint32_t incarnation = node.incarnation();
-  while (node.state() == sim::NodeState::running && node.incarnation() == incarnation) {
-    node.request_stop();
-    step.wait(node.name() + " to stop");
+  step.note(fmt::format("{} stops for {}", step.run.node_names[node], show(down)), down);
+  const std::uint32_t incarnation = run.target.incarnation(node);
+  while (run.target.has_process(node) && run.target.incarnation(node) == incarnation) {
+    run.target.request_stop(node);
+    step.wait(step.run.node_names[node] + " to stop");
   }
   // The heal may start it sooner.
-  run.simulation.after(down, [&run, &node, stopped = node.incarnation()] {
-    if (node.incarnation() == stopped && !run.stopping) start_again(run, node);
+  run.target.after(down, [&run, node, stopped = run.target.incarnation(node)] {
+    if (run.target.incarnation(node) == stopped && !run.stopping) start_again(run, node);
   });
   return {};
 }
 
 }  // namespace
 
-std::expected<broker::BrokerConfig, std::string> with_settings(const broker::BrokerConfig& config,
-                                                               const ConfigEntries& settings) {
-  if (settings.empty()) return config;
-  broker::ConfigValues values = config.given();
-  for (const auto& [key, value] : settings) values[key] = value.to_string();
-  auto parsed = broker::broker_config_from(values);
-  if (!parsed) return std::unexpected(parsed.error());
-  return std::move(parsed->config);
-}
-
-StepResult run_rolling_restart(RunningStep& step, std::span<sim::Node* const> targets, Random& random) {
+StepResult run_rolling_restart(RunningStep& step, std::span<const NodeIndex> targets, Random& random) {
   if (targets.empty()) return std::unexpected("`node` matches no server");
   const ConfigEntries& settings = step.spec.step.config;
   const std::string wait = step.spec.value("wait").draw_word(random);
   std::vector<std::string> names;
-  for (const sim::Node* node : targets) names.push_back(node->name());
+  for (NodeIndex node : targets) names.push_back(step.run.node_names[node]);
   step.begin(fmt::format("rolling restart of {}{}{}", fmt::join(names, ", "), settings.empty() ? "" : " with ",
                          settings_text(settings)),
              names.front());
@@ -114,16 +104,16 @@ StepResult run_rolling_restart(RunningStep& step, std::span<sim::Node* const> ta
     if (!server.absent) continue;  // a broker that is added later starts with the new settings
     if (auto edited = edit_properties(server, settings); !edited) return edited;
   }
-  for (sim::Node* node : targets) {
+  for (NodeIndex node : targets) {
     if (node != targets.front()) step.sleep(step.spec.value("pause").draw_duration(random));
     if (wait == "isr") await_full_isr(step);
-    if (auto stopped = stop_for(step, *node, step.spec.value("for").draw_duration(random)); !stopped) return stopped;
-    if (wait == "started") await_process(step, *node);
+    if (auto stopped = stop_for(step, node, step.spec.value("for").draw_duration(random)); !stopped) return stopped;
+    if (wait == "started") await_process(step, node);
     if (wait != "isr") continue;
-    await_serving(step, *node);
+    await_serving(step, node);
     await_full_isr(step);
   }
-  for (const sim::Node* node : targets) await_serving(step, *node);
+  for (NodeIndex node : targets) await_serving(step, node);
   step.shared.settings.commit(step.run, change);
   return {};
 }

@@ -4,7 +4,6 @@
 
 #include <utility>
 
-#include "harness/plan/server_config.h"
 #include "runtime/deadline.h"
 
 namespace squall::scenarios {
@@ -24,14 +23,13 @@ RunningStep::RunningStep(RunContext& context, OperatorState& state, const FaultS
       shared{state},
       spec{fault},
       id{step_id},
-      admin{run.control->world(), run.cluster_options("operator", step_request_timeout)} {}
+      admin{run.control_world(), run.cluster_options("operator", step_request_timeout)} {}
 
 void RunningStep::begin(std::string description, const std::string& target) {
   description_ = std::move(description);
-  fault_ = run.simulation.inject(fault_info(spec.kind).name, target);
+  fault_ = run.record_effective_fault(fault_info(spec.kind).name, target);
   run.timeline.add(run.now(), EntryKind::fault, fmt::format("{}: {}", spec.name, description_), {}, {}, fault_);
   entry_ = run.timeline.entries().size() - 1;
-  run.simulation.hit(fault_);
 }
 
 void RunningStep::note(const std::string& text, Duration lasts) {
@@ -49,7 +47,7 @@ void RunningStep::end(const StepResult& result) {
   admin.close();
 }
 
-void RunningStep::sleep(Duration time) { runtime::sleep_for(run.control->world(), time); }
+void RunningStep::sleep(Duration time) { runtime::sleep_for(run.control_world(), time); }
 
 void RunningStep::wait(std::string awaited) {
   shared.running[id].awaited = std::move(awaited);
@@ -62,8 +60,7 @@ void RunningStep::wait_until(const std::string& awaited, const std::function<boo
 
 RunningStep::Image RunningStep::image() {
   while (true) {
-    if (Image newest = newest_image(run, [](const ServerNode& one) { return one.serving && RunContext::is_up(one); }))
-      return newest;
+    if (Image newest = run.newest_image([this](const ServerNode& one) { return one.serving && run.is_up(one); })) return newest;
     wait("a live server");
   }
 }
@@ -71,12 +68,12 @@ RunningStep::Image RunningStep::image() {
 client::Outcome RunningStep::request(const std::string& what,
                                      const std::function<client::Result<client::Outcome>(Instant)>& send) {
   for (bool first = true;; first = false) {
-    const auto outcome = send(runtime::deadline_in(run.control->world(), step_request_timeout));
+    const auto outcome = send(runtime::deadline_in(run.control_world(), step_request_timeout));
     if (outcome && (outcome->done() || !protocol::is_retriable(outcome->code))) return *outcome;
     const std::string error = outcome ? error_text(*outcome) : outcome.error().to_string();
     if (first) note(fmt::format("retrying {} ({})", what, error));
     wait(fmt::format("{} ({})", what, error));
-    (void)admin.cluster().refresh(runtime::deadline_in(run.control->world(), step_request_timeout));
+    (void)admin.cluster().refresh(runtime::deadline_in(run.control_world(), step_request_timeout));
   }
 }
 

@@ -80,8 +80,8 @@ class RunningStep {
 
  private:
   std::string description_;
-  std::size_t entry_ = 0;   // of the start, in the timeline
-  sim::FaultId fault_ = 0;  // 0 before `begin`
+  std::size_t entry_ = 0;  // of the start, in the timeline
+  FaultId fault_ = 0;      // 0 before `begin`
 };
 
 // The Kafka error name and the broker's message.

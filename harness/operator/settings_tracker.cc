@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "broker/broker.h"
 #include "broker/config/config_keys.h"
+#include "harness/targets/node_inspector.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::scenarios {
@@ -25,8 +25,9 @@ void set_in_plan(RunContext& run, const std::string& topic, const std::string& k
 
 bool has_propagated(const RunContext& run, const std::string& topic, const std::string& key, const std::string& value) {
   return std::ranges::all_of(run.servers, [&](const ServerNode& server) {
-    if (server.broker == nullptr || server.node->state() != sim::NodeState::running) return true;
-    const auto image = server.broker->image();
+    const ServerInspector* process = run.inspect(server);
+    if (process == nullptr || !run.target.has_process(server.node)) return true;
+    const auto image = process->image();
     if (image == nullptr) return false;
     const auto& values = image->config_of(topic.empty() ? raft::ConfigResource::broker : raft::ConfigResource::topic, topic);
     const auto found = values.find(key);
@@ -76,7 +77,7 @@ void SettingsTracker::commit(RunContext& run, Change change) {
 }
 
 void SettingsTracker::commit_when_propagated(RunContext& run, Change change) {
-  run.simulation.after(std::chrono::milliseconds{100}, [this, &run, change] {
+  run.target.after(std::chrono::milliseconds{100}, [this, &run, change] {
     const bool propagated = std::ranges::all_of(change.step->config, [&](const auto& setting) {
       return !is_pending(change, setting.first) ||
              has_propagated(run, change.step->topic, setting.first, setting.second.to_string());
@@ -90,8 +91,9 @@ void SettingsTracker::update_flush_policy(RunContext& run, const StepSpec& step)
   if (std::ranges::none_of(step.config, is_flush_setting, &ConfigEntries::value_type::first)) return;
   std::map<std::pair<std::string, std::int32_t>, std::int64_t> log_ends;
   for (const ServerNode& server : run.servers) {
-    if (server.broker == nullptr || !server.serving) continue;
-    for (const auto& replica : server.broker->replicas()) {
+    const ServerInspector* process = run.inspect(server);
+    if (process == nullptr || !server.serving) continue;
+    for (const auto& replica : process->replicas()) {
       std::int64_t& end = log_ends[{replica.topic, replica.partition}];
       end = std::max(end, replica.log_end.value());
     }

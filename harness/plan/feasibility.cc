@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "broker/config/topic_config.h"
-#include "harness/operator/procedures.h"
+#include "harness/plan/server_config.h"
 
 namespace squall::scenarios {
 namespace {

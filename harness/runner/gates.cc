@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "harness/checks/check_set.h"
+
 namespace squall::scenarios {
 
 std::vector<std::string> gates_closed_by(const RunResult& result, const ExpectSpec& expect, const Plan& plan) {

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "harness/impact/meter.h"
-#include "harness/plan/server_config.h"
 
 namespace squall::scenarios {
 namespace {
@@ -38,7 +37,7 @@ void Gauges::look_at_partitions() {
   for (const ServerNode& server : run_.servers) {
     if (run_.is_up(server) && server.serving) up.push_back(server.plan->id);
   }
-  health_.look(newest_image(run_).get(), up, run_.now());
+  health_.look(run_.newest_image().get(), up, run_.now());
   series_.tell("without leader", "", Joined::highest, static_cast<std::int64_t>(health_.without_leader()), run_.now());
   series_.tell("under-replicated", "", Joined::highest, static_cast<std::int64_t>(health_.under_replicated()), run_.now());
 }

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "client/group_consumer.h"
-#include "harness/plan/server_config.h"
+#include "raft/metadata/metadata_image.h"
 
 namespace squall::scenarios {
 namespace {
@@ -40,7 +40,7 @@ void GroupWatch::start() {
 
 std::size_t GroupWatch::partitions_of(const Group& group) const {
   const std::vector<std::size_t> clients = clients_of(group);
-  const auto image = newest_image(run_);
+  const auto image = run_.newest_image();
   std::size_t count = 0;
   for (const TopicPlan* topic : group.topics) {
     const auto reads_it = [&](std::size_t at) {
@@ -68,7 +68,7 @@ std::optional<std::string> GroupWatch::unrest(const Group& group) const {
   std::int32_t generation = -1;
   for (const std::size_t at : clients_of(group)) {
     const ClientNode& client = *run_.clients[at];
-    const std::string& name = client.node->name();
+    const std::string& name = client.name;
     if (client.finished) continue;
     if (client.member == nullptr) return name + " is no member";
     if (!client.member->is_settled()) return name + " has no share of generation " + fmt::to_string(generation + 1);
@@ -102,7 +102,7 @@ void GroupWatch::measure(Group& group, Duration passed) {
   std::int32_t generation = -1;
   for (const std::size_t at : clients) {
     const client::GroupConsumer* const member = run_.clients[at]->member;
-    if (member == nullptr || run_.clients[at]->node->state() != sim::NodeState::running) continue;
+    if (member == nullptr || !run_.target.has_process(run_.clients[at]->node)) continue;
     came = true;
     owned += member->assignment().size();
     const std::int32_t its = member->membership().generation;

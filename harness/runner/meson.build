@@ -1,8 +1,15 @@
 harness_sources += files(
+  'active_run.cc',
+  'capabilities.cc',
   'gates.cc',
   'gauges.cc',
   'group_watch.cc',
   'partition_health.cc',
+  'phases_drain.cc',
+  'phases_load.cc',
+  'phases_recovery.cc',
+  'phases_shutdown.cc',
+  'run_driver.cc',
   'run_result.cc',
   'runner.cc',
 )

@@ -13,27 +13,30 @@ RunResult collect_result(RunContext& run, std::optional<std::size_t> own_faults)
   RunResult result;
   const CheckSet& checks = run.checks;
   result.seed = run.seed;
-  result.trace = sim::to_string(run.simulation.trace_hash());
+  ExecutionRecord execution = run.target.execution_record();
+  result.id = RunId{run.scenario.name, run.seed, run.scenario.digest, std::move(execution.branches)}.to_string();
+  result.trace = std::move(execution.trace_hash);
+  result.last_events = std::move(execution.last_events);
   result.virtual_time = run.now().time_since_epoch();
-  result.events = run.simulation.steps();
-  result.crossings = run.simulation.trace().count();
+  result.events = execution.steps;
+  result.crossings = execution.trace_records;
   result.findings = checks.findings();
   result.tally = checks.tally();
-  result.faults = run.simulation.ledger().entries();
+  result.faults = run.target.fault_statistics().entries();
   if (own_faults) result.faults.resize(*own_faults);
   name_struck(result.faults, run.plan);
-  result.faults_that_hit = static_cast<std::size_t>(
-      std::ranges::count_if(result.faults, [](const sim::FaultEntry& one) { return one.effects > 0; }));
+  result.faults_that_hit =
+      static_cast<std::size_t>(std::ranges::count_if(result.faults, [](const FaultEntry& one) { return one.effects > 0; }));
   result.timeline = run.timeline.entries();
   result.traced = run.timeline.traced();
   for (const auto& [name, count] : run.timeline.counts()) {
     result.event_counts.emplace_back(std::string{runtime::to_string(name)}, count);
   }
   for (const ReachedPoint* point : reached_points()) result.reached.emplace_back(point->name(), point->times());
-  for (std::size_t node = 0; node < run.simulation.node_count(); ++node) {
-    result.nodes.push_back(run.simulation.node(node).name());
-  }
-  for (const auto& check : checks.checks()) {
+  result.nodes = run.node_names;
+  const bool inspected = run.target.inspector() != nullptr;
+  for (const Check* check : checks.checks()) {
+    if (!inspected && checks.inspects_nodes(*check) && check->violations() == 0) continue;
     result.checks.push_back(
         {std::string{check->name()}, std::string{check->property()}, check->compared(), check->violations()});
   }

@@ -9,7 +9,7 @@ namespace squall::scenarios {
 
 struct RunContext;
 
-// Only the first `own_faults` faults are the scenario's, if that is given. The runner adds the id and the verdict.
+// Only the first `own_faults` faults are the scenario's, if that is given. The runner adds the verdict.
 [[nodiscard]] RunResult collect_result(RunContext& run, std::optional<std::size_t> own_faults);
 
 }  // namespace squall::scenarios

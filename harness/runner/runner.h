@@ -1,4 +1,4 @@
-// One run of a scenario with one seed: the virtual cluster, its clients, its faults, its checks, its verdict.
+// One run of a scenario with one seed: the cluster of a target, its clients, its faults, its checks, its verdict.
 //
 // Phases: the cluster comes up and the topics are made; the workloads run under faults for `run.duration` (safety); all that
 // can be healed is healed, and every partition must work again (liveness); the workloads end; everything is read once more from
@@ -12,7 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "harness/checks/check_set.h"
+#include "harness/checks/history/stays_available.h"
+#include "harness/checks/history/tally.h"
 #include "harness/context/series.h"
 #include "harness/context/timeline.h"
 #include "harness/faults/firing.h"
@@ -21,9 +22,8 @@
 #include "harness/language/scenario.h"
 #include "harness/plan/run_id.h"
 #include "harness/runner/group_measures.h"
-#include "harness/targets/sim/message_log.h"
-#include "runtime/event_fields.h"
-#include "sim/simulation.h"
+#include "harness/targets/messages.h"
+#include "runtime/product_event.h"
 
 namespace squall::scenarios {
 
@@ -34,21 +34,19 @@ struct Progress {
   const Tally& tally;
 };
 
+class Target;
 struct RunResult;
 
-struct RunOptions {
+struct RunnerOptions {
   std::uint64_t seed = 1;
-  std::vector<Branch> branches;                   // in their order
   bool keep_events = false;                       // for a trace file
   std::optional<Duration> until;                  // stop there; may be set while the run goes on
   std::optional<runtime::EventName> break_on;     // stop at such an event,
   std::uint64_t break_count = 1;                  // at the how-manieth
   std::function<void(const Progress&)> progress;  // about every 100 virtual milliseconds
-  std::function<void(sim::Simulation&)> ready;    // the simulation is there: to watch its trace, or to report a failed assert
-  std::function<void(const sim::ProductEvent&)> on_event;
-  std::function<void(const Firing&)> on_fault;             // one that struck something
-  std::function<void(sim::Simulation&)> after_final_read;  // the servers still run
-  OnReached on_reached;                                    // may be empty
+  std::function<void(const runtime::ProductEvent&)> on_event;
+  std::function<void(const Firing&)> on_fault;  // one that struck something
+  std::function<void()> after_final_read;       // the servers still run
   // The process ends after this run: the cluster is not taken apart, and nothing is told of how its nodes stand.
   bool ends_process = false;
   // Is given what ends the run from within, for an assert that failed: the result so far, and in it a finding of
@@ -84,7 +82,7 @@ struct RunResult {
   std::vector<std::string> gates;  // those that are closed
   std::vector<CheckResult> checks;
   Tally tally;
-  std::vector<sim::FaultEntry> faults;  // the ledger, with what each struck
+  std::vector<FaultEntry> faults;  // the ledger, with what each struck
   std::uint64_t faults_that_hit = 0;
   std::vector<TimelineEntry> timeline;
   std::vector<std::pair<std::string, std::uint64_t>> event_counts;
@@ -106,7 +104,9 @@ struct RunResult {
   std::vector<Explanation> explanations;
 };
 
-// The error is of the scenario: what it says that only the broker can judge, such as an unknown property.
-[[nodiscard]] std::expected<RunResult, LanguageError> run_scenario(const Scenario& scenario, const RunOptions& options);
+// A target serves one run. Returns an error for a scenario that needs a capability that the target lacks, or that the servers
+// reject. The result has the checks that inspect nodes only if the target has an inspector.
+[[nodiscard]] std::expected<RunResult, LanguageError> run_on_target(const Scenario& scenario, Target& target,
+                                                                    const RunnerOptions& options);
 
 }  // namespace squall::scenarios

@@ -29,6 +29,7 @@
 #include "harness/sweep/sweep_variants.h"
 #include "reports/database/database.h"
 #include "reports/sweep/sweep_report.h"
+#include "sim/trace.h"
 
 namespace squall::tools {
 namespace {

@@ -22,7 +22,7 @@ class AdminClient {
         random_{world.fork_random("workload")},
         prefix_{fmt::format("{}-{}-{}", plan_.topic, node.number + 1, node.incarnations)},
         replication_{static_cast<std::int16_t>(std::min<std::int64_t>(3, run.plan.broker_count()))},
-        admin_{world, run.cluster_options(node.node->name(), plan_.request_timeout)} {}
+        admin_{world, run.cluster_options(node.name, plan_.request_timeout)} {}
 
   void run() {
     while (run_.sending && run_.now() < run_.begun + plan_.start) pause(std::chrono::milliseconds{500});
@@ -78,7 +78,7 @@ class AdminClient {
   // Tells what became of a change of a topic. An answer to a request that was sent once is the answer to that one.
   void tell(const std::string& name, TopicChange change, const client::Result<std::vector<client::Outcome>>& outcomes,
             Instant begun) {
-    MetadataLinearizable& check = *run_.checks.cluster().linearizable;
+    MetadataLinearizable& check = run_.checks.linearizable();
     const auto refusal = change == TopicChange::create ? protocol::ErrorCode::topic_already_exists
                                                        : protocol::ErrorCode::unknown_topic_or_partition;
     const bool done = outcomes && outcomes->size() == 1 && outcomes->front().done();

@@ -18,7 +18,7 @@ class ConsumerClient {
         world_{world},
         plan_{run.plan.workloads[node.workload]},
         random_{world.fork_random("workload")},
-        consumer_{world, run.cluster_options(node.node->name(), plan_.request_timeout), options()},
+        consumer_{world, run.cluster_options(node.name, plan_.request_timeout), options()},
         reader_{run, consumer_, &node} {
     for (const TopicPlan& topic : run_.plan.topics) {
       if (topic.name != plan_.topic) continue;

@@ -98,10 +98,10 @@ class GroupClient final : public client::RebalanceListener {
   void on_poll_timeout() override {
     const std::string text = fmt::format("exceeds its poll interval (max_poll_interval, {}) and leaves group \"{}\"",
                                          show(group_.max_poll_interval), group_.name);
-    run_.timeline.add(run_.now(), EntryKind::event, text, node_.node->name());
+    run_.timeline.add(run_.now(), EntryKind::event, text, node_.name);
     // A static member sends no request to leave: the coordinator notices when its session expires.
     const Duration notice = std::chrono::seconds{1} + (group_.static_members ? group_.session_timeout : Duration{});
-    run_.impact->journal().poll_timeout(group_.name, {run_.now(), "rebalance", node_.node->name(), text}, run_.now() + notice);
+    run_.impact->journal().poll_timeout(group_.name, {run_.now(), "rebalance", node_.name, text}, run_.now() + notice);
   }
 
  private:
@@ -166,9 +166,9 @@ class GroupClient final : public client::RebalanceListener {
   }
 
   void join() {
-    const std::string seat = fmt::format("{}#{}.{}", node_.node->name(), node_.incarnations, ++stays_);
-    name_ = group_.static_members ? node_.node->name() : seat;
-    client::ClusterOptions cluster = run_.cluster_options(node_.node->name(), plan_.request_timeout);
+    const std::string seat = fmt::format("{}#{}.{}", node_.name, node_.incarnations, ++stays_);
+    name_ = group_.static_members ? node_.name : seat;
+    client::ClusterOptions cluster = run_.cluster_options(node_.name, plan_.request_timeout);
     cluster.metadata_max_age = group_.metadata_max_age;
     consumer_.emplace(world_, std::move(cluster), options(), this);
     reader_.emplace(run_, consumer_->consumer(), &node_);
@@ -197,7 +197,7 @@ class GroupClient final : public client::RebalanceListener {
     options.consumer.on_error = [&run = run_](const client::Error& error) { run.impact->error("consumer", error); };
     options.consumer.rack = rack_name(plan_.rack);
     options.group = group_.name;
-    if (group_.static_members) options.instance_id = fmt::format("{}-{}", group_.name, node_.node->name());
+    if (group_.static_members) options.instance_id = fmt::format("{}-{}", group_.name, node_.name);
     const client::Assignor liked = client::assignor_named(group_.assignor).value_or(client::Assignor::range);
     options.assignors = {group_.protocol == "cooperative" ? client::Assignor::cooperative_sticky : liked};
     // Members that like different ones have this in common.
@@ -231,7 +231,7 @@ class GroupClient final : public client::RebalanceListener {
     if (!fate.chance(static_cast<std::uint64_t>(group_.poison), probability_certain)) return false;
     if (++run_.deaths[{group_.name, partition, offset}] > poison_deaths) return false;
     run_.timeline.add(run_.now(), EntryKind::fault,
-                      fmt::format("dies of offset {} of {}", offset, record.partition->to_string()), node_.node->name());
+                      fmt::format("dies of offset {} of {}", offset, record.partition->to_string()), node_.name);
     return true;
   }
 

@@ -5,6 +5,7 @@ harness_sources += files(
   'group_client.cc',
   'producer_client.cc',
   'reader.cc',
+  'start_clients.cc',
   'znode_client.cc',
   'znode_control.cc',
   'znode_reporter.cc',

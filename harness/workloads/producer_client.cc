@@ -48,7 +48,7 @@ class ProducerClient final : public client::DeliveryListener {
         plan_{run.plan.workloads[node.workload]},
         random_{world.fork_random("workload")},
         id_{run.next_client++},
-        producer_{world, run.cluster_options(node.node->name(), plan_.request_timeout), options()} {
+        producer_{world, run.cluster_options(node.name, plan_.request_timeout), options()} {
     for (const TopicPlan& topic : run_.plan.topics) {
       if (topic.name != plan_.topic) continue;
       for (std::int32_t index = 0; index < topic.partitions; ++index) {

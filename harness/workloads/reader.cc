@@ -10,7 +10,7 @@ Reader::Reader(RunContext& run, client::Consumer& consumer, const ClientNode* no
     : run_{run}, consumer_{consumer}, sweep_{node == nullptr}, last_poll_{run.now()}, poll_before_{run.now()} {
   if (sweep_) return;
   meter_ = &run.impact->consumer(run.plan.workloads[node->workload]);
-  member_ = &meter_->member(node->node->name());
+  member_ = &meter_->member(node->name);
   member_->client = &consumer;
   member_->busy = false;
 }

@@ -10,6 +10,9 @@
 
 namespace squall::scenarios {
 
+// Starts the processes of all workload clients.
+void start_clients(RunContext& run);
+
 void run_producer(RunContext& run, ClientNode& client, runtime::World& world);
 void run_consumer(RunContext& run, ClientNode& client, runtime::World& world);
 void run_group_member(RunContext& run, ClientNode& client, runtime::World& world);

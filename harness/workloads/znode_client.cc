@@ -6,7 +6,6 @@
 #include <set>
 #include <utility>
 
-#include "harness/plan/ensemble_config.h"
 #include "harness/workloads/workloads.h"
 #include "harness/workloads/znode_reporter.h"
 #include "runtime/deadline.h"
@@ -54,7 +53,7 @@ class ZnodeClient {
   void live() {
     ZnodeReporter reporter{run_};
     zookeeper::Session session{world_,
-                               {.servers = ensemble_endpoints(run_),
+                               {.servers = run_.ensemble_endpoints(),
                                 .timeout = plan_.session_timeout,
                                 .in_flight_max = static_cast<std::size_t>(plan_.in_flight)},
                                &reporter};

@@ -2,7 +2,6 @@
 
 #include <functional>
 
-#include "harness/plan/ensemble_config.h"
 #include "harness/workloads/workloads.h"
 #include "harness/workloads/znode_reporter.h"
 #include "runtime/deadline.h"
@@ -19,7 +18,7 @@ bool with_session(RunContext& run, runtime::World& world, Instant deadline,
   bool done = false;
   while (!done && !runtime::has_passed(world, deadline)) {
     ZnodeReporter reporter{run};
-    zookeeper::Session session{world, {.servers = ensemble_endpoints(run), .timeout = control_session}, &reporter};
+    zookeeper::Session session{world, {.servers = run.ensemble_endpoints(), .timeout = control_session}, &reporter};
     reporter.follow(session);
     while (!done && session.wait_until_connected(deadline) && !runtime::has_passed(world, deadline)) {
       done = body(session, reporter);

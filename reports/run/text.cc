@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "harness/checks/check_set.h"
 #include "harness/impact/explain.h"
 #include "reports/run/impact_report.h"
 #include "reports/run/report.h"

@@ -6,6 +6,7 @@
 
 #include "harness/checks/check_set.h"
 #include "harness/checks/history/payload.h"
+#include "harness/checks/nodes/node_checks.h"
 
 namespace squall::scenarios {
 namespace {
@@ -318,21 +319,21 @@ TEST_F(ChecksTest, BoundsOnTimeAreJudged) {
 }
 
 TEST_F(ChecksTest, WhatAStoppedProcessLeavesBehindIsALeak) {
-  checks.leaks().stopped("broker-1", {}, at(1));
+  checks.nodes().leaks->stopped("broker-1", {}, at(1));
   EXPECT_THAT(broken(), IsEmpty());
-  checks.leaks().stopped("broker-1", {.fibers = 1}, at(1));
-  checks.leaks().never_stopped("client-1", at(1));
+  checks.nodes().leaks->stopped("broker-1", {.fibers = 1}, at(1));
+  checks.nodes().leaks->never_stopped("client-1", at(1));
   EXPECT_THAT(broken(), ElementsAre("nothing_leaks", "nothing_leaks"));
 }
 
 TEST_F(ChecksTest, ANodeThatComesBackInAnotherClusterIsFound) {
-  checks.identity().started("broker-1", "first", at(1));
-  checks.identity().started("broker-1", "first", at(2));
+  checks.nodes().identity->started("broker-1", "first", at(1));
+  checks.nodes().identity->started("broker-1", "first", at(2));
   EXPECT_THAT(broken(), IsEmpty());
-  checks.identity().started("broker-1", "second", at(3));
+  checks.nodes().identity->started("broker-1", "second", at(3));
   EXPECT_THAT(broken(), ElementsAre("identity_kept"));
-  checks.identity().forget();
-  checks.identity().started("broker-1", "third", at(4));
+  checks.nodes().identity->forget();
+  checks.nodes().identity->started("broker-1", "third", at(4));
   EXPECT_THAT(broken(), ElementsAre("identity_kept"));
 }
 

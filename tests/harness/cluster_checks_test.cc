@@ -5,6 +5,7 @@
 #include <chrono>
 
 #include "harness/checks/check_set.h"
+#include "harness/checks/nodes/node_checks.h"
 
 namespace squall::scenarios {
 namespace {
@@ -27,7 +28,7 @@ class ClusterChecksTest : public testing::Test {
   std::string what() const { return set.findings().empty() ? "" : set.findings().front().what; }
 
   CheckSet set{AvailabilityBounds{}};
-  const ClusterChecks& checks = set.cluster();
+  const NodeChecks& checks = set.nodes();
 };
 
 // ---- one_leader_an_epoch ----
@@ -274,7 +275,7 @@ TEST_F(ClusterChecksTest, AHighWatermarkGoesOnFromWhereATruncationLeftIt) {
 // ---- metadata_linearizable ----
 
 TEST_F(ClusterChecksTest, TopicsThatAreCreatedAndDeletedInTurnAreRight) {
-  MetadataLinearizable& check = *checks.linearizable;
+  MetadataLinearizable& check = set.linearizable();
   check.judge_refusals(now);
   check.done("t", TopicChange::create, now);
   check.refused("t", TopicChange::create, now, now);
@@ -286,7 +287,7 @@ TEST_F(ClusterChecksTest, TopicsThatAreCreatedAndDeletedInTurnAreRight) {
 }
 
 TEST_F(ClusterChecksTest, ATopicThatIsCreatedTwiceOrDeletedTwiceIsFound) {
-  MetadataLinearizable& check = *checks.linearizable;
+  MetadataLinearizable& check = set.linearizable();
   check.done("t", TopicChange::create, now);
   check.done("t", TopicChange::create, now);
   check.done("u", TopicChange::remove, now);
@@ -295,7 +296,7 @@ TEST_F(ClusterChecksTest, ATopicThatIsCreatedTwiceOrDeletedTwiceIsFound) {
 }
 
 TEST_F(ClusterChecksTest, ALostAnswerExplainsWhatComesLater) {
-  MetadataLinearizable& check = *checks.linearizable;
+  MetadataLinearizable& check = set.linearizable();
   check.unanswered("t", TopicChange::remove);
   check.done("t", TopicChange::create, now);
   check.done("t", TopicChange::create, now);
@@ -306,7 +307,7 @@ TEST_F(ClusterChecksTest, ALostAnswerExplainsWhatComesLater) {
 }
 
 TEST_F(ClusterChecksTest, RefusalsAreJudgedOnceNoDeposedControllerCanGiveThem) {
-  MetadataLinearizable& check = *checks.linearizable;
+  MetadataLinearizable& check = set.linearizable();
   check.done("t", TopicChange::remove, now);
   check.refused("t", TopicChange::create, now, now);
   check.judge_refusals(now + seconds{10});

@@ -6,3 +6,4 @@ test('scenarios', executable('scenarios_test',
 subdir('language')
 subdir('impact')
 subdir('operator')
+subdir('targets')

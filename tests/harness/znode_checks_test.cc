@@ -6,8 +6,9 @@
 #include <chrono>
 
 #include "harness/checks/check_set.h"
+#include "harness/checks/nodes/node_checks.h"
 
-namespace squall::scenarios {
+namespace squall::scenarios::znode_checks_test {
 namespace {
 
 using std::chrono::seconds;
@@ -254,29 +255,29 @@ TEST_F(ZnodeChecksTest, AWatchThatTellsTwiceIsFound) {
 // ---- trees_equal, one_zab_leader_an_epoch, ensemble_recovers ----
 
 TEST_F(ZnodeChecksTest, ServersWithOtherTransactionsAreFound) {
-  checks.trees->applied("a", Zxid{5}, 77, now);
-  checks.trees->applied("b", Zxid{5}, 77, now);
+  set.nodes().trees->applied("a", Zxid{5}, 77, now);
+  set.nodes().trees->applied("b", Zxid{5}, 77, now);
   EXPECT_THAT(broken(), IsEmpty());
-  checks.trees->applied("c", Zxid{5}, 78, now);
+  set.nodes().trees->applied("c", Zxid{5}, 78, now);
   EXPECT_THAT(broken(), ElementsAre("trees_equal"));
 }
 
 TEST_F(ZnodeChecksTest, ServersWithOtherZnodesAreFound) {
   const std::array right{TreeSeen{"a", Zxid{5}, 1}, TreeSeen{"b", Zxid{4}, 2}, TreeSeen{"c", Zxid{5}, 1}};
-  checks.trees->compare(right, now);
+  set.nodes().trees->compare(right, now);
   EXPECT_THAT(broken(), IsEmpty());
   const std::array wrong{TreeSeen{"a", Zxid{5}, 1}, TreeSeen{"b", Zxid{5}, 2}};
-  checks.trees->compare(wrong, now);
+  set.nodes().trees->compare(wrong, now);
   EXPECT_THAT(broken(), ElementsAre("trees_equal"));
 }
 
 TEST_F(ZnodeChecksTest, TwoLeadersOfOneEpochAreFound) {
-  checks.one_leader->leads("a", 1, 1, now);
-  checks.one_leader->leads("b", 1, 1, now);
-  checks.one_leader->leads("b", 2, 0, now);  // looks for one
-  checks.one_leader->leads("b", 2, 2, now);
+  set.nodes().one_zab_leader->leads("a", 1, 1, now);
+  set.nodes().one_zab_leader->leads("b", 1, 1, now);
+  set.nodes().one_zab_leader->leads("b", 2, 0, now);  // looks for one
+  set.nodes().one_zab_leader->leads("b", 2, 2, now);
   EXPECT_THAT(broken(), IsEmpty());
-  checks.one_leader->leads("c", 2, 3, now);
+  set.nodes().one_zab_leader->leads("c", 2, 3, now);
   EXPECT_THAT(broken(), ElementsAre("one_zab_leader_an_epoch"));
 }
 
@@ -291,7 +292,7 @@ TEST_F(ZnodeChecksTest, AnEnsembleThatStaysDownOrBehindIsFound) {
 TEST_F(ZnodeChecksTest, NothingIsDemandedOfWhatAFaultDestroyed) {
   checks.survive->created("/a", stat(2, 2, 0), now);
   checks.zxids->wrote(Zxid{5}, Zxid{}, now);
-  checks.forget_all();
+  set.forget_znodes();
   checks.survive->absent("/a", Zxid{3}, now);
   checks.zxids->wrote(Zxid{4}, Zxid{5}, now);
   checks.sessions->answered(one, Zxid{1}, true, now);
@@ -301,4 +302,4 @@ TEST_F(ZnodeChecksTest, NothingIsDemandedOfWhatAFaultDestroyed) {
 }
 
 }  // namespace
-}  // namespace squall::scenarios
+}  // namespace squall::scenarios::znode_checks_test

@@ -1,4 +1,4 @@
-// The checks of consumer groups, in one place. The CheckSet owns them.
+// The checks of consumer groups, in one place. `HistoryChecks` owns them.
 //
 // The first four are void once a fault may have cost what the group's coordinators had stored: generations and commits may
 // begin anew then.

@@ -7,6 +7,7 @@ harness_sources += files(
   'generations_grow.cc',
   'groups_settle.cc',
   'history.cc',
+  'history_checks.cc',
   'metadata_durable.cc',
   'metadata_linearizable.cc',
   'no_duplicates.cc',

@@ -1,4 +1,4 @@
-// The checks of an ensemble, in one place. The CheckSet owns them.
+// The checks on the history of ZooKeeper clients, in one place. `HistoryChecks` owns them.
 #pragma once
 
 #include "harness/checks/history/ensemble_recovers.h"
@@ -8,8 +8,6 @@
 #include "harness/checks/history/watches_tell_once.h"
 #include "harness/checks/history/znodes_survive.h"
 #include "harness/checks/history/zxids_in_order.h"
-#include "harness/checks/nodes/one_zab_leader_an_epoch.h"
-#include "harness/checks/nodes/trees_equal.h"
 
 namespace squall::scenarios {
 
@@ -20,8 +18,6 @@ struct ZnodeChecks {
   ZnodesSurvive* survive = nullptr;
   EphemeralsEndWithSessions* ephemerals = nullptr;
   WatchesTellOnce* watches = nullptr;
-  TreesEqual* trees = nullptr;
-  OneZabLeaderAnEpoch* one_leader = nullptr;
   EnsembleRecovers* recovers = nullptr;
 
   // A fault destroyed what a server had stored: a majority may know less than was acknowledged.
@@ -32,13 +28,6 @@ struct ZnodeChecks {
     survive->forget_all();
     ephemerals->forget_all();
     watches->forget_all();
-    trees->forget_all();
-    one_leader->forget_all();
-  }
-  // What a server has stored is wrong, and it may refuse to start with it.
-  void damaged() const {
-    forget_all();
-    recovers->forget_all();
   }
 };
 

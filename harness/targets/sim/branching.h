@@ -6,7 +6,7 @@
 
 #include "base/reached.h"
 #include "harness/plan/run_id.h"
-#include "harness/runner/runner.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "sim/simulation.h"
 
 namespace squall::scenarios {

@@ -9,29 +9,10 @@
 #include <string_view>
 #include <vector>
 
+#include "harness/targets/messages.h"
 #include "sim/traffic.h"
 
 namespace squall::scenarios {
-
-struct Message {
-  Instant sent;
-  Instant read = end_of_time;  // whole, by the process it was for; `end_of_time`: it never was
-  std::uint32_t from = 0;      // nodes, by index
-  std::uint32_t to = 0;
-  std::string_view api;  // of the request, or of that which it answers
-  bool is_answer = false;
-  std::uint32_t bytes = 0;
-};
-
-// The oldest request on an open connection whose answer its sender has not read.
-struct OpenRequest {
-  enum class Stage : std::uint8_t { unread, unanswered, answered };
-  Instant sent;
-  std::uint32_t from = 0;
-  std::uint32_t to = 0;
-  std::string_view api;
-  Stage stage{};
-};
 
 class MessageLog final : public sim::TrafficObserver {
  public:

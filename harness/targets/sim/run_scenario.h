@@ -1,5 +1,23 @@
 // Runs a scenario on the simulator.
 #pragma once
 
+#include <expected>
+#include <functional>
+#include <vector>
+
 #include "harness/runner/runner.h"
 #include "sim/simulation.h"
+
+namespace squall::scenarios {
+
+// Adds the options that only the simulator has.
+struct RunOptions : RunnerOptions {
+  std::vector<Branch> branches;                 // where to switch to another seed, in order
+  OnReached on_reached;                         // may be empty
+  std::function<void(sim::Simulation&)> ready;  // called before the first node is added, for example to observe the trace
+};
+
+// Returns an error for a scenario that the servers reject, such as one with an unknown property.
+[[nodiscard]] std::expected<RunResult, LanguageError> run_scenario(const Scenario& scenario, const RunOptions& options);
+
+}  // namespace squall::scenarios

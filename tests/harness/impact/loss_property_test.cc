@@ -104,7 +104,9 @@ TEST(LossProperty, ReportedLossAndDuplicatesMatchTheSegmentFiles) {
     StoredRecords stored;
     RunOptions options;
     options.seed = seed;
-    options.after_final_read = [&](sim::Simulation& simulation) { stored = read_disks(simulation); };
+    sim::Simulation* simulation = nullptr;
+    options.ready = [&](sim::Simulation& one) { simulation = &one; };
+    options.after_final_read = [&] { stored = read_disks(*simulation); };
     const RunResult result = run_scenario(parse_scenario(lossy_scenario(seed), "x", "x").value(), options).value();
     EXPECT_TRUE(result.findings.empty()) << result.findings.front().what;
     if (!result.findings.empty()) continue;

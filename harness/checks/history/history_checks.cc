@@ -1,0 +1,118 @@
+#include "harness/checks/history/history_checks.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "harness/checks/history/payload.h"
+
+namespace squall::scenarios {
+
+std::string describe(const PartitionHistory& partition, ClientId client, std::uint64_t sequence, std::int64_t offset) {
+  if (offset < 0) return fmt::format("record {} of client {} ({})", sequence, client + 1, partition.name());
+  return fmt::format("record {} of client {} (offset {} of {})", sequence, client + 1, offset, partition.name());
+}
+
+HistoryChecks::HistoryChecks(AvailabilityBounds bounds, Check::Reporter reporter) : list_{std::move(reporter)} {
+  for (auto make : {acknowledged_survive, no_duplicates, order_kept, bytes_intact, nothing_invented, reads_stable,
+                    offsets_dense, watermarks_monotonic, timestamps_kept, offsets_for_times, positions_kept}) {
+    record_checks_.push_back(list_.adopt(make()));
+  }
+  metadata_ = list_.add<MetadataDurable>();
+  availability_ = list_.add<StaysAvailable>(bounds);
+  record_checks_.push_back(availability_);
+  linearizable_ = list_.add<MetadataLinearizable>();
+  groups_ = {.one_owner = list_.add<OneOwnerAGeneration>(),
+             .released = list_.add<ReleasedBeforeGiven>(),
+             .generations = list_.add<GenerationsGrow>(history_),
+             .commits = list_.add<CommitsKept>(),
+             .delivered = list_.add<DeliveredAtLeastOnce>(),
+             .settle = list_.add<GroupsSettle>()};
+  znodes_ = {.zxids = list_.add<ZxidsInOrder>(),
+             .updates = list_.add<NoLostUpdate>(),
+             .sessions = list_.add<SessionOrderKept>(),
+             .survive = list_.add<ZnodesSurvive>(),
+             .ephemerals = list_.add<EphemeralsEndWithSessions>(),
+             .watches = list_.add<WatchesTellOnce>(),
+             .recovers = list_.add<EnsembleRecovers>()};
+}
+
+void HistoryChecks::acked(const AckedBatch& batch) {
+  PartitionHistory& partition = history_.partition(batch.partition);
+  if (!batch.probe) {
+    tally_.records_acked += batch.count;
+    ++tally_.batches_acked;
+  }
+  // No offset to rely on: acks=0 or 1, or a duplicate whose offset the broker no longer had.
+  if (batch.base_offset < 0) return availability_->on_acked(history_, batch);
+  if (partition.excused(batch.sent, batch.base_offset)) {
+    tally_.records_excused += batch.count;
+    return;
+  }
+  for (Check* check : record_checks_) check->on_acked(history_, batch);
+  for (std::uint32_t at = 0; at < batch.count; ++at) {
+    partition.note(batch.base_offset + at, batch.client, batch.first_sequence + at, Slot::acknowledged);
+  }
+  partition.note_acknowledged_until(batch.at, batch.base_offset + batch.count);
+}
+
+void HistoryChecks::identify(PartitionId partition, ByteView value, ObservedRecord& record) const {
+  const auto tag = read_payload(value);
+  record.state = tag ? TagState::intact : TagState::damaged;
+  record.foreign = false;
+  if (!tag) return;
+  record.tag = *tag;
+  record.foreign = tag->partition != partition || tag->sequence >= history_.partition(partition).sent(tag->client);
+}
+
+void HistoryChecks::read(ReadBatch batch) {
+  PartitionHistory& partition = history_.partition(batch.partition);
+  ReadSession& session = *batch.session;
+  if (session.generation != partition.generation()) {
+    session = ReadSession{.position = session.position, .generation = partition.generation(), .last = {}};
+  }
+  if (!batch.records.empty() && partition.excused(batch.begun, batch.records.back().offset)) {
+    for (Check* check : record_checks_) check->on_excused_read(history_, batch);
+    // The fetch started before the fault ended, so records above the guaranteed offset may be gone by now.
+    const auto kept = std::ranges::find_if(
+        batch.records, [&](const ObservedRecord& one) { return partition.excused(batch.begun, one.offset); });
+    session.position = batch.records.back().offset + 1;
+    session.begun = batch.begun;
+    tally_.records_excused += static_cast<std::uint64_t>(batch.records.end() - kept);
+    return;
+  }
+  if (batch.high_watermark >= 0 && partition.excused(batch.begun, batch.high_watermark)) batch.high_watermark = -1;
+  for (Check* check : record_checks_) check->on_read(history_, batch);
+  const auto flags = static_cast<std::uint8_t>(batch.sweep ? Slot::read | Slot::swept : Slot::read);
+  std::uint64_t probes = 0;
+  for (const ObservedRecord& record : batch.records) {
+    if (record.state == TagState::intact && !record.foreign) {
+      partition.note(record.offset, record.tag.client, record.tag.sequence, flags);
+      if (record.tag.workload == probe_workload) ++probes;
+    }
+  }
+  if (!batch.records.empty()) {
+    session.position = batch.records.back().offset + 1;
+    session.begun = batch.begun;
+  }
+  session.high_watermark = std::max(session.high_watermark, batch.high_watermark);
+  session.log_start = std::max(session.log_start, batch.log_start);
+  (batch.sweep ? tally_.records_swept : tally_.records_read) += batch.records.size() - probes;
+}
+
+void HistoryChecks::looked_up(const TimeLookup& lookup) {
+  for (Check* check : record_checks_) check->on_lookup(history_, lookup);
+}
+
+void HistoryChecks::thrown_out(const ThrownOut& consumer) {
+  for (Check* check : record_checks_) check->on_thrown_out(history_, consumer);
+}
+
+void HistoryChecks::finish(Instant at) {
+  for (Check* check : record_checks_) check->at_end(history_, at);
+  tally_.records_excused = 0;
+  for (PartitionId id = 0; id < history_.size(); ++id) tally_.records_excused += history_.partition(id).excused_records();
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,55 @@
+// The checks on client history, and the history that they compare with. Clients report every observation here.
+// These checks need no access to servers, so they work on every target.
+#pragma once
+
+#include <vector>
+
+#include "harness/checks/history/check_list.h"
+#include "harness/checks/history/group_checks.h"
+#include "harness/checks/history/metadata_durable.h"
+#include "harness/checks/history/metadata_linearizable.h"
+#include "harness/checks/history/stays_available.h"
+#include "harness/checks/history/tally.h"
+#include "harness/checks/history/znode_checks.h"
+
+namespace squall::scenarios {
+
+class HistoryChecks {
+ public:
+  HistoryChecks(AvailabilityBounds bounds, Check::Reporter reporter);
+  HistoryChecks(const HistoryChecks&) = delete;
+  HistoryChecks& operator=(const HistoryChecks&) = delete;
+
+  [[nodiscard]] History& history() { return history_; }
+  [[nodiscard]] Tally& tally() { return tally_; }
+  [[nodiscard]] const Tally& tally() const { return tally_; }
+  [[nodiscard]] MetadataDurable& metadata() { return *metadata_; }
+  [[nodiscard]] MetadataLinearizable& linearizable() { return *linearizable_; }
+  [[nodiscard]] StaysAvailable& availability() { return *availability_; }
+  [[nodiscard]] const GroupChecks& groups() { return groups_; }
+  [[nodiscard]] const ZnodeChecks& znodes() const { return znodes_; }
+  [[nodiscard]] std::span<const std::unique_ptr<Check>> history_checks() const { return list_.checks(); }
+
+  // ---- observations ----
+  void acked(const AckedBatch& batch);
+  // Updates `batch.session`.
+  void read(ReadBatch batch);
+  void looked_up(const TimeLookup& lookup);
+  void thrown_out(const ThrownOut& consumer);
+  // Fills in `tag`, `state` and `foreign` from the bytes of a record's value.
+  void identify(PartitionId partition, ByteView value, ObservedRecord& record) const;
+  void finish(Instant at);
+
+ private:
+  History history_;
+  Tally tally_;
+  CheckList list_;
+  std::vector<Check*> record_checks_;  // those that look at records
+  MetadataDurable* metadata_ = nullptr;
+  MetadataLinearizable* linearizable_ = nullptr;
+  StaysAvailable* availability_ = nullptr;
+  GroupChecks groups_;
+  ZnodeChecks znodes_;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,137 @@
+#include "harness/context/supervisor.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "base/assert.h"
+#include "harness/plan/ensemble_config.h"
+#include "harness/plan/server_config.h"
+#include "harness/targets/fault_injector.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr Duration restart_delay = std::chrono::milliseconds{500};
+
+}  // namespace
+
+NodeIndex Supervisor::add_node(const NodeSpec& spec) {
+  const NodeIndex node = run_.target.add_node(spec);
+  SQUALL_ASSERT(node == run_.node_names.size(), "a target numbers its nodes in the order in which they are added");
+  run_.node_names.push_back(spec.name);
+  return node;
+}
+
+std::expected<void, LanguageError> Supervisor::build_cluster() {
+  const Plan& plan = run_.plan;
+  const auto configs = configure_servers(run_.scenario, plan);
+  if (!configs) return std::unexpected(configs.error());
+  run_.servers.reserve(plan.servers.size());
+  for (const ServerPlan& server : plan.servers) {
+    const NodeIndex node = add_node({.role = NodeRole::server, .name = server.name, .server = &server});
+    run_.servers.push_back({.node = node,
+                            .name = server.name,
+                            .plan = &server,
+                            .config = std::make_shared<const broker::BrokerConfig>((*configs)[node]),
+                            .mode = modes_of(plan, server).front(),
+                            .absent = server.added || (plan.migration && server.is_controller)});
+    if (!run_.servers.back().absent) start_server(run_, run_.servers.back());
+  }
+  run_.atlas.look_through(run_.view());
+  add_clients();
+  run_.control = add_node({.name = "control"});
+  return add_ensemble();
+}
+
+void Supervisor::add_clients() {
+  for (const WorkloadPlan& workload : run_.plan.workloads) {
+    for (std::size_t number = 0; number < workload.clients; ++number) {
+      auto client = std::make_unique<ClientNode>();
+      client->name = fmt::format("client-{}", run_.clients.size() + 1);
+      client->node = add_node({.name = client->name});
+      client->workload = workload.index;
+      client->number = number;
+      run_.clients.push_back(std::move(client));
+    }
+  }
+}
+
+std::expected<void, LanguageError> Supervisor::add_ensemble() {
+  for (std::int64_t id = 1; id <= run_.plan.ensemble; ++id) {
+    if (const auto config = ensemble_config(run_.scenario, run_.plan, id); !config) return std::unexpected(config.error());
+    const std::string name = fmt::format("zookeeper-{}", id);
+    const NodeIndex node = add_node({.role = NodeRole::zookeeper, .name = name, .zookeeper_id = id});
+    run_.ensemble.push_back({.node = node, .name = name});
+    run_.target.start_server(node);
+  }
+  return {};
+}
+
+ServerLaunch Supervisor::launching(NodeIndex node) {
+  ServerNode& server = run_.servers[node];
+  server.runs_in = server.mode;
+  server.dir_failed = false;
+  return {server.config, run_.cluster_id};
+}
+
+void Supervisor::started_serving(NodeIndex node) {
+  run_.servers[node].serving = true;
+  run_.atlas.recovered(run_.servers[node].plan->id, run_.now());
+}
+
+void Supervisor::start_failed(NodeIndex node, const std::string& reason, bool corrupt_metadata) {
+  if (ServerNode* server = run_.server_at(node)) {
+    server->dir_failed = true;
+    server->metadata_damaged = corrupt_metadata;
+  }
+  run_.timeline.add(run_.now(), EntryKind::event, "did not start: " + reason, run_.node_names[node]);
+}
+
+void Supervisor::fatal_error(NodeIndex node, const std::string& reason) {
+  run_.timeline.add(run_.now(), EntryKind::event, "gave up: " + reason, run_.node_names[node]);
+}
+
+void Supervisor::exited(NodeIndex node) {
+  run_.target.after(restart_delay, [this, node] { restart_if_wanted(node); });
+}
+
+void Supervisor::restart_if_wanted(NodeIndex node) {
+  if (run_.target.state(node) != ProcessState::stopped) return;
+  ServerNode* server = run_.server_at(node);
+  const bool wanted = server == nullptr ? run_.ensemble_at(node)->wanted : server->wanted && !server->absent;
+  if (!wanted) return;
+  if (server != nullptr) remove_corrupt_metadata(*server);
+  run_.target.restart(node);
+}
+
+// A server does not start with a corrupt metadata log. If a fault corrupted stored data, an operator would remove the log
+// directories. Otherwise the corruption is the server's own bug, and it stays down.
+void Supervisor::remove_corrupt_metadata(ServerNode& server) {
+  if (!std::exchange(server.metadata_damaged, false) || !run_.atlas.stored_harm()) return;
+  run_.settle_clients();
+  run_.timeline.add(run_.now(), EntryKind::event, "its log directories are removed, for its metadata is damaged", server.name);
+  run_.atlas.struck(Harm::stored, server.plan->id, run_.now());
+  FaultStatistics& statistics = run_.target.fault_statistics();
+  const std::size_t injected = statistics.injected();
+  run_.target.fault_injector()->replace_disks(server.node);
+  statistics.name_after(injected, fault_info(FaultKind::wipe).name);
+}
+
+void start_server(RunContext& run, ServerNode& server) {
+  server.absent = false;
+  run.target.start_server(server.node);
+}
+
+void start_again(RunContext& run, NodeIndex node) {
+  if (run.target.has_process(node)) return;
+  if (ServerNode* server = run.server_at(node)) {
+    if (server->absent) return;
+    server->wanted = true;
+  }
+  if (EnsembleNode* server = run.ensemble_at(node)) server->wanted = true;
+  if (ClientNode* client = run.client_at(node)) client->keep_down = false;
+  run.target.restart(node);
+}
+
+}  // namespace squall::scenarios

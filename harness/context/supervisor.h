@@ -1,0 +1,42 @@
+// Adds the nodes of a run to its target, tracks the server processes, and restarts those that exit, as systemd would.
+#pragma once
+
+#include <expected>
+
+#include "harness/context/context.h"
+
+namespace squall::scenarios {
+
+class Supervisor final : public ProcessListener {
+ public:
+  explicit Supervisor(RunContext& run) : run_{run} {}
+
+  // Adds all nodes and starts the servers, except those that an operator step or a migration starts later.
+  // Returns an error if a server rejects the scenario's configuration.
+  [[nodiscard]] std::expected<void, LanguageError> build_cluster();
+
+  [[nodiscard]] ServerLaunch launching(NodeIndex node) override;
+  void started_serving(NodeIndex node) override;
+  void stopped_serving(NodeIndex node) override { run_.servers[node].serving = false; }
+  [[nodiscard]] bool is_serving(NodeIndex node) const override { return run_.servers[node].serving; }
+  [[nodiscard]] bool controller_is_in_zookeeper() const override { return run_.znodes_decide; }
+  void start_failed(NodeIndex node, const std::string& reason, bool corrupt_metadata) override;
+  void fatal_error(NodeIndex node, const std::string& reason) override;
+  void exited(NodeIndex node) override;
+
+ private:
+  NodeIndex add_node(const NodeSpec& spec);
+  void add_clients();
+  [[nodiscard]] std::expected<void, LanguageError> add_ensemble();
+  void restart_if_wanted(NodeIndex node);
+  void remove_corrupt_metadata(ServerNode& server);
+
+  RunContext& run_;
+};
+
+// Starts a broker or controller for the first time. It is part of the cluster from now on.
+void start_server(RunContext& run, ServerNode& server);
+// Restarts a server or client that was killed or stopped. Does nothing if it has a process, or is not part of the cluster.
+void start_again(RunContext& run, NodeIndex node);
+
+}  // namespace squall::scenarios

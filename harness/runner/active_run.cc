@@ -1,0 +1,75 @@
+#include "harness/runner/active_run.h"
+
+#include "harness/checks/nodes/node_checks.h"
+#include "harness/impact/meter.h"
+#include "runtime/events.h"
+
+namespace squall::scenarios {
+
+ActiveRun::ActiveRun(const Scenario& scenario, Target& target, const RunnerOptions& run_options)
+    : options{run_options},
+      context{target, scenario, options.seed, options.keep_events},
+      driver{context, options, [this] { sample(); }},
+      faults{context, options.on_fault} {
+  context.impact = std::make_shared<ImpactMeter>(context);
+  if (context.inspector != nullptr && context.plan.has_brokers()) cluster.emplace(context);
+  if (context.inspector != nullptr && context.plan.ensemble > 0) ensemble.emplace(context);
+  if (context.plan.migration) migration.emplace(context);
+  context.checks.on_first_finding([this] { driver.stop(); });
+  target.attach({.scenario = scenario,
+                 .plan = context.plan,
+                 .processes = supervisor,
+                 .on_event = [this](const runtime::ProductEvent& event) { on_event(event); },
+                 .on_branch = [this](std::uint64_t step) { faults.branch(step); }});
+}
+
+ActiveRun::~ActiveRun() { context.target.shut_down(); }
+
+void ActiveRun::on_event(const runtime::ProductEvent& event) {
+  context.timeline.event(event);
+  if (migration) migration->event(event);
+  if (cluster) cluster->event(event);
+  context.impact->event(event);
+  if (ensemble) ensemble->event(event);
+  if (event.name == runtime::EventName::node_started) on_node_started(event);
+  if (event.name == runtime::EventName::log_dir_failed) {
+    if (ServerNode* server = context.server_at(event.node)) server->dir_failed = true;
+  }
+  if (event.name == runtime::EventName::leader_elected) on_leader_elected(event);
+  faults.event(event);
+  if (options.on_event) options.on_event(event);
+  if (options.break_on && event.name == *options.break_on && ++break_events_ == options.break_count) {
+    broke_on_event = true;
+    driver.interrupt();
+  }
+}
+
+void ActiveRun::on_node_started(const runtime::ProductEvent& event) {
+  const auto cluster_id = event.text("cluster");
+  if (!cluster_id) return;  // a ZooKeeper server
+  context.cluster_id = *cluster_id;
+  context.checks.nodes().identity->started(event.node_name, *cluster_id, event.at);
+}
+
+void ActiveRun::on_leader_elected(const runtime::ProductEvent& event) {
+  const auto partition = log::parse_directory_name(event.text("partition").value_or(""));
+  if (!partition) return;
+  const std::optional<PartitionId> tracked = tracked_partitions.get(partition->topic, partition->partition);
+  if (!tracked) return;
+  context.atlas.leads(*tracked, NodeId{static_cast<std::int32_t>(event.number("leader").value_or(-1))}, context.now(),
+                      event.number("unclean") == 1);
+}
+
+void ActiveRun::sample() {
+  if (is_set_up && context.plan.is_cluster()) {
+    StaysAvailable& availability = context.checks.availability();
+    availability.possible(context.could_serve(), context.now());
+    context.atlas.look(context.now());
+    if (under_faults) availability.controlled(context.has_active_controller(), context.controllers_suffice(), context.now());
+  }
+  if (cluster) cluster->sample();
+  groups.sample();
+  if (gauges && !context.stopping) gauges->sample();
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,41 @@
+#include "harness/runner/capabilities.h"
+
+#include <fmt/format.h>
+
+#include "harness/targets/fault_injector.h"
+
+namespace squall::scenarios {
+namespace {
+
+// The harness carries out the other kinds by stopping and starting processes and by sending admin requests.
+bool needs_injector(FaultKind kind) {
+  return kind != FaultKind::restart && kind != FaultKind::add_voter && kind != FaultKind::remove_voter &&
+         !is_operator_step(kind);
+}
+
+}  // namespace
+
+std::optional<LanguageError> find_missing_capability(const Scenario& scenario, const Plan& plan, Target& target) {
+  const FaultInjector* injector = target.fault_injector();
+  const auto can_inject = [injector](FaultKind kind) { return injector != nullptr && injector->supports(kind); };
+  const bool can_inspect = target.inspector() != nullptr;
+  const auto missing = [&](Place place, std::string key, std::string_view what) {
+    return LanguageError{scenario.file, place, std::move(key),
+                         fmt::format("this target cannot {}; run the scenario on the simulator", what)};
+  };
+  for (const FaultSpec& fault : plan.faults) {
+    const std::string key = fmt::format("fault \"{}\"", fault.name);
+    const std::string_view kind = fault_info(fault.kind).name;
+    if (needs_injector(fault.kind) && !can_inject(fault.kind)) return missing(fault.place, key, fmt::format("inject {}", kind));
+    if (!can_inspect && (is_operator_step(fault.kind) || is_voter_change(fault.kind))) {
+      return missing(fault.place, key, fmt::format("inspect nodes, which {} needs", kind));
+    }
+  }
+  if (!can_inspect && plan.migration) return missing({}, "migration", "inspect nodes, which a migration needs");
+  if (!can_inspect && plan.dynamic_voters) return missing({}, "cluster", "inspect nodes, which a dynamic quorum needs");
+  if (plan.core_first && !can_inject(FaultKind::partition))
+    return missing({}, "run", "isolate a server for the check core_recovers");
+  return std::nullopt;
+}
+
+}  // namespace squall::scenarios

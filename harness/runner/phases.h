@@ -1,0 +1,42 @@
+// The phases of a run, in order. Each returns early if the run is stopped.
+#pragma once
+
+#include <expected>
+
+#include "harness/runner/active_run.h"
+
+namespace squall::scenarios {
+
+// How long the harness waits for processes to stop and for clients to catch up.
+inline constexpr Duration stop_limit = std::chrono::seconds{90};
+// How long it waits for replicas to converge.
+inline constexpr Duration settle_limit = std::chrono::seconds{30};
+
+// ---- phases_load.cc ----
+// Starts the cluster, and creates the topics and znodes.
+[[nodiscard]] std::expected<void, LanguageError> set_up(ActiveRun& run);
+// Runs the workloads and the faults for `run.duration`.
+void run_under_faults(ActiveRun& run);
+
+// ---- phases_recovery.cc ----
+// Heals all faults but isolates one server. The rest of the cluster must recover without it.
+void recover_core(ActiveRun& run);
+// Heals everything. Every partition and every group must recover.
+void recover_cluster(ActiveRun& run);
+
+// ---- phases_drain.cc ----
+// Stops the producers, lets the consumers catch up, and stops them too.
+void end_workloads(ActiveRun& run);
+// Reads every partition and znode from start to end.
+void final_read(ActiveRun& run);
+
+// ---- phases_shutdown.cc ----
+// All voter changes must complete, and all nodes must agree on the voters.
+void settle_voters(ActiveRun& run);
+// Compares the metadata and the files of all nodes, if the target has an inspector.
+void compare_nodes(ActiveRun& run);
+void stop_cluster(ActiveRun& run);
+// Reports a process that did not exit, or that leaked resources.
+void check_exit(RunContext& context, NodeIndex node, bool exited);
+
+}  // namespace squall::scenarios

@@ -1,0 +1,108 @@
+// The phases that end the workloads and read back everything that they wrote.
+#include <algorithm>
+
+#include "harness/impact/meter.h"
+#include "harness/runner/phases.h"
+#include "harness/workloads/workloads.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr Duration final_read_limit = std::chrono::seconds{120};
+constexpr Duration replication_wait = std::chrono::seconds{1};
+constexpr Duration longest_awaited_interval = std::chrono::seconds{10};  // a slower producer is not waited for
+
+// Waits until no client is `pending`. A client that still is at the time limit violates `stays_available`.
+void wait_for_clients(ActiveRun& run, std::string_view phase, std::string_view problem,
+                      const std::function<bool(const ClientNode&)>& pending) {
+  RunContext& context = run.context;
+  const Instant limit = context.now() + stop_limit;
+  const auto any = [&] { return std::ranges::any_of(context.clients, [&](const auto& client) { return pending(*client); }); };
+  while (!run.stopped() && context.now() < limit && any()) {
+    run.driver.run_until(phase, std::min(limit, context.now() + RunDriver::step), nullptr);
+  }
+  for (const auto& client : context.clients) {
+    if (!run.stopped() && pending(*client)) context.checks.availability().stands_still(client->name, problem, context.now());
+  }
+}
+
+// New clients have written to every partition since the heal. The producers that experienced the faults must recover too.
+void await_producers(ActiveRun& run) {
+  const RunContext& context = run.context;
+  wait_for_clients(run, "producers go on", "nothing that it sends is acknowledged", [&](const ClientNode& client) {
+    const WorkloadPlan& plan = context.plan.workloads[client.workload];
+    const bool sends = plan.kind == WorkloadKind::produce && !client.finished && context.now() >= context.begun + plan.start;
+    return sends && Duration{plan.interval_ns} <= longest_awaited_interval && !client.goes_on;
+  });
+}
+
+// With acks=0 or 1 the last records are not committed yet, and the final read must not count them as lost.
+void await_replication(ActiveRun& run) {
+  RunContext& context = run.context;
+  const auto is_weak = [](const WorkloadPlan& one) { return one.kind == WorkloadKind::produce && one.acks != "all"; };
+  if (std::ranges::none_of(context.plan.workloads, is_weak)) return;
+  const Instant limit = context.now() + settle_limit;
+  do {
+    run.driver.run_until("replicating", context.now() + replication_wait, nullptr);
+  } while (!run.stopped() && context.now() < limit && !context.impact->all_committed());
+}
+
+void drain_groups(ActiveRun& run) {
+  run.groups.ended();
+  // A partition with permitted loss counts as drained at once, but a run should not end before it has read any record.
+  const Tally& tally = run.context.checks.tally();
+  const auto has_read = [&] { return tally.records_read > 0 || tally.records_acked == 0; };
+  run.driver.run_until("groups catch up", run.context.now() + stop_limit, [&] { return run.groups.drained() && has_read(); });
+  if (!run.stopped()) run.groups.judge_end();
+}
+
+// For consumers that are not in a group.
+void drain_consumers(ActiveRun& run) {
+  wait_for_clients(run, "consumers catch up", "there are records that it does not read",
+                   [](const ClientNode& client) { return client.behind && client.behind() > 0; });
+}
+
+}  // namespace
+
+void end_workloads(ActiveRun& run) {
+  RunContext& context = run.context;
+  await_producers(run);
+  if (run.stopped()) return;
+  context.sending = false;
+  const auto finished = [&](WorkloadKind kind) {
+    return std::ranges::all_of(context.clients, [&](const auto& client) {
+      return context.plan.workloads[client->workload].kind != kind || client->finished;
+    });
+  };
+  run.driver.run_until("workloads end", context.now() + stop_limit, [&] {
+    return finished(WorkloadKind::produce) && finished(WorkloadKind::admin) && finished(WorkloadKind::znodes);
+  });
+  if (!run.stopped()) context.impact->producers_finished();
+  if (!run.stopped()) await_replication(run);
+  if (!run.stopped() && run.groups.has_groups()) drain_groups(run);
+  if (!run.stopped()) drain_consumers(run);
+  if (run.stopped()) return;
+  context.stopping = true;
+  run.driver.run_until("workloads end", context.now() + stop_limit, [&] { return finished(WorkloadKind::consume); });
+  if (run.stopped()) return;
+  for (const auto& client : context.clients) check_exit(context, client->node, client->finished);
+}
+
+void final_read(ActiveRun& run) {
+  RunContext& context = run.context;
+  context.timeline.add(context.now(), EntryKind::phase, "everything is read once more");
+  if (!context.ensemble.empty()) {
+    run.driver.run_control_task("reading all znodes", final_read_limit, [&context](runtime::World& world, Instant deadline) {
+      sweep_znodes(context, world, deadline);
+    });
+  }
+  if (run.stopped() || !context.plan.has_brokers()) return;
+  const bool finished = run.driver.run_control_task(
+      "reading everything", final_read_limit,
+      [&context](runtime::World& world, Instant deadline) { sweep_partitions(context, world, deadline); });
+  if (!finished && !run.stopped()) {
+    context.checks.availability().never_worked(context.checks.history().partition(context.partitions.front()), context.now());
+  }
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,92 @@
+// The first phases of a run: set-up, then workloads under faults.
+#include <fmt/format.h>
+
+#include "harness/impact/meter.h"
+#include "harness/runner/phases.h"
+#include "harness/workloads/workloads.h"
+#include "runtime/events.h"
+
+namespace squall::scenarios {
+namespace {
+
+// Controllers create partitions one by one, in ZooKeeper mode with one write each.
+Duration set_up_limit(const Plan& plan) {
+  std::int64_t partitions = 0;
+  for (const TopicPlan& topic : plan.topics) partitions += topic.partitions;
+  return std::chrono::seconds{60} + partitions * std::chrono::milliseconds{1};
+}
+
+void track_partitions(ActiveRun& run) {
+  RunContext& context = run.context;
+  History& history = context.checks.history();
+  for (const TopicPlan& topic : context.plan.topics) {
+    for (std::int32_t index = 0; index < topic.partitions; ++index) {
+      context.partitions.push_back(history.partition_id(topic.name, index));
+      run.tracked_partitions.set(topic.name, PartitionIndex{index}, context.partitions.back());
+    }
+  }
+  // Faults affect a group's partition of the offsets topic like any other partition.
+  for (const WorkloadPlan& workload : context.plan.workloads) {
+    if (!workload.group) continue;
+    const std::int32_t index = context.plan.offsets_partition_of(workload.group->name);
+    const PartitionId id = history.partition_id(offsets_topic, index);
+    history.place_group(workload.group->name, id);
+    run.tracked_partitions.set(std::string{offsets_topic}, PartitionIndex{index}, id);
+  }
+}
+
+void check_event_count(ActiveRun& run, const EventExpectation& expected, std::int64_t count) {
+  const std::string_view event = runtime::to_string(expected.event);
+  if (count > expected.most) {
+    run.context.checks.report(
+        {"expected_events",
+         fmt::format("{} happened {} times before the heal, but at most {} is expected", event, count, expected.most),
+         run.context.now()});
+  } else if (count < expected.least) {
+    run.unmet_requirements.push_back(
+        fmt::format("{} happened {} times before the heal, and at least {} is expected", event, count, expected.least));
+  }
+}
+
+}  // namespace
+
+std::expected<void, LanguageError> set_up(ActiveRun& run) {
+  RunContext& context = run.context;
+  if (auto built = run.supervisor.build_cluster(); !built) return built;
+  bool created = false;
+  std::string why = "no server answered";
+  run.driver.run_control_task("set-up", set_up_limit(context.plan), [&](runtime::World& world, Instant deadline) {
+    await_brokers(context, world, deadline);
+    created = (context.ensemble.empty() || create_znodes(context, world, deadline, why)) &&
+              (!context.plan.has_brokers() || create_declared_topics(context, world, deadline, why));
+  });
+  if (!created && !run.stopped()) {
+    return std::unexpected(LanguageError{context.scenario.file, {}, "", "the cluster never came up: " + why});
+  }
+  track_partitions(run);
+  context.begun = context.now();
+  run.is_set_up = !run.stopped();
+  return {};
+}
+
+void run_under_faults(ActiveRun& run) {
+  RunContext& context = run.context;
+  context.timeline.add(context.now(), EntryKind::phase, "the workloads begin");
+  run.groups.start();
+  context.impact->start();
+  run.gauges.emplace(context, run.groups);
+  start_clients(context);
+  run.faults.start();
+  if (run.migration) run.migration->start();
+  auto before = context.timeline.counts();
+  run.under_faults = true;
+  run.driver.run_until("under faults", context.begun + context.scenario.run.duration, nullptr);
+  run.under_faults = false;
+  if (run.stopped()) return;
+  auto after = context.timeline.counts();
+  for (const EventExpectation& expected : context.scenario.expect.events) {
+    check_event_count(run, expected, static_cast<std::int64_t>(after[expected.event] - before[expected.event]));
+  }
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,120 @@
+// The liveness phases of a run: after the heal, the cluster must recover.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+
+#include "broker/config/config.h"
+#include "harness/checks/nodes/node_checks.h"
+#include "harness/faults/liveness_core.h"
+#include "harness/runner/phases.h"
+#include "harness/workloads/workloads.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr Duration migration_limit = std::chrono::seconds{120};
+
+void heal_and_finish_steps(ActiveRun& run) {
+  run.faults.heal();
+  OperatorSteps& steps = run.faults.steps();
+  run.driver.run_until("operator steps", run.context.now() + steps.time_limit(), [&] { return steps.idle(); });
+  if (!run.stopped()) std::ranges::move(steps.conclude(), std::back_inserter(run.unmet_requirements));
+}
+
+void finish_migration(ActiveRun& run) {
+  RunContext& context = run.context;
+  const auto& bound = context.scenario.expect.migrated_after_heal;
+  const Instant limit = context.now() + (bound ? Duration{bound->least()} : migration_limit);
+  MigrationEnds& check = *context.checks.nodes().migration;
+  if (run.driver.run_until("migrating", limit, [&] { return run.migration->ended(); })) return check.ended();
+  if (!run.stopped()) check.out_of_time(run.migration->step(), context.now());
+}
+
+void write_to_ensemble(ActiveRun& run, std::string_view phase) {
+  RunContext& context = run.context;
+  if (context.ensemble.empty()) return;
+  run.driver.run_control_task(phase, context.scenario.run.heal, [&context](runtime::World& world, Instant deadline) {
+    probe_ensemble(context, world, deadline);
+  });
+}
+
+// The time after which a controller without followers has stepped down.
+Duration step_down_time(const RunContext& context) {
+  Duration election{};
+  for (const ServerNode& server : context.servers) {
+    election = std::max(election, server.config->milliseconds("controller.quorum.fetch.timeout.ms") +
+                                      server.config->milliseconds("controller.quorum.election.timeout.ms"));
+  }
+  return 2 * election;
+}
+
+void write_to_partitions(ActiveRun& run) {
+  RunContext& context = run.context;
+  // These faults may destroy the only copy of the metadata log.
+  const bool topics_at_risk = std::ranges::any_of(context.plan.faults, [](const FaultSpec& fault) {
+    return fault.kind == FaultKind::wipe || fault.kind == FaultKind::bit_rot || fault.kind == FaultKind::phantom_write ||
+           fault.kind == FaultKind::misdirected_write;
+  });
+  const auto task = [&context, topics_at_risk](runtime::World& world, Instant deadline) {
+    std::string why;
+    // Re-create lost topics, as an operator would.
+    if (topics_at_risk && !create_declared_topics(context, world, deadline, why)) return;
+    probe_partitions(context, world, context.partitions, deadline, [&context](const PartitionHistory& partition, bool worked) {
+      StaysAvailable& availability = context.checks.availability();
+      worked ? availability.works(partition, context.now()) : availability.never_worked(partition, context.now());
+    });
+  };
+  run.driver.run_control_task("after the heal", context.scenario.run.heal, task);
+  if (!run.stopped()) context.timeline.add(context.now(), EntryKind::phase, "every partition has taken a write and shown it");
+}
+
+}  // namespace
+
+void recover_core(ActiveRun& run) {
+  constexpr std::string_view phase = "the core alone";
+  RunContext& context = run.context;
+  heal_and_finish_steps(run);
+  if (run.stopped()) return;
+  run.scenario_faults = context.target.fault_statistics().injected();
+  std::optional<LivenessCore> core = LivenessCore::cut_out(context);
+  if (!core) return;
+  write_to_ensemble(run, phase);
+  if (run.stopped() || !context.plan.has_brokers()) return;
+  const Instant limit = context.now() + context.scenario.run.heal;
+  while (const auto lacking = core->lacks()) {
+    if (context.now() >= limit) core->fail(*lacking);
+    run.driver.run_until(phase, context.now() + RunDriver::step, nullptr);
+    if (run.stopped()) return;
+  }
+  const auto task = [&context, core](runtime::World& world, Instant deadline) {
+    probe_partitions(context, world, core->writable(), deadline, [&](const PartitionHistory& partition, bool worked) {
+      if (!worked) core->fail(fmt::format("{}/{} takes no write", partition.topic(), partition.partition()));
+    });
+  };
+  if (!run.driver.run_control_task(phase, context.scenario.run.heal, task) && !run.stopped()) core->fail("a write hangs");
+}
+
+void recover_cluster(ActiveRun& run) {
+  RunContext& context = run.context;
+  context.timeline.add(context.now(), EntryKind::phase, "everything is healed");
+  heal_and_finish_steps(run);
+  if (run.migration) finish_migration(run);
+  if (run.stopped()) return;
+  context.healed = true;
+  if (run.cluster) run.cluster->healed();
+  if (context.plan.has_brokers()) context.checks.linearizable().judge_refusals(context.now() + step_down_time(context));
+  run.groups.healed();
+  context.checks.availability().healed(context.now());
+  write_to_ensemble(run, "after the heal");
+  if (run.stopped() || !context.plan.has_brokers()) return;
+  write_to_partitions(run);
+  if (run.cluster) {
+    run.driver.run_until("recovering", run.cluster->recover_by() + RunDriver::step, [&] { return run.cluster->recovered(); });
+  }
+  if (run.stopped() || !run.groups.has_groups()) return;
+  run.driver.run_until("groups settle", run.groups.settle_by(), [&] { return run.groups.settled(); });
+  if (!run.stopped()) run.groups.judge_rest();
+}
+
+}  // namespace squall::scenarios

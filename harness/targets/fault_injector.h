@@ -1,0 +1,56 @@
+// The optional capability of a target to inject faults into processes, links, disks and clocks.
+//
+// The fault scheduler chooses the time and the nodes, and accounts for permitted loss. The injector samples the fault's other
+// parameters from `random`, applies the effect and adds it to the fault statistics.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "base/random.h"
+#include "harness/language/scenario.h"
+#include "harness/targets/fault_statistics.h"
+#include "harness/targets/node_index.h"
+
+namespace squall::scenarios {
+
+struct AppliedFault {
+  Duration lasts{};  // 0: instantaneous or permanent
+  FaultId id = 0;
+  std::string description{};     // for the timeline
+  std::function<void()> undo{};  // if set, the scheduler calls it after `lasts`, unless the heal came first
+};
+
+// Samples a numeric parameter of a fault. A negative sample becomes 0.
+[[nodiscard]] inline std::uint64_t sample_count(const FaultSpec& spec, std::string_view parameter, Random& random) {
+  const std::int64_t sample = spec.value(parameter).draw(random);
+  return sample < 0 ? 0 : static_cast<std::uint64_t>(sample);
+}
+
+class FaultInjector {
+ public:
+  virtual ~FaultInjector() = default;
+
+  // A scenario with an unsupported fault is rejected before it starts, so the other methods see only supported kinds.
+  [[nodiscard]] virtual bool supports(FaultKind kind) const = 0;
+
+  // A process, clock or disk fault that leaves the process alive. Empty if it does not apply to the node's current state.
+  [[nodiscard]] virtual std::optional<AppliedFault> inject_on_node(const FaultSpec& spec, NodeIndex node, Random& random) = 0;
+  [[nodiscard]] virtual AppliedFault inject_on_link(const FaultSpec& spec, NodeIndex from, NodeIndex to, Random& random) = 0;
+  // crash, kill_client, power_cut and wipe. The scheduler restarts the node.
+  [[nodiscard]] virtual FaultId kill(const FaultSpec& spec, NodeIndex node, Random& random) = 0;
+  // Kills a broker or controller and empties its disks, which are formatted at its next start. For replace_voter, and after a
+  // fault has corrupted the metadata log.
+  virtual FaultId replace_disks(NodeIndex server) = 0;
+  // One round of reconnect_storm. The effects count towards `fault`.
+  virtual void reset_connections(NodeIndex from, NodeIndex to, FaultId fault) = 0;
+  // Partitions the node from all others until `heal_network`. Needs support for `partition`.
+  virtual void isolate(NodeIndex node) = 0;
+
+  virtual void heal_network() = 0;
+  // Ends the node's pause, and its CPU, clock and disk faults. Does not start its process.
+  virtual void heal_node(NodeIndex node) = 0;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,98 @@
+// The optional capability of a target to read the internal state of its nodes. The checks in checks/nodes/, operator steps and
+// voter changes need it. No method waits, takes virtual time or changes the run.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "harness/checks/nodes/nothing_leaks.h"
+#include "harness/checks/nodes/replica_content.h"
+#include "harness/targets/cluster_view.h"
+#include "harness/targets/messages.h"
+#include "harness/targets/node_index.h"
+#include "zookeeper/wire/types.h"
+
+namespace squall::raft {
+struct MetadataImage;
+}
+
+namespace squall::scenarios {
+
+// A server's own view of the metadata quorum and of its metadata log.
+struct QuorumStatus {
+  LeaderEpoch epoch = no_epoch;
+  NodeId leader = no_node;
+  bool is_active_controller = false;
+  Offset log_start = no_offset;
+  Offset committed = no_offset;  // everything below is committed and readable from the local log
+  Offset high_watermark = no_offset;
+  Offset log_end = no_offset;
+};
+
+struct ReplicaStatus {
+  std::string topic;
+  std::int32_t partition = 0;
+  bool leads = false;
+  LeaderEpoch leader_epoch = no_epoch;
+  Offset log_start = no_offset;
+  Offset high_watermark = no_offset;
+  Offset log_end = no_offset;
+  std::string path;  // the log's directory
+};
+
+// One process of a broker or controller.
+class ServerInspector : public NodeInsight {
+ public:
+  // Whether the process gets its metadata from a ZooKeeper-mode controller.
+  [[nodiscard]] virtual bool uses_znodes() const = 0;
+  // Null until the process has metadata.
+  [[nodiscard]] virtual std::shared_ptr<const raft::MetadataImage> image() const = 0;
+  // Empty until the process has joined the quorum.
+  [[nodiscard]] virtual std::optional<QuorumStatus> quorum() const = 0;
+  [[nodiscard]] virtual LeaderEpoch metadata_epoch_before(Offset offset) const = 0;
+  [[nodiscard]] virtual std::string metadata_log_path() const = 0;
+  // The online replicas. Costs O(replicas).
+  [[nodiscard]] virtual std::vector<ReplicaStatus> replicas() const = 0;
+};
+
+struct ZooKeeperStatus {
+  enum class Role : std::uint8_t { looking, following, leading };
+  Role role = Role::looking;
+  bool serves = false;
+  std::int64_t leader = 0;  // a server id
+  std::int64_t epoch = 0;
+  zookeeper::Zxid applied{};
+  std::size_t sessions = 0;
+  std::size_t connections = 0;
+  std::size_t znodes = 0;
+};
+
+// One process of a ZooKeeper server.
+class ZooKeeperInspector {
+ public:
+  virtual ~ZooKeeperInspector() = default;
+  [[nodiscard]] virtual ZooKeeperStatus status() const = 0;
+  // A digest of all znodes and sessions. Costs O(znodes).
+  [[nodiscard]] virtual std::uint32_t digest() const = 0;
+};
+
+class NodeInspector {
+ public:
+  virtual ~NodeInspector() = default;
+
+  // Null while the node has no such process. Do not keep the pointer across a wait.
+  [[nodiscard]] virtual const ServerInspector* server(NodeIndex node) const = 0;
+  [[nodiscard]] virtual const ZooKeeperInspector* zookeeper_server(NodeIndex node) const = 0;
+  // The batches in the segment files of the log in directory `path`.
+  [[nodiscard]] virtual std::vector<StoredBatch> stored_batches(NodeIndex node, const std::string& path) = 0;
+  // The resources that the node's last process still held when it exited.
+  [[nodiscard]] virtual Leftovers leftovers(NodeIndex node) const = 0;
+  // Oldest first.
+  [[nodiscard]] virtual std::vector<Message> recent_messages() const = 0;
+  [[nodiscard]] virtual std::vector<OpenRequest> open_requests() const = 0;
+};
+
+}  // namespace squall::scenarios

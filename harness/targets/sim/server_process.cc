@@ -1,0 +1,195 @@
+#include "harness/targets/sim/server_process.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/broker.h"
+#include "broker/storage/format.h"
+#include "harness/plan/node_config.h"
+#include "raft/metadata/metadata_image.h"
+#include "raft/quorum/voter_set.h"
+
+namespace squall::scenarios {
+namespace {
+
+// With a dynamic quorum, the initial voters are formatted with known directory ids. Other controllers are added later.
+broker::FormatOptions format_options(const Plan& plan, const ServerPlan& server, const std::string& cluster_id, bool again) {
+  broker::FormatOptions options{.cluster_id = cluster_id, .ignore_formatted = true};
+  if (!plan.dynamic_voters || !server.is_controller) return options;
+  const auto voters = plan.first_voters();
+  if (again || std::ranges::find(voters, &server) == voters.end()) {
+    options.first_voters = broker::FirstVoters::none;
+    return options;
+  }
+  options.first_voters = broker::FirstVoters::named;
+  for (const ServerPlan* voter : voters) {
+    const Uuid directory{0x53'5155'414c'4c4d, static_cast<std::uint64_t>(voter->id.value())};
+    options.initial_controllers += fmt::format("{}{}@{}:{}:{}", options.initial_controllers.empty() ? "" : ",",
+                                               voter->id.value(), voter->name, controller_port, directory.to_string());
+  }
+  return options;
+}
+
+class BrokerInspector final : public ServerInspector {
+ public:
+  BrokerInspector(const ProcessListener& listener, const broker::Broker& broker, NodeId id)
+      : listener_{listener}, broker_{broker}, id_{id} {}
+  [[nodiscard]] LeaderEpoch quorum_epoch() const override { return standing().epoch; }
+  // In ZooKeeper mode each node knows only whether it is the controller itself.
+  [[nodiscard]] NodeId quorum_leader() const override {
+    const broker::Broker::Standing known = standing();
+    return known.is_active_controller ? id_ : known.leader;
+  }
+  [[nodiscard]] std::vector<VoterView> voters() const override {
+    std::vector<VoterView> list;
+    const auto voters = broker_.voters();
+    if (voters == nullptr) return list;
+    for (const raft::Voter& voter : voters->voters()) list.push_back({voter.key.id, voter.key.directory});
+    return list;
+  }
+  [[nodiscard]] VoterView self() const override { return {broker_.config().node_id, broker_.metadata_directory()}; }
+  [[nodiscard]] Offset metadata_end() const override {
+    const auto image = broker_.image();
+    return image == nullptr ? no_offset : image->end_offset;
+  }
+  [[nodiscard]] std::optional<Offset> written_end() const override {
+    const broker::Broker::Standing known = standing();
+    return known.is_active_controller ? std::optional{known.log_end} : std::nullopt;
+  }
+  [[nodiscard]] std::optional<PartitionView> partition(std::string_view topic, std::int32_t index) const override {
+    const auto image = broker_.image();
+    const auto found = image == nullptr ? nullptr : image->find(topic);
+    const raft::PartitionImage* partition = found == nullptr ? nullptr : found->partition(index);
+    if (partition == nullptr) return std::nullopt;
+    return PartitionView{.leader = partition->leader,
+                         .replicas = nodes(partition->replicas),
+                         .in_sync = nodes(partition->in_sync_replicas),
+                         .eligible = nodes(partition->eligible_leader_replicas()),
+                         .leader_epoch = partition->leader_epoch,
+                         .recovering = partition->recovery == raft::LeaderRecovery::recovering,
+                         .partition_epoch = partition->partition_epoch};
+  }
+  [[nodiscard]] bool leads(const PartitionView& partition) const override { return partition.leader == id_; }
+
+  [[nodiscard]] bool uses_znodes() const override { return broker_.config().uses_znodes(); }
+  [[nodiscard]] std::shared_ptr<const raft::MetadataImage> image() const override { return broker_.image(); }
+  [[nodiscard]] std::optional<QuorumStatus> quorum() const override {
+    const auto known = broker_.standing();
+    if (!known) return std::nullopt;
+    return QuorumStatus{.epoch = known->epoch,
+                        .leader = known->leader,
+                        .is_active_controller = known->is_active_controller,
+                        .log_start = known->log_start,
+                        .committed = known->committed,
+                        .high_watermark = known->high_watermark,
+                        .log_end = known->log_end};
+  }
+  [[nodiscard]] LeaderEpoch metadata_epoch_before(Offset offset) const override {
+    return broker_.metadata_epoch_before(offset);
+  }
+  [[nodiscard]] std::string metadata_log_path() const override { return broker_.metadata_log_path(); }
+  [[nodiscard]] std::vector<ReplicaStatus> replicas() const override {
+    std::vector<ReplicaStatus> list;
+    for (auto& replica : broker_.replicas()) {
+      list.push_back({.topic = std::move(replica.topic),
+                      .partition = replica.partition,
+                      .leads = replica.leads,
+                      .leader_epoch = replica.leader_epoch,
+                      .log_start = replica.log_start,
+                      .high_watermark = replica.high_watermark,
+                      .log_end = replica.log_end,
+                      .path = std::move(replica.path)});
+    }
+    return list;
+  }
+
+ private:
+  // A migrating cluster has controllers of both kinds. Only the kind that is in control counts.
+  [[nodiscard]] broker::Broker::Standing standing() const {
+    if (broker_.config().uses_znodes() != listener_.controller_is_in_zookeeper()) return {};
+    return broker_.standing().value_or(broker::Broker::Standing{});
+  }
+  static std::vector<NodeId> nodes(const raft::NodeList& list) {
+    std::vector<NodeId> ids;
+    for (const std::int32_t id : list.ids()) ids.emplace_back(id);
+    return ids;
+  }
+  const ProcessListener& listener_;
+  const broker::Broker& broker_;
+  NodeId id_;
+};
+
+class ServerProcess {
+ public:
+  ServerProcess(const TargetSetup& setup, SimulatedServer& server, sim::Node& node, runtime::World& world)
+      : setup_{setup},
+        server_{server},
+        node_{node},
+        world_{world},
+        launch_{setup.processes.launching(node.index())},
+        broker_{world, *launch_.config} {
+    server_.inspector = &inspector_;
+  }
+  ~ServerProcess() { server_.inspector = nullptr; }
+  ServerProcess(const ServerProcess&) = delete;
+  ServerProcess& operator=(const ServerProcess&) = delete;
+
+  void serve() {
+    ProcessListener& listener = setup_.processes;
+    main_ = world_.current_fiber();
+    node_.set_stop_handler([this] {
+      stop_requested_ = true;
+      broker_.stop();
+      stopped_ = true;
+      world_.unpark(main_);
+    });
+    const auto started = start();
+    if (!started && !stop_requested_) {
+      listener.start_failed(node_.index(), started.error().message, started.error().code == ExitCode::corrupt_metadata);
+      broker_.stop();
+      return;
+    }
+    if (started) listener.started_serving(node_.index());
+    const auto error = broker_.wait_until_failed();
+    listener.stopped_serving(node_.index());
+    if (!error || stop_requested_) {
+      while (!stopped_) world_.park();
+      return;
+    }
+    listener.fatal_error(node_.index(), error->message);
+    broker_.stop();
+  }
+
+ private:
+  // An operator formats a node before its first start. A single node and a ZooKeeper-mode broker format themselves.
+  std::expected<void, broker::StartError> start() {
+    if (launch_.config->uses_znodes()) server_.formatted = true;
+    if (setup_.plan.is_cluster() && !server_.formatted) {
+      const auto options = format_options(setup_.plan, *server_.plan, launch_.cluster_id, server_.ever_formatted);
+      if (auto done = broker::format_node(world_, *launch_.config, options); !done) return std::unexpected(done.error());
+      server_.formatted = server_.ever_formatted = true;
+    }
+    return broker_.start();
+  }
+
+  const TargetSetup& setup_;
+  SimulatedServer& server_;
+  sim::Node& node_;
+  runtime::World& world_;
+  ServerLaunch launch_;
+  runtime::FiberId main_;
+  bool stop_requested_ = false;
+  bool stopped_ = false;
+  broker::Broker broker_;
+  BrokerInspector inspector_{setup_.processes, broker_, server_.plan->id};
+};
+
+}  // namespace
+
+void run_server_process(const TargetSetup& setup, SimulatedServer& server, sim::Node& node, runtime::World& world) {
+  ServerProcess{setup, server, node, world}.serve();
+}
+
+}  // namespace squall::scenarios

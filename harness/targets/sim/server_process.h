@@ -1,0 +1,21 @@
+// The process of a broker or controller on a simulated node.
+#pragma once
+
+#include "harness/targets/node_inspector.h"
+#include "harness/targets/target.h"
+#include "sim/node.h"
+
+namespace squall::scenarios {
+
+// The state of a broker or controller node that outlives its processes.
+struct SimulatedServer {
+  const ServerPlan* plan = nullptr;
+  const ServerInspector* inspector = nullptr;  // set while its process runs
+  bool formatted = false;
+  bool ever_formatted = false;  // a controller that is formatted again is not an initial voter
+};
+
+// Runs in the node's main fiber. Returns after a controlled shutdown, a failed start or a fatal error.
+void run_server_process(const TargetSetup& setup, SimulatedServer& server, sim::Node& node, runtime::World& world);
+
+}  // namespace squall::scenarios

@@ -1,0 +1,98 @@
+#include "harness/targets/sim/simulated_faults.h"
+
+#include <fmt/format.h>
+
+namespace squall::scenarios {
+namespace {
+
+std::string bytes_text(std::uint64_t bytes) { return show_quantity(static_cast<std::int64_t>(bytes), Unit::bytes); }
+
+std::optional<AppliedFault> pause_process(const FaultSpec& spec, sim::Node& node, Random& random) {
+  if (node.state() != sim::NodeState::running || node.paused()) return std::nullopt;
+  const Duration lasts = spec.value("for").draw_duration(random);
+  return AppliedFault{lasts, node.pause(lasts), fmt::format("{} frozen for {}", node.name(), show(lasts))};
+}
+
+AppliedFault slow_cpu(const FaultSpec& spec, sim::Node& node, Random& random) {
+  const std::uint64_t factor = sample_count(spec, "factor", random);
+  const Duration lasts = spec.value("for").draw_duration(random);
+  return {lasts, node.set_cpu_percent(factor * 100 / factor_one),
+          fmt::format("{} {} slower for {}", node.name(), show_quantity(static_cast<std::int64_t>(factor), Unit::factor),
+                      show(lasts)),
+          [&node] { node.set_cpu_percent(100); }};
+}
+
+AppliedFault limit_bandwidth(const FaultSpec& spec, sim::Network& network, sim::Node& node, Random& random) {
+  const std::uint64_t limit = sample_count(spec, "limit", random);
+  const Duration lasts = spec.value("for").draw_duration(random);
+  return {lasts, network.limit_nic(node, limit),
+          fmt::format("{} limited to {}/s for {}", node.name(), bytes_text(limit), show(lasts)),
+          [&network, &node] { network.limit_nic(node, 0); }};
+}
+
+AppliedFault limit_page_cache(const FaultSpec& spec, sim::Node& node, Random& random) {
+  const std::uint64_t bytes = sample_count(spec, "bytes", random);
+  return {{}, node.limit_page_cache(bytes), fmt::format("{} keeps {} of page cache", node.name(), bytes_text(bytes))};
+}
+
+AppliedFault jump_clock(const FaultSpec& spec, sim::Node& node, Random& random) {
+  const Duration by = spec.value("by").draw_duration(random);
+  return {{}, node.jump_clock(by), fmt::format("the clock of {} jumps by {}", node.name(), show(by))};
+}
+
+AppliedFault drift_clock(const FaultSpec& spec, sim::Node& node, Random& random) {
+  const std::int64_t ppm = spec.value("ppm").draw(random);
+  const Duration lasts = spec.value("for").draw_duration(random);
+  return {lasts, node.set_drift(ppm), fmt::format("the clocks of {} drift by {} ppm for {}", node.name(), ppm, show(lasts)),
+          [&node] { node.set_drift(0); }};
+}
+
+sim::PowerCut sample_power_cut(const FaultSpec& spec, Random& random) {
+  const auto weight = [&](std::string_view name) { return static_cast<std::uint32_t>(sample_count(spec, name, random)); };
+  sim::PowerCut weights;
+  weights.keep = weight("kept");
+  weights.drop = weight("dropped");
+  weights.tear = weight("torn");
+  return weights.keep + weights.drop + weights.tear == 0 ? sim::PowerCut{} : weights;
+}
+
+}  // namespace
+
+std::optional<AppliedFault> SimulatedFaults::inject_on_node(const FaultSpec& spec, NodeIndex node, Random& random) {
+  sim::Node& machine = nodes_.machine(node);
+  switch (spec.kind) {
+    case FaultKind::pause:
+    case FaultKind::zombie_producer: return pause_process(spec, machine, random);
+    case FaultKind::slow_cpu: nodes_[node].cpu_slowed = true; return slow_cpu(spec, machine, random);
+    case FaultKind::bandwidth: return limit_bandwidth(spec, simulation_.network(), machine, random);
+    case FaultKind::page_cache: return limit_page_cache(spec, machine, random);
+    case FaultKind::drop_cache:
+      return AppliedFault{{}, machine.drop_caches(), fmt::format("{} forgets its page cache", machine.name())};
+    case FaultKind::clock_jump: return jump_clock(spec, machine, random);
+    case FaultKind::clock_drift: nodes_[node].clock_drifted = true; return drift_clock(spec, machine, random);
+    default: return inject_disk_fault(spec, machine, random);
+  }
+}
+
+FaultId SimulatedFaults::kill(const FaultSpec& spec, NodeIndex node, Random& random) {
+  sim::Node& machine = nodes_.machine(node);
+  if (spec.kind == FaultKind::power_cut) return machine.power_cut(sample_power_cut(spec, random));
+  return spec.kind == FaultKind::wipe ? machine.wipe() : machine.crash();
+}
+
+FaultId SimulatedFaults::replace_disks(NodeIndex server) {
+  const FaultId fault = nodes_.machine(server).wipe();
+  nodes_[server].server.formatted = false;
+  return fault;
+}
+
+void SimulatedFaults::heal_node(NodeIndex node) {
+  sim::Node& machine = nodes_.machine(node);
+  if (machine.paused()) machine.resume();
+  for (const auto& disk : machine.disks()) disk->heal();
+  if (nodes_[node].cpu_slowed) machine.set_cpu_percent(100);
+  if (nodes_[node].clock_drifted) machine.set_drift(0);
+  machine.correct_clock();
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,33 @@
+// The effects of faults in the simulator.
+#pragma once
+
+#include <optional>
+
+#include "harness/targets/fault_injector.h"
+#include "harness/targets/sim/simulated_nodes.h"
+
+namespace squall::scenarios {
+
+class SimulatedFaults final : public FaultInjector {
+ public:
+  SimulatedFaults(sim::Simulation& simulation, SimulatedNodes& nodes) : simulation_{simulation}, nodes_{nodes} {}
+
+  [[nodiscard]] bool supports(FaultKind) const override { return true; }
+  [[nodiscard]] std::optional<AppliedFault> inject_on_node(const FaultSpec& spec, NodeIndex node, Random& random) override;
+  [[nodiscard]] AppliedFault inject_on_link(const FaultSpec& spec, NodeIndex from, NodeIndex to, Random& random) override;
+  [[nodiscard]] FaultId kill(const FaultSpec& spec, NodeIndex node, Random& random) override;
+  FaultId replace_disks(NodeIndex server) override;
+  void reset_connections(NodeIndex from, NodeIndex to, FaultId fault) override;
+  void isolate(NodeIndex node) override;
+  void heal_network() override;
+  void heal_node(NodeIndex node) override;
+
+ private:
+  sim::Simulation& simulation_;
+  SimulatedNodes& nodes_;
+};
+
+// Injects a disk fault into a random data disk of the node. Empty if it has none.
+[[nodiscard]] std::optional<AppliedFault> inject_disk_fault(const FaultSpec& spec, sim::Node& node, Random& random);
+
+}  // namespace squall::scenarios

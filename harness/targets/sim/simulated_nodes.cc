@@ -1,0 +1,68 @@
+#include "harness/targets/sim/simulated_nodes.h"
+
+#include "harness/plan/ensemble_config.h"
+#include "harness/plan/node_config.h"
+#include "harness/targets/sim/hardware.h"
+#include "harness/targets/sim/replica_files.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr std::size_t messages_kept = 1'000;
+
+sim::NodeOptions machine_options(const TargetSetup& setup, const NodeSpec& spec) {
+  const Plan& plan = setup.plan;
+  sim::NodeOptions options{.name = spec.name, .host = {}};
+  options.profile = hardware_of(setup.scenario.cluster);
+  if (spec.role == NodeRole::client) return options;
+  if (plan.page_cache) options.profile.page_cache_bytes = static_cast<std::uint64_t>(*plan.page_cache);
+  if (plan.disk_size) options.profile.disk.capacity_bytes = static_cast<std::uint64_t>(*plan.disk_size);
+  options.clock.skew = plan.clock_skew;
+  if (spec.role == NodeRole::zookeeper) {
+    options.disks.push_back({.mount = std::string{ensemble_mount}});
+    return options;
+  }
+  for (std::int64_t disk = 0; disk < plan.disks_of(*spec.server); ++disk) options.disks.push_back({.mount = log_dir(disk)});
+  return options;
+}
+
+}  // namespace
+
+SimulatedNodes::SimulatedNodes() : messages_{messages_kept} {}
+
+NodeIndex SimulatedNodes::add(sim::Simulation& simulation, const TargetSetup& setup, const NodeSpec& spec) {
+  sim::Node& added = simulation.add_node(machine_options(setup, spec));
+  nodes_.push_back(
+      {.machine = &added, .role = spec.role, .server = {.plan = spec.server}, .zookeeper = {.id = spec.zookeeper_id}});
+  if (spec.zookeeper_id == 1) messages_.leave_out_from(added.index());
+  return added.index();
+}
+
+std::unique_ptr<ClusterView> SimulatedNodes::make_view(const TargetSetup& setup) const {
+  const Plan& plan = setup.plan;
+  const auto has_process = [this](NodeIndex node) { return machine(node).state() == sim::NodeState::running; };
+  if (plan.has_brokers() && !plan.is_cluster()) {
+    return std::make_unique<SoleNodeView>(plan.servers.front().id,
+                                          [&setup, has_process] { return setup.processes.is_serving(0) && has_process(0); });
+  }
+  return std::make_unique<NewestView>(
+      [this, &plan, has_process] {
+        std::vector<const NodeInsight*> live;
+        for (NodeIndex node = 0; node < plan.servers.size(); ++node) {
+          if (server(node) != nullptr && has_process(node)) live.push_back(server(node));
+        }
+        return live;
+      },
+      in_zookeeper_mode(plan) ? Hearing::each_told : Hearing::one_log);
+}
+
+std::vector<StoredBatch> SimulatedNodes::stored_batches(NodeIndex node, const std::string& path) {
+  return scenarios::stored_batches(machine(node), path);
+}
+
+Leftovers SimulatedNodes::leftovers(NodeIndex node) const {
+  const sim::LeakReport& left = machine(node).leaks();
+  return {left.fibers, left.connections, left.listeners, left.files, left.locks};
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,49 @@
+// The nodes of the simulator target, and the inspection of their processes, disks and connections.
+#pragma once
+
+#include <deque>
+
+#include "harness/targets/node_inspector.h"
+#include "harness/targets/sim/message_log.h"
+#include "harness/targets/sim/server_process.h"
+#include "harness/targets/sim/zookeeper_process.h"
+#include "sim/simulation.h"
+
+namespace squall::scenarios {
+
+struct SimulatedNode {
+  sim::Node* machine = nullptr;
+  NodeRole role = NodeRole::client;
+  SimulatedServer server{};
+  SimulatedZooKeeper zookeeper{};
+  bool cpu_slowed = false;  // at any time so far
+  bool clock_drifted = false;
+};
+
+// Must outlive the simulation: processes and connections use it while they are destroyed.
+class SimulatedNodes final : public NodeInspector {
+ public:
+  SimulatedNodes();
+
+  NodeIndex add(sim::Simulation& simulation, const TargetSetup& setup, const NodeSpec& spec);
+  [[nodiscard]] SimulatedNode& operator[](NodeIndex node) { return nodes_[node]; }
+  [[nodiscard]] const SimulatedNode& operator[](NodeIndex node) const { return nodes_[node]; }
+  [[nodiscard]] sim::Node& machine(NodeIndex node) const { return *nodes_[node].machine; }
+  [[nodiscard]] MessageLog& message_log() { return messages_; }
+  [[nodiscard]] std::unique_ptr<ClusterView> make_view(const TargetSetup& setup) const;
+
+  [[nodiscard]] const ServerInspector* server(NodeIndex node) const override { return nodes_[node].server.inspector; }
+  [[nodiscard]] const ZooKeeperInspector* zookeeper_server(NodeIndex node) const override {
+    return nodes_[node].zookeeper.inspector;
+  }
+  [[nodiscard]] std::vector<StoredBatch> stored_batches(NodeIndex node, const std::string& path) override;
+  [[nodiscard]] Leftovers leftovers(NodeIndex node) const override;
+  [[nodiscard]] std::vector<Message> recent_messages() const override { return messages_.messages(); }
+  [[nodiscard]] std::vector<OpenRequest> open_requests() const override { return messages_.open_requests(); }
+
+ private:
+  std::deque<SimulatedNode> nodes_;  // running processes refer to the elements
+  MessageLog messages_;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,106 @@
+#include "harness/targets/sim/simulator_target.h"
+
+#include <utility>
+
+#include "harness/faults/struck.h"
+#include "harness/plan/ensemble_config.h"
+#include "harness/plan/node_config.h"
+
+namespace squall::scenarios {
+
+SimulatorTarget::SimulatorTarget(const RunOptions& options)
+    : options_{options}, simulation_{sim::SimulationOptions{.seed = options.seed}} {}
+
+void SimulatorTarget::attach(TargetSetup setup) {
+  setup_.emplace(std::move(setup));
+  view_ = nodes_.make_view(*setup_);
+  branching_.emplace(simulation_, options_, [this] { setup_->on_branch(simulation_.steps()); });
+  simulation_.network().observe_traffic(&nodes_.message_log());
+  simulation_.ledger().tell_files_apart(kind_of_file);
+  simulation_.on_event(setup_->on_event);
+  if (options_.ready) options_.ready(simulation_);
+}
+
+void SimulatorTarget::shut_down() {
+  branching_.reset();
+  for (NodeIndex node = 0; node < simulation_.node_count(); ++node) nodes_.machine(node).crash();
+}
+
+void SimulatorTarget::after(Duration delay, std::move_only_function<void()> callback) {
+  simulation_.after(delay, std::move(callback));
+}
+
+sim::RunEnd SimulatorTarget::run_across_branches(const std::function<sim::RunEnd()>& run) {
+  sim::RunEnd end = run();
+  while (!stopped_ && branching_->was_held_up()) end = run();
+  return end;
+}
+
+// Without `done`, the simulation need not evaluate a predicate before each step.
+sim::RunEnd SimulatorTarget::run_simulation(Instant limit, const std::function<bool()>& done) {
+  const auto to_limit = [&] { return simulation_.run_until(limit); };
+  if (!done) return run_across_branches(to_limit);
+  const std::function<bool()> continues = [&] { return !stopped_ && !done(); };
+  const sim::RunEnd end = run_across_branches([&] { return simulation_.run_while(continues, limit); });
+  const bool idle = !stopped_ && now() < limit && !done() && end != sim::RunEnd::livelock;
+  return idle ? run_across_branches(to_limit) : end;
+}
+
+RunOutcome SimulatorTarget::run_until(Instant limit, const std::function<bool()>& done) {
+  if (run_simulation(limit, done) != sim::RunEnd::livelock) return RunOutcome::returned;
+  livelock_ = true;
+  return RunOutcome::livelock;
+}
+
+void SimulatorTarget::stop() {
+  stopped_ = true;
+  simulation_.stop();
+}
+
+runtime::Endpoint SimulatorTarget::endpoint(NodeIndex node, ListenerKind listener) const {
+  const std::string& host = nodes_.machine(node).host();
+  if (nodes_[node].role == NodeRole::zookeeper) return {host, zookeeper_port};
+  return {host, listener == ListenerKind::controller ? controller_port : broker_port};
+}
+
+void SimulatorTarget::start_server(NodeIndex node) {
+  SimulatedNode& simulated = nodes_[node];
+  const bool is_zookeeper = simulated.role == NodeRole::zookeeper;
+  const std::string_view process = is_zookeeper ? "zookeeper" : simulated.server.plan->is_broker ? "broker" : "controller";
+  simulated.machine->start(process, [this, &simulated, node, is_zookeeper](runtime::World& node_world) {
+    if (is_zookeeper) {
+      run_zookeeper_process(*setup_, simulated.zookeeper, *simulated.machine, node_world);
+    } else {
+      run_server_process(*setup_, simulated.server, *simulated.machine, node_world);
+    }
+    setup_->processes.exited(node);
+  });
+}
+
+void SimulatorTarget::start_client(NodeIndex node, std::string_view process, std::function<void(runtime::World&)> main,
+                                   std::function<void()> on_stop) {
+  sim::Node& machine = nodes_.machine(node);
+  machine.start(process, std::move(main));
+  if (on_stop) machine.set_stop_handler(std::move(on_stop));
+}
+
+ProcessState SimulatorTarget::state(NodeIndex node) const {
+  const sim::Node& machine = nodes_.machine(node);
+  if (machine.state() == sim::NodeState::running) return machine.paused() ? ProcessState::paused : ProcessState::running;
+  return machine.state() == sim::NodeState::off ? ProcessState::stopped : ProcessState::powered_off;
+}
+
+FaultId SimulatorTarget::record_fault(std::string_view kind, std::string subject) {
+  return simulation_.inject(kind, std::move(subject));
+}
+
+ExecutionRecord SimulatorTarget::execution_record() {
+  return {.trace_hash = sim::to_string(simulation_.trace_hash()),
+          .steps = simulation_.steps(),
+          .trace_records = simulation_.trace().count(),
+          .branches = branching_->taken(),
+          // A livelock shows in the calls to `World`, not in events.
+          .last_events = livelock_ ? simulation_.recent(24) : simulation_.recent_events(12)};
+}
+
+}  // namespace squall::scenarios

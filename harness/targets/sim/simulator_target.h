@@ -1,0 +1,63 @@
+// The simulator as a target: virtual time, every fault, and inspection of all nodes.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "harness/targets/sim/branching.h"
+#include "harness/targets/sim/simulated_faults.h"
+#include "harness/targets/sim/simulated_nodes.h"
+#include "harness/targets/target.h"
+
+namespace squall::scenarios {
+
+class SimulatorTarget final : public Target {
+ public:
+  // `options` must outlive the target.
+  explicit SimulatorTarget(const RunOptions& options);
+
+  void attach(TargetSetup setup) override;
+  void shut_down() override;
+
+  [[nodiscard]] Instant now() const override { return simulation_.now(); }
+  void after(Duration delay, std::move_only_function<void()> callback) override;
+  [[nodiscard]] RunOutcome run_until(Instant limit, const std::function<bool()>& done) override;
+  void stop() override;
+  [[nodiscard]] Random fork_random(std::string_view name) override { return simulation_.fork_random(name); }
+
+  [[nodiscard]] NodeIndex add_node(const NodeSpec& spec) override { return nodes_.add(simulation_, *setup_, spec); }
+  [[nodiscard]] runtime::Endpoint endpoint(NodeIndex node, ListenerKind listener) const override;
+  void start_server(NodeIndex node) override;
+  void start_client(NodeIndex node, std::string_view process, std::function<void(runtime::World&)> main,
+                    std::function<void()> on_stop) override;
+  void restart(NodeIndex node) override { nodes_.machine(node).restart(); }
+  void request_stop(NodeIndex node) override { nodes_.machine(node).request_stop(); }
+  [[nodiscard]] ProcessState state(NodeIndex node) const override;
+  [[nodiscard]] std::uint32_t incarnation(NodeIndex node) const override { return nodes_.machine(node).incarnation(); }
+  [[nodiscard]] runtime::World& world(NodeIndex client) override { return nodes_.machine(client).world(); }
+  [[nodiscard]] const ClusterView& view() override { return *view_; }
+
+  [[nodiscard]] FaultId record_fault(std::string_view kind, std::string subject) override;
+  [[nodiscard]] FaultStatistics& fault_statistics() override { return simulation_.ledger(); }
+  [[nodiscard]] ExecutionRecord execution_record() override;
+
+  [[nodiscard]] FaultInjector* fault_injector() override { return &faults_; }
+  [[nodiscard]] NodeInspector* inspector() override { return &nodes_; }
+
+ private:
+  // Repeats `run` for as long as it returns only because the run branches, or might have.
+  sim::RunEnd run_across_branches(const std::function<sim::RunEnd()>& run);
+  sim::RunEnd run_simulation(Instant limit, const std::function<bool()>& done);
+
+  const RunOptions& options_;
+  std::optional<TargetSetup> setup_;
+  SimulatedNodes nodes_;
+  std::unique_ptr<ClusterView> view_;
+  sim::Simulation simulation_;
+  SimulatedFaults faults_{simulation_, nodes_};
+  std::optional<Branching> branching_;
+  bool stopped_ = false;
+  bool livelock_ = false;
+};
+
+}  // namespace squall::scenarios

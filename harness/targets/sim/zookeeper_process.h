@@ -1,0 +1,20 @@
+// The process of a ZooKeeper server on a simulated node.
+#pragma once
+
+#include <cstdint>
+
+#include "harness/targets/node_inspector.h"
+#include "harness/targets/target.h"
+#include "sim/node.h"
+
+namespace squall::scenarios {
+
+struct SimulatedZooKeeper {
+  std::int64_t id = 0;                            // 0: the node is not a ZooKeeper server
+  const ZooKeeperInspector* inspector = nullptr;  // set while its process runs
+};
+
+// Runs in the node's main fiber. Returns after a controlled shutdown, a failed start or a fatal error.
+void run_zookeeper_process(const TargetSetup& setup, SimulatedZooKeeper& server, sim::Node& node, runtime::World& world);
+
+}  // namespace squall::scenarios

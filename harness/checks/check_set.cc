@@ -25,9 +25,29 @@ constexpr auto report_order = std::to_array<std::string_view>({
     // clang-format on
 });
 
+// Checks that have no `Check` object: the runner or a sweep reports them by name.
+constexpr auto other_checks = std::to_array<CheckInfo>({
+    {"expected_events", "No server event happens more often than the scenario allows."},
+    {"voters_agree", "Every requested change of voters completes, and all nodes agree on the voters."},
+    {"steps_finish", "Every operator step that starts also finishes."},
+    {"core_recovers", "A cluster works again while a server that it can do without is cut off."},
+    {"time_moves", "The cluster never spins without virtual time moving on."},
+    {"nothing_asserts", "No assert of the product fails."},
+    {"run_did_something", "The run did and compared enough to prove anything."},
+    {"gate", "The name under which sweep results list an unmet minimum-activity requirement."},
+    {"process_ends", "In a sweep, the run's process exits normally and within the time limit."},
+    {"harness", "In a sweep, the run ends without an error in the scenario or in the simulator."},
+});
+
 }  // namespace
 
+bool CheckSet::is_listed(std::string_view name) const {
+  return std::ranges::count(checks_, name, &Check::name) > 0 || std::ranges::count(other_checks, name, &CheckInfo::name) > 0 ||
+         std::ranges::count(impact_bound_keys, name, &ImpactBoundKey::name) > 0;
+}
+
 void CheckSet::report(Finding finding) {
+  SQUALL_ASSERT(is_listed(finding.check), "`squall list checks` lists every check that reports a violation");
   const bool first = findings_.empty();
   if (findings_.size() < findings_kept) findings_.push_back(std::move(finding));
   if (first && on_first_) on_first_();
@@ -76,13 +96,7 @@ std::vector<CheckInfo> all_checks() {
   const CheckSet set{AvailabilityBounds{}};
   for (const auto& check : set.checks()) list.push_back({check->name(), check->property()});
   for (const ImpactBoundKey& key : impact_bound_keys) list.push_back({key.name, key.property});
-  list.push_back({"expected_events", "No server event happens more often than the scenario allows."});
-  list.push_back({"voters_agree", "Every requested change of voters completes, and all nodes agree on the voters."});
-  list.push_back({"steps_finish", "Every operator step that starts also finishes."});
-  list.push_back({"core_recovers", "A cluster works again while a server that it can do without is cut off."});
-  list.push_back({"time_moves", "The cluster never spins without virtual time moving on."});
-  list.push_back({"nothing_asserts", "No assert of the product fails."});
-  list.push_back({"run_did_something", "The run did and compared enough to prove anything."});
+  list.insert(list.end(), other_checks.begin(), other_checks.end());
   return list;
 }
 

@@ -32,7 +32,7 @@ class CheckSet : public HistoryChecks {
   // A fault corrupted that data, so the server may also fail to start.
   void znodes_damaged();
 
-  // A finding of the runner itself, such as a livelock.
+  // A finding of the runner itself, such as a livelock. Its check must be in `all_checks`.
   void report(Finding finding);
 
   // In the order in which they were found; each check keeps its first few.
@@ -45,6 +45,8 @@ class CheckSet : public HistoryChecks {
   static constexpr std::size_t findings_kept = 20;
 
  private:
+  [[nodiscard]] bool is_listed(std::string_view name) const;
+
   std::unique_ptr<NodeChecks> nodes_;
   std::vector<const Check*> checks_;
   std::vector<Finding> findings_;

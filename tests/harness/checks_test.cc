@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <set>
 
 #include "harness/checks/check_set.h"
 #include "harness/checks/history/payload.h"
@@ -386,6 +387,32 @@ TEST_F(ChecksTest, DeletionMayOvertakeAConsumerAndAFaultThatIsExcusedMayThrowItO
   history().excuse(1, at(3));
   checks.thrown_out({.partition = partition, .position = 3, .log_start = 0, .begun = at(1), .at = at(4)});
   EXPECT_THAT(broken(), IsEmpty());
+}
+
+TEST(CheckList, ListsEachCheckOnceWithADescription) {
+  std::set<std::string_view> listed;
+  for (const CheckInfo& check : all_checks()) {
+    EXPECT_TRUE(listed.insert(check.name).second) << check.name;
+    EXPECT_THAT(std::string{check.property}, testing::EndsWith(".")) << check.name;
+  }
+  const CheckSet set{AvailabilityBounds{}};
+  for (const Check* check : set.checks()) EXPECT_TRUE(listed.contains(check->name())) << check->name();
+  // Sweeps write these names into their results without a `CheckSet`.
+  EXPECT_THAT(listed, testing::IsSupersetOf({"process_ends", "harness", "gate"}));
+}
+
+TEST(CheckList, ARunCannotReportAnUnlistedCheck) {
+  CheckSet set{AvailabilityBounds{}};
+  for (const CheckInfo& check : all_checks()) set.report({check.name, "accepted", at(1)});
+  EXPECT_EQ(set.findings().size(), CheckSet::findings_kept);
+  EXPECT_DEATH(set.report({"unlisted", "rejected", at(1)}), "lists every check");
+}
+
+TEST(CheckList, HistoryChecksAndNodeChecksAreSeparateSets) {
+  const CheckSet set{AvailabilityBounds{}};
+  EXPECT_EQ(set.checks().size(), set.history_checks().size() + set.nodes().list.checks().size());
+  EXPECT_FALSE(set.inspects_nodes(set.named("acknowledged_survive")));
+  EXPECT_TRUE(set.inspects_nodes(set.named("replicas_equal")));
 }
 
 }  // namespace

@@ -321,7 +321,8 @@ TEST(Language, ChangesVotersOnlyWhereTheLogKeepsThem) {
 TEST(Language, RefusesFaultsThatNeverFireOrDoNothing) {
   EXPECT_THAT(error_of(with("[[fault]]\npause = { for = \"1s\" }\n")), HasSubstr("has no trigger"));
   EXPECT_THAT(error_of(with("[[fault]]\nat = \"1s\"\n")), HasSubstr("has no action"));
-  EXPECT_THAT(error_of(with("[[fault]]\nat = \"1s\"\npause = {}\ncrash = {}\n")), HasSubstr("does \"pause\" already"));
+  EXPECT_THAT(error_of(with("[[fault]]\nat = \"1s\"\npause = {}\ncrash = {}\n")),
+              HasSubstr("already has the action \"pause\""));
   EXPECT_THAT(error_of(with("[[fault]]\nat = \"1s\"\nafter = \"x\"\npause = {}\n")), HasSubstr("more than one of"));
   EXPECT_THAT(error_of(with("[[fault]]\nname = \"a\"\nafter = \"a\"\npause = {}\n")),
               HasSubstr("fault \"a\".after: never fires, because its `after` chain leads back to itself"));

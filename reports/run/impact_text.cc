@@ -233,7 +233,8 @@ class ImpactPrinter {
 std::string impact_text(const Impact& impact, Detail detail) { return ImpactPrinter{impact, detail}.print(); }
 
 std::string explanation_text(const Explanation& explanation) {
-  std::string text = fmt::format("cause of the {} on {}\n", explanation.steps.back().kind, printable(explanation.subject));
+  std::string text =
+      fmt::format("events leading to the {} on {}\n", explanation.steps.back().kind, printable(explanation.subject));
   for (const ExplanationStep& step : explanation.steps) {
     const std::string node = step.node.empty() ? "" : step.node + ": ";
     text += fmt::format("  {:>12}  {:<10}  {}{}\n", show_time(step.at), step.kind, node, printable(step.text));

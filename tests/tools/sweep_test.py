@@ -241,8 +241,8 @@ class SweepTest(unittest.TestCase):
         (self.folder / "empty").mkdir()
         (self.folder / "letter.db").write_text("dear reader, " * 20)
         for arguments, words in (
-                (["broken"], "broken/x.toml"), (["nowhere"], "nowhere"), (["empty"], "no scenario below empty"),
-                (["good", "--seeds", "9..2"], "--seeds"), (["good", "--shard", "9/3"], "from 1 to 3"), (["good", "--shard", "x"], "such as 2/8"),
+                (["broken"], "broken/x.toml"), (["nowhere"], "nowhere"), (["empty"], "no scenario found in empty"),
+                (["good", "--seeds", "9..2"], "--seeds"), (["good", "--shard", "9/3"], "numbered 1 to 3"), (["good", "--shard", "x"], "such as 2/8"),
                 (["good", "--budget", "soon"], "--budget"), (["good", "--verify", "maybe"], "--verify"),
                 (["good", "--results", "no/such.db"], "no/such.db"), (["good", "--results", "letter.db"], "not a database"),
                 (["good", "--results", "same", "--junit", "same"], "the same file"),

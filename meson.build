@@ -20,7 +20,8 @@ if get_option('b_sanitize').contains('undefined')
   add_project_arguments('-fno-sanitize=null,alignment,object-size,vptr', language: 'cpp')
 endif
 if get_option('fuzz')
-  add_project_arguments('-fsanitize=fuzzer-no-link', language: 'cpp')
+  add_project_arguments('-fsanitize=fuzzer-no-link',
+    '-fsanitize-coverage-allowlist=' + meson.project_source_root() / 'tests/fuzz/instrumented.txt', language: 'cpp')
 endif
 
 # GCC 12 reports overflows and uninitialised values in inlined library code that cannot happen (GCC bugs 105329, 105651, 80635); clang checks the same
@@ -33,6 +34,11 @@ endif
 if cpp.get_id() == 'gcc'
   clears = '-mmemset-strategy=vector_loop:512:noalign,rep_8byte:8192:noalign,libcall:-1:noalign'
   add_project_arguments(cpp.get_supported_arguments(clears), language: 'cpp')
+endif
+
+# Spends memory to save g++ a fifth of its parsing time: it collects no garbage below 1 GB.
+if cpp.get_id() == 'gcc'
+  add_project_arguments('--param=ggc-min-heapsize=1000000', language: 'cpp')
 endif
 
 fmt = dependency('fmt')
@@ -55,6 +61,13 @@ python = import('python').find_installation('/usr/bin/python3')
 root = include_directories('.')
 # It takes longer to compile most tests than to run them; those that explore and draw are left as they are.
 test_options = ['optimization=0']
+# For code that runs once per command or per run: parsers, reports, command lines. -O1 halves the time in the optimiser.
+cold_options = []
+if get_option('b_sanitize') != 'none'
+  cold_options = ['optimization=0']
+elif get_option('optimization') in ['2', '3']
+  cold_options = ['optimization=1']
+endif
 
 # The folders, lowest first. The `dependencies` of each are all it may use; tools/checks/layers.py compares them with the
 # includes in its files.

@@ -4,6 +4,8 @@
 
 #include <iterator>
 
+#include "base/format_to.h"
+
 namespace squall {
 
 std::string quote(std::string_view text) {

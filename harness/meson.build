@@ -3,6 +3,12 @@ harness_sources = []
 subdir('language')
 subdir('plan')
 subdir('overrides')
+subdir('operator')
+subdir('faults')
+subdir('shrink')
+# The folders above do no work per request or record, so they are optimised less.
+harness_cold_sources = harness_sources
+harness_sources = []
 subdir('checks/history')
 subdir('checks/nodes')
 subdir('checks')
@@ -11,15 +17,15 @@ subdir('context')
 subdir('inspection')
 subdir('impact')
 subdir('workloads')
-subdir('operator')
-subdir('faults')
 subdir('runner')
 subdir('targets/sim')
-subdir('shrink')
+harness_cold_lib = static_library('squall_harness_cold', harness_cold_sources, override_options: cold_options,
+  implicit_include_directories: false, include_directories: root,
+  dependencies: [base, runtime, protocol, log, raft, broker, client, zookeeper, sim, tomlplusplus, xxhash])
 harness_lib = static_library('squall_harness', harness_sources,
   implicit_include_directories: false, include_directories: root,
   dependencies: [base, runtime, protocol, log, raft, broker, client, zookeeper, sim, tomlplusplus, xxhash])
-harness = declare_dependency(link_with: harness_lib, include_directories: root,
+harness = declare_dependency(link_with: [harness_lib, harness_cold_lib], include_directories: root,
   dependencies: [base, runtime, protocol, log, raft, broker, client, zookeeper, sim, tomlplusplus])
 
 # These folders use the host and reports/. commands/meson.build makes one library of them.

@@ -6,6 +6,7 @@
 #include <iterator>
 
 #include "base/assert.h"
+#include "base/format_to.h"
 #include "log/checkpoint_text.h"
 
 namespace squall::log {

@@ -14,13 +14,4 @@ DecodeResult decode_request_header(Reader& reader, RequestHeader& out) {
   return decode(reader, known && version >= api->first_flexible ? 2 : 1, out);
 }
 
-DecodeResult decode_any_request(ByteView frame) {
-  Reader reader{frame};
-  RequestHeader header;
-  if (DecodeResult read = decode_request_header(reader, header); !read) return read;
-  if (DecodeResult read = decode_request_body(reader, header.request_api_key, header.request_api_version); !read) return read;
-  if (reader.remaining() > 0) reader.fail("bytes after the request");
-  return reader.result();
-}
-
 }  // namespace squall::protocol

@@ -45,6 +45,6 @@ foreach name, inputs : embedded
     command: [python, '-B', files('html/embed.py'), name, '@INPUT@'])
 endforeach
 
-reports_lib = static_library('squall_reports', reports_sources,
+reports_lib = static_library('squall_reports', reports_sources, override_options: cold_options,
   implicit_include_directories: false, include_directories: root, dependencies: [base, harness, sqlite])
 reports = declare_dependency(link_with: reports_lib, include_directories: root, dependencies: [base, harness])

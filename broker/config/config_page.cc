@@ -3,6 +3,7 @@
 
 #include <iterator>
 
+#include "base/format_to.h"
 #include "broker/config/config.h"
 #include "broker/config/config_keys.h"
 

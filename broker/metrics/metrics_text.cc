@@ -5,6 +5,8 @@
 #include <iterator>
 #include <string_view>
 
+#include "base/format_to.h"
+
 namespace squall::broker {
 namespace {
 

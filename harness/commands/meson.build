@@ -11,7 +11,7 @@ command_sources += files(
   'verify.cc',
 )
 # Everything of `squall` except main() and the build stamp, so that tests can supply their own.
-commands_lib = static_library('squall_commands', command_sources,
+commands_lib = static_library('squall_commands', command_sources, override_options: cold_options,
   implicit_include_directories: false, include_directories: root, dependencies: [harness, reports, runtime_linux, fmt])
 commands = declare_dependency(link_with: commands_lib, include_directories: root,
   dependencies: [harness, reports, runtime_linux, fmt])

@@ -13,12 +13,28 @@ protocol_messages = custom_target('protocol_messages',
   command: protocol_generator + ['--out', '@OUTDIR@', protocol_schemas],
   output: run_command(protocol_generator + ['--list', protocol_schemas], check: true).stdout().strip().split('\n'),
   depend_files: protocol_schemas + protocol_generator_parts)
+
+# Remove a schema from `unused` when the programs start to use one of its messages; until then they fail to link.
+unused = ['acls', 'any_request', 'local_files', 'quotas', 'security', 'share_group_state', 'share_groups', 'streams_groups', 'telemetry']
+hot = ['cluster', 'fetch', 'headers', 'produce']
+cold = ['configs', 'consumer_protocol', 'control_records', 'group_admin', 'group_records', 'log_dirs', 'principal', 'remote_log_records',
+  'topics', 'transaction_records', 'transactions']
 protocol_headers = []
-protocol_sources = []
+hot_codecs = []
+cold_codecs = []
+other_codecs = []
+unused_codecs = []
 foreach output : protocol_messages.to_list()
-  if output.full_path().endswith('.cc')
-    protocol_sources += output
-  else
+  name = output.full_path().split('/')[-1].split('.')
+  if name[1] != 'cc'
     protocol_headers += output
+  elif name[0] in hot
+    hot_codecs += output
+  elif name[0] in cold
+    cold_codecs += output
+  elif name[0] in unused
+    unused_codecs += output
+  else
+    other_codecs += output
   endif
 endforeach

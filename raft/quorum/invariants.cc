@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "base/assert.h"
+#include "base/format_to.h"
 #include "raft/quorum/quorum.h"
 
 namespace squall::raft {

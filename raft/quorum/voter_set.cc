@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format_to.h"
+
 namespace squall::raft {
 
 VoterSet::VoterSet(std::vector<Voter> voters) {

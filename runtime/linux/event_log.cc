@@ -11,6 +11,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/format_to.h"
 #include "runtime/events.h"
 #include "runtime/linux/errors.h"
 

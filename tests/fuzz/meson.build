@@ -3,7 +3,7 @@
 targets = {
   'record_batch': [protocol],
   'properties': [broker],
-  'decode_request': [protocol],
+  'decode_request': [protocol_all],
   'scenario': [harness],
   'recovery': [log, sim],
   'zookeeper_frame': [zookeeper_wire],

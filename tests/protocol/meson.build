@@ -9,7 +9,7 @@ message_visitors = custom_target('message_visitors',
   depend_files: protocol_schemas + protocol_generator_parts)
 any_message_lib = static_library('any_message', files('all_messages.cc', 'random_fields.cc'), message_visitors,
   implicit_include_directories: false, override_options: test_options + ['unity=off'], dependencies: [protocol], build_by_default: false)
-any_message = declare_dependency(link_with: any_message_lib, dependencies: [protocol])
+any_message = declare_dependency(link_with: any_message_lib, dependencies: [protocol_all])
 
 test('messages', executable('message_test', files('api_test.cc', 'framing_test.cc', 'message_property_test.cc', 'reader_writer_test.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [any_message, gtest]), suite: 'unit', timeout: 120)

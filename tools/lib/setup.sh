@@ -60,7 +60,7 @@ install_packages() {
 }
 
 # configure DIR COMPILER OPTION...: sets up a Meson build directory; COMPILER is gcc or clang. A working directory keeps its options.
-# Eight files are compiled as one, which takes half the time, unless an OPTION is --unity=off.
+# Most compile time goes into headers and templates, so up to 64 files are compiled as one unit unless an OPTION is --unity=off.
 configure() {
   local dir=$top/$1 log=$top/build-logs/$1-setup.log compiler=$2 cache=()
   shift 2
@@ -74,7 +74,7 @@ configure() {
   esac
   # After a failed or interrupted setup only Meson's state is discarded. Object files, downloads and cluster data stay.
   mkdir -p "$dir" && touch "$dir/.configuring" && rm -rf "$dir/meson-private" "$dir/build.ninja" &&
-    CC="${cc# }" CXX="${cxx# }" quietly "$log" meson setup "$dir" "$top" --unity=on -Dunity_size=8 "$@" && rm "$dir/.configuring"
+    CC="${cc# }" CXX="${cxx# }" quietly "$log" meson setup "$dir" "$top" --unity=on -Dunity_size=64 "$@" && rm "$dir/.configuring"
 }
 
 # configure_with_tests DIR COMPILER OPTION...: like configure, and adds the tests to a directory that was set up without their libraries.
@@ -105,12 +105,20 @@ show_progress() {
   if [[ -t 1 && $last_tenth -ge 0 ]]; then say; fi
 }
 
+# compile_jobs: one job per core, but at most one per 2 GB of memory, which the largest units need.
+compile_jobs() {
+  local cores by_memory
+  cores=$(nproc)
+  by_memory=$(awk '/^MemTotal:/ { print int($2 / 1900000) }' /proc/meminfo)
+  say $((by_memory < 1 ? 1 : by_memory < cores ? by_memory : cores))
+}
+
 # compile DIR TARGET...: builds TARGETs (all if none is named) and shows the progress. The caller has set pipefail.
 compile() {
   local dir=$1 log=$top/build-logs/$1-compile.log
   shift
   mkdir -p "$top/build-logs"
-  ninja -C "$top/$dir" "$@" 2>&1 | tee "$log" | show_progress "compiling $dir/" && return 0
+  ninja -j "$(compile_jobs)" -C "$top/$dir" "$@" 2>&1 | tee "$log" | show_progress "compiling $dir/" && return 0
   tail -n "${SQUALL_LOG_LINES:-40}" "$log" >&2
   say "the build failed; its output is in $log" >&2
   return 1

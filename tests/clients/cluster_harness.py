@@ -12,7 +12,7 @@ import subprocess
 import sys
 import time
 
-from harness import PROGRAM
+from harness import PROGRAM, free_port
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP / "tools" / "lib"))
@@ -33,13 +33,7 @@ PAUSE_S = 2.6
 
 
 def free_ports(count):
-    probes = [socket.socket() for _ in range(count)]
-    for probe in probes:
-        probe.bind((HOST, 0))
-    ports = [probe.getsockname()[1] for probe in probes]
-    for probe in probes:
-        probe.close()
-    return ports
+    return [free_port() for _ in range(count)]
 
 
 def random_id():

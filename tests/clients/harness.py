@@ -16,6 +16,8 @@ import tempfile
 import threading
 import unittest
 
+from ports import free_port
+
 BUILD = pathlib.Path(os.environ.get("SQUALL_BUILD", pathlib.Path(__file__).resolve().parents[2] / "build"))
 PROGRAM = BUILD / "tools" / "squall-broker"
 SEED = int(os.environ.get("SQUALL_TEST_SEED", "1"))
@@ -47,12 +49,6 @@ def idempotent_program():
     path = pathlib.Path(os.environ.get("SQUALL_IDEMPOTENT", BUILD / "tests" / "clients" / "idempotent"))
     needs(path, path.is_file(), "it is built where librdkafka-dev is installed")
     return str(path)
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 class Broker:

@@ -211,17 +211,22 @@ class Format(CheckTest):
 
 
 class Tidy(CheckTest):
-    def lint(self, source):
+    def lint(self, source, *options):
         self.write("log/log.cc", source)
         path = self.root / "log" / "log.cc"
         self.write("compile_commands.json", json.dumps([{"directory": str(self.root), "file": str(path),
                                                          "command": f"c++ -std=c++20 -c {path}"}]))
         self.write(".clang-tidy", (CHECKS.parents[1] / ".clang-tidy").read_text())
-        return subprocess.run([sys.executable, str(CHECKS / "tidy.py"), str(self.root), str(path)], capture_output=True, text=True)
+        return subprocess.run([sys.executable, str(CHECKS / "tidy.py"), str(self.root), *options, str(path)], capture_output=True, text=True)
 
     def test_accept_plain_code(self):
         run = self.lint("int twice(int x) { return 2 * x; }\n")
         self.assertEqual(run.returncode, 0, run.stdout)
+
+    def test_fail_when_time_runs_out(self):
+        run = self.lint("int x;\n", "--seconds", "0")
+        self.assertEqual(run.returncode, 1)
+        self.assertIn("1 not checked", run.stdout)
 
     def test_find_a_use_after_a_move(self):
         run = self.lint("#include <string>\n#include <utility>\n"
@@ -287,6 +292,18 @@ class SameHash(CheckTest):
         program = self.program("a", """echo '{"trace": "1f", "verdict": "held", "events": 3}'""")
         run = self.compare(program, program)
         self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
+
+    def test_fail_when_time_runs_out(self):
+        program = self.program("a", """sleep 0.2; echo '{"trace": "1f", "verdict": "held", "events": 3}'""")
+        run = self.compare("--seeds", "1000", "--seconds", "0.1", program)
+        self.assertEqual(run.returncode, 1)
+        self.assertIn("seed 1000: not run within --seconds", run.stdout)
+
+    def test_per_folder_selects_the_first_scenarios_of_each_folder_except_benchmarks(self):
+        for name in ("broker/two", "groups/three", "benchmarks/four"):
+            self.write(f"scenarios/{name}.toml", "")
+        run = self.compare("--per-folder", "1", self.program("a", "exit 3"))
+        self.assertEqual([name for name in ("one", "two", "three", "four") if f"{name}.toml" in run.stdout], ["one", "three"])
 
     def test_name_the_first_run_that_differs(self):
         first = self.program("a", """echo '{"trace": "1f", "verdict": "held", "events": 3}'""")

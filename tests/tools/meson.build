@@ -7,11 +7,12 @@ test('symbols', python, args: [checks / 'symbols.py', meson.project_build_root()
 test('the checks can fail', python, args: files('checks_test.py'), suite: 'checks', timeout: 120)
 test('mutant patches', python, args: files('mutants_test.py'), suite: 'checks', timeout: 120)
 if cpp.get_id() == 'clang'
-  test('clang-tidy', python, args: [checks / 'tidy.py', meson.project_build_root()], suite: 'lint', timeout: 600)
+  tidy_folders = [meson.project_source_root() / 'base', meson.project_source_root() / 'raft', meson.project_source_root() / 'log']
+  test('clang-tidy', python, args: [checks / 'tidy.py', meson.project_build_root(), tidy_folders], suite: 'lint', timeout: 900)
 endif
-test('cluster', python, args: files('cluster_test.py'), suite: 'unit', timeout: 300)
+test('cluster', python, args: files('cluster_test.py'), suite: ['unit', 'commands'], timeout: 300)
 test('squall-broker', python, args: [files('squall_broker_test.py'), squall_broker], suite: 'unit', timeout: 120)
-test('squall', python, args: [files('squall_test.py'), squall], suite: 'unit', timeout: 600)
+test('squall', python, args: [files('squall_test.py'), squall], suite: ['unit', 'commands'], timeout: 600)
 test('replay', executable('replay_test', files('replay_test.cc'), implicit_include_directories: false, override_options: test_options,
   dependencies: [commands, gtest, gmock]), suite: 'unit', timeout: 120)
 test('version', python, args: [files('version_test.py'), squall, squall_broker], suite: 'clients', timeout: 120)
@@ -20,10 +21,10 @@ test('run page', python, args: [files('run_page_test.py'), squall], suite: 'clie
 test('manual', python, args: [files('manual_test.py'), squall, squall_broker], suite: 'clients', timeout: 600)
 test('generated reference', python, suite: 'unit', timeout: 120, depends: [squall, squall_broker],
   args: [meson.project_source_root() / 'tools/docs/generate.py', '--check', meson.project_build_root()])
-test('squall sweep', python, args: [files('sweep_test.py'), squall], suite: 'unit', timeout: 600)
-test('squall compare', python, args: [files('compare_test.py'), squall], suite: 'unit', timeout: 600)
+test('squall sweep', python, args: [files('sweep_test.py'), squall], suite: ['unit', 'commands'], timeout: 600)
+test('squall compare', python, args: [files('compare_test.py'), squall], suite: ['unit', 'commands'], timeout: 600)
 test('squall calibrate', python, args: [files('calibrate_test.py'), squall], suite: 'clients', timeout: 600)
-test('squall sweep on slurm', python, args: [files('slurm_test.py'), squall], suite: 'clients', timeout: 300, is_parallel: false)
+test('squall sweep on slurm', python, args: [files('slurm_test.py'), squall], suite: 'clients', timeout: 300)
 test('results in a browser', python, args: [files('page_test.py'), squall], suite: 'clients', timeout: 300)
 if is_variable('squall') and cpp.get_id() == 'gcc' and not meson.is_cross_build()
   test('bug bank', python, args: [checks / 'bug_bank.py', meson.project_build_root()], suite: 'bugs', depends: [squall],

@@ -1,16 +1,15 @@
 #!/usr/bin/python3
-"""Same trace hash from every build: same_hash.py [--scenarios PATH] [--seeds N | A..B] [--seconds LIMIT] PROGRAM...
+"""Checks that every build gives the same trace hash.
 
-Runs every scenario with every seed under each `squall` given, and wants the same trace hash, verdict and number of events from all.
-Each program has a folder, an environment and a filling of fresh memory of its own, so the same program given twice is worth
-comparing. Runs that differ are named, with what each build said, and those that do not hold. What no longer fits the time limit is
-left out and counted.
+Runs each scenario and seed with each PROGRAM. All runs must pass, with equal trace hashes and event counts. Each PROGRAM gets a different
+directory, environment and malloc fill pattern, so it is also useful to compare a build with itself.
 """
 
 import argparse
 import concurrent.futures
 import itertools
 import json
+import math
 import os
 import pathlib
 import random
@@ -53,49 +52,51 @@ def seeds_of(text):
     return range(int(first or 1), int(last) + 1)
 
 
-def in_turns(scenarios):
-    """One of each folder, then the next of each: what fits into the time is of every kind. Benchmarks are long, and come last."""
+def in_turns(scenarios, per_folder):
+    """One of each folder, then the next of each. Benchmarks are long: they come last, and `per_folder` leaves them out."""
     long = [path for path in scenarios if path.parent.name == "benchmarks"]
     folders = [list(paths) for _, paths in itertools.groupby((path for path in scenarios if path not in long), lambda path: path.parent)]
-    return [path for turn in itertools.zip_longest(*folders) for path in turn if path] + long
+    turns = list(itertools.zip_longest(*folders))[:per_folder]
+    return [path for turn in turns for path in turn if path] + ([] if per_folder else long)
 
 
-def compare(places, scenario, seed, pool):
+def compare(places, scenario, seed):
     """What is wrong with one run: the programs disagree, or agree that it does not hold. Else None."""
-    said = list(pool.map(lambda place: place.run(scenario, seed), places))
+    said = [place.run(scenario, seed) for place in places]
     if said[0][0] == "no trace" or any(one != said[0] for one in said):
         lines = [f"  {place.program}: {one}" for place, one in zip(places, said)]
         return "\n".join([f"{scenario} seed {seed}: the builds disagree", *lines])
-    return None if said[0][1] == "held" else f"{scenario} seed {seed}: {said[0][1]}, in every build"
+    return None if said[0][1] == "held" else f"{scenario} seed {seed}: {said[0][1]} in every build"
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--scenarios", type=pathlib.Path, action="append", help="a folder, or a file; several may be given")
-    parser.add_argument("--seeds", type=seeds_of, default="2")
-    parser.add_argument("--seconds", type=float, default=120)
-    parser.add_argument("program", nargs="+")
+    parser.add_argument("--scenarios", type=pathlib.Path, action="append", metavar="PATH", help="a directory or file; may be repeated")
+    parser.add_argument("--per-folder", type=int, metavar="N", help="run only the first N scenarios of each directory, and no benchmarks")
+    parser.add_argument("--seeds", type=seeds_of, default="2", metavar="N|A..B", help="default: 2, which means 1..2")
+    parser.add_argument("--seconds", type=float, default=math.inf, help="fail if runs are left after this time (default: no limit)")
+    parser.add_argument("program", nargs="+", metavar="PROGRAM")
     options = parser.parse_args()
     begun = time.monotonic()
-    compared = left_out = wrong = 0
     files = [path for given in options.scenarios or [ROOT / "scenarios"]
              for path in ([given] if given.is_file() else sorted(given.rglob("*.toml")))]
-    scenarios = in_turns([path.resolve() for path in files])
+    scenarios = in_turns([path.resolve() for path in files], options.per_folder)
     places = [Place(program, number) for number, program in enumerate(options.program)]
-    with concurrent.futures.ThreadPoolExecutor(2) as pool:
-        for seed in options.seeds:
-            for scenario in scenarios:
-                if time.monotonic() - begun > options.seconds and compared:
-                    left_out += 1
-                    continue
-                finding = compare(places, scenario, seed, pool)
-                compared += 1
-                if finding:
-                    print(finding, flush=True)
-                    wrong += 1
-    print(f"same hash: {compared} runs of {len(scenarios)} scenarios in {len(options.program)} places, {wrong} findings"
-          f"{f', {left_out} left out for time' if left_out else ''}")
-    return 0 if compared and not wrong else 1
+    runs = list(itertools.product(options.seeds, scenarios))
+
+    def check(run):
+        seed, scenario = run
+        if time.monotonic() - begun > options.seconds:
+            return f"{scenario} seed {seed}: not run within --seconds {options.seconds:g}"
+        return compare(places, scenario, seed)
+
+    failed = 0
+    with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        for problem in filter(None, pool.map(check, runs)):
+            print(problem, flush=True)
+            failed += 1
+    print(f"same trace hash: {len(runs)} runs of {len(scenarios)} scenarios with {len(places)} programs, {failed} failed")
+    return 0 if runs and not failed else 1
 
 
 if __name__ == "__main__":

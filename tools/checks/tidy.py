@@ -1,12 +1,10 @@
 #!/usr/bin/python3
-"""Lints: tidy.py BUILD_DIRECTORY [--seconds LIMIT] [FILE...] runs clang-tidy-19 on the product's sources (or on FILEs).
-
-The checks are those of .clang-tidy. Files that no longer fit the limit are counted and told, the largest folders last.
-"""
+"""Runs clang-tidy on sources one by one, including those that tools/lint exempts."""
 
 import argparse
 import concurrent.futures
 import json
+import math
 import os
 import pathlib
 import shutil
@@ -32,19 +30,20 @@ def sources(build):
 
 def lint(build, path):
     run = subprocess.run(["clang-tidy-19", "--quiet", "-p", str(build), str(path)], capture_output=True, text=True)
-    return run.stdout.strip() if run.returncode else ""
+    return f"{run.stdout}{path}: clang-tidy exited with {run.returncode}" if run.returncode else ""
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("build", type=pathlib.Path)
-    parser.add_argument("--seconds", type=float, default=300)
-    parser.add_argument("file", nargs="*", type=pathlib.Path)
-    options = parser.parse_args()
+    parser.add_argument("--seconds", type=float, default=math.inf, help="fail if files are left after this time (default: no limit)")
+    parser.add_argument("file", nargs="*", type=pathlib.Path, help="files or directories (default: all but tests and reports)")
+    options = parser.parse_intermixed_args()
     if not shutil.which("clang-tidy-19"):
         print("clang-tidy-19 is not installed")
         return 1
-    paths = [path.resolve() for path in options.file] or sources(options.build)
+    given = [path.resolve() for path in options.file] or sources(options.build)
+    paths = [path for one in given for path in (sorted(one.rglob("*.cc")) if one.is_dir() else [one])]
     begun = time.monotonic()
 
     def one(path):
@@ -55,8 +54,8 @@ def main():
     for text in filter(None, said):
         print(text)
     bad, left_out = sum(1 for text in said if text), sum(1 for text in said if text is None)
-    print(f"lints: {len(paths) - left_out} files, {bad} with findings{f', {left_out} left out for time' if left_out else ''}")
-    return 1 if bad or left_out == len(paths) else 0
+    print(f"clang-tidy: {len(paths)} files, {bad} failed{f', {left_out} not checked within --seconds' if left_out else ''}")
+    return 1 if bad or left_out or not paths else 0
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ import sys
 
 GOOD = {"OK", "EXPECTEDFAIL"}
 SKIPPED_CASE = re.compile(r"^\[  SKIPPED \]|^OK \(.*skipped=", re.M)  # GoogleTest, unittest
-REDUCED = re.compile(r"^LEFT OUT: .*|^.* left out for time$", re.M)
+REDUCED = re.compile(r"^LEFT OUT: .*", re.M)
 
 
 def meson_result(test):

@@ -30,10 +30,10 @@ constexpr auto other_checks = std::to_array<CheckInfo>({
     {"expected_events", "No server event happens more often than the scenario allows."},
     {"voters_agree", "Every requested change of voters completes, and all nodes agree on the voters."},
     {"steps_finish", "Every operator step that starts also finishes."},
-    {"core_recovers", "A cluster works again while a server that it can do without is cut off."},
-    {"time_moves", "The cluster never spins without virtual time moving on."},
-    {"nothing_asserts", "No assert of the product fails."},
-    {"run_did_something", "The run did and compared enough to prove anything."},
+    {"core_recovers", "The cluster recovers while one redundant server is isolated."},
+    {"time_moves", "The cluster never livelocks: virtual time always advances."},
+    {"nothing_asserts", "No assertion fails."},
+    {"run_did_something", "The run meets its minimum-activity requirements; otherwise it is inconclusive."},
     {"gate", "The name under which sweep results list an unmet minimum-activity requirement."},
     {"process_ends", "In a sweep, the run's process exits normally and within the time limit."},
     {"harness", "In a sweep, the run ends without an error in the scenario or in the simulator."},
@@ -109,7 +109,7 @@ std::vector<std::string> closed_gates(const Gates& gates, const Tally& tally, st
   };
   gate(gates.acked_min, tally.records_acked, "records were acknowledged");
   gate(gates.read_min, tally.records_read, "records were read");
-  gate(gates.faults_min, faults_that_hit, "faults changed something");
+  gate(gates.faults_min, faults_that_hit, "faults had an effect");
   gate(gates.operations_min, tally.operations, "operations succeeded");
   return closed;
 }

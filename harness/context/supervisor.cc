@@ -85,11 +85,11 @@ void Supervisor::start_failed(NodeIndex node, const std::string& reason, bool co
     server->dir_failed = true;
     server->metadata_damaged = corrupt_metadata;
   }
-  run_.timeline.add(run_.now(), EntryKind::event, "did not start: " + reason, run_.node_names[node]);
+  run_.timeline.add(run_.now(), EntryKind::event, "failed to start: " + reason, run_.node_names[node]);
 }
 
 void Supervisor::fatal_error(NodeIndex node, const std::string& reason) {
-  run_.timeline.add(run_.now(), EntryKind::event, "gave up: " + reason, run_.node_names[node]);
+  run_.timeline.add(run_.now(), EntryKind::event, "fatal error: " + reason, run_.node_names[node]);
 }
 
 void Supervisor::exited(NodeIndex node) {
@@ -110,7 +110,7 @@ void Supervisor::restart_if_wanted(NodeIndex node) {
 void Supervisor::remove_corrupt_metadata(ServerNode& server) {
   if (!std::exchange(server.metadata_damaged, false) || !run_.atlas.stored_harm()) return;
   run_.settle_clients();
-  run_.timeline.add(run_.now(), EntryKind::event, "its log directories are removed, for its metadata is damaged", server.name);
+  run_.timeline.add(run_.now(), EntryKind::event, "log directories removed because the metadata log is corrupt", server.name);
   run_.atlas.struck(Harm::stored, server.plan->id, run_.now());
   FaultStatistics& statistics = run_.target.fault_statistics();
   const std::size_t injected = statistics.injected();

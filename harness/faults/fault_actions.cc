@@ -47,10 +47,10 @@ bool delays_flushes(FaultKind kind, bool on_kafka_server) {
 
 std::string downtime_text(FaultKind kind, const std::string& node, Duration lasts) {
   switch (kind) {
-    case FaultKind::power_cut: return fmt::format("{} without power for {}", node, show(lasts));
-    case FaultKind::wipe: return fmt::format("{} without power for {}, its disks wiped", node, show(lasts));
-    case FaultKind::restart: return fmt::format("{} stopped, started again after {}", node, show(lasts));
-    default: return fmt::format("{} dead for {}", node, show(lasts));
+    case FaultKind::power_cut: return fmt::format("{} powered off for {}", node, show(lasts));
+    case FaultKind::wipe: return fmt::format("{} powered off for {}, with its disks wiped", node, show(lasts));
+    case FaultKind::restart: return fmt::format("{} stopped, restarted after {}", node, show(lasts));
+    default: return fmt::format("{} killed, down for {}", node, show(lasts));
   }
 }
 
@@ -83,7 +83,7 @@ void FaultScheduler::inject_on_node(const FaultSpec& spec, NodeIndex node, Rando
   if (servers_only && run_.client_at(node) != nullptr) return;  // a rack may contain clients
   if (spec.spare_last_copy && holds_last_copy(run_, node, fault_info(spec.kind).harm)) {
     run_.timeline.add(run_.now(), EntryKind::fault,
-                      fmt::format("{} has the last good copy, and is spared", run_.node_names[node]));
+                      fmt::format("{} is skipped because it has the last intact copy", run_.node_names[node]));
     return;
   }
   switch (spec.kind) {

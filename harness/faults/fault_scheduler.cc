@@ -67,7 +67,7 @@ void FaultScheduler::fire(std::size_t index) {
   const std::size_t injected = run_.target.fault_statistics().injected();
   const Injected strikes = inject(spec, armed.random);
   run_.target.fault_statistics().name_after(injected, fault_info(spec.kind).name);
-  if (strikes.empty()) run_.timeline.add(run_.now(), EntryKind::fault, spec.name + ": nothing to strike");
+  if (strikes.empty()) run_.timeline.add(run_.now(), EntryKind::fault, spec.name + ": no matching target");
   Duration longest{};
   for (const AppliedFault& one : strikes) {
     longest = std::max(longest, one.lasts);

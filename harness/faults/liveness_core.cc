@@ -23,14 +23,14 @@ std::optional<LivenessCore> LivenessCore::cut_out(RunContext& run) {
     if (plan.ensemble >= 3) spare.emplace_back(server.node, no_node);
   }
   if (spare.empty() || plan.migration || std::ranges::any_of(plan.faults, destroys)) {
-    run.timeline.add(run.now(), EntryKind::phase, "the cluster can do without no server: its core is all of it");
+    run.timeline.add(run.now(), EntryKind::phase, "no server is isolated, because the cluster needs all of them");
     return std::nullopt;
   }
   Random random = run.target.fork_random("outside the core");
   const auto [outsider, id] = spare[random.below(spare.size())];
   run.target.fault_injector()->isolate(outsider);
   run.timeline.add(run.now(), EntryKind::phase,
-                   fmt::format("the core is healed, and {} cut off from it", run.node_names[outsider]));
+                   fmt::format("the core is healed, and {} is isolated from it", run.node_names[outsider]));
   return LivenessCore{run, outsider, id};
 }
 
@@ -53,7 +53,7 @@ bool LivenessCore::is_settled(PartitionId partition) {
 std::optional<std::string> LivenessCore::lacks() {
   for (const ServerNode& server : run_->servers) {
     if (server.absent) continue;
-    if (server.node != outsider_ && (!server.serving || server.dir_failed)) return server.name + " does not serve";
+    if (server.node != outsider_ && (!server.serving || server.dir_failed)) return server.name + " is not serving";
   }
   if (!run_->has_active_controller() || run_->view().active_controller() == id_) return "it has no active controller";
   std::erase_if(awaited_, [this](PartitionId partition) { return is_settled(partition); });

@@ -105,7 +105,7 @@ void FaultScheduler::lose_voter_disk(ServerNode& server, Duration lasts, Injecte
   server.serving = false;
   run_.atlas.struck(Harm::stored, server.plan->id, run_.now());
   AppliedFault strike{.lasts = lasts, .id = injector_->replace_disks(server.node)};
-  strike.description = fmt::format("{} loses its disk, and is to be replaced", server.name);
+  strike.description = fmt::format("{} loses its disk and will be replaced as a voter", server.name);
   into.push_back(std::move(strike));
   later(lasts, [this, &server] { start_again(run_, server.node); });
 }
@@ -123,7 +123,8 @@ void FaultScheduler::change_voters(const FaultSpec& spec, NodeIndex node, Random
     lose_voter_disk(*server, spec.value("for").draw_duration(random), into);
   } else {
     AppliedFault strike{.id = run_.record_effective_fault(adds ? "add-voter" : "remove-voter", server->name)};
-    strike.description = fmt::format("{} is to {}", server->name, change.adds ? "become a voter" : "vote no more");
+    strike.description =
+        fmt::format("{} will be {}", server->name, change.adds ? "added to the voters" : "removed from the voters");
     into.push_back(std::move(strike));
   }
   const std::uint64_t first = random.below(64);

@@ -15,8 +15,8 @@ namespace {
 std::string_view process_state(ProcessState state, bool serving) {
   switch (state) {
     case ProcessState::stopped: return "not running";
-    case ProcessState::powered_off: return "without power";
-    case ProcessState::paused: return "frozen";
+    case ProcessState::powered_off: return "powered off";
+    case ProcessState::paused: return "paused";
     case ProcessState::running: return serving ? "running" : "starting";
   }
   return "";
@@ -27,7 +27,7 @@ std::string ensemble_text(const RunContext& run, const EnsembleNode& one) {
   if (process == nullptr) return std::string{process_state(run.target.state(one.node), false)};
   const ZooKeeperStatus standing = process->status();
   using Role = ZooKeeperStatus::Role;
-  const std::string role = standing.role == Role::looking ? "looks for a leader"
+  const std::string role = standing.role == Role::looking ? "is electing a leader"
                            : standing.role == Role::leading
                                ? fmt::format("leads epoch {}", standing.epoch)
                                : fmt::format("follows server {} in epoch {}", standing.leader, standing.epoch);
@@ -39,7 +39,7 @@ std::string ensemble_text(const RunContext& run, const EnsembleNode& one) {
 std::string quorum_text(const QuorumStatus& standing) {
   const std::string role = standing.is_active_controller ? fmt::format("active controller of epoch {}", standing.epoch)
                            : standing.leader == no_node
-                               ? fmt::format("knows no controller in epoch {}", standing.epoch)
+                               ? fmt::format("has no known controller in epoch {}", standing.epoch)
                                : fmt::format("follows controller {} in epoch {}", standing.leader, standing.epoch);
   return fmt::format("{}; metadata from {} to {}, committed to {}", role, standing.log_start, standing.log_end,
                      standing.committed);
@@ -59,8 +59,8 @@ std::string replica_text(const ReplicaStatus& replica, const ClusterView& view) 
 std::string_view stage_text(OpenRequest::Stage stage) {
   switch (stage) {
     case OpenRequest::Stage::unread: return "has not been read";
-    case OpenRequest::Stage::unanswered: return "was read, and is not answered";
-    case OpenRequest::Stage::answered: return "is answered, and the answer has not been read";
+    case OpenRequest::Stage::unanswered: return "was read, but has no response yet";
+    case OpenRequest::Stage::answered: return "has a response that has not been read";
   }
   return "";
 }
@@ -79,12 +79,12 @@ void add_waits(RunContext& run, std::vector<OpenRequest> requests, std::vector<N
   for (std::size_t at = 0; at < std::min(told_max, requests.size()); ++at) {
     const OpenRequest& one = requests[at];
     states.push_back({run.node_names[one.from],
-                      fmt::format("waits for {}: its {} of {} ago {}", run.node_names[one.to], one.api,
+                      fmt::format("waits for {}: its {} request, sent {} ago, {}", run.node_names[one.to], one.api,
                                   show(run.now() - one.sent), stage_text(one.stage)),
                       {}});
   }
   if (requests.size() > told_max)
-    states.push_back({"others", fmt::format("wait for {} more answers", requests.size() - told_max), {}});
+    states.push_back({"others", fmt::format("wait for {} more responses", requests.size() - told_max), {}});
 }
 
 }  // namespace

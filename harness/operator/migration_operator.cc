@@ -17,9 +17,9 @@ constexpr Duration between_looks = std::chrono::milliseconds{100};
 
 std::string_view mode_text(MetadataMode mode) {
   switch (mode) {
-    case MetadataMode::znodes: return "in ZooKeeper mode, for good";
-    case MetadataMode::migrating: return "on the way to the quorum";
-    case MetadataMode::quorum: return "without the ensemble";
+    case MetadataMode::znodes: return "in ZooKeeper mode";
+    case MetadataMode::migrating: return "in migration mode";
+    case MetadataMode::quorum: return "in KRaft mode";
   }
   return "";
 }
@@ -30,7 +30,7 @@ void MigrationOperator::start() {
   run_.control_world().spawn("operator", [this] {
     runtime::sleep_for(run_.control_world(), plan_.at);
     if (!move()) go_back();
-    begin(turned_back_ ? "the migration is undone" : "the migration is over");
+    begin(turned_back_ ? "the migration is rolled back" : "the migration is complete");
     ended_ = true;
   });
 }
@@ -56,7 +56,7 @@ bool MigrationOperator::move() {
 
 void MigrationOperator::go_back() {
   turned_back_ = true;
-  begin("the operator turns back");
+  begin("the rollback starts");
   for (ServerNode& server : run_.servers) {
     const bool has_joined = server.plan->is_broker && server.mode == MetadataMode::quorum;
     if (has_joined) static_cast<void>(restart_in(server, MetadataMode::migrating));
@@ -102,7 +102,7 @@ bool MigrationOperator::restart_all_in(MetadataMode mode, bool controllers) {
 
 // A server that is down starts with its new properties when it comes back.
 bool MigrationOperator::restart_in(ServerNode& server, MetadataMode mode) {
-  begin(fmt::format("{} is started again, {}", server.name, mode_text(mode)));
+  begin(fmt::format("{} restarts {}", server.name, mode_text(mode)));
   server.mode = mode;
   server.config = std::make_shared<const broker::BrokerConfig>(*configure_server(run_.scenario, run_.plan, *server.plan, mode));
   return wait_until([&] {

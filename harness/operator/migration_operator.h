@@ -38,7 +38,7 @@ class MigrationOperator {
 
   RunContext& run_;
   MigrationPlan plan_;
-  std::string step_ = "it has not begun";
+  std::string step_ = "not started";
   bool mirrored_ = false;  // the quorum has taken over, and the znodes say what its log says
   bool turned_back_ = false;
   bool ended_ = false;

@@ -46,7 +46,8 @@ std::expected<zookeeper::NodeConfig, LanguageError> ensemble_config(const Scenar
     }
     const auto value = parse_quantity(text, Unit::count);
     if (!value || *value < found->least || *value > INT32_MAX) {
-      return std::unexpected(ensemble_error(scenario, key, fmt::format("\"{}\" is no number from {} up", text, found->least)));
+      return std::unexpected(
+          ensemble_error(scenario, key, fmt::format("\"{}\" is not an integer of at least {}", text, found->least)));
     }
     found->set(config, static_cast<std::int32_t>(*value));
   }

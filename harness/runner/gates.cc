@@ -21,13 +21,13 @@ std::vector<std::string> gates_closed_by(const RunResult& result, const ExpectSp
                                                                         ? std::max<std::int64_t>(1, expect.operations_min)
                                                                         : expect.operations_min},
                                                  result.tally, result.faults_that_hit);
-  if (plan.workloads.empty()) closed.emplace_back("it has no workload");
+  if (plan.workloads.empty()) closed.emplace_back("the scenario has no workload");
   const auto gate = [&](const std::optional<Value>& wanted, Duration had, std::string_view what) {
     if (!wanted || had >= Duration{wanted->least()}) return;
-    closed.push_back(fmt::format("{} was {}, and more than {} is expected", what, show_quantity(had.count(), Unit::duration),
+    closed.push_back(fmt::format("{} was {}, but at least {} is expected", what, show_quantity(had.count(), Unit::duration),
                                  show_quantity(wanted->least(), Unit::duration)));
   };
-  gate(expect.produce_latency_min, result.latencies.longest, "the longest time to an acknowledgement");
+  gate(expect.produce_latency_min, result.latencies.longest, "the max produce latency");
   gate(expect.unavailable_min, result.longest_gap, "the longest time without an acknowledgement");
   if (result.impact.records_expired < expect.impact.expired_min) {
     closed.push_back(fmt::format("retention removed {} records unread, but expired_min is {}", result.impact.records_expired,

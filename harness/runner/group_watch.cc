@@ -70,8 +70,8 @@ std::optional<std::string> GroupWatch::unrest(const Group& group) const {
     const ClientNode& client = *run_.clients[at];
     const std::string& name = client.name;
     if (client.finished) continue;
-    if (client.member == nullptr) return name + " is no member";
-    if (!client.member->is_settled()) return name + " has no share of generation " + fmt::to_string(generation + 1);
+    if (client.member == nullptr) return name + " has not joined the group";
+    if (!client.member->is_settled()) return name + " has no assignment in generation " + fmt::to_string(generation + 1);
     const std::int32_t its = client.member->membership().generation;
     if (generation >= 0 && generation != its) return fmt::format("{} is in generation {}, others in {}", name, its, generation);
     generation = its;
@@ -79,7 +79,7 @@ std::optional<std::string> GroupWatch::unrest(const Group& group) const {
   }
   const std::size_t partitions = partitions_of(group);
   if (generation < 0 || owned == partitions) return std::nullopt;
-  return fmt::format("{} of {} partitions have an owner", owned, partitions);
+  return fmt::format("{} of {} partitions are assigned", owned, partitions);
 }
 
 // ---- what it costs ----

@@ -29,7 +29,7 @@ void wait_for_clients(ActiveRun& run, std::string_view phase, std::string_view p
 // New clients have written to every partition since the heal. The producers that experienced the faults must recover too.
 void await_producers(ActiveRun& run) {
   const RunContext& context = run.context;
-  wait_for_clients(run, "producers go on", "nothing that it sends is acknowledged", [&](const ClientNode& client) {
+  wait_for_clients(run, "producers recover", "none of its records is acknowledged", [&](const ClientNode& client) {
     const WorkloadPlan& plan = context.plan.workloads[client.workload];
     const bool sends = plan.kind == WorkloadKind::produce && !client.finished && context.now() >= context.begun + plan.start;
     return sends && Duration{plan.interval_ns} <= longest_awaited_interval && !client.goes_on;
@@ -58,7 +58,7 @@ void drain_groups(ActiveRun& run) {
 
 // For consumers that are not in a group.
 void drain_consumers(ActiveRun& run) {
-  wait_for_clients(run, "consumers catch up", "there are records that it does not read",
+  wait_for_clients(run, "consumers catch up", "it does not read the remaining records",
                    [](const ClientNode& client) { return client.behind && client.behind() > 0; });
 }
 
@@ -90,7 +90,7 @@ void end_workloads(ActiveRun& run) {
 
 void final_read(ActiveRun& run) {
   RunContext& context = run.context;
-  context.timeline.add(context.now(), EntryKind::phase, "everything is read once more");
+  context.timeline.add(context.now(), EntryKind::phase, "the final read of all data starts");
   if (!context.ensemble.empty()) {
     run.driver.run_control_task("reading all znodes", final_read_limit, [&context](runtime::World& world, Instant deadline) {
       sweep_znodes(context, world, deadline);
@@ -98,7 +98,7 @@ void final_read(ActiveRun& run) {
   }
   if (run.stopped() || !context.plan.has_brokers()) return;
   const bool finished = run.driver.run_control_task(
-      "reading everything", final_read_limit,
+      "final read", final_read_limit,
       [&context](runtime::World& world, Instant deadline) { sweep_partitions(context, world, deadline); });
   if (!finished && !run.stopped()) {
     context.checks.availability().never_worked(context.checks.history().partition(context.partitions.front()), context.now());

@@ -44,7 +44,7 @@ void check_event_count(ActiveRun& run, const EventExpectation& expected, std::in
          run.context.now()});
   } else if (count < expected.least) {
     run.unmet_requirements.push_back(
-        fmt::format("{} happened {} times before the heal, and at least {} is expected", event, count, expected.least));
+        fmt::format("{} happened {} times before the heal, but at least {} is expected", event, count, expected.least));
   }
 }
 
@@ -54,7 +54,7 @@ std::expected<void, LanguageError> set_up(ActiveRun& run) {
   RunContext& context = run.context;
   if (auto built = run.supervisor.build_cluster(); !built) return built;
   bool created = false;
-  std::string why = "no server answered";
+  std::string why = "no server responded";
   run.driver.run_control_task("set-up", set_up_limit(context.plan), [&](runtime::World& world, Instant deadline) {
     await_brokers(context, world, deadline);
     created = (context.ensemble.empty() || create_znodes(context, world, deadline, why)) &&
@@ -71,7 +71,7 @@ std::expected<void, LanguageError> set_up(ActiveRun& run) {
 
 void run_under_faults(ActiveRun& run) {
   RunContext& context = run.context;
-  context.timeline.add(context.now(), EntryKind::phase, "the workloads begin");
+  context.timeline.add(context.now(), EntryKind::phase, "the workloads start");
   run.groups.start();
   context.impact->start();
   run.gauges.emplace(context, run.groups);

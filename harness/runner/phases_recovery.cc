@@ -66,13 +66,13 @@ void write_to_partitions(ActiveRun& run) {
     });
   };
   run.driver.run_control_task("after the heal", context.scenario.run.heal, task);
-  if (!run.stopped()) context.timeline.add(context.now(), EntryKind::phase, "every partition has taken a write and shown it");
+  if (!run.stopped()) context.timeline.add(context.now(), EntryKind::phase, "every partition is writable and readable");
 }
 
 }  // namespace
 
 void recover_core(ActiveRun& run) {
-  constexpr std::string_view phase = "the core alone";
+  constexpr std::string_view phase = "one server isolated";
   RunContext& context = run.context;
   heal_and_finish_steps(run);
   if (run.stopped()) return;
@@ -89,7 +89,7 @@ void recover_core(ActiveRun& run) {
   }
   const auto task = [&context, core](runtime::World& world, Instant deadline) {
     probe_partitions(context, world, core->writable(), deadline, [&](const PartitionHistory& partition, bool worked) {
-      if (!worked) core->fail(fmt::format("{}/{} takes no write", partition.topic(), partition.partition()));
+      if (!worked) core->fail(fmt::format("{}/{} is not writable", partition.topic(), partition.partition()));
     });
   };
   if (!run.driver.run_control_task(phase, context.scenario.run.heal, task) && !run.stopped()) core->fail("a write hangs");
@@ -97,7 +97,7 @@ void recover_core(ActiveRun& run) {
 
 void recover_cluster(ActiveRun& run) {
   RunContext& context = run.context;
-  context.timeline.add(context.now(), EntryKind::phase, "everything is healed");
+  context.timeline.add(context.now(), EntryKind::phase, "all faults are healed");
   heal_and_finish_steps(run);
   if (run.migration) finish_migration(run);
   if (run.stopped()) return;
@@ -113,7 +113,7 @@ void recover_cluster(ActiveRun& run) {
     run.driver.run_until("recovering", run.cluster->recover_by() + RunDriver::step, [&] { return run.cluster->recovered(); });
   }
   if (run.stopped() || !run.groups.has_groups()) return;
-  run.driver.run_until("groups settle", run.groups.settle_by(), [&] { return run.groups.settled(); });
+  run.driver.run_until("groups stabilise", run.groups.settle_by(), [&] { return run.groups.settled(); });
   if (!run.stopped()) run.groups.judge_rest();
 }
 

@@ -42,11 +42,10 @@ void settle_voters(ActiveRun& run) {
            });
   };
   if (run.driver.run_until("voters settle", context.now() + stop_limit, agreed) || run.stopped()) return;
-  context.checks.report({"voters_agree",
-                         context.voter_changes > 0
-                             ? "a change of voters never came about, though nothing is in its way any more"
-                             : "the nodes do not agree on who votes",
-                         context.now()});
+  context.checks.report(
+      {"voters_agree",
+       context.voter_changes > 0 ? "a voter change did not complete after the heal" : "the nodes disagree on the set of voters",
+       context.now()});
 }
 
 void compare_nodes(ActiveRun& run) {

@@ -21,7 +21,7 @@ bool RunDriver::run_until(std::string_view phase, Instant limit, const std::func
     Instant step_end = std::min(limit, run_.now() + step);
     if (options_.until) step_end = std::min(step_end, Instant{*options_.until});
     if (run_.target.run_until(step_end, done) == RunOutcome::livelock) {
-      run_.checks.report({"time_moves", "the cluster spins: millions of steps without virtual time moving on", run_.now()});
+      run_.checks.report({"time_moves", "livelock: virtual time did not advance for millions of steps", run_.now()});
     }
     after_step_();
     if (options_.until && run_.now() >= Instant{*options_.until}) interrupt();

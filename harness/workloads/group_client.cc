@@ -231,7 +231,8 @@ class GroupClient final : public client::RebalanceListener {
     if (!fate.chance(static_cast<std::uint64_t>(group_.poison), probability_certain)) return false;
     if (++run_.deaths[{group_.name, partition, offset}] > poison_deaths) return false;
     run_.timeline.add(run_.now(), EntryKind::fault,
-                      fmt::format("dies of offset {} of {}", offset, record.partition->to_string()), node_.name);
+                      fmt::format("crashes on the poison record at offset {} of {}", offset, record.partition->to_string()),
+                      node_.name);
     return true;
   }
 

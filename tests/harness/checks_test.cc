@@ -137,10 +137,10 @@ INSTANTIATE_TEST_SUITE_P(
                     LookupRow{"ThoseBeforeAreDeleted", 0, 2, 15, 0, 2}, LookupRow{"TheBrokerStampsTheTime", 20, 3, 30},
                     LookupRow{"AFaultMeanwhile", 20, 3, 30},
                     LookupRow{"OneTooLate", 20, 3, 30, 0, 0,
-                              "said to be at offset 3, but record 1 of client 1 (offset 1 of orders/0) has 20"},
+                              "returned offset 3, but record 1 of client 1 (offset 1 of orders/0) has 20"},
                     LookupRow{"NoneThoughThereIsOne", 30, -1, -1, 0, 0, "no offset, but record 3 of client 1"},
                     LookupRow{"TooEarly", 20, 0, 10, 0, 0, "offset 0, whose timestamp is 10"},
-                    LookupRow{"BelowTheLogStart", 0, 0, 10, 1, 1, "but the log begins at 1"},
+                    LookupRow{"BelowTheLogStart", 0, 0, 10, 1, 1, "but the log starts at 1"},
                     LookupRow{"AnotherTimestampThanItsOwn", 20, 1, 25, 0, 0, "with timestamp 25, but record 1 of client 1"}),
     [](const auto& row) { return std::string{row.param.name}; });
 
@@ -151,7 +151,8 @@ TEST_F(ChecksTest, AnAcknowledgedRecordThatTheSweepDoesNotMeetIsLost) {
   read({record(0, 0)}, sweep, 3, true);
   checks.finish(at(4));
   ASSERT_THAT(broken(), ElementsAre("acknowledged_survive"));
-  EXPECT_THAT(checks.findings()[0].what, HasSubstr("record 1 of client 1 (offset 1 of orders/0) was acknowledged and is gone"));
+  EXPECT_THAT(checks.findings()[0].what,
+              HasSubstr("record 1 of client 1 (offset 1 of orders/0) was acknowledged and is missing"));
 }
 
 TEST_F(ChecksTest, AnAcknowledgedRecordThatAnotherReplacesIsLost) {

@@ -79,7 +79,7 @@ TEST(Ensemble, TakesTheKeysOfZooCfg) {
   EXPECT_THAT(config_of("{ tickTim = 500 }").error().to_string(), HasSubstr("did you mean \"tickTime\"?"));
   EXPECT_THAT(config_of("{ tickTime = \"soon\" }").error().to_string(),
               HasSubstr("x.toml:4:32: cluster.ensemble_config.tickTime"));
-  EXPECT_THAT(config_of("{ tickTime = 0 }").error().to_string(), HasSubstr("\"0\" is no number from 1 up"));
+  EXPECT_THAT(config_of("{ tickTime = 0 }").error().to_string(), HasSubstr("\"0\" is not an integer of at least 1"));
 }
 
 }  // namespace

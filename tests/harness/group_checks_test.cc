@@ -86,7 +86,7 @@ TEST_F(GroupChecksTest, TwoOwnersInOneGenerationAreNoticed) {
   let_go("a", {first});
   given("b", 1, {first});
   EXPECT_THAT(broken(), ElementsAre("one_owner_a_generation"));
-  EXPECT_THAT(checks.findings()[0].what, HasSubstr("orders/0, which a has"));
+  EXPECT_THAT(checks.findings()[0].what, HasSubstr("orders/0, which a owns"));
 }
 
 TEST_F(GroupChecksTest, APartitionThatAMemberStillHoldsMustNotBeGivenAway) {

@@ -89,8 +89,10 @@ TEST_P(GroupRun, WhoeverWorksTooLongIsThrownOutAndTheRecordsComeAgain) {
 TEST_P(GroupRun, ARecordThatKillsItsMembersIsSkippedInTheEnd) {
   const RunResult result = run_members(GetParam(), "poison = \"1%\"\naway = \"100ms\"\n");
   EXPECT_EQ(result.verdict, Verdict::held) << (result.findings.empty() ? "" : result.findings[0].what);
-  EXPECT_GT(std::ranges::count_if(result.timeline, [](const auto& entry) { return entry.text.starts_with("dies of offset"); }),
-            2);
+  EXPECT_GT(
+      std::ranges::count_if(result.timeline,
+                            [](const auto& entry) { return entry.text.starts_with("crashes on the poison record at offset"); }),
+      2);
 }
 
 // The topic is nobody's any more: neither is it to be owned, nor read to its end.

@@ -149,7 +149,7 @@ TEST(Runner, AFaultOfLinksStrikesEachLinkBetweenTwoSetsOnce) {
     EXPECT_EQ(result.verdict, Verdict::held) << what_broke(result);
     std::vector<std::string> struck;
     for (const TimelineEntry& entry : result.timeline) {
-      if (entry.text.starts_with("cut: ")) struck.push_back(entry.text.substr(5, entry.text.find(" slower") - 5));
+      if (entry.text.starts_with("cut: ")) struck.push_back(entry.text.substr(5, entry.text.find(" get ") - 5));
     }
     EXPECT_EQ(struck, links) << ends;
   }
@@ -190,7 +190,8 @@ TEST(Runner, AConsumerThatStandsStillAfterTheHealFailsTheRun) {
   };
   const RunResult result = run_scenario(scenario_of(""), options).value();
   EXPECT_EQ(result.verdict, Verdict::failed);
-  EXPECT_THAT(what_broke(result), HasSubstr("client-3 does not go on after the heal: there are records that it does not read"));
+  EXPECT_THAT(what_broke(result),
+              HasSubstr("client-3 makes no progress after the heal: it does not read the remaining records"));
 }
 
 TEST(Runner, ARunThatDoesTooLittleDoesNotPass) {
@@ -233,7 +234,7 @@ TEST(Runner, AFaultThatIsNotFeltDoesNotPass) {
                       "events = { node-stopped = \">= 1\", controller-elected = 0 }\n"));
   EXPECT_EQ(result.verdict, Verdict::did_nothing);
   EXPECT_EQ(result.gates.size(), 3U) << what_broke(result);
-  EXPECT_THAT(what_broke(result), HasSubstr("node-stopped happened 0 times before the heal, and at least 1 is expected"));
+  EXPECT_THAT(what_broke(result), HasSubstr("node-stopped happened 0 times before the heal, but at least 1 is expected"));
 }
 
 TEST(Runner, AnEventThatMustNotHappenFailsTheRun) {
@@ -295,8 +296,8 @@ TEST(Runner, ARunThatIsStuckSaysWhoWaitsForWhom) {
   const RunResult result = run_scenario(scenario, options).value();
   std::string told;
   for (const NodeState& state : result.states) told += state.node + " " + state.process + "\n";
-  EXPECT_THAT(told, HasSubstr("broker-1 frozen"));
-  EXPECT_THAT(told, testing::ContainsRegex("client-1 waits for broker-1: its Produce of [0-9.]+s ago"));
+  EXPECT_THAT(told, HasSubstr("broker-1 paused"));
+  EXPECT_THAT(told, testing::ContainsRegex("client-1 waits for broker-1: its Produce request, sent [0-9.]+s ago"));
   EXPECT_THAT(told, HasSubstr("client-3 waits for broker-1: its Fetch"));
   EXPECT_THAT(told, testing::Not(HasSubstr("client-4"))) << "with acks=0 nobody waits";
 }
@@ -336,7 +337,7 @@ TEST(Runner, ACoreMustWorkWithoutTheServerOutsideOfIt) {
 TEST(Runner, TheIsrOfABrokersFormerLifeIsNoRecovery) {
   const Scenario scenario = replicated(
       "[[fault]]\nat = \"2s\"\ncrash = { node = \"broker.2\", for = \"100ms\" }\n[expect]\nfull_isr_after_heal = \"< 2s\"\n");
-  EXPECT_THAT(what_broke(run(scenario)), HasSubstr("after the heal broker 2 does not serve yet"));
+  EXPECT_THAT(what_broke(run(scenario)), HasSubstr("after the heal broker 2 is not serving yet"));
 }
 
 TEST(Runner, WhoStopsARunSeesHowThingsStand) {

@@ -92,7 +92,7 @@ class SquallTest(unittest.TestCase):
     def test_a_failing_run_exits_with_1_and_replays_from_its_id(self):
         run = self.squall("run", "failing.toml", "--seed", "9")
         self.assertEqual(run.returncode, 1)
-        self.assertIn("violation; expected: The cluster answers within the bounds", run.stdout)
+        self.assertIn("violation; expected: The cluster responds within the time bounds", run.stdout)
         self.assertIn("last server events", run.stdout)
         identity = run.stdout.split("\nid ")[1].split()[0]
         self.assertIn(f"replay '{identity}'", run.stdout)
@@ -193,7 +193,7 @@ class SquallTest(unittest.TestCase):
         run = self.squall("run", "quiet.toml", "--break-on", "records-acknowledged")
         self.assertEqual(run.returncode, 0, run.stderr)
         self.assertRegex(run.stdout, r"interrupted at \d+\.\d+ s, as requested")
-        self.assertIn("the workloads begin", run.stdout)
+        self.assertIn("the workloads start", run.stdout)
         last = run.stdout.split("last server events\n")[1].split("node states")[0]
         self.assertIn("records-acknowledged", last.splitlines()[-1])
 
@@ -202,7 +202,7 @@ class SquallTest(unittest.TestCase):
         failed_at = json.loads(self.squall("replay", identity, "--json").stdout)["findings"][0]["at_s"]
         earlier = self.squall("replay", identity, "--back", "1s")
         self.assertEqual(earlier.returncode, 0, earlier.stdout + earlier.stderr)
-        self.assertRegex(earlier.stdout, r"(?m)^  broker-1 +frozen")
+        self.assertRegex(earlier.stdout, r"(?m)^  broker-1 +paused")
         self.assertRegex(earlier.stdout, r"(?m)^ +t-0: leads in epoch 0, from 0 to \d+, high watermark \d+")
         self.assertAlmostEqual(json.loads(self.squall("replay", identity, "--back", "1s", "--json").stdout)["virtual_s"], failed_at - 1, 3)
         event = self.squall("replay", identity, "--back", "records-acknowledged")
@@ -226,7 +226,7 @@ class SquallTest(unittest.TestCase):
             self.assertEqual(run.returncode, 0, run.stderr)
             self.assertIn("interrupted", run.stdout)
             self.assertIn(event, run.stdout)
-            self.assertNotIn("the workloads begin", run.stdout)
+            self.assertNotIn("the workloads start", run.stdout)
 
     def test_an_event_to_break_on_that_never_comes_exits_with_2(self):
         for arguments in ([], ["--json"]):

@@ -9,7 +9,7 @@ namespace {
 // after the heal does not meet it.
 class AcknowledgedSurvive final : public Check {
  public:
-  AcknowledgedSurvive() : Check("acknowledged_survive", "A record that was acknowledged is never lost.") {}
+  AcknowledgedSurvive() : Check("acknowledged_survive", "An acknowledged record is never lost.") {}
 
   void on_acked(const History& history, const AckedBatch& batch) override {
     const PartitionHistory& partition = history.partition(batch.partition);
@@ -19,7 +19,7 @@ class AcknowledgedSurvive final : public Check {
       if (slot == nullptr || !slot->known()) continue;
       count();
       if (slot->same(batch.client, batch.first_sequence + at)) continue;
-      violated(batch.at, fmt::format("{} was acknowledged, but {} stands at that offset",
+      violated(batch.at, fmt::format("{} was acknowledged, but {} is at that offset",
                                      describe(partition, batch.client, batch.first_sequence + at, offset),
                                      describe(partition, slot->client, slot->sequence, offset)));
       return;
@@ -36,7 +36,7 @@ class AcknowledgedSurvive final : public Check {
       if (slot == nullptr || (slot->flags & Slot::acknowledged) == 0) continue;
       count();
       if (record.state == TagState::damaged || slot->same(record.tag.client, record.tag.sequence)) continue;
-      violated(batch.at, fmt::format("{} was acknowledged, but a reader found {} there",
+      violated(batch.at, fmt::format("{} was acknowledged, but a consumer found {} there",
                                      describe(partition, slot->client, slot->sequence, record.offset),
                                      describe(partition, record.tag.client, record.tag.sequence, record.offset)));
       return;
@@ -57,7 +57,7 @@ class AcknowledgedSurvive final : public Check {
       }
       if (lost == 0) continue;
       const Slot& slot = *partition.slot(first);
-      violated(at, fmt::format("{} was acknowledged and is gone at the end{}",
+      violated(at, fmt::format("{} was acknowledged and is missing from the final read{}",
                                describe(partition, slot.client, slot.sequence, first),
                                lost > 1 ? fmt::format(", and {} more of {}", lost - 1, partition.name()) : ""));
     }
@@ -71,7 +71,7 @@ class AcknowledgedSurvive final : public Check {
       if (slot == nullptr) return true;
       if ((slot->flags & Slot::acknowledged) == 0) continue;
       count();
-      violated(batch.at, fmt::format("{} was acknowledged, but a reader was led past it from offset {} to {}",
+      violated(batch.at, fmt::format("{} was acknowledged, but a consumer skipped from offset {} to {}",
                                      describe(partition, slot->client, slot->sequence, offset), from, to));
       return false;
     }

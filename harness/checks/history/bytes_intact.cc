@@ -7,13 +7,13 @@ namespace {
 
 class BytesIntact final : public Check {
  public:
-  BytesIntact() : Check("bytes_intact", "A record is read with the very bytes that were sent.") {}
+  BytesIntact() : Check("bytes_intact", "A record is read with exactly the bytes that were sent.") {}
 
   void on_read(const History& history, const ReadBatch& batch) override {
     count(batch.records.size());
     for (const ObservedRecord& record : batch.records) {
       if (record.state == TagState::intact) continue;
-      violated(batch.at, fmt::format("the record at offset {} of {} was read with bytes that nobody wrote", record.offset,
+      violated(batch.at, fmt::format("the record at offset {} of {} was read with bytes that no producer sent", record.offset,
                                      history.partition(batch.partition).name()));
       return;
     }

@@ -60,7 +60,7 @@ void CommitsKept::found(const History& history, const CommitFound& found) {
   count();
   const PartitionHistory& partition = history.partition(found.partition);
   if (found.offset > partition.end() && partition.excused_from() == INT64_MAX) {
-    violated(found.at, fmt::format("group \"{}\" goes on at offset {} of {}, beyond all that was ever seen there", found.group,
+    violated(found.at, fmt::format("group \"{}\" resumes at offset {} of {}, which is beyond the log end", found.group,
                                    found.offset, partition.name()));
   }
   const Register& writes = groups_[std::string{found.group}][found.partition];

@@ -35,7 +35,9 @@ struct CommitFound {
 
 class CommitsKept final : public Check {
  public:
-  CommitsKept() : Check("commits_kept", "A committed offset never goes back by itself, nor beyond the log.") {}
+  CommitsKept()
+      : Check("commits_kept",
+              "A committed offset never moves backwards unless a member commits it, and never exceeds the log end.") {}
 
   // It leaves. If nothing more is told of it, it may be done at any time from now on: who sent it may be gone.
   void sent(const GroupCommit& commit);

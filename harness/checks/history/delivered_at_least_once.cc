@@ -67,7 +67,7 @@ void DeliveredAtLeastOnce::committed(const History& history, std::string_view gr
 void DeliveredAtLeastOnce::ended(const History& history, std::string_view group, PartitionId partition, Instant at) {
   const PartitionHistory& known = history.partition(partition);
   if (const auto record = missing(known, progress(group, partition), known.end())) {
-    violated(at, fmt::format("group \"{}\" had time enough, but has not processed {}", group, *record));
+    violated(at, fmt::format("group \"{}\" has not processed {} within the time limit", group, *record));
   }
 }
 

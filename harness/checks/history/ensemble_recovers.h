@@ -10,16 +10,16 @@ namespace squall::scenarios {
 class EnsembleRecovers final : public ZnodeCheck {
  public:
   EnsembleRecovers()
-      : ZnodeCheck("ensemble_recovers", "After the heal the ensemble takes a write, and every server shows it in time.") {}
+      : ZnodeCheck("ensemble_recovers", "After the heal, the ensemble accepts a write and every server applies it in time.") {}
 
   void took_a_write() { count(); }
   void never_took_a_write(Instant at) {
-    if (!destroyed()) violated(at, "the ensemble has not taken a write since the heal");
+    if (!destroyed()) violated(at, "the ensemble has not accepted a write since the heal");
   }
   void caught_up() { count(); }
   void lags(std::string_view server, zookeeper::Zxid applied, zookeeper::Zxid newest, Instant at) {
     if (destroyed()) return;
-    violated(at, fmt::format("{} has applied {} and another server {}, though nothing is in its way", server, show(applied),
+    violated(at, fmt::format("{} has applied only {} after the heal, but another server has applied {}", server, show(applied),
                              show(newest)));
   }
 };

@@ -18,12 +18,12 @@ void EphemeralsEndWithSessions::listed(const std::set<std::string>& paths, zooke
       const bool there = paths.contains(path);
       if (!session.over && since <= shown) {
         count();
-        if (!there) violated(at, fmt::format("{} is gone at {}, but {} lives", path, show(shown), show(id)));
+        if (!there) violated(at, fmt::format("{} is missing at {}, but {} is still open", path, show(shown), show(id)));
       } else if (session.closed && *session.closed <= shown) {
         count();
         if (there)
-          violated(at, fmt::format("{} is there at {}, but {} was closed at {}", path, show(shown), show(id),
-                                   show(*session.closed)));
+          violated(at,
+                   fmt::format("{} exists at {}, but {} was closed at {}", path, show(shown), show(id), show(*session.closed)));
       }
     }
   }
@@ -32,7 +32,7 @@ void EphemeralsEndWithSessions::listed(const std::set<std::string>& paths, zooke
 void EphemeralsEndWithSessions::left(const std::set<std::string>& paths, Instant at) {
   if (destroyed()) return;
   count();
-  if (!paths.empty()) violated(at, fmt::format("{} is there, but all sessions have ended", *paths.begin()));
+  if (!paths.empty()) violated(at, fmt::format("{} still exists, but all sessions have ended", *paths.begin()));
 }
 
 }  // namespace squall::scenarios

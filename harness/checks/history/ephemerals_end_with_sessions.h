@@ -14,8 +14,7 @@ namespace squall::scenarios {
 class EphemeralsEndWithSessions final : public ZnodeCheck {
  public:
   EphemeralsEndWithSessions()
-      : ZnodeCheck("ephemerals_end_with_sessions",
-                   "An ephemeral znode is there until its session has ended, and then no more.") {}
+      : ZnodeCheck("ephemerals_end_with_sessions", "An ephemeral znode exists until its session ends, and no longer.") {}
 
   // Acknowledged; nobody deletes it.
   void created(const std::string& path, zookeeper::SessionId session, zookeeper::Zxid zxid);

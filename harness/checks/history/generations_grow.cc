@@ -19,7 +19,7 @@ void GenerationsGrow::given(std::string_view group, std::string_view member, std
   count();
   std::int32_t& floor = known.floors.try_emplace(std::string{member}, -1).first->second;
   if (generation < floor) {
-    violated(at, fmt::format("{} was given generation {} of group \"{}\", which had reached {} before it asked", member,
+    violated(at, fmt::format("{} was given generation {} of group \"{}\", which had reached {} before the request", member,
                              generation, group, floor));
   }
   floor = generation;

@@ -14,7 +14,7 @@ class GenerationsGrow final : public Check {
  public:
   // `history` must outlive it.
   explicit GenerationsGrow(const History& history)
-      : Check("generations_grow", "The generations of a group only grow."), history_{history} {}
+      : Check("generations_grow", "A group's generation never decreases."), history_{history} {}
 
   // The member has let go what it had, or has only come: it asks to join after this.
   void asks(std::string_view group, std::string_view member);

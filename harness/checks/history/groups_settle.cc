@@ -6,7 +6,7 @@ namespace squall::scenarios {
 
 void GroupsSettle::out_of_time(std::string_view group, std::string_view why, Instant at) {
   count();
-  violated(at, fmt::format("group \"{}\" has not come to rest after the heal: {}", group, why));
+  violated(at, fmt::format("group \"{}\" is not stable after the heal: {}", group, why));
 }
 
 }  // namespace squall::scenarios

@@ -12,7 +12,7 @@ namespace squall::scenarios {
 
 class GroupsSettle final : public Check {
  public:
-  GroupsSettle() : Check("groups_settle", "After the heal every group comes to rest, and all its partitions have owners.") {}
+  GroupsSettle() : Check("groups_settle", "After the heal, every group becomes stable and all its partitions are assigned.") {}
 
   void settled() { count(); }
   // The bound has passed. `why` is what is missing.

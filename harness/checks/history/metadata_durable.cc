@@ -41,8 +41,8 @@ void MetadataDurable::replayed(std::string_view node, const NodeView& view, Inst
     count();
     const auto has = view.partitions(topic);
     if (known.exists != has.has_value()) {
-      violated(at, fmt::format("topic {} was {} and acknowledged, but {} says that it is {}", topic,
-                               known.exists ? "created" : "deleted", node, has ? "there" : "not there"));
+      violated(at, fmt::format("topic {} was {} and acknowledged, but on {} it is {}", topic,
+                               known.exists ? "created" : "deleted", node, has ? "present" : "missing"));
     } else if (known.exists && *has != known.partitions) {
       violated(at, fmt::format("topic {} has {} partitions by the last acknowledged change, but {} has replayed {}", topic,
                                known.partitions, node, *has));

@@ -13,7 +13,7 @@ namespace squall::scenarios {
 
 class MetadataDurable final : public Check {
  public:
-  MetadataDurable() : Check("metadata_durable", "An acknowledged change of metadata is never lost.") {}
+  MetadataDurable() : Check("metadata_durable", "An acknowledged metadata change is never lost.") {}
 
   // A change is under way, or its outcome was not told: until the next listing, both outcomes are right.
   void uncertain(const std::string& topic) { topics_[topic].certain = false; }

@@ -11,9 +11,9 @@ void MetadataLinearizable::done(const std::string& topic, TopicChange change, In
   if (known.exists) {
     count();
     if (creates && *known.exists && !known.remove_may_come) {
-      violated(at, fmt::format("topic {} was created although it was there and nobody had deleted it", topic));
+      violated(at, fmt::format("topic {} was created, but it already existed", topic));
     } else if (!creates && !*known.exists && !known.create_may_come) {
-      violated(at, fmt::format("topic {} was deleted although it was gone and nobody had made it again", topic));
+      violated(at, fmt::format("topic {} was deleted, but it did not exist", topic));
     }
   }
   known.exists = creates;
@@ -26,9 +26,9 @@ void MetadataLinearizable::refused(const std::string& topic, TopicChange change,
   if (known.exists) {
     count();
     if (is_there && !*known.exists && !known.create_may_come) {
-      violated(at, fmt::format("topic {} was deleted and acknowledged, but is said to be there", topic));
+      violated(at, fmt::format("topic {} was deleted and acknowledged, but a response says that it exists", topic));
     } else if (!is_there && *known.exists && !known.remove_may_come) {
-      violated(at, fmt::format("topic {} was created and acknowledged, but is said not to be there", topic));
+      violated(at, fmt::format("topic {} was created and acknowledged, but a response says that it does not exist", topic));
     }
   }
   known.exists = is_there;

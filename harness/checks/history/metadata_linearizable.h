@@ -20,7 +20,8 @@ enum class TopicChange : std::uint8_t { create, remove };
 class MetadataLinearizable final : public Check {
  public:
   MetadataLinearizable()
-      : Check("metadata_linearizable", "A topic is created only if it is not there, and deleted only if it is.") {}
+      : Check("metadata_linearizable",
+              "Creating a topic succeeds only if it does not exist, and deleting it only if it does.") {}
 
   // Asked for at `begun` and answered now: with success, or that the topic is there already (is not there).
   void done(const std::string& topic, TopicChange change, Instant at);

@@ -7,7 +7,7 @@ namespace {
 
 class NoDuplicates final : public Check {
  public:
-  NoDuplicates() : Check("no_duplicates", "A record of an idempotent producer is in its partition once.") {}
+  NoDuplicates() : Check("no_duplicates", "A record from an idempotent producer appears only once in its partition.") {}
 
   void on_read(const History& history, const ReadBatch& batch) override {
     const PartitionHistory& partition = history.partition(batch.partition);

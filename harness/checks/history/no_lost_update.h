@@ -16,7 +16,7 @@ namespace squall::scenarios {
 class NoLostUpdate final : public ZnodeCheck {
  public:
   NoLostUpdate()
-      : ZnodeCheck("no_lost_update", "Each version of a znode has one content, and each update makes the next one.") {}
+      : ZnodeCheck("no_lost_update", "Each version of a znode has one value, and each update creates the next version.") {}
 
   // Somebody has written this, or read it. `content` identifies who wrote it; nothing: nobody wrote such bytes.
   void seen(const std::string& path, const zookeeper::Stat& stat, std::optional<std::uint64_t> content, Instant at);

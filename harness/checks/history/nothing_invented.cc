@@ -17,7 +17,7 @@ class NothingInvented final : public Check {
       const std::string source =
           record.tag.partition < history.size() ? history.partition(record.tag.partition).name() : "nowhere";
       violated(batch.at,
-               fmt::format("the record at offset {} of {} was never sent there: it says it is record {} of client {}, "
+               fmt::format("the record at offset {} of {} was never sent there: it is tagged as record {} of client {}, "
                            "sent to {}",
                            record.offset, history.partition(batch.partition).name(), record.tag.sequence, record.tag.client + 1,
                            source));

@@ -7,7 +7,7 @@ namespace {
 
 class OffsetsDense final : public Check {
  public:
-  OffsetsDense() : Check("offsets_dense", "Offsets of a partition follow one another without gap or repetition.") {}
+  OffsetsDense() : Check("offsets_dense", "The offsets of a partition are consecutive, with no gaps or repeats.") {}
 
   void on_read(const History& history, const ReadBatch& batch) override {
     std::int64_t next = batch.session->position;
@@ -15,7 +15,7 @@ class OffsetsDense final : public Check {
       if (next >= 0) {
         count();
         if (record.offset != next) {
-          violated(batch.at, fmt::format("a reader of {} was at offset {} and was given offset {}",
+          violated(batch.at, fmt::format("a consumer of {} was at offset {} and received offset {}",
                                          history.partition(batch.partition).name(), next, record.offset));
           return;
         }

@@ -12,8 +12,7 @@ namespace {
 class OffsetsForTimes final : public Check {
  public:
   OffsetsForTimes()
-      : Check("offsets_for_times", "ListOffsets by time answers the first record whose timestamp is not below the one asked.") {
-  }
+      : Check("offsets_for_times", "ListOffsets by timestamp returns the first record at or after that timestamp.") {}
 
   void on_lookup(const History& history, const TimeLookup& lookup) override {
     const PartitionHistory& partition = history.partition(lookup.partition);
@@ -31,7 +30,7 @@ class OffsetsForTimes final : public Check {
       return false;
     }
     if (lookup.offset < lookup.start_before) {
-      wrong(partition, lookup, fmt::format("but the log begins at {}", lookup.start_before));
+      wrong(partition, lookup, fmt::format("but the log starts at {}", lookup.start_before));
       return false;
     }
     const Slot* slot = partition.slot(lookup.offset);
@@ -62,8 +61,8 @@ class OffsetsForTimes final : public Check {
 
   void wrong(const PartitionHistory& partition, const TimeLookup& lookup, std::string_view why) {
     const std::string answer = lookup.offset < 0 ? "no offset" : fmt::format("offset {}", lookup.offset);
-    violated(lookup.at, fmt::format("the first record of {} at or after timestamp {} was said to be at {}, {}",
-                                    partition.name(), lookup.wanted_ms, answer, why));
+    violated(lookup.at, fmt::format("ListOffsets for {} at timestamp {} returned {}, {}", partition.name(), lookup.wanted_ms,
+                                    answer, why));
   }
 };
 

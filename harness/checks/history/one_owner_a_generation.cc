@@ -13,7 +13,7 @@ void OneOwnerAGeneration::given(const History& history, std::string_view group, 
     count();
     const auto [owner, first] = owners.try_emplace(partition, member);
     if (first || owner->second == member) continue;
-    violated(at, fmt::format("in generation {} of group \"{}\" {} was given {}, which {} has", generation, group, member,
+    violated(at, fmt::format("in generation {} of group \"{}\" {} was assigned {}, which {} owns", generation, group, member,
                              history.partition(partition).name(), owner->second));
   }
   if (generations.size() > generations_kept) generations.erase(generations.begin());

@@ -16,7 +16,7 @@ namespace squall::scenarios {
 class OneOwnerAGeneration final : public Check {
  public:
   OneOwnerAGeneration()
-      : Check("one_owner_a_generation", "In one generation of a group a partition belongs to at most one member.") {}
+      : Check("one_owner_a_generation", "Within one generation of a group, a partition is assigned to at most one member.") {}
 
   // `member` has been given all of `partitions` in the generation. A static member stays the same when its process does not.
   void given(const History& history, std::string_view group, std::string_view member, std::int32_t generation,

@@ -11,7 +11,8 @@ namespace {
 class OrderKept final : public Check {
  public:
   OrderKept()
-      : Check("order_kept", "Records of an idempotent producer stand in a partition in the order in which it sent them.") {}
+      : Check("order_kept",
+              "Records from an idempotent producer appear in their partition in the order in which they were sent.") {}
 
   void on_read(const History& history, const ReadBatch& batch) override {
     const PartitionHistory& partition = history.partition(batch.partition);

@@ -9,8 +9,7 @@ namespace {
 // overtake a consumer.
 class PositionsKept final : public Check {
  public:
-  PositionsKept()
-      : Check("positions_kept", "A consumer that has read up to a position never finds it behind the end of the log.") {}
+  PositionsKept() : Check("positions_kept", "The log end never falls below a position that a consumer has reached.") {}
 
   void on_read(const History&, const ReadBatch& batch) override {
     if (!batch.records.empty()) count();
@@ -23,8 +22,8 @@ class PositionsKept final : public Check {
     // A fault that is excused may have cost what it had read, also while the answer was on its way; deletion moves the start
     // past it.
     if (partition.excused(consumer.begun, consumer.position - 1) || consumer.log_start > consumer.position) return;
-    violated(consumer.at, fmt::format("a consumer of {} had read up to offset {}, and then that was outside the log, which "
-                                      "begins at {}",
+    violated(consumer.at, fmt::format("a consumer of {} had read up to offset {}, which then was out of range; the log "
+                                      "starts at {}",
                                       partition.name(), consumer.position, consumer.log_start));
   }
 };

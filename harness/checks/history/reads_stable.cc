@@ -7,7 +7,7 @@ namespace {
 
 class ReadsStable final : public Check {
  public:
-  ReadsStable() : Check("reads_stable", "What was read at an offset is read there ever after, until it is deleted.") {}
+  ReadsStable() : Check("reads_stable", "The record at an offset never changes after it has been read, until it is deleted.") {}
 
   void on_read(const History& history, const ReadBatch& batch) override {
     const PartitionHistory& partition = history.partition(batch.partition);
@@ -16,7 +16,7 @@ class ReadsStable final : public Check {
       if (slot == nullptr || (slot->flags & Slot::read) == 0 || record.state != TagState::intact) continue;
       count();
       if (slot->same(record.tag.client, record.tag.sequence)) continue;
-      violated(batch.at, fmt::format("{} was read before, but now {} stands there",
+      violated(batch.at, fmt::format("{} was read before, but now {} is at that offset",
                                      describe(partition, slot->client, slot->sequence, record.offset),
                                      describe(partition, record.tag.client, record.tag.sequence, record.offset)));
       return;
@@ -31,7 +31,7 @@ class ReadsStable final : public Check {
         if ((slot.flags & Slot::read) == 0) continue;
         count();
         if ((slot.flags & Slot::swept) != 0) continue;
-        violated(at, fmt::format("{} had been read and is gone at the end",
+        violated(at, fmt::format("{} had been read and is missing from the final read",
                                  describe(partition, slot.client, slot.sequence, offset)));
         break;
       }

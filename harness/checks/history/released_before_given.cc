@@ -13,8 +13,8 @@ void ReleasedBeforeGiven::given(const History& history, std::string_view group, 
   if (const auto taken = known.taken.find(member); taken != known.taken.end()) {
     for (const Taken& one : taken->second) {
       if (one.generation > generation) continue;
-      violated(at, fmt::format("generation {} of group \"{}\" gave {} to {} while {}, a member still, held it", one.generation,
-                               group, history.partition(one.partition).name(), one.by, member));
+      violated(at, fmt::format("generation {} of group \"{}\" assigned {} to {} while the live member {} still owned it",
+                               one.generation, group, history.partition(one.partition).name(), one.by, member));
     }
     std::erase_if(taken->second, [&](const Taken& one) { return one.generation <= generation; });
   }

@@ -17,7 +17,8 @@ namespace squall::scenarios {
 class ReleasedBeforeGiven final : public Check {
  public:
   ReleasedBeforeGiven()
-      : Check("released_before_given", "A partition that a member of a group still holds is given to no other member.") {}
+      : Check("released_before_given",
+              "A partition is assigned to a member only after it has been revoked from its previous owner.") {}
 
   // All that the member has from now on.
   void given(const History& history, std::string_view group, std::string_view member, std::int32_t generation,

@@ -9,10 +9,10 @@ void SessionOrderKept::answered(zookeeper::SessionId session, zookeeper::Zxid zx
   count();
   Last& last = sessions_[session];
   if (zxid < last.shown) {
-    violated(at, fmt::format("{} was shown {} after {}", show(session), show(zxid), show(last.shown)));
+    violated(at, fmt::format("{} saw {} after {}", show(session), show(zxid), show(last.shown)));
   } else if (wrote && zxid <= last.written) {
-    violated(at,
-             fmt::format("{} wrote at {} what it sent after its write at {}", show(session), show(zxid), show(last.written)));
+    violated(at, fmt::format("{} got zxid {} for a write sent after its write at {}", show(session), show(zxid),
+                             show(last.written)));
   }
   last.shown = std::max(last.shown, zxid);
   if (wrote) last.written = std::max(last.written, zxid);

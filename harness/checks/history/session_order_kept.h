@@ -11,7 +11,7 @@ class SessionOrderKept final : public ZnodeCheck {
  public:
   SessionOrderKept()
       : ZnodeCheck("session_order_kept",
-                   "A session's writes are carried out in their order, and no answer is older than the one before.") {}
+                   "A session's writes are applied in order, and no response is older than the previous one.") {}
 
   // Told in the order in which the session sent its requests. `zxid` is the write's own, or the last one that a read could see.
   void answered(zookeeper::SessionId session, zookeeper::Zxid zxid, bool wrote, Instant at);

@@ -44,7 +44,7 @@ void StaysAvailable::acknowledged(std::size_t workload, Instant at) {
   if (!bounds_.unavailable_max) return;
   count();
   if (gap > *bounds_.unavailable_max) {
-    violated(at, fmt::format("workload {} had nothing acknowledged for {}, but at most {} is expected", workload + 1, show(gap),
+    violated(at, fmt::format("workload {} got no acknowledgement for {}, but at most {} is expected", workload + 1, show(gap),
                              show(*bounds_.unavailable_max)));
   }
 }
@@ -80,20 +80,20 @@ void StaysAvailable::works(const PartitionHistory& partition, Instant at) {
   available_after_ = std::max(available_after_, after);
   count();
   if (bounds_.after_heal && after > *bounds_.after_heal) {
-    violated(at, fmt::format("{} took a write and showed it only {} after the heal, but {} is expected", partition.name(),
-                             show(after), show(*bounds_.after_heal)));
+    violated(at, fmt::format("{} became writable and readable only {} after the heal, but at most {} is expected",
+                             partition.name(), show(after), show(*bounds_.after_heal)));
   }
 }
 
 void StaysAvailable::never_worked(const PartitionHistory& partition, Instant at) {
   count();
-  violated(at, fmt::format("{} neither took a write nor showed one in the {} after the heal", partition.name(),
+  violated(at, fmt::format("{} did not become writable and readable within {} after the heal", partition.name(),
                            show(at - healed_at_.value_or(at))));
 }
 
 void StaysAvailable::stands_still(std::string_view client, std::string_view lacks, Instant at) {
   count();
-  violated(at, fmt::format("{} does not go on after the heal: {}", client, lacks));
+  violated(at, fmt::format("{} makes no progress after the heal: {}", client, lacks));
 }
 
 }  // namespace squall::scenarios

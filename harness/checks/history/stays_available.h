@@ -39,7 +39,7 @@ struct Latencies {
 class StaysAvailable final : public Check {
  public:
   explicit StaysAvailable(AvailabilityBounds bounds)
-      : Check("stays_available", "The cluster answers within the bounds that the scenario expects."), bounds_{bounds} {}
+      : Check("stays_available", "The cluster responds within the time bounds that the scenario sets."), bounds_{bounds} {}
 
   void on_acked(const History& history, const AckedBatch& batch) override;
   // The workload `workload` begins or ends to send.

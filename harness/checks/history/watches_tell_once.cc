@@ -10,8 +10,8 @@ void WatchesTellOnce::read(zookeeper::SessionId session, Watched what, const std
   if (set != watches_.end()) {
     count();
     if (set->second != changed) {
-      violated(at, fmt::format("{} watches {} since {} and is shown its change at {}, but was not told", show(session), path,
-                               show(set->second), show(changed)));
+      violated(at, fmt::format("{} has watched {} since {} and saw its change at {}, but the watch did not fire", show(session),
+                               path, show(set->second), show(changed)));
     }
   }
   if (watch) watches_[key] = changed;
@@ -30,7 +30,7 @@ void WatchesTellOnce::told(zookeeper::SessionId session, const zookeeper::Watche
 void WatchesTellOnce::unasked(zookeeper::SessionId session, const zookeeper::WatcherEvent& event, Instant at) {
   if (destroyed() || event.type == zookeeper::EventType::node_deleted) return;
   count();
-  violated(at, fmt::format("{} was told of a change of {} that it does not watch any more", show(session), event.path));
+  violated(at, fmt::format("{} received a watch event for {}, which it no longer watches", show(session), event.path));
 }
 
 void WatchesTellOnce::ended(zookeeper::SessionId session) {

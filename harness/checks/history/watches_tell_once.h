@@ -17,7 +17,7 @@ class WatchesTellOnce final : public ZnodeCheck {
  public:
   WatchesTellOnce()
       : ZnodeCheck("watches_tell_once",
-                   "A watch tells of the next change, once, and before an answer shows what has changed.") {}
+                   "A watch fires exactly once, on the next change, before any response shows that change.") {}
 
   // An answer showed the znode (or its list of children) as it was last changed at `changed`; not there: Zxid{}. `watch`: the
   // request has set one.

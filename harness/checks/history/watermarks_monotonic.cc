@@ -9,7 +9,7 @@ class WatermarksMonotonic final : public Check {
  public:
   WatermarksMonotonic()
       : Check("watermarks_monotonic",
-              "High watermark and log start never go back, and nothing above the one or below the other is read.") {}
+              "The high watermark and the log start offset never decrease, and no record outside that range is read.") {}
 
   void on_read(const History& history, const ReadBatch& batch) override {
     const ReadSession& session = *batch.session;

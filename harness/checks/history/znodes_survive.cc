@@ -35,7 +35,7 @@ void ZnodesSurvive::created(const std::string& path, const zookeeper::Stat& stat
   const zookeeper::Zxid before = stat.created_zxid - 1;
   const auto last = last_up_to(znode.states, before);
   if (last != znode.states.end() && last->second.exists && !may_be_gone(znode, last, before)) {
-    violated(at, fmt::format("{} was created at {}, but was there since {} and nobody had deleted it", path,
+    violated(at, fmt::format("{} was created at {}, but has existed since {} and was never deleted", path,
                              show(stat.created_zxid), show(last->first)));
   }
   note(znode, stat);
@@ -62,8 +62,8 @@ void ZnodesSurvive::found(const std::string& path, const zookeeper::Stat& stat, 
   if (last != znode.states.end()) {
     const zookeeper::Zxid has = last->second.exists ? stat.modified_zxid : stat.created_zxid;
     if (has < last->first) {
-      violated(at, fmt::format("{} is shown at {} as it was at {}, but it was {} at {}", path, show(shown),
-                               show(stat.modified_zxid), last->second.exists ? "written" : "gone", show(last->first)));
+      violated(at, fmt::format("{} was read at {} with its state from {}, but it was {} at {}", path, show(shown),
+                               show(stat.modified_zxid), last->second.exists ? "written" : "deleted", show(last->first)));
     }
   }
   note(znode, stat);
@@ -75,8 +75,8 @@ void ZnodesSurvive::absent(const std::string& path, zookeeper::Zxid shown, Insta
   Znode& znode = znodes_[path];
   const auto last = last_up_to(znode.states, shown);
   if (last == znode.states.end() || !last->second.exists || may_be_gone(znode, last, shown)) return;
-  violated(at, fmt::format("{} is gone at {}, but it was there at {} and nobody has deleted it", path, show(shown),
-                           show(last->first)));
+  violated(at,
+           fmt::format("{} is missing at {}, but existed at {} and was never deleted", path, show(shown), show(last->first)));
 }
 
 std::vector<std::string> ZnodesSurvive::known() const {

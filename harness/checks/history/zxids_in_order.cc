@@ -8,8 +8,8 @@ void ZxidsInOrder::wrote(zookeeper::Zxid zxid, zookeeper::Zxid before, Instant a
   if (!written_.insert(zxid).second) {
     violated(at, fmt::format("two writes have the zxid {}", show(zxid)));
   } else if (zxid <= before) {
-    violated(at,
-             fmt::format("a write has the zxid {}, but one with {} was answered before it was sent", show(zxid), show(before)));
+    violated(at, fmt::format("a write has the zxid {}, but one with {} was acknowledged before it was sent", show(zxid),
+                             show(before)));
   }
 }
 
@@ -17,7 +17,7 @@ void ZxidsInOrder::synced(zookeeper::Zxid shown, zookeeper::Zxid before, Instant
   if (destroyed()) return;
   count();
   if (shown < before) {
-    violated(at, fmt::format("a read behind a sync shows {}, but {} was answered before the sync was sent", show(shown),
+    violated(at, fmt::format("a read after a sync saw {}, but {} was acknowledged before the sync was sent", show(shown),
                              show(before)));
   }
 }

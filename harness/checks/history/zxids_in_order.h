@@ -11,8 +11,8 @@ namespace squall::scenarios {
 class ZxidsInOrder final : public ZnodeCheck {
  public:
   ZxidsInOrder()
-      : ZnodeCheck("zxids_in_order", "A write that is sent after another was answered has the greater zxid; a sync shows it.") {
-  }
+      : ZnodeCheck("zxids_in_order",
+                   "A write sent after another was acknowledged has a greater zxid, and a read after a sync sees it.") {}
 
   // The greatest zxid of any write that has been answered: to be kept by who sends a write or a sync.
   [[nodiscard]] zookeeper::Zxid answered() const { return written_.empty() ? zookeeper::Zxid{} : *written_.rbegin(); }

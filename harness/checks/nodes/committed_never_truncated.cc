@@ -17,7 +17,7 @@ void CommittedNeverTruncated::truncated(std::string_view node, Offset end, Insta
   count();
   const auto known = committed_.find(node);
   if (known == committed_.end() || end >= known->second) return;
-  violated(at, fmt::format("{} cut its metadata log at {}, but had replayed everything below {} as committed", node, end,
+  violated(at, fmt::format("{} truncated its metadata log to {}, but had replayed everything below {} as committed", node, end,
                            known->second));
 }
 

@@ -14,7 +14,7 @@ namespace squall::scenarios {
 class CommittedNeverTruncated final : public Check {
  public:
   CommittedNeverTruncated()
-      : Check("committed_never_truncated", "No node cuts off its metadata log what it has known to be committed.") {}
+      : Check("committed_never_truncated", "No node truncates committed records from its metadata log.") {}
 
   void replayed(std::string_view node, Offset end);
   // The log of `node` now ends at `end`.

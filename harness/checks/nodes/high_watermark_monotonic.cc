@@ -25,8 +25,8 @@ void HighWatermarkMonotonic::truncated(std::uint32_t node, std::string_view node
   // What lay below the log start was deleted on purpose.
   const Offset gone_from = std::max(cut.end, cut.log_start);
   if (gone_from >= cut.high_watermark || gone_from.value() >= cut.excused_from) return;
-  violated(at,
-           fmt::format("{} cut {} at {}, but its high watermark was {}", node_name, partition, cut.end, cut.high_watermark));
+  violated(at, fmt::format("{} truncated {} to {}, but its high watermark was {}", node_name, partition, cut.end,
+                           cut.high_watermark));
 }
 
 void HighWatermarkMonotonic::removed(std::uint32_t node, std::string_view partition) {

@@ -23,7 +23,7 @@ struct Truncation {
 class HighWatermarkMonotonic final : public Check {
  public:
   HighWatermarkMonotonic()
-      : Check("high_watermark_monotonic", "The high watermark of a replica never falls, and nothing below it is cut off.") {}
+      : Check("high_watermark_monotonic", "A replica's high watermark never decreases, and no record below it is truncated.") {}
 
   // Nodes are numbered. This is told with most requests.
   void moved(std::uint32_t node, std::string_view node_name, std::string_view partition, Offset to, Instant at) {

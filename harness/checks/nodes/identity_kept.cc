@@ -10,11 +10,11 @@ void IdentityKept::started(std::string_view node, std::string_view cluster, Inst
   if (forgotten_) return;
   for (const auto& [other, its_cluster] : cluster_of_) {
     if (first && its_cluster != cluster) {
-      return violated(at, fmt::format("{} is of cluster {}, but {} of cluster {}", node, cluster, other, its_cluster));
+      return violated(at, fmt::format("{} has cluster id {}, but {} has {}", node, cluster, other, its_cluster));
     }
   }
   if (first || known->second == cluster) return;
-  violated(at, fmt::format("{} was of cluster {} and started again as one of cluster {}", node, known->second, cluster));
+  violated(at, fmt::format("{} had cluster id {} and restarted with {}", node, known->second, cluster));
 }
 
 }  // namespace squall::scenarios

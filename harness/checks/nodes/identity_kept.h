@@ -12,7 +12,7 @@ namespace squall::scenarios {
 
 class IdentityKept final : public Check {
  public:
-  IdentityKept() : Check("identity_kept", "All nodes are of one cluster, and of the same one after each start.") {}
+  IdentityKept() : Check("identity_kept", "All nodes have the same cluster id, and keep it across restarts.") {}
 
   // `node` has started as a member of `cluster`.
   void started(std::string_view node, std::string_view cluster, Instant at);

@@ -11,8 +11,7 @@ namespace squall::scenarios {
 
 class LeaderCompleteness final : public Check {
  public:
-  LeaderCompleteness()
-      : Check("leader_completeness", "A new leader of the quorum has everything in its log that was ever committed.") {}
+  LeaderCompleteness() : Check("leader_completeness", "A new quorum leader has every committed record in its log.") {}
 
   // A node has replayed the records up to `end`, the last of `epoch`.
   void replayed(Offset end, LeaderEpoch epoch);

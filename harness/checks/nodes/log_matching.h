@@ -22,7 +22,7 @@ struct CommittedBatchSeen {
 
 class LogMatching final : public Check {
  public:
-  LogMatching() : Check("log_matching", "All nodes have the same committed batches of the metadata log, byte by byte.") {}
+  LogMatching() : Check("log_matching", "The committed batches of the metadata log are byte-identical on all nodes.") {}
 
   // `node` has replayed this batch.
   void replayed(std::string_view node, const CommittedBatchSeen& batch, Instant at);

@@ -6,7 +6,7 @@ namespace squall::scenarios {
 
 void MigrationEnds::out_of_time(std::string_view step, Instant at) {
   count();
-  violated(at, fmt::format("the migration has not come to its end after the heal; its last step: {}", step));
+  violated(at, fmt::format("the migration did not finish after the heal; its last step: {}", step));
 }
 
 }  // namespace squall::scenarios

@@ -9,7 +9,7 @@ namespace squall::scenarios {
 
 class MigrationEnds final : public Check {
  public:
-  MigrationEnds() : Check("migration_ends", "After the heal a migration to KRaft comes to its end, or is undone.") {}
+  MigrationEnds() : Check("migration_ends", "After the heal, a migration to KRaft completes or is rolled back.") {}
 
   void ended() { count(); }
   // The bound has passed. `step` is what it has come to.

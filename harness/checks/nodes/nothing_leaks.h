@@ -15,7 +15,8 @@ struct Leftovers {
 
 class NothingLeaks final : public Check {
  public:
-  NothingLeaks() : Check("nothing_leaks", "A process that stops has given back its fibers, connections, files and locks.") {}
+  NothingLeaks()
+      : Check("nothing_leaks", "A process exits on request, and has released its fibers, connections, files and locks.") {}
 
   void stopped(std::string_view node, const Leftovers& left, Instant at);
   void never_stopped(std::string_view node, Instant at);

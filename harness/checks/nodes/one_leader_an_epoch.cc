@@ -14,8 +14,8 @@ void OneLeaderAnEpoch::quorum_leader(std::string_view node, LeaderEpoch epoch, N
   count();
   const auto [known, first] = quorum_.try_emplace(epoch, leader);
   if (first || known->second == leader) return;
-  violated(at, fmt::format("in epoch {} of the quorum {} has node {} for the leader, but node {} led it", epoch, node, leader,
-                           known->second));
+  violated(at, fmt::format("in epoch {} of the quorum {} reports node {} as leader, but node {} was the leader", epoch, node,
+                           leader, known->second));
 }
 
 void OneLeaderAnEpoch::znode_controller(LeaderEpoch epoch, NodeId broker, Instant at) {

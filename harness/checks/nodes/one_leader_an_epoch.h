@@ -16,7 +16,7 @@ namespace squall::scenarios {
 
 class OneLeaderAnEpoch final : public Check {
  public:
-  OneLeaderAnEpoch() : Check("one_leader_an_epoch", "In one epoch at most one node leads the quorum, and each partition.") {}
+  OneLeaderAnEpoch() : Check("one_leader_an_epoch", "The quorum and each partition have at most one leader per epoch.") {}
 
   // `node` holds `leader` (perhaps itself) for the leader of the quorum in `epoch`.
   void quorum_leader(std::string_view node, LeaderEpoch epoch, NodeId leader, Instant at);

@@ -7,7 +7,7 @@ void OneZabLeaderAnEpoch::leads(std::string_view server, std::int64_t epoch, std
   count();
   const auto [known, first] = leaders_.try_emplace(epoch, leader);
   if (first || known->second == leader) return;
-  violated(at, fmt::format("in epoch {} {} has server {} for the leader, but server {} led it", epoch, server, leader,
+  violated(at, fmt::format("in epoch {} {} reports server {} as leader, but server {} was the leader", epoch, server, leader,
                            known->second));
 }
 

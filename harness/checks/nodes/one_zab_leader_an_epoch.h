@@ -11,7 +11,7 @@ namespace squall::scenarios {
 
 class OneZabLeaderAnEpoch final : public ZnodeCheck {
  public:
-  OneZabLeaderAnEpoch() : ZnodeCheck("one_zab_leader_an_epoch", "In one epoch of an ensemble at most one server leads.") {}
+  OneZabLeaderAnEpoch() : ZnodeCheck("one_zab_leader_an_epoch", "A ZooKeeper ensemble has at most one leader per epoch.") {}
 
   // `server` holds `leader` (perhaps itself) for the leader of `epoch`.
   void leads(std::string_view server, std::int64_t epoch, std::int64_t leader, Instant at);

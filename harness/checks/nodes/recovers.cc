@@ -75,18 +75,18 @@ void Recovers::out_of_time(Instant at) {
                                               : "in controlled shutdown"));
   }
   if (partitions_.empty()) return;
-  const std::string others = partitions_.size() == 1 ? "" : fmt::format(" ({} partitions in all)", partitions_.size());
+  const std::string others = partitions_.size() == 1 ? "" : fmt::format(" ({} partitions in total)", partitions_.size());
   violated(at, fmt::format("{} after the heal {}{}", after, stuck(*partitions_.begin()), others));
 }
 
 void Recovers::does_not_serve(NodeId broker, Instant at) {
   count();
-  violated(at, fmt::format("{} after the heal broker {} does not serve yet", show(at - healed_at_.value_or(at)), broker));
+  violated(at, fmt::format("{} after the heal broker {} is not serving yet", show(at - healed_at_.value_or(at)), broker));
 }
 
 void Recovers::lags(std::string_view node, Offset end, Offset others, Instant at) {
   count();
-  violated(at, fmt::format("{} has followed the metadata up to {}, others up to {}", node, end, others));
+  violated(at, fmt::format("{} has replayed the metadata up to {}, others up to {}", node, end, others));
 }
 
 }  // namespace squall::scenarios

@@ -21,7 +21,7 @@ class Recovers final : public Check {
   using Image = std::shared_ptr<const raft::MetadataImage>;
 
   Recovers()
-      : Check("recovers", "After the heal every partition gets a leader and its full ISR, and every broker is unfenced.") {}
+      : Check("recovers", "After the heal, every partition gets a leader and its full ISR, and every broker is unfenced.") {}
 
   // Everything is healed. Partitions with a replica on one of `damaged` are not waited for.
   void healed(std::vector<NodeId> brokers, std::vector<NodeId> damaged, Instant at);

@@ -9,7 +9,7 @@ void ReplayedEqually::compare(std::span<const NodeImage> images, Instant at) {
     const NodeImage& mine = images[one];
     count();
     if (const auto wrong = raft::wrong_with(*mine.image)) {
-      return violated(at, fmt::format("the metadata that {} has replayed up to {} contradicts itself: {}", mine.node,
+      return violated(at, fmt::format("the metadata that {} has replayed up to {} is inconsistent: {}", mine.node,
                                       mine.image->end_offset, *wrong));
     }
     for (std::size_t other = 0; other < one; ++other) {

@@ -18,7 +18,7 @@ struct NodeImage {
 class ReplayedEqually final : public Check {
  public:
   ReplayedEqually()
-      : Check("replayed_equally", "Nodes that have replayed the same metadata see the same cluster, and a sound one.") {}
+      : Check("replayed_equally", "Nodes that have replayed the same metadata have the same, consistent metadata image.") {}
 
   // Costs O(partitions) for each of `images`.
   void compare(std::span<const NodeImage> images, Instant at);

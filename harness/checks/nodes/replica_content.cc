@@ -15,7 +15,7 @@ std::span<const StoredBatch> between(const ReplicaContent& replica, Offset from,
 }
 
 std::string show_batch(const ReplicaContent& replica, std::span<const StoredBatch> batches, std::size_t at) {
-  if (at >= batches.size()) return fmt::format("{} has nothing more", replica.node);
+  if (at >= batches.size()) return fmt::format("{} has no more batches", replica.node);
   return fmt::format("{} has the batch [{}, {}) with digest {:016x}", replica.node, batches[at].base, batches[at].end,
                      batches[at].digest);
 }

@@ -13,7 +13,7 @@ class ReplicasEqual final : public Check {
  public:
   ReplicasEqual()
       : Check("replicas_equal",
-              "All replicas of a partition have the same bytes below the high watermark, and who is in sync has them all.") {}
+              "Replicas are byte-identical below the high watermark, and in-sync replicas have all of those records.") {}
 
   void compare(std::string_view partition, std::span<const ReplicaContent> replicas, Instant at);
   // `node` is in sync with a leader whose high watermark is `high_watermark`; its own log ends at `log_end`.

@@ -18,7 +18,8 @@ void TreesEqual::applied(std::string_view server, zookeeper::Zxid zxid, std::uin
   }
   count();
   if (known.crc == crc) return;
-  violated(at, fmt::format("{} has applied another transaction {} than {}", server, show(zxid), servers_[known.server - 1]));
+  violated(at,
+           fmt::format("{} has applied a different transaction at {} than {}", server, show(zxid), servers_[known.server - 1]));
 }
 
 void TreesEqual::compare(std::span<const TreeSeen> trees, Instant at) {
@@ -27,7 +28,7 @@ void TreesEqual::compare(std::span<const TreeSeen> trees, Instant at) {
     if (tree.applied != trees.front().applied) continue;
     count();
     if (tree.digest == trees.front().digest) continue;
-    violated(at, fmt::format("{} and {} have both applied {}, and have not the same znodes and sessions", trees.front().server,
+    violated(at, fmt::format("{} and {} have both applied {}, but their znodes or sessions differ", trees.front().server,
                              tree.server, show(tree.applied)));
   }
 }

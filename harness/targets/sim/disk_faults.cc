@@ -33,7 +33,7 @@ AppliedFault slow_disk(const StruckDisk& struck) {
   AppliedFault strike{.lasts = struck.spec.value("for").draw_duration(struck.random)};
   if (struck.spec.kind == FaultKind::disk_stall) {
     strike.id = disk.stall(strike.lasts);
-    strike.description = fmt::format("{} stands still for {}", struck.name, show(strike.lasts));
+    strike.description = fmt::format("{} stalled for {}", struck.name, show(strike.lasts));
   } else if (struck.spec.kind == FaultKind::disk_slow) {
     const std::uint64_t factor = struck.drawn("factor");
     strike.id = disk.slow(factor * 100 / factor_one);
@@ -44,8 +44,8 @@ AppliedFault slow_disk(const StruckDisk& struck) {
     const std::uint64_t iops = struck.drawn("iops");
     const std::uint64_t limit = struck.drawn("limit");
     strike.id = disk.limit(iops, limit);
-    strike.description = fmt::format("{} limited to {} requests and {} bytes a second (0: any) for {}", struck.name, iops,
-                                     limit, show(strike.lasts));
+    strike.description = fmt::format("{} limited to {} IOPS and {} bytes/s (0 = unlimited) for {}", struck.name, iops, limit,
+                                     show(strike.lasts));
     strike.undo = [&disk] { disk.limit(0, 0); };
   }
   return strike;
@@ -56,8 +56,8 @@ AppliedFault fill_disk(const StruckDisk& struck) {
   AppliedFault strike{};
   if (struck.spec.kind == FaultKind::disk_capacity) {
     strike.id = disk.set_capacity(struck.drawn("bytes"));
-    strike.description =
-        fmt::format("{} has {} now", struck.name, show_quantity(static_cast<std::int64_t>(disk.capacity_bytes()), Unit::bytes));
+    strike.description = fmt::format("{} resized to {}", struck.name,
+                                     show_quantity(static_cast<std::int64_t>(disk.capacity_bytes()), Unit::bytes));
     return strike;
   }
   strike.lasts = struck.spec.value("for").draw_duration(struck.random);
@@ -94,18 +94,18 @@ AppliedFault damage_disk(const StruckDisk& struck) {
   if (struck.spec.kind == FaultKind::bit_rot) {
     const std::uint64_t flips = struck.drawn("flips");
     for (std::uint64_t flip = 0; flip < flips; ++flip) strike.id = struck.disk.rot_anywhere();
-    strike.description = fmt::format("{} bits of {} flip", flips, struck.name);
+    strike.description = fmt::format("{} bits flipped on {}", flips, struck.name);
     return strike;
   }
   const std::uint64_t writes = struck.drawn("writes");
   const auto count = static_cast<std::uint32_t>(writes);
   if (struck.spec.kind == FaultKind::phantom_write) {
     strike.id = struck.disk.phantom_writes(count);
-    strike.description = fmt::format("{} loses its next {} writes, silently", struck.name, writes);
+    strike.description = fmt::format("{} silently drops its next {} writes", struck.name, writes);
   } else {
     SQUALL_ASSERT(struck.spec.kind == FaultKind::misdirected_write, "every fault of disks has its action");
     strike.id = struck.disk.misdirect_writes(count);
-    strike.description = fmt::format("{} puts its next {} writes elsewhere", struck.name, writes);
+    strike.description = fmt::format("{} misdirects its next {} writes", struck.name, writes);
   }
   return strike;
 }

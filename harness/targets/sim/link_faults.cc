@@ -25,7 +25,7 @@ struct TimedLinkFault {
   [[nodiscard]] AppliedFault partition() const {
     const bool refuse = spec.value("mode").draw_word(random) == "refuse";
     return {lasts, network.partition(from, to, refuse ? sim::PartitionKind::refuse : sim::PartitionKind::black_hole, ways),
-            fmt::format("{} {} {} for {}", link, refuse ? "refused to each other" : "cut off", direction(), show(lasts)),
+            fmt::format("{} {} {} for {}", link, refuse ? "refuse connections" : "partitioned", direction(), show(lasts)),
             [net = &network, one = &from, other = &to, both = ways] { net->heal(*one, *other, both); }};
   }
 
@@ -35,15 +35,16 @@ struct TimedLinkFault {
     const Duration latency_before = network.link(from, to).latency;
     const Duration jitter_before = network.link(from, to).jitter;
     const FaultId id = network.set_latency(from, to, latency_before + add, jitter_before + jitter, ways);
-    return {lasts, id, fmt::format("{} slower by {} {} for {}", link, show(add), direction(), show(lasts)),
+    return {lasts, id, fmt::format("{} get {} extra latency {} for {}", link, show(add), direction(), show(lasts)),
             [net = &network, id] { net->lift_latency(id); }};
   }
 
   [[nodiscard]] AppliedFault loss() const {
     const auto rate = static_cast<std::uint32_t>(sample_count(spec, "rate", random));
-    return {lasts, network.set_loss(from, to, rate, ways),
-            fmt::format("{} lose {} {} for {}", link, show_quantity(rate, Unit::probability), direction(), show(lasts)),
-            [net = &network, one = &from, other = &to, both = ways] { net->set_loss(*one, *other, 0, both); }};
+    return {
+        lasts, network.set_loss(from, to, rate, ways),
+        fmt::format("{} have {} packet loss {} for {}", link, show_quantity(rate, Unit::probability), direction(), show(lasts)),
+        [net = &network, one = &from, other = &to, both = ways] { net->set_loss(*one, *other, 0, both); }};
   }
 
   [[nodiscard]] AppliedFault clog() const {
@@ -66,9 +67,9 @@ AppliedFault SimulatedFaults::inject_on_link(const FaultSpec& spec, NodeIndex fr
   sim::Node& other = nodes_.machine(to);
   const std::string link = fmt::format("{} and {}", one.name(), other.name());
   if (spec.kind == FaultKind::reset)
-    return {{}, network.reset_connections(one, other), fmt::format("connections of {} reset", link)};
+    return {{}, network.reset_connections(one, other), fmt::format("connections between {} reset", link)};
   if (spec.kind == FaultKind::forget) {
-    return {{}, network.forget_connections(one, other), fmt::format("connections of {} forgotten", link)};
+    return {{}, network.forget_connections(one, other), fmt::format("connections between {} silently dropped", link)};
   }
   const TimedLinkFault fault{.spec = spec, .network = network, .from = one, .to = other, .random = random, .link = link};
   switch (spec.kind) {

@@ -10,7 +10,7 @@ std::string bytes_text(std::uint64_t bytes) { return show_quantity(static_cast<s
 std::optional<AppliedFault> pause_process(const FaultSpec& spec, sim::Node& node, Random& random) {
   if (node.state() != sim::NodeState::running || node.paused()) return std::nullopt;
   const Duration lasts = spec.value("for").draw_duration(random);
-  return AppliedFault{lasts, node.pause(lasts), fmt::format("{} frozen for {}", node.name(), show(lasts))};
+  return AppliedFault{lasts, node.pause(lasts), fmt::format("{} paused for {}", node.name(), show(lasts))};
 }
 
 AppliedFault slow_cpu(const FaultSpec& spec, sim::Node& node, Random& random) {
@@ -32,7 +32,7 @@ AppliedFault limit_bandwidth(const FaultSpec& spec, sim::Network& network, sim::
 
 AppliedFault limit_page_cache(const FaultSpec& spec, sim::Node& node, Random& random) {
   const std::uint64_t bytes = sample_count(spec, "bytes", random);
-  return {{}, node.limit_page_cache(bytes), fmt::format("{} keeps {} of page cache", node.name(), bytes_text(bytes))};
+  return {{}, node.limit_page_cache(bytes), fmt::format("{} has its page cache limited to {}", node.name(), bytes_text(bytes))};
 }
 
 AppliedFault jump_clock(const FaultSpec& spec, sim::Node& node, Random& random) {
@@ -67,7 +67,7 @@ std::optional<AppliedFault> SimulatedFaults::inject_on_node(const FaultSpec& spe
     case FaultKind::bandwidth: return limit_bandwidth(spec, simulation_.network(), machine, random);
     case FaultKind::page_cache: return limit_page_cache(spec, machine, random);
     case FaultKind::drop_cache:
-      return AppliedFault{{}, machine.drop_caches(), fmt::format("{} forgets its page cache", machine.name())};
+      return AppliedFault{{}, machine.drop_caches(), fmt::format("{} drops its page cache", machine.name())};
     case FaultKind::clock_jump: return jump_clock(spec, machine, random);
     case FaultKind::clock_drift: nodes_[node].clock_drifted = true; return drift_clock(spec, machine, random);
     default: return inject_disk_fault(spec, machine, random);

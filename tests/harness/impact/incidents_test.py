@@ -131,7 +131,7 @@ class Incidents(unittest.TestCase):
         source = scenario(("1s", 'alter_config = { topic = "orders", config.min.insync.replicas = 3 }'), ("15s", "rolling_restart = {}"))
         steps = self.result(source)["explanations"][0]["steps"]
         self.assertEqual([step["text"].split("#")[0] for step in steps if step["kind"] == "fault"], ["alter_config", "rolling_restart"])
-        self.assertRegex(self.text(ACKS1, "--brief"), r"broker-\d and \[broker-\d, broker-\d, controller-1, .*\] cut off")
+        self.assertRegex(self.text(ACKS1, "--brief"), r"broker-\d and \[broker-\d, broker-\d, controller-1, .*\] partitioned")
 
     def test_leader_crash_is_a_read_outage_of_its_partitions_only(self):
         impact = self.result(scenario(("2s", 'crash = { node = "leader(orders/0)", for = "15s" }'), topic=SIX))["impact"]
@@ -205,7 +205,7 @@ class Incidents(unittest.TestCase):
         self.assertEqual((self.folder / "kafka.conf").read_text(), "num.partitions=3\n")
 
     def test_node_names_of_reports_are_selectors(self):
-        self.assertIn("broker-2 frozen", self.text(scenario(("1s", 'pause = { node = "broker-2" }'), duration="3s")))
+        self.assertIn("broker-2 paused", self.text(scenario(("1s", 'pause = { node = "broker-2" }'), duration="3s")))
 
     def test_bundle_given_to_run_names_replay(self):
         self.text(RETRIES, "--bundle", "run.json")

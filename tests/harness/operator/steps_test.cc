@@ -86,7 +86,7 @@ TEST_P(OperatorStep, LossIsPermittedIfAMoveKeepsOnlyAReplicaThatLostPower) {
                     .rest = fault_at("2s", "power_cut = { node = 'broker.2', kept = 0, torn = 0, for = '3s' }") +
                             fault_at("2s", "reassign = { partition = 'orders', to = [2] }"),
                     .seconds = 25}};
-  EXPECT_THAT(replicas_after(run, "everything is healed"), ElementsAre("broker-2"));
+  EXPECT_THAT(replicas_after(run, "all faults are healed"), ElementsAre("broker-2"));
 }
 
 TEST(OperatorOutcome, RejectedStepAndItsSuccessorMakeTheRunInconclusive) {

@@ -53,8 +53,9 @@ class SecondTarget : public testing::Test {
     SharedWorld world;
     world.run([&] {
       InProcessTarget target{world, directory_ / "logs"};
-      target.before_broker_restart = before_restart;
-      result = run_on_target(*scenario, target, {});
+      RunnerOptions options;
+      if (prepare) prepare(target, options);
+      result = run_on_target(*scenario, target, options);
       nodes = target.node_count();
       if (nodes > 0) broker_starts = target.incarnation(0);
     });
@@ -69,7 +70,7 @@ class SecondTarget : public testing::Test {
     }
   }
 
-  std::function<void()> before_restart;
+  std::function<void(InProcessTarget&, RunnerOptions&)> prepare;  // may be empty
   std::size_t nodes = 0;
   std::uint32_t broker_starts = 0;
 
@@ -96,8 +97,14 @@ TEST_F(SecondTarget, RunsWorkloadsAndARestartWithOnlyTheHistoryChecks) {
 }
 
 TEST_F(SecondTarget, HistoryChecksFindLostRecords) {
-  before_restart = [this] { truncate_segments(); };
-  const auto result = run(restart_fault);
+  // The broker stops after its first acknowledgement, and the supervisor restarts it.
+  prepare = [this](InProcessTarget& target, RunnerOptions& options) {
+    target.before_broker_restart = [this] { truncate_segments(); };
+    options.progress = [&target](const Progress& progress) {
+      if (progress.tally.records_acked > 0 && target.incarnation(0) == 1) target.request_stop(0);
+    };
+  };
+  const auto result = run("");
   ASSERT_TRUE(result.has_value()) << result.error().to_string();
   EXPECT_EQ(result->verdict, Verdict::failed);
   ASSERT_THAT(result->findings, Not(IsEmpty()));

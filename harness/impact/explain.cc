@@ -141,10 +141,10 @@ std::string InjectedFault::text() const {
   for (const std::string_view one : texts) {
     if (std::ranges::count(one, ' ') != std::ranges::count(texts.front(), ' '))
       return fmt::format("{} (and {} more targets)", texts.front(), texts.size() - 1);
-    std::size_t at = 0;
+    std::size_t index = 0;
     for (const auto part : std::views::split(one, ' ')) {
       const std::string_view word{part.begin(), part.end()};
-      auto& column = at++ < columns.size() ? columns[at - 1] : columns.emplace_back();
+      auto& column = index++ < columns.size() ? columns[index - 1] : columns.emplace_back();
       if (std::ranges::count(column, word) == 0) column.push_back(word);
     }
   }

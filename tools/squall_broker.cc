@@ -124,8 +124,8 @@ squall::runtime::LinuxOptions server_options(const Arguments& arguments) {
   options.least_level = event_level(arguments.events);
   options.on_impatience = [] {
     std::_Exit(complain(ExitCode::cut_short,
-                        "ended by a second signal before it had stopped cleanly; the next start recovers "
-                        "its logs; send one signal and wait to stop it cleanly"));
+                        "a second signal interrupted the shutdown; the next start recovers "
+                        "the logs; for a clean shutdown, send one signal and wait"));
   };
   raise_open_files_limit(options.least_level);
   return options;
@@ -168,7 +168,7 @@ int format(const BrokerConfig& config, const squall::broker::FormatOptions& opti
       return;
     }
     for (const std::string& line : *formatted) fmt::print("{}\n", squall::printable(line));
-    if (formatted->empty()) fmt::print("everything is formatted already\n");
+    if (formatted->empty()) fmt::print("all directories are already formatted\n");
   });
   return code;
 }
@@ -183,18 +183,18 @@ struct FormatArguments {
 };
 
 CLI::App* add_format(CLI::App& app, FormatArguments& into) {
-  CLI::App* format = app.add_subcommand("format", "give the directories of --config their identity in a cluster, and end");
-  format->add_option("--cluster-id", into.options.cluster_id, "the cluster's id: the same for all its nodes")->required();
-  format->add_flag("--ignore-formatted", into.options.ignore_formatted, "leave what is formatted already as it is");
-  CLI::Option* standalone = format->add_flag("--standalone", into.standalone, "this controller alone votes first");
+  CLI::App* format = app.add_subcommand("format", "format the log directories of --config for a cluster, and exit");
+  format->add_option("--cluster-id", into.options.cluster_id, "cluster id; the same on every node")->required();
+  format->add_flag("--ignore-formatted", into.options.ignore_formatted, "skip directories that are already formatted");
+  CLI::Option* standalone = format->add_flag("--standalone", into.standalone, "make this controller the only initial voter");
   CLI::Option* named = format->add_option("--initial-controllers", into.options.initial_controllers,
-                                          "who votes first: id@host:port:directoryId, separated by commas");
-  CLI::Option* none = format->add_flag("--no-initial-controllers", into.no_initial_controllers,
-                                       "this controller is to be added to a quorum that there is already");
+                                          "initial voters: id@host:port:directoryId, separated by commas");
+  CLI::Option* none =
+      format->add_flag("--no-initial-controllers", into.no_initial_controllers, "this controller will join an existing quorum");
   standalone->excludes(named)->excludes(none);
   named->excludes(none);
-  format->add_option("--feature", into.features, "name=level that the cluster begins with; may be repeated")->take_all();
-  format->add_option("--release-version", into.release, "the release whose metadata.version the cluster begins with: 4.0");
+  format->add_option("--feature", into.features, "initial feature level, as name=level; may be repeated")->take_all();
+  format->add_option("--release-version", into.release, "Kafka release that sets the initial metadata.version, such as 4.0");
   return format;
 }
 
@@ -209,7 +209,7 @@ std::expected<squall::broker::FormatOptions, std::string> format_options(const F
     auto feature = squall::broker::parse_feature_level(text);
     if (!feature) return std::unexpected(feature.error());
     if (!options.features.insert(*std::move(feature)).second) {
-      return std::unexpected(fmt::format("--feature {}: is given twice", text));
+      return std::unexpected(fmt::format("--feature {}: given twice", text));
     }
   }
   if (!given.release.empty()) options.release = given.release;
@@ -238,30 +238,29 @@ int run(const Arguments& arguments) {
 
 int main(int argc, char** argv) {
   Arguments arguments;
-  CLI::App app{"squall-broker: a Kafka-compatible node, broker or controller or both"};
-  app.add_option("--config", arguments.config_file, "server.properties, with Kafka's names");
-  app.add_option("--override", arguments.overrides, "key=value that wins over the file; may be repeated")->take_all();
-  app.add_option("--data-dir", arguments.data_dir, "where to keep the logs (log.dirs)");
-  app.add_option("--port", arguments.port, "port to listen on, on all interfaces (listeners); 0: any")
+  CLI::App app{"squall-broker: a Kafka-compatible broker, controller, or both"};
+  app.add_option("--config", arguments.config_file, "server.properties file, with Kafka's property names");
+  app.add_option("--override", arguments.overrides, "key=value that overrides the file; may be repeated")->take_all();
+  app.add_option("--data-dir", arguments.data_dir, "log directory (log.dirs)");
+  app.add_option("--port", arguments.port, "port to listen on, on all interfaces (listeners); 0 picks a free port")
       ->check(CLI::Range(0, 65535));
-  app.add_option("--events", arguments.events, "least level of events that are logged")
+  app.add_option("--events", arguments.events, "minimum level of logged events")
       ->check(CLI::IsMember({"debug", "info", "warn", "off"}));
   app.add_flag("--version", arguments.show_version, "print the version and commit, and exit");
-  app.add_flag("--help-config", arguments.show_config_help, "list all keys of server.properties and end");
-  app.add_flag("--print-config-reference", arguments.show_config_reference, "print docs/reference/configuration.md and end");
+  app.add_flag("--help-config", arguments.show_config_help, "list all keys of server.properties, and exit");
+  app.add_flag("--print-config-reference", arguments.show_config_reference, "print docs/reference/configuration.md, and exit");
   app.require_subcommand(0, 1);
   app.fallthrough();
   FormatArguments format_arguments;
   const CLI::App* format = add_format(app, format_arguments);
   const CLI::App* zookeeper = app.add_subcommand(
-      "zookeeper", "be a server of a ZooKeeper ensemble: --config names its zoo.cfg (docs/reference/zookeeper.md)");
-  const CLI::App* random_uuid = app.add_subcommand("random-uuid", "print a new cluster id and end");
+      "zookeeper", "run a ZooKeeper-compatible server; --config names its zoo.cfg (docs/reference/zookeeper.md)");
+  const CLI::App* random_uuid = app.add_subcommand("random-uuid", "print a new cluster id, and exit");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     const bool asked = error.get_exit_code() == 0;
-    if (!asked)
-      return complain(ExitCode::bad_usage, fmt::format("{}; squall-broker --help tells of all options", error.what()));
+    if (!asked) return complain(ExitCode::bad_usage, fmt::format("{}; squall-broker --help lists the options", error.what()));
     (void)app.exit(error);
     return 0;
   }

@@ -42,7 +42,7 @@ std::string at_line(const std::string& file, std::size_t line, std::string_view 
 }
 
 std::expected<NodeConfig, std::string> read_config(const std::string& file) {
-  if (file.empty()) return std::unexpected("zookeeper needs --config FILE: a zoo.cfg, with ZooKeeper's names");
+  if (file.empty()) return std::unexpected("zookeeper needs --config FILE: the path of a zoo.cfg");
   const auto text = read_text(file);
   if (!text) return std::unexpected(text.error());
   const auto properties = broker::parse_properties(*text);
@@ -58,7 +58,7 @@ std::expected<NodeConfig, std::string> read_config(const std::string& file) {
   const std::string id_file = parsed->config.data_dir + "/myid";
   const auto myid = read_text(id_file);
   if (!myid)
-    return std::unexpected(fmt::format("{}; write this server's number into it, N of its line server.N", myid.error()));
+    return std::unexpected(fmt::format("{}; write this server's id into it (the N of its server.N line)", myid.error()));
   if (const auto set = set_server_id(parsed->config, *myid); !set) {
     return std::unexpected(fmt::format("{}: {}", id_file, set.error()));
   }

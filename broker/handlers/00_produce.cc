@@ -74,7 +74,7 @@ ErrorCode check_records(std::int16_t version, const protocol::Records& records, 
     return ErrorCode::unsupported_compression_type;
   }
   if (batch.is_transactional()) {
-    why = "Transactions are not served.";
+    why = "Transactions are not supported.";
     return ErrorCode::invalid_txn_state;
   }
   return ErrorCode::none;
@@ -115,7 +115,7 @@ void append_one(ProduceCall& call, std::string_view topic, Uuid topic_id, const 
   if (partition->leads() && partition->log().lacks_files()) make_files(call);
   if (!partition->leads()) return refuse(answer, ErrorCode::not_leader_or_follower, {});
   if (partition->name().topic == offsets_topic_name) {
-    return refuse(answer, ErrorCode::invalid_topic_exception, "Only the coordinators of groups write to this topic.");
+    return refuse(answer, ErrorCode::invalid_topic_exception, "Only group coordinators may write to this topic.");
   }
   call.context.world.charge(runtime::Cost::checksummed_byte, data.records.bytes.size());
   call.context.metrics.batches_in->add();

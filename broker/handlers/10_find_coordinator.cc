@@ -25,7 +25,7 @@ Coordinator refusal(const std::string& key, ErrorCode error, std::string_view me
 }
 
 Coordinator find(RequestContext& context, GroupService& groups, const std::string& key, std::int8_t type) {
-  if (type != of_group) return refusal(key, ErrorCode::invalid_request, "Only groups have coordinators here.");
+  if (type != of_group) return refusal(key, ErrorCode::invalid_request, "Only group coordinators are supported.");
   context.slot.release();  // the controller may be long in coming
   const auto partitions = groups.offsets_partitions();
   if (!partitions) return refusal(key, partitions.error(), "The offsets topic is not there yet.");

@@ -242,7 +242,7 @@ class BrokenFiles(BrokerTest):
                 except subprocess.TimeoutExpired:
                     pass
             self.assertEqual(broker.wait(), CUT_SHORT, broker.output())
-        self.assertIn("squall-broker: ended by a second signal", broker.output())
+        self.assertIn("squall-broker: a second signal interrupted the shutdown", broker.output())
         broker.start()
         self.assertEqual(consume(broker, "kept"), VALUES)
 

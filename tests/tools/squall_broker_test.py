@@ -59,7 +59,7 @@ class SquallBrokerTest(unittest.TestCase):
         self.assertEqual(again.returncode, BAD_USAGE)
         self.assertRegex(again.stderr, r"^squall-broker: .*one/meta.properties: already formatted; pass --ignore-formatted")
         left = self.format("--ignore-formatted")
-        self.assertEqual((left.returncode, left.stdout), (0, "everything is formatted already\n"))
+        self.assertEqual((left.returncode, left.stdout), (0, "all directories are already formatted\n"))
         self.assertEqual(self.properties("one"), before)
 
     def test_what_is_wrong_is_told_in_one_line_with_its_exit_code(self):

@@ -44,7 +44,8 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config)
   build_api_tables();
 }
 
-BrokerNode::~BrokerNode() = default;
+// Partitions point to the replica manager, so they go first.
+BrokerNode::~BrokerNode() { partitions_ = {}; }
 
 ControlPlaneSetup BrokerNode::control_setup() { return {world_, config_, status_, identity_, storage_, partitions_, *this}; }
 
@@ -55,7 +56,7 @@ QuorumMember::MakeExtension BrokerNode::migration_factory() {
   };
 }
 
-std::unique_ptr<ControlPlane> BrokerNode::make_control_plane() {
+std::unique_ptr<ManagedControlPlane> BrokerNode::make_control_plane() {
   if (!config_.uses_znodes()) return std::make_unique<KRaftPlane>(control_setup(), member_);
   auto plane = std::make_unique<ZooKeeperPlane>(control_setup(), member_);
   zookeeper_ = plane.get();

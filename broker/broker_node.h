@@ -7,7 +7,7 @@
 #include <optional>
 #include <vector>
 
-#include "broker/control/control_plane.h"
+#include "broker/control/managed_control_plane.h"
 #include "broker/control/producer_ids.h"
 #include "broker/control/quorum_member.h"
 #include "broker/fetch/fetch_service.h"
@@ -39,7 +39,7 @@ class BrokerNode final : private ControlPlaneHost {
   [[nodiscard]] std::optional<StartError> wait_until_failed() { return status_.wait_until_failed(); }
 
   [[nodiscard]] const BrokerConfig& config() const { return config_; }
-  [[nodiscard]] const ControlPlane& control() const { return *control_; }
+  [[nodiscard]] const ManagedControlPlane& control() const { return *control_; }
   [[nodiscard]] const QuorumMember& member() const { return member_; }
   [[nodiscard]] const LocalPartitions& partitions() const { return partitions_; }
   [[nodiscard]] const std::vector<runtime::Endpoint>& endpoints() const { return endpoints_; }
@@ -50,7 +50,7 @@ class BrokerNode final : private ControlPlaneHost {
  private:
   [[nodiscard]] ControlPlaneSetup control_setup();
   [[nodiscard]] QuorumMember::MakeExtension migration_factory();
-  [[nodiscard]] std::unique_ptr<ControlPlane> make_control_plane();
+  [[nodiscard]] std::unique_ptr<ManagedControlPlane> make_control_plane();
 
   // ---- api_tables.cc ----
   void build_api_tables();
@@ -80,7 +80,7 @@ class BrokerNode final : private ControlPlaneHost {
   LocalPartitions partitions_;
   QuorumMember member_;
   ZooKeeperPlane* zookeeper_ = nullptr;  // `control_`, in ZooKeeper mode
-  std::unique_ptr<ControlPlane> control_;
+  std::unique_ptr<ManagedControlPlane> control_;
   PartitionLookup lookup_;
   FetchService fetch_;
   ReplicationService replication_;

@@ -47,53 +47,54 @@ std::string voters_text(const raft::Quorum& quorum) {
 
 }  // namespace
 
-runtime::FiberId announce_controller(const ControlPlaneSetup& node, QuorumMember& member) {
-  return node.world.spawn("announce-controller", [node, &member, alive = node.status.keep_alive()] {
+runtime::FiberId announce_controller(runtime::World& world, const BrokerConfig& config, NodeStatus& status,
+                                     const NodeIdentity& identity, QuorumMember& member) {
+  return world.spawn("announce-controller", [&, alive = status.keep_alive()] {
     protocol::ControllerRegistrationRequest request;
-    request.controller_id = node.config.node_id.value();
-    request.incarnation_id = node.identity.incarnation;
-    tell_listeners(node.identity, request);
+    request.controller_id = config.node_id.value();
+    request.incarnation_id = identity.incarnation;
+    tell_listeners(identity, request);
     tell_features(request);
     constexpr Duration pause = std::chrono::seconds{1};
-    Watch stop{node.world, 1};
-    stop.add(node.status.stop_watchers());
-    while (!node.status.is_stopping() && !node.status.failure()) {
+    Watch stop{world, 1};
+    stop.add(status.stop_watchers());
+    while (!status.is_stopping() && !status.failure()) {
       const auto image = member.loader().image();
-      const raft::ControllerImage* known = image->controllers.get(node.config.node_id);
+      const raft::ControllerImage* known = image->controllers.get(config.node_id);
       const bool due = raft::MetadataVersion::of(*image).has_controller_registration() &&
-                       (known == nullptr || known->incarnation != node.identity.incarnation);
-      if (due) (void)member.client_channel().ask(request, runtime::deadline_in(node.world, pause));
-      (void)stop.wait_until(runtime::deadline_in(node.world, pause));
+                       (known == nullptr || known->incarnation != identity.incarnation);
+      if (due) (void)member.client_channel().ask(request, runtime::deadline_in(world, pause));
+      (void)stop.wait_until(runtime::deadline_in(world, pause));
     }
   });
 }
 
-void watch_controller(const ControlPlaneSetup& node, QuorumMember& member) {
-  node.world.spawn("watch-controller", [node, &member, alive = node.status.keep_alive()] {
+void watch_controller(runtime::World& world, const BrokerConfig& config, NodeStatus& status, QuorumMember& member) {
+  world.spawn("watch-controller", [&, alive = status.keep_alive()] {
     constexpr Duration interval = std::chrono::seconds{5};
     const raft::QuorumNode& quorum = member.quorum();
     // What an idle controller commits all the time shows that it is there: a voter remembers a leader that is gone.
-    const auto idle = node.config.milliseconds("metadata.max.idle.interval.ms");
+    const auto idle = config.milliseconds("metadata.max.idle.interval.ms");
     const bool shows_life = idle > Duration{0} && idle < interval;
-    Instant seen = node.world.now();
+    Instant seen = world.now();
     Offset committed = quorum.committed();
     bool was_missing = false;
-    Watch stop{node.world, 1};
-    stop.add(node.status.stop_watchers());
-    while (!node.status.is_stopping() && !node.status.failure()) {
-      (void)stop.wait_until(runtime::deadline_in(node.world, interval));
-      const Instant now = node.world.now();
+    Watch stop{world, 1};
+    stop.add(status.stop_watchers());
+    while (!status.is_stopping() && !status.failure()) {
+      (void)stop.wait_until(runtime::deadline_in(world, interval));
+      const Instant now = world.now();
       const Offset before = std::exchange(committed, quorum.committed());
       const bool missing = !quorum.leader().has_value() || (shows_life && committed == before);
       if (!missing) seen = now;
-      const bool tell = missing && (was_missing || node.status.is_starting()) && !node.status.is_stopping();
+      const bool tell = missing && (was_missing || status.is_starting()) && !status.is_stopping();
       was_missing = missing;
       if (!tell) continue;
       const std::string voters = voters_text(quorum.core());
-      node.world.emit(runtime::EventName::controller_missing, {{"for_ms", to_ms(now - seen)},
-                                                               {"epoch", quorum.core().epoch().value()},
-                                                               {"voters", voters},
-                                                               {"starting", std::int64_t{node.status.is_starting()}}});
+      world.emit(runtime::EventName::controller_missing, {{"for_ms", to_ms(now - seen)},
+                                                          {"epoch", quorum.core().epoch().value()},
+                                                          {"voters", voters},
+                                                          {"starting", std::int64_t{status.is_starting()}}});
     }
   });
 }

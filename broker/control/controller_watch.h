@@ -6,8 +6,9 @@
 namespace squall::broker {
 
 // A controller tells the cluster who it is (KIP-919): again whenever the published image does not know this process.
-[[nodiscard]] runtime::FiberId announce_controller(const ControlPlaneSetup& node, QuorumMember& member);
+[[nodiscard]] runtime::FiberId announce_controller(runtime::World& world, const BrokerConfig& config, NodeStatus& status,
+                                                   const NodeIdentity& identity, QuorumMember& member);
 // A node without a controller can do little, whatever the reason: its log must say so, at the start most of all.
-void watch_controller(const ControlPlaneSetup& node, QuorumMember& member);
+void watch_controller(runtime::World& world, const BrokerConfig& config, NodeStatus& status, QuorumMember& member);
 
 }  // namespace squall::broker

@@ -40,7 +40,9 @@ Request request_of(NodeId broker, std::int64_t broker_epoch, const Places& place
 
 }  // namespace
 
-DirectoryReporter::DirectoryReporter(const ControlPlaneSetup& setup) : setup_{setup}, news_{setup.world}, gate_{setup.world} {}
+DirectoryReporter::DirectoryReporter(runtime::World& world, NodeId self, const NodeStatus& status, const NodeStorage& storage,
+                                     const LocalPartitions& partitions)
+    : world_{world}, self_{self}, status_{status}, storage_{storage}, partitions_{partitions}, news_{world}, gate_{world} {}
 
 void DirectoryReporter::attach(const raft::MetadataLoader& loader, BrokerLifecycle& lifecycle, ControllerChannel& channel) {
   loader_ = &loader;
@@ -49,7 +51,7 @@ void DirectoryReporter::attach(const raft::MetadataLoader& loader, BrokerLifecyc
 }
 
 void DirectoryReporter::start() {
-  several_ = setup_.storage.logs().dirs().size() > 1;
+  several_ = storage_.logs().dirs().size() > 1;
   everything_is_news();
   auto inside = gate_.enter();
   if (!inside) return;
@@ -58,7 +60,7 @@ void DirectoryReporter::start() {
     std::shared_ptr<void> node;
     runtime::Gate::Inside inside;
   };
-  setup_.world.spawn("directory-reporter", [life = Life{setup_.status.keep_alive(), std::move(*inside)}, this] { run(); });
+  world_.spawn("directory-reporter", [life = Life{status_.keep_alive(), std::move(*inside)}, this] { run(); });
 }
 
 void DirectoryReporter::stop() {
@@ -80,7 +82,7 @@ void DirectoryReporter::everything_is_news() {
 void DirectoryReporter::tell_failed() {
   if (lifecycle_ == nullptr || stopped_) return;
   std::vector<Uuid> failed;
-  for (const log::LogDirInfo& dir : setup_.storage.logs().dirs()) {
+  for (const log::LogDirInfo& dir : storage_.logs().dirs()) {
     if (!dir.online) failed.push_back(dir.directory_id);
   }
   lifecycle_->set_offline_log_dirs(std::move(failed));
@@ -100,8 +102,8 @@ Request DirectoryReporter::next_request(std::set<std::string>& topics) {
     const std::size_t before = count;
     for (std::size_t i = 0; i < topic->partitions.size() && count < replicas_per_request_max; ++i) {
       const auto index = static_cast<std::int32_t>(i);
-      const PartitionRef& partition = setup_.partitions.table().find(topic->id, index);
-      const auto known = topic->partitions[i].directory_of(setup_.config.node_id);
+      const PartitionRef& partition = partitions_.table().find(topic->id, index);
+      const auto known = topic->partitions[i].directory_of(self_);
       if (partition == nullptr || !known || partition->directory().is_zero() || partition->directory() == *known) continue;
       if (known->is_zero() && !several_) continue;
       places[partition->directory()][topic->id].push_back(index);
@@ -111,7 +113,7 @@ Request DirectoryReporter::next_request(std::set<std::string>& topics) {
     topics.insert(name);
     if (count == replicas_per_request_max) topics_.insert(name);
   }
-  return request_of(setup_.config.node_id, lifecycle_->broker_epoch(), places);
+  return request_of(self_, lifecycle_->broker_epoch(), places);
 }
 
 void DirectoryReporter::run() {
@@ -121,10 +123,10 @@ void DirectoryReporter::run() {
     std::set<std::string> topics;
     const Request request = next_request(topics);
     if (request.directories.empty()) continue;
-    const auto answer = channel_->ask(request, runtime::deadline_in(setup_.world, report_patience));
+    const auto answer = channel_->ask(request, runtime::deadline_in(world_, report_patience));
     if (answer && answer->error_code == 0) continue;
     topics_.merge(topics);
-    (void)news_.wait_until(runtime::deadline_in(setup_.world, back_off), [this] { return stopped_; });
+    (void)news_.wait_until(runtime::deadline_in(world_, back_off), [this] { return stopped_; });
   }
 }
 

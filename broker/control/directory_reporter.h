@@ -11,7 +11,10 @@
 #include <set>
 #include <string>
 
-#include "broker/control/control_plane.h"
+#include "broker/control/controller_channel.h"
+#include "broker/node/node_status.h"
+#include "broker/partition/local_partitions.h"
+#include "broker/storage/node_storage.h"
 #include "protocol/messages/forward.h"
 #include "runtime/condition.h"
 #include "runtime/gate.h"
@@ -26,7 +29,8 @@ class BrokerLifecycle;
 
 class DirectoryReporter {
  public:
-  explicit DirectoryReporter(const ControlPlaneSetup& setup);
+  DirectoryReporter(runtime::World& world, NodeId self, const NodeStatus& status, const NodeStorage& storage,
+                    const LocalPartitions& partitions);
   // The broker is a member of a quorum; until then nothing is reported. All outlive the reporter's fiber.
   void attach(const raft::MetadataLoader& loader, BrokerLifecycle& lifecycle, ControllerChannel& channel);
 
@@ -47,7 +51,11 @@ class DirectoryReporter {
   [[nodiscard]] protocol::AssignReplicasToDirsRequest next_request(std::set<std::string>& topics);
   void everything_is_news();
 
-  ControlPlaneSetup setup_;
+  runtime::World& world_;
+  NodeId self_;
+  const NodeStatus& status_;
+  const NodeStorage& storage_;
+  const LocalPartitions& partitions_;
   // What the controller of the quorum knows. A broker that comes from ZooKeeper mode has another image beside it.
   const raft::MetadataLoader* loader_ = nullptr;
   BrokerLifecycle* lifecycle_ = nullptr;

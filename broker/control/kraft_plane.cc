@@ -25,8 +25,10 @@ std::expected<void, StartError> KRaftPlane::join_cluster() {
   if (setup_.status.is_stop_requested() || setup_.status.failure()) return setup_.status.start_aborted();
   member_.start();
   setup_.host.accept_connections(ListenerKind::controller);
-  watch_controller(setup_, member_);
-  if (!setup_.config.controller_listeners.empty()) announcer_ = announce_controller(setup_, member_);
+  watch_controller(setup_.world, setup_.config, setup_.status, member_);
+  if (!setup_.config.controller_listeners.empty()) {
+    announcer_ = announce_controller(setup_.world, setup_.config, setup_.status, setup_.identity, member_);
+  }
   if (setup_.config.is_broker) {
     if (auto registered = register_broker(); !registered) return registered;
   }

@@ -1,12 +1,12 @@
 // The control plane in KRaft mode.
 #pragma once
 
-#include "broker/control/control_plane.h"
+#include "broker/control/managed_control_plane.h"
 #include "broker/control/quorum_member.h"
 
 namespace squall::broker {
 
-class KRaftPlane final : public ControlPlane {
+class KRaftPlane final : public ManagedControlPlane {
  public:
   // `member` outlives the plane, which opens it.
   KRaftPlane(const ControlPlaneSetup& setup, QuorumMember& member) : setup_{setup}, member_{member} {}

@@ -42,7 +42,7 @@ raft::Endpoints own_endpoints(const ControlPlaneSetup& state) {
   return endpoints;
 }
 
-// Voters that the configuration names. A node that names none, itself or others, is a quorum of its own.
+// The configured voters. A node without voters and bootstrap servers is a quorum of one.
 raft::VoterSet static_voters(const ControlPlaneSetup& state) {
   const BrokerConfig& config = state.config;
   std::vector<raft::Voter> voters;
@@ -75,7 +75,7 @@ raft::QuorumNodeOptions quorum_options(const ControlPlaneSetup& state) {
   quorum.election_backoff_max = config.milliseconds("controller.quorum.election.backoff.max.ms");
   quorum.request_timeout = config.milliseconds("controller.quorum.request.timeout.ms");
   quorum.retry_backoff = config.milliseconds("controller.quorum.retry.backoff.ms");
-  // Fetches of an idle quorum come back twice a fetch time-out, and in Kafka's 500 ms at most.
+  // An idle fetch must return well within the fetch timeout, and within Kafka's 500 ms.
   quorum.fetch_wait_max = std::min<Duration>(std::chrono::milliseconds{500}, quorum.fetch_timeout / 4);
   for (const runtime::Endpoint& server : config.bootstrap_servers) {
     options.bootstrap_servers.push_back(server);
@@ -112,8 +112,8 @@ raft::MetadataLoaderOptions loader_options(const ControlPlaneSetup& state) {
   return options;
 }
 
-// What a voter had synced it may have acknowledged: without it, it would help to elect a leader that lacks what was committed.
-// A node that only follows fetches it again.
+// A voter may have acknowledged what it synced. Without those records it could help to elect a leader that lacks committed
+// ones. An observer just fetches them again.
 std::expected<void, StartError> check_nothing_lost(const ControlPlaneSetup& state, const log::TopicPartition& name,
                                                    Offset end) {
   const auto lost = state.storage.metadata_logs().lost_below(name);
@@ -126,7 +126,7 @@ std::expected<void, StartError> check_nothing_lost(const ControlPlaneSetup& stat
                   log_path(state), end, *lost));
 }
 
-// The log itself. Missing metadata beside logs of topics is a lost directory, never a new cluster.
+// Topic logs without a metadata log indicate a lost directory, never a new cluster.
 std::expected<std::shared_ptr<log::Log>, StartError> open_log(const ControlPlaneSetup& state) {
   const log::TopicPartition name{std::string{raft::metadata_topic_name}, PartitionIndex{0}};
   if (state.storage.metadata_logs().find(name) == nullptr) {
@@ -179,7 +179,7 @@ LifecycleOptions lifecycle_options(const ControlPlaneSetup& state) {
   options.session_timeout = config.milliseconds("broker.session.timeout.ms");
   options.registration_timeout = config.milliseconds("initial.broker.registration.timeout.ms");
   options.migrates = config.uses_znodes();
-  // A quorum that is not there yet is no reason for a broker in ZooKeeper mode to give up.
+  // A broker in ZooKeeper mode keeps running while the quorum does not exist yet.
   if (options.migrates) options.registration_timeout = std::chrono::years{1};
   options.on_failure = [&status = state.status](std::string reason) { status.fail(std::move(reason), ExitCode::not_admitted); };
   return options;
@@ -196,7 +196,10 @@ struct QuorumMember::Parts {
 };
 
 QuorumMember::QuorumMember(const ControlPlaneSetup& setup, MakeExtension make_extension)
-    : setup_{setup}, make_extension_{std::move(make_extension)}, schema_{setup.config}, directories_{setup} {}
+    : setup_{setup},
+      make_extension_{std::move(make_extension)},
+      schema_{setup.config},
+      directories_{setup.world, setup.config.node_id, setup.status, setup.storage, setup.partitions} {}
 
 QuorumMember::~QuorumMember() = default;
 
@@ -259,13 +262,13 @@ std::expected<void, StartError> QuorumMember::open_controller(Parts& parts) {
 }
 
 void QuorumMember::on_controller_active() {
-  if (parts_->extension) parts_->extension->led(quorum().core().epoch(), controller()->core().image()->end_offset);
+  if (parts_->extension) parts_->extension->became_active(quorum().core().epoch(), controller()->core().image()->end_offset);
   for (ControllerChannel* const channel : {client_channel_.get(), lifecycle_channel_.get(), replication_channel_.get()}) {
     if (channel != nullptr) channel->retry_now();
   }
 }
 
-// A request that is not answered within `request_timeout` takes its connection with it.
+// The channel closes its connection when a request exceeds `request_timeout`.
 std::unique_ptr<ControllerChannel> QuorumMember::open_channel(Duration request_timeout) {
   ControllerChannelOptions options;
   options.connection.client_id = fmt::format("broker-{}", setup_.config.node_id);
@@ -322,7 +325,7 @@ void QuorumMember::stop(Duration grace) {
   if (parts_->extension) parts_->extension->begin_stop(grace);
   loader().stop();
   if (parts_->controller) parts_->controller->stop();
-  quorum().stop(grace);  // another one leads while the rest of this waits
+  quorum().stop(grace);  // hands over first, so that another node leads during the next wait
   if (parts_->extension) parts_->extension->stop(grace);
 }
 

@@ -9,8 +9,8 @@
 #include <memory>
 
 #include "broker/config/config_schema.h"
-#include "broker/control/control_plane.h"
 #include "broker/control/directory_reporter.h"
+#include "broker/control/managed_control_plane.h"
 
 namespace squall::raft {
 class MetadataLoader;
@@ -30,7 +30,7 @@ class ControllerExtension {
   virtual void begin_stop(Duration grace) = 0;
   virtual void stop(Duration grace) = 0;
   // This node's controller has become active, and its image ends at `end`. Must not wait.
-  virtual void led(LeaderEpoch epoch, Offset end) = 0;
+  virtual void became_active(LeaderEpoch epoch, Offset end) = 0;
   // Must not wait.
   virtual void published(const ImageRef& image, const ImageChange& change) = 0;
 };

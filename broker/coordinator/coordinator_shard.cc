@@ -1,4 +1,4 @@
-// The life of a shard: records on their way to the log, and what waits for them.
+// The fiber of a shard: appends, commits and timers.
 #include "broker/coordinator/coordinator_shard.h"
 
 #include <algorithm>
@@ -58,15 +58,15 @@ void CoordinatorShard::work() {
     if (!append_written()) return refuse_all(ErrorCode::coordinator_not_available);
     if (!remains()) return;
     release_committed();
-    // While nothing can be written time stands still for the coordinator; the partition tells when that changes.
+    // Timers do not run while nothing can be written. The partition wakes this fiber when that changes.
     sleeps_until_ = may_write() ? std::max(next_deadline(), quiet_until) : end_of_time;
-    // A node that stood still finds that sessions have ended, and in its sockets the heartbeats that came in time: those are
-    // heard first. So that it notices, however soon before its return a session ended, it looks at the clock now and then.
+    // After a pause, sessions look expired although their heartbeats wait in the sockets. So timers are delayed to let those
+    // be read first. The fiber wakes regularly in order to detect a pause.
     constexpr Duration noticeable = std::chrono::milliseconds{500};
-    constexpr Duration hearing = std::chrono::seconds{1};
+    constexpr Duration timer_delay = std::chrono::seconds{1};
     const Instant look = sleeps_until_ == end_of_time ? end_of_time : std::min(sleeps_until_, world_.now() + noticeable);
     (void)watch.wait_until(look);
-    if (const Instant now = world_.now(); now - look >= noticeable) quiet_until = now + hearing;
+    if (const Instant now = world_.now(); now - look >= noticeable) quiet_until = now + timer_delay;
   }
 }
 
@@ -121,13 +121,13 @@ void CoordinatorShard::release_committed() {
 
 bool CoordinatorShard::append_written() {
   while (!written_.empty()) {
-    if (!leads()) return true;  // nobody is told of it
+    if (!leads()) return true;  // the shard is about to be unloaded
     if (!append_batch()) return false;
   }
   return true;
 }
 
-// As many steps as a batch holds; one that is larger than that is split, for each of its records is true by itself.
+// Appends as many whole steps as fit. A step that is larger than a batch is split, so each record must be valid by itself.
 bool CoordinatorShard::append_batch() {
   const std::int64_t now_ms = to_ms(world_.wall_now());
   const auto bytes_of = [](const CoordinatorRecord& record) {

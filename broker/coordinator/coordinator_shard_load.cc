@@ -1,4 +1,4 @@
-// A coordinator is what the log says: all of its partition is read and replayed before the first request is served.
+// Loading: the whole partition is replayed before the first request is served.
 #include <algorithm>
 
 #include "broker/coordinator/coordinator_shard.h"
@@ -14,12 +14,12 @@ constexpr std::uint64_t load_bytes = std::uint64_t{1} << 20;
 
 bool CoordinatorShard::load() {
   begin_load();
-  // A leader's log has no other writer, and it is never cut.
+  // A leader's log has no other writer, and is never truncated.
   const Offset end = partition_->log().log_end_offset();
   if (!replay_log(end) || !leads()) return false;
   loaded_ = true;
   committed_ = 0;
-  // What was loaded may not be committed yet, and what is said of it must not be taken back.
+  // The loaded records may not be committed yet, so responses wait for them too.
   appended_ = loaded_position;
   marks_.push_back({loaded_position, end});
   end_load();
@@ -44,7 +44,7 @@ bool CoordinatorShard::replay_log(Offset end) {
       replay_batch(batch);
     }
     if (next == before) return false;
-    world_.yield();  // others are served meanwhile, however long the log is
+    world_.yield();  // lets other requests run during a long load
   }
   return true;
 }

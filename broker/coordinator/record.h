@@ -1,4 +1,4 @@
-// What a coordinator's state machine hands to its shard. Pure cores may include this file.
+// The types that a coordinator's state machine shares with its shard. Pure cores may include this file.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ struct CoordinatorRecord {
 using CoordinatorPosition = std::uint64_t;
 inline constexpr CoordinatorPosition loaded_position = 1;
 
-// Identifies a request until it is answered; never reused by a shard.
+// Identifies a request until its response; never reused by a shard.
 using CoordinatorRequestId = std::uint64_t;
 
 }  // namespace squall::broker

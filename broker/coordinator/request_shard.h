@@ -1,5 +1,5 @@
 // A coordinator shard that serves requests. Each request steps the state machine from its own fiber, and then waits until the
-// state machine has replied and the records behind the reply are committed.
+// state machine has replied and the records that the reply depends on are committed.
 #pragma once
 
 #include <expected>

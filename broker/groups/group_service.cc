@@ -31,7 +31,7 @@ GroupConfig group_config(const BrokerConfig& config) {
   return groups;
 }
 
-// Topics that are there no more, though one of the same name may be.
+// Includes topics that were re-created under the same name.
 std::set<std::string> deleted_topics(const MetadataImage& before, const MetadataImage& image, const ImageChange& change) {
   std::set<std::string> deleted;
   const auto look = [&](const std::string& name) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "broker/config/config.h"
 #include "broker/control/control_plane.h"
 #include "broker/coordinator/shard_set.h"
 #include "broker/groups/group_shard.h"

@@ -1,6 +1,7 @@
 // The topic `__consumer_offsets`, which brokers make by themselves when the first group asks for its coordinator.
 #pragma once
 
+#include "broker/config/config.h"
 #include "broker/control/control_plane.h"
 #include "broker/node/metadata_image.h"
 #include "protocol/messages/create_topics.h"

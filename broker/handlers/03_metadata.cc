@@ -6,6 +6,7 @@
 #include "broker/groups/offsets_topic.h"
 #include "broker/handlers/cluster_nodes.h"
 #include "broker/handlers/handler.h"
+#include "broker/partition/local_partitions.h"
 #include "broker/partition/topic_lookup.h"
 #include "broker/storage/node_storage.h"
 #include "log/log_manager.h"

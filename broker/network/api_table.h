@@ -38,7 +38,7 @@ class ApiTable {
   // Must not be called once requests are served: it invalidates the results of `find`.
   void add(ApiHandler handler);
   // Until the node has started, a request for any other API closes the connection. By default all are served.
-  void serve_only_while_starting(std::vector<std::int16_t> keys) { startup_keys_ = std::move(keys); }
+  void set_startup_apis(std::vector<std::int16_t> keys) { startup_keys_ = std::move(keys); }
 
   [[nodiscard]] std::span<const ApiHandler> handlers() const { return handlers_; }
   // Null if the API is not served.

@@ -1,4 +1,4 @@
-// What a node knows of the controller election and the metadata log.
+// A node's view of the controller election and the metadata log.
 #pragma once
 
 #include "base/types.h"

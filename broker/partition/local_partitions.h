@@ -1,6 +1,7 @@
 // The replicas on this broker. There are none until the control plane has delivered the first complete metadata image.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <utility>
 
@@ -8,6 +9,12 @@
 #include "broker/partition/partition_table.h"
 
 namespace squall::broker {
+
+// The treatment at start-up of logs that the metadata does not assign to this broker.
+enum class UnassignedLogs : std::uint8_t {
+  set_aside,     // the metadata is complete, so they are strays
+  remove_moved,  // a ZooKeeper-mode controller omits topics that are being deleted, and names their logs later
+};
 
 class LocalPartitions {
  public:

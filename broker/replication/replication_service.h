@@ -3,9 +3,11 @@
 
 #include <memory>
 
+#include "broker/config/config.h"
 #include "broker/control/control_plane.h"
 #include "broker/fetch/fetch_service.h"
 #include "broker/node/metadata_image.h"
+#include "broker/partition/local_partitions.h"
 #include "broker/partition/partition_table.h"
 #include "broker/replication/replica_manager.h"
 

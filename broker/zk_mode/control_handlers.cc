@@ -78,7 +78,7 @@ void add_control_apis(ApiTable& table, ZooKeeperPlane& plane) {
   add(control_handler<UpdateMetadataRequest>(&take_from_controller<UpdateMetadataRequest>, plane, 7));
   add(control_handler<ControlledShutdownRequest>(&decide_as_controller<ControlledShutdownRequest>, plane, 0));
   add(control_handler<AlterPartitionRequest>(&decide_as_controller<AlterPartitionRequest>, plane, 2));
-  table.serve_only_while_starting(std::move(startup_keys));
+  table.set_startup_apis(std::move(startup_keys));
 }
 
 }  // namespace squall::broker

@@ -93,7 +93,7 @@ void MigrationDriver::stop(Duration grace) {
   gate_.close_and_wait();
 }
 
-void MigrationDriver::led(LeaderEpoch epoch, Offset end) {
+void MigrationDriver::became_active(LeaderEpoch epoch, Offset end) {
   leads_ = true;
   post(QuorumLed{epoch, end});
 }

@@ -31,7 +31,7 @@ class MigrationDriver final : public ControllerExtension {
 
   // ---- never wait ----
   // This node's controller is active: its image ends at `end`.
-  void led(LeaderEpoch epoch, Offset end) override;
+  void became_active(LeaderEpoch epoch, Offset end) override;
   void published(const std::shared_ptr<const raft::MetadataImage>& image, const raft::MetadataDelta& delta) override;
 
  private:

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "broker/config/config_schema.h"
-#include "broker/control/control_plane.h"
+#include "broker/control/managed_control_plane.h"
 #include "broker/zk_mode/controller_driver.h"
 #include "broker/zk_mode/metadata_updates.h"
 #include "broker/zk_mode/session_keeper.h"

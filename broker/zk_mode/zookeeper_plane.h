@@ -4,14 +4,14 @@
 
 #include <memory>
 
-#include "broker/control/control_plane.h"
+#include "broker/control/managed_control_plane.h"
 #include "broker/control/quorum_member.h"
 
 namespace squall::broker {
 
 class ZnodePlane;
 
-class ZooKeeperPlane final : public ControlPlane {
+class ZooKeeperPlane final : public ManagedControlPlane {
  public:
   // `member` outlives the plane, which opens it if the cluster migrates.
   ZooKeeperPlane(const ControlPlaneSetup& setup, QuorumMember& member);

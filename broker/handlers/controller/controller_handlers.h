@@ -35,8 +35,7 @@ struct ForwardedRequests {
   const ControlPlane& control;
   const ApiTable& apis;  // that may be forwarded
 
-  // Serves a request that was handed on, header and body, if this node is the active controller; the answer begins with its
-  // header. May wait.
+  // May wait. Serves a forwarded request if this node is the active controller. Request and response begin with their headers.
   [[nodiscard]] ControllerResult<ByteBuffer> serve(const ConnectionInfo& connection, MutableBytes frame) const;
 };
 [[nodiscard]] ApiHandler envelope_handler(const ForwardedRequests& forwarded);

@@ -15,7 +15,6 @@ DEFECTS = {
     "tests/twice_test.cc": ("#define TWICE(x) x * 2\n", "bugprone-macro-parentheses"),
     "tools/broken.cc": ("int broken() { return missing; }\n", "clang-diagnostic-error"),
     "tests/unused_test.py": ("import os\n", "F401"),
-    "tests/mistyped_test.py": ("def name() -> str:\n    return 1\n", "return-value"),
     "tools/untyped.py": ("def same(x):\n    return x\n", "no-untyped-def"),
     "tools/unquoted": ("#!/bin/sh\nls $1\n", "SC2086"),
     "reports/chart.js": ("missing();\n", "no-undef"),

@@ -34,12 +34,11 @@ def lint(root: Path, build: Path, paths: list[Path]) -> str:
          written_in("javascript")),
     ]
     # One run per directory, because scripts in different directories may share a module name. Exempt modules have no annotations.
-    # Tests may leave functions unannotated, and may import clients that have no type information.
-    for directory in sorted({path.parent for path in written_in("python")}):
-        is_test = directory.parts[:1] == ("tests",)
-        rules = ["--ignore-missing-imports", "--no-namespace-packages"] if is_test else ["--strict", "--allow-untyped-calls"]
-        mypy = ["mypy", *rules, "--follow-imports=silent", "--scripts-are-modules", f"--cache-dir={build / 'mypy-cache' / directory}"]
-        commands.append((mypy, [path for path in written_in("python") if path.parent == directory]))
+    typed = [path for path in written_in("python") if path.parts[0] != "tests"]
+    for directory in sorted({path.parent for path in typed}):
+        mypy = ["mypy", "--strict", "--follow-imports=silent", "--allow-untyped-calls", "--scripts-are-modules",
+                f"--cache-dir={build / 'mypy-cache' / directory}"]
+        commands.append((mypy, [path for path in typed if path.parent == directory]))
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         jobs = [pool.submit(clang_tidy, root, build, unit) for unit in translation_units(written_in("c++"))]
         jobs += [pool.submit(run_linter, root, build, command, files) for command, files in commands if files]

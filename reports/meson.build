@@ -46,5 +46,5 @@ foreach name, inputs : embedded
 endforeach
 
 reports_lib = static_library('squall_reports', reports_sources, override_options: cold_options,
-  implicit_include_directories: false, include_directories: root, dependencies: [base, harness, sqlite])
+  implicit_include_directories: false, include_directories: root, dependencies: [base, runtime, harness, sqlite])
 reports = declare_dependency(link_with: reports_lib, include_directories: root, dependencies: [base, harness])

@@ -9,7 +9,7 @@ Dependencies between subfolders are listed in layers.toml.
 import re
 import sys
 
-from common import CODE, files, root_from_arguments, tell
+from common import CODE, COMMAND_FOLDERS, files, root_from_arguments, tell
 from subsystems import check_subsystems
 
 # Folders that may use nothing of the seam, nor what stands on it: each other alone.
@@ -30,7 +30,7 @@ PURE_PARTS = {
 LIBRARIES = {
     "fmt/": "fmt", "boost/context": "boost_context", "boost/program_options": "boost_program_options", "isa-l": "isal",
     "zlib.h": "zlib", "lz4": "lz4", "zstd": "zstd", "snappy": "snappy", "xxhash": "xxhash", "CLI/": "cli11",
-    "toml++/": "tomlplusplus", "sqlite3.h": "sqlite", "re2/": "re2", "openssl/": "openssl",
+    "toml++/": "tomlplusplus", "nlohmann/": "nlohmann_json", "sqlite3.h": "sqlite", "re2/": "re2", "openssl/": "openssl",
 }
 # The world outside: only the real world and the programs may see it.
 SYSTEM = re.compile(r"^(sys/(?!types)|unistd\.h|fcntl\.h|netdb\.h|netinet/|arpa/|poll\.h|pthread\.h|signal\.h|csignal|thread|"
@@ -49,6 +49,8 @@ def declared(root, folder):
     own, exported, seen = set(), set(), False
     for build_file in sorted((root / folder).rglob("meson.build")):
         if folder not in SHELLS and build_file.parent.relative_to(root).as_posix() in SHELLS:
+            continue
+        if build_file.relative_to(root).as_posix().startswith(COMMAND_FOLDERS):
             continue
         text = re.sub(r"#.*", "", build_file.read_text())
         for call in re.finditer(r"(\w+)\s*=\s*(declare_dependency|static_library)\((.*?)\n?\)(?=\s*(\n|$))", text, re.S):
@@ -128,7 +130,7 @@ def check_include(path, include, folders, allowed):
 
 def check_tree(root):
     findings = list(check_subsystems(root))
-    paths = [path for path in files(root, CODE) if path.parts[0] not in ("tools", "tests")]
+    paths = [path for path in files(root, CODE) if not path.as_posix().startswith(("tools/", "tests/", *COMMAND_FOLDERS))]
     folders = {path.parts[0] for path in files(root, CODE)}
     rules = {folder: declared(root, folder) for folder in sorted(folders | set(SHELLS))}
     pages = documented(root)

@@ -7,10 +7,10 @@ A line that must break a rule says why in a comment on it: `// allowed: REASON`.
 import re
 import sys
 
-from common import CODE, files, root_from_arguments, tell
+from common import CODE, COMMAND_FOLDERS, files, root_from_arguments, tell
 
 WAIVER = re.compile(r"//\s*allowed:\s*\S")
-REAL_WORLD = ("runtime/linux/", "tools/", "tests/", "reports/")
+REAL_WORLD = ("runtime/linux/", "tools/", "tests/", "reports/", *COMMAND_FOLDERS)
 
 # (pattern, why, path prefixes where it is allowed)
 RULES = [

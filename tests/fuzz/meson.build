@@ -1,5 +1,5 @@
 # Each target takes any bytes. Every build replays the corpus and mutations of it; with -Dfuzz=true (clang) libFuzzer searches
-# on from there for a bounded time.
+# on from there for a fixed number of inputs.
 targets = {
   'record_batch': [protocol],
   'properties': [broker],
@@ -8,7 +8,8 @@ targets = {
   'recovery': [log, sim],
   'zookeeper_frame': [zookeeper_wire],
 }
-fuzz_seconds = 10
+# About ten seconds each.
+fuzz_runs = {'record_batch': 600000, 'properties': 1000, 'decode_request': 300000, 'scenario': 60000, 'recovery': 35000, 'zookeeper_frame': 600000}
 foreach name, libraries : targets
   corpus = meson.current_source_dir() / 'corpus' / name
   test('replay ' + name, executable('replay_' + name, files(name + '.cc', 'replay_main.cc'), implicit_include_directories: false, override_options: test_options,
@@ -16,7 +17,7 @@ foreach name, libraries : targets
   if get_option('fuzz')
     fuzzer = executable('fuzz_' + name, files(name + '.cc'), implicit_include_directories: false, override_options: test_options, dependencies: [base] + libraries,
       link_args: ['-fsanitize=fuzzer'])
-    test('fuzz ' + name, python, args: [files('run.py'), fuzzer, corpus, fuzz_seconds.to_string()], suite: 'fuzz',
-      timeout: 60 + fuzz_seconds)
+    test('fuzz ' + name, python, args: [files('run.py'), fuzzer, corpus, '600', '--runs', fuzz_runs[name].to_string()], suite: 'fuzz',
+      timeout: 660)
   endif
 endforeach

@@ -184,7 +184,9 @@ struct FormatArguments {
 
 CLI::App* add_format(CLI::App& app, FormatArguments& into) {
   CLI::App* format = app.add_subcommand("format", "format the log directories of --config for a cluster, and exit");
-  format->add_option("--cluster-id", into.options.cluster_id, "cluster id; the same on every node")->required();
+  format->footer("Give the node's server.properties with --config FILE. --override and --data-dir apply too.");
+  format->add_option("--cluster-id", into.options.cluster_id, "cluster id from `random-uuid`; the same on every node")
+      ->required();
   format->add_flag("--ignore-formatted", into.options.ignore_formatted, "skip directories that are already formatted");
   CLI::Option* standalone = format->add_flag("--standalone", into.standalone, "make this controller the only initial voter");
   CLI::Option* named = format->add_option("--initial-controllers", into.options.initial_controllers,
@@ -222,11 +224,21 @@ int print_random_uuid() {
   return 0;
 }
 
+// This is not a warning of the configuration parser, because a scenario treats those as errors.
+std::optional<std::string> compaction_warning(const BrokerConfig& config) {
+  const std::string policy = config.text("log.cleanup.policy").value_or("");
+  if (!policy.contains("compact")) return std::nullopt;
+  return fmt::format("log.cleanup.policy: compaction is not supported, so {}",
+                     policy.contains("delete") ? "only retention removes records"
+                                               : "logs grow without limit; add 'delete' to apply retention");
+}
+
 int run(const Arguments& arguments) {
   const auto source = config_source(arguments);
   if (!source) return complain(ExitCode::bad_usage, source.error());
   auto parsed = squall::broker::parse_broker_config(*source);
   if (!parsed) return complain(ExitCode::bad_usage, parsed.error());
+  if (auto warning = compaction_warning(parsed->config)) parsed->warnings.push_back(*std::move(warning));
   for (const std::string& warning : parsed->warnings)
     fmt::print(stderr, "squall-broker: warning: {}\n", squall::printable(warning));
   advertise(parsed->config);
@@ -260,7 +272,8 @@ int main(int argc, char** argv) {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     const bool asked = error.get_exit_code() == 0;
-    if (!asked) return complain(ExitCode::bad_usage, fmt::format("{}; squall-broker --help lists the options", error.what()));
+    const std::string_view help = format->parsed() ? "format --help" : "--help";
+    if (!asked) return complain(ExitCode::bad_usage, fmt::format("{}; squall-broker {} lists the options", error.what(), help));
     (void)app.exit(error);
     return 0;
   }

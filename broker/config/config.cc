@@ -22,10 +22,10 @@ constexpr std::string_view migration_key = "zookeeper.metadata.migration.enable"
 
 // For the help text alone: `BrokerConfig::text` knows the defaults, and to merge them here costs a million instructions a node.
 po::options_description described_options() {
-  po::options_description options{"server.properties"};
+  po::options_description options{"Keys of server.properties; set them in the --config file or with --override key=value"};
   for (const ConfigKey& key : broker_config_keys()) {
-    auto* value = po::value<std::string>()->value_name(std::string{to_string(key.type)});
-    if (key.default_value) value->default_value(std::string{*key.default_value});
+    const std::string fallback = key.default_value ? fmt::format(", default '{}'", *key.default_value) : "";
+    auto* value = po::value<std::string>()->value_name(fmt::format("({}{})", to_string(key.type), fallback));
     options.add_options()(std::string{key.name}.c_str(), value, std::string{key.doc}.c_str());
   }
   return options;
@@ -36,9 +36,11 @@ std::string where(const std::string& file, const Property& property) {
   return fmt::format("{}:{}: {}", file, property.line, property.key);
 }
 
-std::string remedy(const ConfigKey& key) {
-  if (key.default_value) return fmt::format("the default is '{}'; remove the line to use it", *key.default_value);
-  return "remove the line to leave it unset";
+std::string_view removal(const Property& property) { return property.line == 0 ? "remove the setting" : "remove the line"; }
+
+std::string remedy(const ConfigKey& key, const Property& property) {
+  if (key.default_value) return fmt::format("the default is '{}'; {} to use it", *key.default_value, removal(property));
+  return fmt::format("{} to leave it unset", removal(property));
 }
 
 }  // namespace
@@ -74,7 +76,7 @@ struct ConfigBuilder {
     for (const auto& [name, property] : properties) {
       const ConfigKey& key = *find_broker_config_key(name);
       if (const auto wrong = check_value(key, property.value)) {
-        return std::unexpected(fmt::format("{}: {}; {}", where(file, property), *wrong, remedy(key)));
+        return std::unexpected(fmt::format("{}: {}; {}", where(file, property), *wrong, remedy(key, property)));
       }
     }
     return {};
@@ -104,7 +106,7 @@ struct ConfigBuilder {
     const bool migrates = config.boolean(migration_key);
     // What a template left out would make a cluster of its own of a broker.
     if (text && text->empty()) {
-      return std::unexpected(problem("zookeeper.connect", "is empty; list the ZooKeeper servers, or remove the line"));
+      return std::unexpected(problem("zookeeper.connect", "is empty; list the ZooKeeper servers, or remove the setting"));
     }
     if (!text) {
       if (migrates) return std::unexpected(problem(migration_key, "needs zookeeper.connect, the ensemble to migrate from"));
@@ -167,7 +169,7 @@ struct ConfigBuilder {
     const std::string_view key = "authorizer.class.name";
     if (parsed.config.text(key)->empty()) return {};
     return std::unexpected(
-        problem(key, "ACLs are not supported, so every client would have full access; remove the line to accept that"));
+        problem(key, "ACLs are not supported, so every client would have full access; remove the setting to accept that"));
   }
 
   // Times that only make sense together.
@@ -299,7 +301,11 @@ std::expected<ParsedConfig, std::string> broker_config_from(const ConfigValues& 
 std::string config_help() {
   std::ostringstream out;
   out << described_options();
-  return out.str();
+  // Boost prints each key as a flag. Spaces in place of the dashes keep the columns aligned.
+  std::string help = out.str();
+  for (std::size_t at = help.find("\n  --"); at != std::string::npos; at = help.find("\n  --", at))
+    help.replace(at + 3, 2, "  ");
+  return help;
 }
 
 }  // namespace squall::broker

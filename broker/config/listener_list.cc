@@ -68,9 +68,17 @@ struct ListenerParser {
   Done check_protocol(std::string_view key, const std::string& name) const {
     const auto at = protocol_of.find(name);
     if (at != protocol_of.end() && at->second == "PLAINTEXT") return {};
-    return wrong(key, fmt::format("listener '{}': security protocol {} is not supported; only PLAINTEXT (unencrypted) is "
-                                  "available, so map the listener to it in listener.security.protocol.map",
-                                  name, at == protocol_of.end() ? "unknown" : at->second));
+    if (at == protocol_of.end()) {
+      return wrong(
+          key,
+          fmt::format("listener '{0}' has no security protocol; add {0}:PLAINTEXT to listener.security.protocol.map", name));
+    }
+    const std::string feature = at->second == "SSL"              ? "TLS"
+                                : at->second == "SASL_PLAINTEXT" ? "SASL"
+                                : at->second == "SASL_SSL"       ? "SASL over TLS"
+                                                                 : "security protocol " + at->second;
+    return wrong(key,
+                 fmt::format("listener '{}': {} is not supported; only PLAINTEXT (unencrypted) is available", name, feature));
   }
 
   Done read_names() {

@@ -61,7 +61,7 @@ std::expected<std::vector<QuorumVoter>, std::string> parse_quorum_voters(std::st
     }
     voters.push_back(std::move(*voter));
   }
-  if (voters.empty()) return std::unexpected("is empty; list the voters as id@host:port, or remove the line");
+  if (voters.empty()) return std::unexpected("is empty; list the voters as id@host:port, or remove the setting");
   std::ranges::sort(voters, {}, &QuorumVoter::id);
   return voters;
 }
@@ -73,7 +73,7 @@ std::expected<std::vector<runtime::Endpoint>, std::string> parse_bootstrap_serve
     if (!endpoint) return std::unexpected(fmt::format("invalid address '{}'; write each as host:port", quote(part)));
     if (std::ranges::find(servers, *endpoint) == servers.end()) servers.push_back(std::move(*endpoint));
   }
-  if (servers.empty()) return std::unexpected("is empty; list the servers as host:port, or remove the line");
+  if (servers.empty()) return std::unexpected("is empty; list the servers as host:port, or remove the setting");
   return servers;
 }
 

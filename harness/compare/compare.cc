@@ -16,6 +16,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/text.h"
 #include "harness/compare/compare_run.h"
 #include "harness/compare/compare_setup.h"
 #include "harness/compare/grid.h"
@@ -225,6 +226,7 @@ int write_scenarios(const Grid& grid, const CompareArguments& arguments) {
     if (!write_whole(path.string(), scenario->text)) {
       return complain(path.string() + " cannot be written", arguments.json, exit_usage);
     }
+    if (!arguments.json) fmt::print("wrote {}\n", printable(path.string()));
   }
   return exit_held;
 }

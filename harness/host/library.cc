@@ -113,6 +113,10 @@ std::expected<FoundScenario, std::string> find_scenario(const std::string& asked
     const fs::path candidate = folder / (name.ends_with(".toml") ? name : name + ".toml");
     if (is_file(candidate)) return FoundScenario{candidate, name_of(candidate, asked)};
   }
+  if (std::error_code error; fs::is_directory(asked, error)) {
+    return std::unexpected(fmt::format("{} is a directory; name one scenario file, or run them all with `squall sweep {}`",
+                                       name_for_message(asked), shell_quoted(asked)));
+  }
   if (std::error_code error; fs::is_other(asked, error)) {
     return std::unexpected(
         fmt::format("{} is a device, pipe or socket; save the scenario in a regular file", name_for_message(asked)));

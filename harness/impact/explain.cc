@@ -5,6 +5,7 @@
 #include <ranges>
 #include <set>
 
+#include "base/plural.h"
 #include "base/sort.h"
 
 namespace squall::scenarios {
@@ -140,7 +141,7 @@ std::string InjectedFault::text() const {
   std::vector<std::vector<std::string_view>> columns;
   for (const std::string_view one : texts) {
     if (std::ranges::count(one, ' ') != std::ranges::count(texts.front(), ' '))
-      return fmt::format("{} (and {} more targets)", texts.front(), texts.size() - 1);
+      return fmt::format("{} (and {})", texts.front(), counted(texts.size() - 1, "more target"));
     std::size_t index = 0;
     for (const auto part : std::views::split(one, ' ')) {
       const std::string_view word{part.begin(), part.end()};
@@ -189,8 +190,8 @@ std::vector<Explanation> explain(const Impact& impact, std::span<const Finding> 
 
   if (!impact.expired.empty() && violated != "expired_max") {
     const Expiry& one = impact.expired.front();
-    const std::string text = fmt::format("retention removed {} records at offsets {}-{} before \"{}\" read them", one.records(),
-                                         one.first_offset, one.last_offset, one.consumer);
+    const std::string text = fmt::format("retention removed {} at offsets {}-{} that \"{}\" had not read",
+                                         counted(one.records(), "record"), one.first_offset, one.last_offset, one.consumer);
     all.push_back(chains.build(one.partition, {{with_dashes(one.partition), group_subject(one.consumer)}, one.at, one.at, true},
                                {one.at, "loss", {}, text}));
   }

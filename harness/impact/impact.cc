@@ -50,6 +50,8 @@ std::string summary_of(const Impact& impact) {
 }
 
 std::string show_rounded(Duration time) {
+  // JSON and the HTML reports have whole microseconds. Starting from the same value gives the same digits.
+  time = std::chrono::duration_cast<std::chrono::microseconds>(time);
   std::int64_t step = 1;
   while (time.count() / step >= 1'000) step *= 10;
   const Duration rounded{(time.count() + step / 2) / step * step};

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "base/plural.h"
 #include "harness/context/context.h"
 #include "harness/targets/node_inspector.h"
 
@@ -31,9 +32,9 @@ std::string ensemble_text(const RunContext& run, const EnsembleNode& one) {
                            : standing.role == Role::leading
                                ? fmt::format("leads epoch {}", standing.epoch)
                                : fmt::format("follows server {} in epoch {}", standing.leader, standing.epoch);
-  return fmt::format("{}, {}; {:#x} applied, {} sessions, {} connections, {} znodes",
-                     process_state(run.target.state(one.node), standing.serves), role, standing.applied.value(),
-                     standing.sessions, standing.connections, standing.znodes);
+  return fmt::format("{}, {}; last applied zxid {:#x}, {}, {}, {}", process_state(run.target.state(one.node), standing.serves),
+                     role, standing.applied.value(), counted(standing.sessions, "session"),
+                     counted(standing.connections, "connection"), counted(standing.znodes, "znode"));
 }
 
 std::string quorum_text(const QuorumStatus& standing) {
@@ -41,19 +42,21 @@ std::string quorum_text(const QuorumStatus& standing) {
                            : standing.leader == no_node
                                ? fmt::format("has no known controller in epoch {}", standing.epoch)
                                : fmt::format("follows controller {} in epoch {}", standing.leader, standing.epoch);
-  return fmt::format("{}; metadata from {} to {}, committed to {}", role, standing.log_start, standing.log_end,
-                     standing.committed);
+  return fmt::format("{}; metadata log start offset {}, end offset {}, committed offset {}", role, standing.log_start,
+                     standing.log_end, standing.committed);
 }
 
-std::string ids_text(const std::vector<NodeId>& nodes) { return fmt::format("{}", fmt::join(nodes, " ")); }
+std::string ids_text(const std::vector<NodeId>& nodes) { return fmt::format("[{}]", fmt::join(nodes, ", ")); }
 
 std::string replica_text(const ReplicaStatus& replica, const ClusterView& view) {
-  std::string text = fmt::format("{}-{}: {} in epoch {}, from {} to {}, high watermark {}", replica.topic, replica.partition,
-                                 replica.leads ? "leads" : "follows", replica.leader_epoch, replica.log_start, replica.log_end,
-                                 replica.high_watermark);
+  std::string text = fmt::format("{}-{}: acts as {} in epoch {}, log start offset {}, end offset {}, high watermark {}",
+                                 replica.topic, replica.partition, replica.leads ? "leader" : "follower", replica.leader_epoch,
+                                 replica.log_start, replica.log_end, replica.high_watermark);
   const auto known = replica.leads ? view.partition(replica.topic, replica.partition) : std::nullopt;
-  if (known) text += fmt::format("; in sync {} of {}", ids_text(known->in_sync), ids_text(known->replicas));
-  return text;
+  if (!known) return text;
+  const std::string leader = known->leader == no_node ? "no leader" : fmt::format("leader {}", known->leader);
+  return text + fmt::format("; the cluster's latest metadata has {}, ISR {}, replicas {}", leader, ids_text(known->in_sync),
+                            ids_text(known->replicas));
 }
 
 std::string_view stage_text(OpenRequest::Stage stage) {
@@ -84,7 +87,7 @@ void add_waits(RunContext& run, std::vector<OpenRequest> requests, std::vector<N
                       {}});
   }
   if (requests.size() > told_max)
-    states.push_back({"others", fmt::format("wait for {} more responses", requests.size() - told_max), {}});
+    states.push_back({"others", "wait for " + counted(requests.size() - told_max, "more response"), {}});
 }
 
 }  // namespace

@@ -73,7 +73,9 @@ std::string_view nearest_word(std::string_view wrong, std::span<const std::strin
 }
 
 std::string suggestion(std::string_view wrong, std::span<const std::string_view> words) {
-  if (const std::string_view near = nearest_word(wrong, words); !near.empty()) {
+  // A wrong number is not a misspelling of another number.
+  const bool is_number = !wrong.empty() && wrong.find_first_not_of("-0123456789") == std::string_view::npos;
+  if (const std::string_view near = nearest_word(wrong, words); !near.empty() && !is_number) {
     return fmt::format("; did you mean \"{}\"?", near);
   }
   if (constexpr std::size_t listed_max = 100; words.size() > listed_max) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <xxhash.h>
 
+#include <algorithm>
 #include <array>
 
 #include "harness/language/kafka_settings.h"
@@ -90,6 +91,11 @@ std::string syntax_remedy(std::string_view what, std::string_view text, std::uin
   if (line.starts_with("```")) return "; remove the Markdown fence";
   if (line.contains("\u201C") || line.contains("\u2018")) return "; use straight quotes";
   if (what.contains("escape sequence")) return "; put text with backslashes in single quotes";
+  if (what.starts_with("Error while parsing inline table")) {
+    const bool unclosed = std::ranges::count(line, '{') > std::ranges::count(line, '}');
+    if (unclosed) return "; close the inline table with } on the same line";
+    if (what.contains("expected comma")) return "; separate keys with commas, and quote values that contain spaces";
+  }
   if (!line.contains('=') || what.contains("redefine") || what.contains("parsing string")) return "";
   return "; words and values with units need quotes, as in duration = \"30s\"";
 }

@@ -126,7 +126,7 @@ void check_chains(const Scenario& scenario, ErrorSink& errors) {
   }
 }
 
-std::string counted(std::int64_t count, std::string_view what) {
+std::string count_in_words(std::int64_t count, std::string_view what) {
   return count == 1 ? fmt::format("one {}", what) : fmt::format("{} {}s", count, what);
 }
 
@@ -141,7 +141,7 @@ void check_server(const Scenario& scenario, Place place, const std::string& key,
   const auto absent = [&](std::int64_t count, std::string_view what) {
     errors.report(place, key,
                   fmt::format("there is no {}: the cluster has {}", selector.to_string(),
-                              count == 0 ? fmt::format("no {}s", what) : counted(count, what)));
+                              count == 0 ? fmt::format("no {}s", what) : count_in_words(count, what)));
   };
   const bool any_broker_at_all = selector.kind == any_broker || selector.kind == all_brokers;
   if (any_broker_at_all && cluster.brokers == 0) absent(0, "broker");

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "base/plural.h"
 #include "base/text.h"
 #include "harness/context/timeline.h"
 #include "reports/run/json.h"
@@ -32,7 +33,7 @@ std::string shrink_text(const ShrinkOutcome& outcome) {
   text += row("faults", outcome.before.faults, outcome.after.faults);
   text += row("nodes", outcome.before.size.nodes, outcome.after.size.nodes);
   text += row("virtual seconds", tenths(outcome.before.at), tenths(outcome.after.at));
-  text += fmt::format("{} runs in {:.0f} s; {}\n", outcome.runs, seconds(outcome.wall),
+  text += fmt::format("{} in {:.0f} s; {}\n", counted(outcome.runs, "run"), seconds(outcome.wall),
                       outcome.shrunk.complete ? "nothing more can be removed" : "more --seconds may shrink it further");
   return outcome.smaller() ? text : text + "no smaller scenario was found\n";
 }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/plural.h"
 #include "base/text.h"
 #include "reports/html/templates.h"
 
@@ -83,15 +84,16 @@ std::string comparison_table(std::span<const ComparedPoint> points) {
     }
     if (spreads.size() < names.size()) text += fmt::format("  {}\n", names.back());
     if (point.false_elections > 0) {
-      text += fmt::format("  spurious failover (controller still alive) in {} of {} runs\n", point.false_elections, point.runs);
+      text += fmt::format("  spurious failover (controller still alive) in {} of {}\n", point.false_elections,
+                          counted(point.runs, "run"));
     }
   }
   return text;
 }
 
 std::string comparison_text(const ComparisonOutcome& outcome, std::string_view page_file) {
-  std::string text = fmt::format("{}\n{}\n{} runs in {:.0f} s\n", comparison_header(outcome.setup, outcome.points),
-                                 comparison_table(outcome.points), outcome.runs, outcome.wall_s);
+  std::string text = fmt::format("{}\n{}\n{} in {:.0f} s\n", comparison_header(outcome.setup, outcome.points),
+                                 comparison_table(outcome.points), counted(outcome.runs, "run"), outcome.wall_s);
   for (const auto& [run, why] : outcome.failures) text += fmt::format("not measured: {}: {}\n", run, printable(why));
   if (!page_file.empty()) text += fmt::format("page: {}\n", printable(page_file));
   if (!outcome.failures.empty()) {

@@ -18,7 +18,8 @@ function counted(count, noun) {
 
 function duration(seconds) {
   if (seconds >= 100) return `${integer(Math.round(seconds))} s`;
-  return seconds === 0 || seconds >= 1 ? `${Number(seconds.toPrecision(3))} s` : `${Number((seconds * 1000).toPrecision(3))} ms`;
+  const microseconds = Number(Math.round(seconds * 1e6).toPrecision(3));  // an integer rounds half up, as in the text report
+  return seconds === 0 || microseconds >= 1e6 ? `${microseconds / 1e6} s` : `${microseconds / 1000} ms`;
 }
 
 function clock(seconds) {

@@ -4,6 +4,7 @@
 #include <set>
 #include <tuple>
 
+#include "base/plural.h"
 #include "base/sort.h"
 #include "base/text.h"
 #include "harness/context/timeline.h"
@@ -75,7 +76,7 @@ class ImpactPrinter {
   }
 
   void print_records() {
-    Cells lost{fmt::format("{} of {} acknowledged records{}", impact_.records_lost, impact_.records_acked,
+    Cells lost{fmt::format("{} of {}{}", impact_.records_lost, counted(impact_.records_acked, "acknowledged record"),
                            impact_.complete ? "" : " (a lower bound: the logs were not fully read)")};
     std::vector<Loss> losses = impact_.losses;
     stable_sort_by(losses, &Loss::records, std::greater{});
@@ -89,14 +90,15 @@ class ImpactPrinter {
     Cells expired;
     for (const ConsumerImpact& one : impact_.consumers) {
       if (one.expired == 0) continue;
-      expired.push_back(fmt::format("retention removed {} records before \"{}\" read them", one.expired, one.consumer));
+      expired.push_back(
+          fmt::format("retention removed {} that \"{}\" had not read", counted(one.expired, "record"), one.consumer));
     }
     for (const Expiry& one : detail_ == Detail::full ? impact_.expired : std::vector<Expiry>{}) {
       expired.push_back(
           fmt::format("{} offsets {}-{}, \"{}\"", one.partition, one.first_offset, one.last_offset, one.consumer));
     }
     row("expired", expired);
-    if (impact_.records_failed > 0) row("failed", {fmt::format("{} records were never acknowledged", impact_.records_failed)});
+    if (impact_.records_failed > 0) row("failed", {counted(impact_.records_failed, "record") + " never acknowledged"});
     row("duplicates",
         {fmt::format("{} in the log, {} redelivered to a group", impact_.records_duplicated, impact_.records_redelivered)});
   }
@@ -113,8 +115,8 @@ class ImpactPrinter {
       lines.push_back(fmt::format("{} from {} for {}", one.partition, show_moment(one.begin), show_rounded(one.length())));
     }
     if (worst != nullptr) {
-      lines[0] = fmt::format("longest {} on {}, from {}; {} of {} partitions affected", show_rounded(longest), worst->partition,
-                             show_moment(worst->begin), partitions.size(), impact_.partitions.size());
+      lines[0] = fmt::format("longest {} on {}, from {}; {} of {} affected", show_rounded(longest), worst->partition,
+                             show_moment(worst->begin), partitions.size(), counted(impact_.partitions.size(), "partition"));
     }
     row(label, lines);
   }
@@ -133,12 +135,14 @@ class ImpactPrinter {
   void print_consumers() {
     Cells lags;
     for (const ConsumerImpact& one : impact_.consumers) {
-      lags.push_back(fmt::format("\"{}\": up to {} records over all partitions, up to {} behind", one.consumer, one.lag.records,
-                                 show_rounded(one.lag.time)));
+      const bool lagged = one.lag.records > 0 || one.lag.time > Duration{};
+      lags.push_back(lagged ? fmt::format("\"{}\": {} (sum of all partitions), {} behind", one.consumer,
+                                          counted(one.lag.records, "record"), show_rounded(one.lag.time))
+                            : fmt::format("\"{}\": none", one.consumer));
     }
     const auto worst = std::ranges::max_element(impact_.partitions, {}, [](const auto& one) { return one.lag.records; });
     if (impact_.partitions.size() > 1 && worst->lag.time >= listed_outage_min)
-      lags.push_back(fmt::format("highest on {}: {} records", worst->partition, worst->lag.records));
+      lags.push_back(fmt::format("highest on {}: {}", worst->partition, counted(worst->lag.records, "record")));
     row("max lag", lags);
     std::map<std::string_view, Cells> reasons;
     for (const RebalanceCount& one : impact_.rebalances)
@@ -212,7 +216,7 @@ class ImpactPrinter {
     text_ += "waived checks\n";
     for (const Waiver& one : impact_.waived) {
       if (detail_ == Detail::brief) {
-        const std::string more = one.checks.size() > 1 ? fmt::format(" +{}", one.checks.size() - 1) : "";
+        const std::string more = one.checks.size() > 1 ? fmt::format(" and {} more", one.checks.size() - 1) : "";
         text_ += fmt::format("  {}{}, {}: {}\n", one.checks.front(), more, printable(one.subject), one.reason);
         continue;
       }

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plural.h"
 #include "harness/checks/check_set.h"
 #include "harness/impact/explain.h"
 #include "reports/run/impact_report.h"
@@ -103,7 +104,7 @@ std::string stretch_text(Stretch stretch, std::uint64_t room, const RunResult& r
 std::string timeline(const RunResult& result, bool whole) {
   const std::vector<Stretch> all = stretches(result.timeline);
   const std::uint64_t room = whole ? UINT64_MAX : room_for_events(all);
-  std::string text = "timeline\n";
+  std::string text = "timeline (-- phase, !! fault or operator step, ++ step done; other lines are events)\n";
   for (const Stretch stretch : all) text += stretch_text(stretch, room, result);
   return text;
 }
@@ -116,7 +117,7 @@ std::string fault_summary(const RunResult& result) {
     if (&*std::ranges::find(faults, fault.name, &InjectedFault::name) != &fault) continue;
     const auto more = std::ranges::count(faults, fault.name, &InjectedFault::name) - 1;
     text += fmt::format("  {:>12}  {}{}\n", show_time(fault.at), printable(fault.text()),
-                        more == 0 ? "" : fmt::format(", then {} more", more));
+                        more == 0 ? "" : "; injected " + counted(more, "more time"));
   }
   return text.empty() ? text : text + "\n";
 }
@@ -167,7 +168,7 @@ std::string counts_text(const RunResult& result, const ReportOptions& options) {
   std::string text = "activity\n";
   text += fmt::format("  records        {} sent, {} acknowledged, {} failed, {} read, {} in the final read\n",
                       tally.records_sent, tally.records_acked, tally.records_failed, tally.records_read, tally.records_swept);
-  if (tally.operations > 0) text += fmt::format("  admin          {} operations\n", tally.operations);
+  if (tally.operations > 0) text += fmt::format("  admin          {}\n", counted(tally.operations, "operation"));
   text += fmt::format("  faults         {} injected, {} had an effect\n", result.faults.size(), result.faults_that_hit);
   if (options.verbose) {
     text += fmt::format("  while enough nodes were up: max latency {}, max time between acknowledgements {}\n",
@@ -179,7 +180,8 @@ std::string counts_text(const RunResult& result, const ReportOptions& options) {
   if (result.available_after_heal.count() > 0) {
     text += fmt::format("  available      all partitions, {} after the heal\n", show(result.available_after_heal));
   }
-  if (tally.corruption_detected > 0) text += fmt::format("  corruption     detected {} times\n", tally.corruption_detected);
+  if (tally.corruption_detected > 0)
+    text += fmt::format("  corruption     detected {}\n", counted(tally.corruption_detected, "time"));
   std::uint64_t compared = 0;
   for (const CheckResult& check : result.checks) compared += check.compared;
   text += fmt::format("  checks         {} comparisons by {} checks\n", compared, result.checks.size());
@@ -205,7 +207,8 @@ std::string failure(const RunResult& result) {
     const Finding& finding = result.findings[at];
     const std::vector<CheckInfo> known = all_checks();
     const auto check = std::ranges::find(known, finding.check, &CheckInfo::name);
-    text += fmt::format("violation; expected: {}\n", check != known.end() ? check->property : finding.check);
+    text += fmt::format("violation of {}\n", finding.check);
+    if (check != known.end()) text += fmt::format("  expected: {}\n", check->property);
     text += fmt::format("  at {}: {}\n", show_time(finding.at), printable(finding.what));
   }
   if (result.findings.size() > shown) text += fmt::format("  and {} more\n", result.findings.size() - shown);
@@ -220,13 +223,13 @@ std::string last_events(const RunResult& result) {
 
 std::string states(const RunResult& result, bool whole) {
   constexpr std::size_t shown_max = 12;
-  std::string text = "node states\n";
+  std::string text = "node states (each node's own view)\n";
   for (const NodeState& state : result.states) {
     text += fmt::format("  {:<14} {}\n", state.node, state.process);
     const std::size_t shown = whole ? state.replicas.size() : std::min(shown_max, state.replicas.size());
     for (std::size_t at = 0; at < shown; ++at) text += fmt::format("  {:<14}   {}\n", "", state.replicas[at]);
     if (shown < state.replicas.size()) {
-      text += fmt::format("  {:<14}   and {} more replicas: --verbose\n", "", state.replicas.size() - shown);
+      text += fmt::format("  {:<14}   and {}: --verbose\n", "", counted(state.replicas.size() - shown, "more replica"));
     }
   }
   return text;

@@ -1,5 +1,5 @@
 // The impact on clients: headline figures and tables.
-/* global make, plain, integer, duration, clock, byteSize, section, dataTable */
+/* global make, plain, integer, counted, duration, clock, byteSize, section, dataTable */
 /* exported impactFigures, impactSection */
 
 function impactFigures(impact) {
@@ -14,7 +14,7 @@ function impactFigures(impact) {
     figure("Longest write outage", duration(impact.outage_s), `reads: ${duration(impact.read_outage_s)}`, impact.outages.some(one => one.kind === "write") ? "warning" : ""),
     latency("Produce latency p99", impact.produce_latency),
     latency("End-to-end p99", impact.end_to_end_latency),
-    figure("Max consumer lag", duration(impact.lag_s), `${integer(impact.lag_records)} records`));
+    figure("Max consumer lag", duration(impact.lag_s), counted(impact.lag_records, "record")));
 }
 
 // An empty table is left out.

@@ -10,6 +10,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/plural.h"
 #include "base/sort.h"
 #include "base/text.h"
 
@@ -126,10 +127,6 @@ std::string list_lines(JsonView summary) {
 
 }  // namespace
 
-std::string counted(std::int64_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
-
 std::string loss_clause(JsonView summary) {
   std::string text;
   if (const std::int64_t lost = integer_of(summary, "records_lost"); lost > 0) {
@@ -149,13 +146,12 @@ std::string impact_lines(JsonView summary) {
   if (measured == 0) return "impact: not measured\n";
   const auto show = [&](const char* key) { return figure(summary, key); };
   std::string text = fmt::format(
-      "impact of {}: {} of {} acknowledged records lost, {} duplicated, {} redelivered, {} expired; {} failed sends\n",
+      "impact of {}: {} of {} acknowledged records lost, {} duplicated, {} redelivered, {} expired; {}\n",
       counted(measured, "run"), show("records_lost"), show("records_acked"), show("records_duplicated"),
-      show("records_redelivered"), show("records_expired"), show("records_failed"));
-  text +=
-      fmt::format("  max of any run: write outage {}, read outage {}, produce p99 {}, end-to-end p99 {}, lag {} records, {}\n",
-                  show("outage_s"), show("read_outage_s"), show("produce_p99_s"), show("end_to_end_p99_s"), show("lag_records"),
-                  show("lag_s"));
+      show("records_redelivered"), show("records_expired"), counted(integer_of(summary, "records_failed"), "failed send"));
+  text += fmt::format("  max of any run: write outage {}, read outage {}, produce p99 {}, end-to-end p99 {}, lag {}, {}\n",
+                      show("outage_s"), show("read_outage_s"), show("produce_p99_s"), show("end_to_end_p99_s"),
+                      counted(integer_of(summary, "lag_records"), "record"), show("lag_s"));
   if (const std::int64_t early = integer_of(summary, "runs_incomplete"); early > 0) {
     text += fmt::format("  {} stopped early, so counts, outages and lag are lower bounds; a breach of [expect] ends a run\n",
                         counted(early, "run"));
@@ -196,8 +192,9 @@ std::string explanation_lines(JsonView explanations) {
   const std::vector<JsonView> steps = chain["steps"].elements();
   const std::string summary = text_of(chain, "summary");
   const bool is_last_step = !steps.empty() && text_of(steps.back(), "text") == summary;
-  std::string text =
-      fmt::format("  why ({}):{}\n", printable(text_of(chain, "subject")), is_last_step ? "" : " " + printable(summary));
+  const std::string outcome = steps.empty() ? "impact" : text_of(steps.back(), "kind");
+  std::string text = fmt::format("  events leading to the {} on {}{}\n", printable(outcome),
+                                 printable(text_of(chain, "subject")), is_last_step ? "" : ": " + printable(summary));
   for (const JsonView step : steps) {
     const std::string node = text_of(step, "node");
     text += fmt::format("  {:>10.3f}s  {:<10}  {}\n", real_of(step, "at_s"), printable(text_of(step, "kind")),

@@ -1,16 +1,11 @@
 // Formats impact summaries (reports/sweep/impact_summary.h) as plain text. All stored text is escaped.
 #pragma once
 
-#include <cstdint>
 #include <string>
-#include <string_view>
 
 #include "reports/database/reader.h"
 
 namespace squall::reports {
-
-// "1 run", "2 runs"
-[[nodiscard]] std::string counted(std::int64_t count, std::string_view noun);
 
 // The end of a verdict line, such as "; 12 acknowledged records lost in 2 runs (permitted loss)". Empty without loss.
 [[nodiscard]] std::string loss_clause(JsonView summary);

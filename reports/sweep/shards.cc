@@ -7,17 +7,19 @@
 #include <span>
 #include <utility>
 
+#include "base/plural.h"
 #include "base/text.h"
 
 namespace squall::reports {
 namespace {
 
-std::string_view stop_reason(std::string_view state) {
-  if (state == "running") return "killed or still running";
-  if (state == "budget") return "stopped by --budget";
-  if (state == "failures") return "stopped by --failures";
-  if (state == "interrupted") return "interrupted";
-  return "a run was killed or could not be started or stored";
+std::string stop_text(const ShardProgress& shard) {
+  const std::string after = fmt::format(" after {} of {}", shard.done, counted(shard.planned, "run"));
+  if (shard.state == "running") return "killed or still running" + after;
+  if (shard.state == "budget") return "stopped by --budget" + after;
+  if (shard.state == "failures") return "stopped by --failures" + after;
+  if (shard.state == "interrupted") return "interrupted" + after;
+  return "stopped" + after + ", because a run was killed or could not be started or stored";
 }
 
 // Uses ranges, because the shard count can be any number.
@@ -52,9 +54,7 @@ SweepStatus status_of(std::span<const StoredShard> present) {
       ++finished;
       continue;
     }
-    status.problems.push_back(fmt::format("unfinished: {}{} of {} runs ({})",
-                                          count == 1 ? "" : fmt::format("shard {} of {} has ", shard.index, count), shard.done,
-                                          shard.planned, stop_reason(shard.state)));
+    status.problems.push_back((count == 1 ? "" : fmt::format("shard {} of {}: ", shard.index, count)) + stop_text(shard));
   }
   status.summary = printable(fmt::format("{} (binary digest {})", present.front().progress.description, present.front().build));
   if (count > 1) status.summary += fmt::format(": {} of {} shards finished", finished, count);

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "base/plural.h"
 #include "base/text.h"
 #include "harness/language/value.h"
 #include "reports/run/report.h"
@@ -15,6 +16,12 @@ namespace squall::reports {
 namespace {
 
 std::string percent(std::int64_t millionths) { return fmt::format("{:.4g} %", static_cast<double>(millionths) / 1e4); }
+
+std::string virtual_time_text(double seconds) {
+  if (seconds < 60) return fmt::format("{:.1f} virtual seconds", seconds);
+  if (seconds < 3600) return fmt::format("{:.1f} virtual minutes", seconds / 60);
+  return fmt::format("{:.1f} virtual hours", seconds / 3600);
+}
 
 // Escapes text for a GitHub Actions workflow command.
 std::string annotation_text(std::string_view text, std::string_view reserved) {
@@ -52,8 +59,8 @@ std::string sweep_verdict_line(const SweepOutcome& outcome, JsonView impact, boo
   const auto part = [](auto count, std::string_view what) {
     return count == 0 ? std::string{} : fmt::format(", {} {}", count, what);
   };
-  return fmt::format("{}: {} of {} runs of {}{}{}{}{}{}{}{}\n", outcome.good() ? "passed" : "FAILED",
-                     outcome.good() ? runs : outcome.broken().size(), runs,
+  return fmt::format("{}: {} of {} of {}{}{}{}{}{}{}{}\n", outcome.good() ? "passed" : "FAILED",
+                     outcome.good() ? runs : outcome.broken().size(), counted(runs, "run"),
                      counted(static_cast<std::int64_t>(outcome.scenarios), varied ? "variant" : "scenario"),
                      part(std::ranges::count_if(outcome.runs, &RunRow::inconclusive), "of them inconclusive"),
                      part(outcome.branches, "forked"), part(outcome.known, "already in the database"),
@@ -126,9 +133,9 @@ std::string sweep_text(const SweepOutcome& outcome, const SweepFindings& finding
   text += sweep_verdict_line(outcome, impact, options.varied);
   double virtual_s = 0;
   for (const RunRow& run : outcome.runs) virtual_s += run.virtual_s;
-  text += fmt::format("{:.1f} s, {:.1f} runs/s, {:.1f} virtual hours; {} of {} coverage probes reached\n", outcome.wall.count(),
-                      outcome.runs_a_second, virtual_s / 3600, outcome.reached.points - outcome.reached.never.size(),
-                      outcome.reached.points);
+  text += fmt::format("{:.1f} s, {:.1f} runs/s, {}; {} of {} coverage probes reached\n", outcome.wall.count(),
+                      outcome.runs_a_second, virtual_time_text(virtual_s),
+                      outcome.reached.points - outcome.reached.never.size(), outcome.reached.points);
   if (options.fault_statistics) text += scenarios::struck_table(outcome.faults.struck);
   if (!outcome.faults.never.empty() && !outcome.runs.empty()) {
     text += fmt::format("{} of {} kinds of faults never had an effect: {}\n", outcome.faults.never.size(), outcome.faults.kinds,

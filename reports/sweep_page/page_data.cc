@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plural.h"
 #include "base/text.h"
 #include "reports/database/failure_groups.h"
 #include "reports/database/impact_schema.h"

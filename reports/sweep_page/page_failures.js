@@ -1,5 +1,5 @@
 // The report's verdict, shard status, failure groups and inconclusive runs.
-/* global at, data, make, table, timeline, showRunImpact */
+/* global at, data, make, table, counted, duration, timeline, showRunImpact */
 /* exported showSummary, showShards, showFailures, selectFirstRun */
 
 function selectRun(number) {
@@ -27,17 +27,22 @@ function bundleLink(run) {
   return link;
 }
 
+function totalTime(seconds) {
+  if (seconds < 60) return duration(seconds);
+  return seconds < 3600 ? `${(seconds / 60).toFixed(1)} min` : `${(seconds / 3600).toFixed(1)} h`;
+}
+
 function showSummary() {
   const {runs, runs_failed: failed, runs_inconclusive: inconclusive, loss_clause: loss} = data.total;
   const count = number => number.toLocaleString("en");
   const incomplete = data.sweeps.some(one => one.problems.length);
   let verdict = !runs ? "No runs" : runs === 1 ? "1 run passed" : `${incomplete ? "" : "All "}${count(runs)} runs passed`;
-  if (failed) verdict = `${count(failed)} of ${count(runs)} runs failed${inconclusive ? `, ${count(inconclusive)} inconclusive` : ""}`;
-  else if (inconclusive) verdict = `${count(inconclusive)} of ${count(runs)} runs inconclusive`;
+  if (failed) verdict = `${count(failed)} of ${counted(runs, "run")} failed${inconclusive ? `, ${count(inconclusive)} inconclusive` : ""}`;
+  else if (inconclusive) verdict = `${count(inconclusive)} of ${counted(runs, "run")} inconclusive`;
   at("verdict").textContent = verdict + loss.replace(/\d+/g, digits => count(Number(digits))) + (incomplete ? "; results are incomplete" : "");
   at("verdict").className = failed || inconclusive || !runs ? "bad" : loss || incomplete ? "warning" : "good";
   const total = key => data.scenarios.reduce((sum, one) => sum + one[key], 0);
-  at("sum").textContent = `${data.scenarios.length} scenarios, ${(total("virtual") / 3600).toFixed(1)} virtual hours in ${(total("wall") / 60).toFixed(1)} minutes of CPU time`;
+  at("sum").textContent = `${counted(data.scenarios.length, "scenario")}, ${totalTime(total("virtual"))} of virtual time in ${totalTime(total("wall"))} of CPU time`;
 }
 
 function showShards() {

@@ -5,8 +5,9 @@
 const headings = {
   records_acked: "Acked", records_lost: "Lost", records_duplicated: "Duplicated", records_redelivered: "Redelivered",
   records_expired: "Expired", records_failed: "Failed sends", outage_s: "Write outage", lag_records: "Lag, records", lag_s: "Lag, time",
-  cause_text: "Description",
+  cause_text: "Description", at_s: "Time",
 };
+const stepHeadings = {kind: "Step", text: "Event"};
 
 function heading(key) {
   return headings[key] ?? key.replace(/_s$/, "").replace("end_to_end", "end-to-end").replaceAll("_", " ").replace(/^./, first => first.toUpperCase());
@@ -28,13 +29,13 @@ function alignNumbers(element, isNumber) {
 }
 
 // A card with a column for each key of the rows; nothing if there are no rows.
-function listCard(title, rows) {
+function listCard(title, rows, ownHeadings = {}) {
   if (!rows.length) return "";
   const keys = Object.keys(rows[0]).filter(key => !["run", "nth", "total"].includes(key));
   const wide = keys.length > 6 || keys.includes("checks") || keys.includes("text");
   return make("div", {class: wide ? "card wide" : "card"},
     make("strong", {}, title, rows[0].total > rows.length ? ` (${rows.length} of ${rows[0].total}; the database has all)` : ""),
-    alignNumbers(table(keys.map(heading), rows.map(row => keys.map(key => figure(row, key)))), index => typeof rows[0][keys[index]] === "number"));
+    alignNumbers(table(keys.map(key => ownHeadings[key] ?? heading(key)), rows.map(row => keys.map(key => figure(row, key)))), index => typeof rows[0][keys[index]] === "number"));
 }
 
 function impactCells(one, keys) {
@@ -91,7 +92,8 @@ function showRunImpact(run) {
   const more = cards({outages: "Outages", errors: "Client errors", latency_by_acks: "Latency by acks", partitions: "Partitions",
     brokers: "Brokers", consumers: "Consumers", members: "Members", rebalances: "Rebalances"});
   section.append(
-    make("div", {class: "columns"}, ...run.details.explanations.map(one => listCard(`Why (${one.subject}): ${one.summary}`, one.steps)),
+    make("div", {class: "columns"}, ...run.details.explanations.map(one =>
+      listCard(`Events leading to the ${one.steps.at(-1)?.kind ?? "impact"} on ${one.subject}: ${one.summary}`, one.steps, stepHeadings)),
       ...cards({losses: "Lost records", expired: "Records that retention removed before they were read", waived: "Waived checks", notes: "Notes"})),
     more.some(Boolean) ? make("details", {}, make("summary", {}, "Outages, errors, latency, load and lag"), make("div", {class: "columns"}, ...more)) : "");
 }

@@ -256,7 +256,7 @@ TEST(NodeRoles, WhatCannotFormAClusterIsRefused) {
       {broker + both + "controller.quorum.bootstrap.servers=a:1", "must not contain a listener of controller.listener.names"},
       {broker + "controller.listener.names=\ncontroller.quorum.bootstrap.servers=a:1", "controller.listener.names: is empty"},
       {broker + "listener.security.protocol.map=PLAINTEXT:PLAINTEXT\ncontroller.quorum.bootstrap.servers=a:1",
-       "controller.listener.names: listener 'CONTROLLER': security protocol unknown is not supported"},
+       "controller.listener.names: listener 'CONTROLLER' has no security protocol"},
       {"process.roles=controller\ncontroller.quorum.voters=1@a:1", "listeners: must only contain listeners of controller"},
       {"process.roles=controller\n" + both + "controller.quorum.voters=1@a:1", "must only contain listeners of controller"},
       {"controller.quorum.voters=1@a:1,2@b:1", "'CONTROLLER' must appear in listeners"},

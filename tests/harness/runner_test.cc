@@ -207,7 +207,7 @@ TEST(Runner, TheTimelineShowsWhatBefellNodesHoweverManyTopicsComeAndGo) {
   const RunResult result = run(scenario);
   ASSERT_EQ(result.verdict, Verdict::held) << what_broke(result);
   const std::string report = text_report(scenario, result, {.wall_seconds = 0, .verbose = false, .command = "squall"});
-  const std::string_view later = std::string_view{report}.substr(report.find("!!"));
+  const std::string_view later = std::string_view{report}.substr(report.find(" s  !! "));
   EXPECT_THAT(later, HasSubstr("node-started"));
   EXPECT_THAT(report, HasSubstr(" more events\n"));
   EXPECT_LT(std::ranges::count(std::string_view{report}.substr(0, report.find("\nactivity\n")), '\n'), 70);

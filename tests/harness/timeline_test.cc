@@ -36,7 +36,7 @@ class TimelineTest : public testing::Test {
     RunResult result;
     result.timeline = timeline_.entries();
     const std::string report = text_report(Scenario{}, result, {.wall_seconds = 0, .verbose = verbose, .command = "squall"});
-    const std::size_t begin = report.find("timeline\n") + std::string_view{"timeline\n"}.size();
+    const std::size_t begin = report.find('\n', report.find("timeline (")) + 1;
     std::istringstream text{report.substr(begin, report.find("\n\nactivity") + 1 - begin)};
     std::vector<std::string> lines;
     for (std::string line; std::getline(text, line);) lines.push_back(line);

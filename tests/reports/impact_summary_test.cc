@@ -30,7 +30,8 @@ TEST_F(ImpactSummary, AddsRecordsAndTakesTheLongestOutageOfTheSelectedRuns) {
   EXPECT_EQ(real_of(all, "outage_s"), 9.5);
   EXPECT_EQ(loss_clause(all), "; 12 acknowledged records lost in 2 runs (5 in runs that passed)");
   EXPECT_EQ(loss_clause(of({1})), "; 5 acknowledged records lost in 1 run (permitted loss)");
-  EXPECT_EQ(explanation_lines(all["worst_run"]["explanations"]), "  why (t/0): why\n       1.500s  fault       n: cut\n");
+  EXPECT_EQ(explanation_lines(all["worst_run"]["explanations"]),
+            "  events leading to the fault on t/0: why\n       1.500s  fault       n: cut\n");
   EXPECT_THAT(impact_lines(all), testing::HasSubstr("  waived in 1 run: x, y: a\\nb\n"));
 }
 

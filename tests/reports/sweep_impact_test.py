@@ -22,7 +22,7 @@ class ImpactTest(SweepCase):
         case = ElementTree.parse(self.folder / "r.xml").find("testcase")
         self.assertEqual(case.find("properties/property[@name='impact.records_lost']").get("value"), str(lost))
         for output in (text, case.find("system-out").text):
-            for words in ("acks1-truncation", "why (orders/0)", runs[0]["impact"]["waived"][0]["reason"]):
+            for words in ("acks1-truncation", "events leading to the loss on orders/0", runs[0]["impact"]["waived"][0]["reason"]):
                 self.assertIn(words, output)
         resumed = self.json("sweep", "lossy.toml", "--results", "r.db")
         self.assertEqual((resumed["verdict"], resumed["known"], resumed["impact"]["records_lost"]), ("held", 2, lost))
@@ -110,10 +110,10 @@ class ShardTest(SweepCase):
     def test_a_stopped_shard_is_unfinished_until_it_is_resumed(self):
         arguments = ("sweep", "failing.toml", "--seeds", "1..4", "--shard", "1/2", "--jobs", "1", "--results", "r.db")
         self.squall(*arguments, code=1)
-        self.assertIn("unfinished: shard 1 of 2 has 1 of 2 runs (stopped by --failures)", self.squall("report", "r.db"))
+        self.assertIn("shard 1 of 2: stopped by --failures after 1 of 2 runs", self.squall("report", "r.db"))
         self.squall(*arguments, "--failures", "0", code=1)
         self.squall(*arguments, code=1)
-        self.assertNotIn("unfinished", self.squall("report", "r.db"))
+        self.assertNotIn("stopped by", self.squall("report", "r.db"))
 
     def has_shard(self):
         try:
@@ -127,7 +127,7 @@ class ShardTest(SweepCase):
             while sweep.poll() is None and not self.has_shard():
                 time.sleep(0.05)
             sweep.kill()
-        self.assertRegex(self.squall("report", "r.db"), r"shard 2 of 2 has \d+ of 500000 runs \(killed or still running\)")
+        self.assertRegex(self.squall("report", "r.db"), r"shard 2 of 2: killed or still running after \d+ of 500000 runs")
 
 
 if __name__ == "__main__":

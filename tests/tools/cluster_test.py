@@ -91,20 +91,20 @@ class ClusterTest(unittest.TestCase):
         return NodeProcess(self.root / "c" / name / "pid").pid()
 
     def test_a_cluster_of_dedicated_nodes_starts_shows_itself_and_stops(self):
-        self.assertIn("4 started", self.start("--controllers", "2", "--brokers", "2"))
+        self.assertIn("nodes started: 4 of 4", self.start("--controllers", "2", "--brokers", "2"))
         shown = self.cluster("status")
         self.assertRegex(shown, r"broker-1 +broker +running")
         self.assertRegex(shown, r"controller-1 +controller +running +\d+ +\d+ +active, log end 40")
         self.assertRegex(shown, r"controller-2 .*voter, log end 40")
         self.assertIn("quorum: leader 101, epoch 3, high watermark 40", shown)
-        self.assertIn("brokers: 2 of 2", shown)
+        self.assertIn("last known metadata: brokers: 2 of 2", shown)
         properties = (self.root / "c" / "controller-2" / "server.properties").read_text()
         self.assertIn("process.roles=controller\nnode.id=102\n", properties)
         ids = {(self.root / "c" / name / "data" / "meta.properties").read_text() for name in ("broker-1", "controller-2")}
         self.assertEqual(ids, {"cluster.id=" + json.loads((self.root / "c" / "cluster.json").read_text())["cluster_id"]})
         self.assertIn("4 stopped", self.cluster("stop"))
         self.assertRegex(self.cluster("status", code=1), r"broker-2 +broker +down")
-        self.assertIn("4 started", self.cluster("start"))
+        self.assertIn("nodes started: 4 of 4", self.cluster("start"))
 
     def test_nodes_of_both_roles_listen_for_both(self):
         self.start("--combined", "2")

@@ -125,7 +125,7 @@ class CompareTest(unittest.TestCase):
         for name, point in self.points("--faults", "controller-crash,broker-loss", "--equal-timeouts", "3s").items():
             self.assertTrue(2 <= point["phases"]["detect"]["worst_s"] <= 3.5, (name, point))
             self.assertIn("p99_s", point["phases"]["detect"])
-        self.compare("--equal-timeouts", "--write", "grid")
+        self.assertIn("wrote grid/zookeeper-broker-loss-3-100.toml\n", self.compare("--equal-timeouts", "--write", "grid").stdout)
         self.assertRegex((self.folder / "grid/zookeeper-broker-loss-3-100.toml").read_text(), r"zookeeper.session.timeout.ms\W+9000")
 
     def test_the_timeouts_named_are_those_in_effect(self):

@@ -91,6 +91,7 @@ class PageTest(unittest.TestCase):
 
     def test_the_verdict_stands_first_and_nothing_goes_wrong_in_the_page(self):
         self.assertEqual(self.find("h1").text, "4 of 6 runs failed")
+        self.assertRegex(self.find("#sum").text, r"^\d+ scenarios?, [\d.]+ (s|min) of virtual time in [\d.]+ (ms|s|min) of CPU time$")
         self.assertEqual([cell.text for cell in self.all("#failures .groups td:first-child")], ["2", "2"])
         self.assertEqual(len(self.all("#failures .runs tbody tr")), 4)
         self.assertIn("2 of 2 shards finished", self.find("#shards").text)
@@ -197,7 +198,7 @@ class PageTest(unittest.TestCase):
         self.open_report("vary.db")
         self.assertEqual(self.find("h1").text, f"All 2 runs passed; {lost} acknowledged records lost in 1 run (permitted loss)")
         self.assertEqual([cell.text for cell in self.all(".variants [data-key=records_lost]")], [str(lost), "0"])
-        for words in ("Why (t/0)", "acks1-truncation", "acknowledged_survive", "Download bundle"):
+        for words in ("Events leading to the loss on t/0", "Step", "Event", "acks1-truncation", "acknowledged_survive", "Download bundle"):
             self.assertIn(words, self.find("#run-impact").text)
         self.all(".variants tbody tr")[1].click()
         self.assertIn("acks=all", self.find("#run-impact h2").text)
@@ -208,7 +209,7 @@ class PageTest(unittest.TestCase):
         (self.folder / name).write_text(QUIET.replace("quiet", "</script><img src=x>") + '[expect]\nfaults_min = 3\nunavailable_min = "> 5s"\n')
         self.squall("sweep", name, "--seeds", "1..2", "--shard", "1/2", "--results", "idle.db")
         self.open_report("idle.db")
-        self.assertEqual(self.find("h1").text, "1 of 1 runs inconclusive; results are incomplete")
+        self.assertEqual(self.find("h1").text, "1 of 1 run inconclusive; results are incomplete")
         self.assertIn("missing: shard 2 of 2", self.find("#shards").text)
         reasons = self.squall("run", name)["gates"]
         self.assertEqual(len(reasons), 2)

@@ -65,7 +65,9 @@ class SquallBrokerTest(unittest.TestCase):
     def test_what_is_wrong_is_told_in_one_line_with_its_exit_code(self):
         self.assertEqual(self.format().returncode, 0)
         for arguments, error in (
-            (("format", "--config", "server.properties"), "--cluster-id is required"),
+            (("format", "--config", "server.properties"), "--cluster-id is required; squall-broker format --help"),
+            (("--override", "num.partitions=x"), "remove the setting to use it"),
+            (("--override", "listeners=SSL://127.0.0.1:0"), "listener 'SSL': TLS is not supported; only PLAINTEXT"),
             (("format", "--config", "server.properties", "--cluster-id", "mine"), "invalid cluster id 'mine'"),
             (("format", "--config", "nope", "--cluster-id", CLUSTER), "cannot read nope"),
             (("format", "--config", "server.properties", "--cluster-id", "AAAAAAAAAAAAAAAAAAAAew"), "belongs to node 3 of cluster"),
@@ -75,6 +77,18 @@ class SquallBrokerTest(unittest.TestCase):
                 done = self.run_it(*arguments)
                 self.assertEqual(done.returncode, BAD_USAGE, done.stdout + done.stderr)
                 self.assertIn(error, done.stderr)
+
+    def test_compaction_gives_a_warning(self):
+        for policy, effect in (("compact", "logs grow without limit"), ("compact,delete", "only retention removes records")):
+            done = self.format("--ignore-formatted", "--override", f"log.cleanup.policy={policy}")
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertIn(f"warning: log.cleanup.policy: compaction is not supported, so {effect}", done.stderr)
+
+    def test_help_shows_keys_as_properties_and_format_names_its_config(self):
+        keys = self.run_it("--help-config").stdout
+        self.assertIn(" node.id (int, default '1')", keys)
+        self.assertNotIn("\n  --", keys)
+        self.assertIn("--config FILE", self.run_it("format", "--help").stdout)
 
     def test_a_node_of_a_cluster_that_is_not_formatted_does_not_start(self):
         done = self.run_it("--config", str(self.config), "--override", "controller.quorum.voters=3@127.0.0.1:9093,4@127.0.0.1:9094")

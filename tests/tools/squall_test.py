@@ -68,8 +68,23 @@ class SquallTest(unittest.TestCase):
         run = self.squall("run", "quiet.toml", "--seed", "3")
         self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
         self.assertIn("passed: no violation", run.stdout)
-        self.assertIn("timeline", run.stdout)
+        self.assertIn("timeline (-- phase, !! fault or operator step, ++ step done", run.stdout)
         self.assertEqual(run.stderr, "", "nothing is shown in a pipe but the report")
+
+    def test_a_mistake_is_named_with_its_remedy(self):
+        pathlib.Path(self.folder.name, "suite").mkdir()
+        pathlib.Path(self.folder.name, "acks.toml").write_text(QUIET.replace('rate = "100/s"', "acks = 2"))
+        for arguments, wanted in ((["rn", "quiet.toml"], 'unknown command "rn"; did you mean "run"?'),
+                                  (["list", "fault"], 'cannot list "fault"; did you mean "faults"?'),
+                                  (["run", "suite"], "run them all with `squall sweep suite`"),
+                                  (["run"], "see `squall run --help`"),
+                                  (["run", "acks.toml"], '"2" is not valid; valid: all, 1, 0')):
+            run = self.squall(*arguments)
+            self.assertEqual(run.returncode, 2)
+            self.assertTrue(run.stderr.endswith(wanted + "\n"), run.stderr)
+
+    def test_brief_counts_the_repeats_of_a_fault(self):
+        self.assertRegex(self.squall("run", "frozen.toml", "--seed", "3", "--brief").stdout, r"; injected \d+ more times\n")
 
     def test_json_is_one_object_with_stable_keys(self):
         run = self.squall("run", "quiet.toml", "--json")
@@ -92,7 +107,7 @@ class SquallTest(unittest.TestCase):
     def test_a_failing_run_exits_with_1_and_replays_from_its_id(self):
         run = self.squall("run", "failing.toml", "--seed", "9")
         self.assertEqual(run.returncode, 1)
-        self.assertIn("violation; expected: The cluster responds within the time bounds", run.stdout)
+        self.assertIn("violation of stays_available\n  expected: The cluster responds within the time bounds", run.stdout)
         self.assertIn("last server events", run.stdout)
         identity = run.stdout.split("\nid ")[1].split()[0]
         self.assertIn(f"replay '{identity}'", run.stdout)
@@ -203,7 +218,8 @@ class SquallTest(unittest.TestCase):
         earlier = self.squall("replay", identity, "--back", "1s")
         self.assertEqual(earlier.returncode, 0, earlier.stdout + earlier.stderr)
         self.assertRegex(earlier.stdout, r"(?m)^  broker-1 +paused")
-        self.assertRegex(earlier.stdout, r"(?m)^ +t-0: leads in epoch 0, from 0 to \d+, high watermark \d+")
+        self.assertRegex(earlier.stdout, r"(?m)^ +t-0: acts as leader in epoch 0, log start offset 0, end offset \d+, high watermark \d+; "
+                         r"the cluster's latest metadata has leader 1, ISR \[1\], replicas \[1\]$")
         self.assertAlmostEqual(json.loads(self.squall("replay", identity, "--back", "1s", "--json").stdout)["virtual_s"], failed_at - 1, 3)
         event = self.squall("replay", identity, "--back", "records-acknowledged")
         self.assertIn("records-acknowledged", event.stdout.split("node states")[0].splitlines()[-1])

@@ -14,7 +14,9 @@
 #include "harness/calibrate/calibrate.h"
 #include "harness/commands/commands.h"
 #include "harness/compare/compare.h"
+#include "harness/compare/grid.h"
 #include "harness/host/out_of_memory.h"
+#include "harness/language/error.h"
 #include "harness/sweep/sweep.h"
 
 namespace {
@@ -85,9 +87,20 @@ void add_sweep_options(CLI::App& command, squall::tools::SweepArguments& sweep) 
   command.add_flag("--json", sweep.json, "print JSON on standard output");
 }
 
+std::string compare_footer() {
+  std::string text = "Faults:\n";
+  for (const auto& fault : squall::scenarios::compared_faults()) text += fmt::format("  {:<28}{}\n", fault.name, fault.help);
+  return text +
+         "\nExit codes: 0 every run was measured; 1 a check failed or a cluster did not recover; 2 bad usage; 3 internal "
+         "error.";
+}
+
 void add_compare_options(CLI::App& command, squall::tools::CompareArguments& compare) {
+  command.footer(compare_footer());
   command.add_option("--planes", compare.planes, "metadata modes, such as kraft (default: all)")->delimiter(',');
-  command.add_option("--faults", compare.faults, "faults, such as controller-crash,broker-loss (default: all)")->delimiter(',');
+  command
+      .add_option("--faults", compare.faults, "faults from the list below, such as controller-crash,broker-loss (default: all)")
+      ->delimiter(',');
   command.add_option("--partitions", compare.partitions, "partition counts, such as 1k,10k")
       ->delimiter(',')
       ->capture_default_str();
@@ -120,6 +133,7 @@ void add_compare_options(CLI::App& command, squall::tools::CompareArguments& com
 }
 
 void add_calibrate_options(CLI::App& command, squall::tools::CalibrateArguments& calibrate) {
+  command.footer("Exit codes: 0 the machine was measured; 2 bad usage, or a measurement or write failed; 3 internal error.");
   command.add_option("--dir", calibrate.folder, "a directory on the disk to measure")->capture_default_str();
   command.add_option("--write", calibrate.write,
                      "write the costs as a file for `squall compare --profile` or the [cluster] table of a scenario");
@@ -135,6 +149,26 @@ void add_shrink_options(CLI::App& command, squall::tools::ShrinkArguments& argum
       ->check(CLI::Range(1.0, 1e6))
       ->capture_default_str();
   command.add_flag("--json", arguments.json, "print JSON on standard output");
+}
+
+void check_list_kind(const std::string& what) {
+  constexpr std::array<std::string_view, 8> kinds{"scenarios", "faults", "checks", "profiles",
+                                                  "costs",     "events", "keys",   "selectors"};
+  if (std::ranges::find(kinds, what) != kinds.end()) return;
+  throw CLI::ValidationError{fmt::format("cannot list \"{}\"{}", what, squall::scenarios::suggestion(what, kinds))};
+}
+
+// Names an unknown command, and points to the help of the command that was given.
+std::string usage_error(const CLI::App& app, const CLI::ParseError& error, std::string_view first_argument) {
+  const std::vector<CLI::App*> given = app.get_subcommands();
+  std::string message = error.what();
+  if (given.empty() && !first_argument.empty() && !first_argument.starts_with('-')) {
+    std::vector<std::string_view> names;
+    for (const CLI::App* command : app.get_subcommands({})) names.emplace_back(command->get_name());
+    message = fmt::format("unknown command \"{}\"{}", first_argument, squall::scenarios::suggestion(first_argument, names));
+  }
+  if (message.ends_with('?')) return message;
+  return fmt::format("{}; see `squall {}--help`", message, given.empty() ? "" : given.front()->get_name() + " ");
 }
 
 // On a full disk, or into a pipe that nobody reads.
@@ -201,12 +235,14 @@ int main(int argc, char** argv) {
   std::string what;
   bool list_json = false;
   CLI::App* list_app = app.add_subcommand("list", "list scenarios, faults, checks, profiles, costs, events, keys or selectors");
-  list_app->add_option("what", what, "the kind to list (default: scenarios, faults, checks and profiles)")
-      ->check(CLI::IsMember({"scenarios", "faults", "checks", "profiles", "costs", "events", "keys", "selectors"}));
+  list_app->footer("Exit codes: 0 the list was printed; 2 bad usage.");
+  const CLI::Option* kind =
+      list_app->add_option("what", what, "the kind to list (default: scenarios, faults, checks and profiles)");
   list_app->add_flag("--json", list_json, "print JSON on standard output");
 
   try {
     app.parse(argc, argv);
+    if (kind->count() > 0) check_list_kind(what);
     const int code = run_app->parsed()         ? squall::tools::run_command(run)
                      : replay_app->parsed()    ? squall::tools::replay_command(id, std::move(replay))
                      : sweep_app->parsed()     ? squall::tools::sweep_command(sweep)
@@ -218,7 +254,7 @@ int main(int argc, char** argv) {
     return std::fflush(stdout) == 0 && std::ferror(stdout) == 0 ? code : cannot_be_written();
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0) return app.exit(error);  // --help, --version
-    return squall::tools::complain(std::string{error.what()} + "; see `squall --help`", asks_for_json(argc, argv),
+    return squall::tools::complain(usage_error(app, error, argc > 1 ? argv[1] : ""), asks_for_json(argc, argv),
                                    squall::tools::exit_usage);
   } catch (const std::exception& error) {
     if (std::ferror(stdout) != 0) return cannot_be_written();

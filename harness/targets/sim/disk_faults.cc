@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/plural.h"
 #include "harness/targets/sim/simulated_faults.h"
 
 namespace squall::scenarios {
@@ -94,7 +95,7 @@ AppliedFault damage_disk(const StruckDisk& struck) {
   if (struck.spec.kind == FaultKind::bit_rot) {
     const std::uint64_t flips = struck.drawn("flips");
     for (std::uint64_t flip = 0; flip < flips; ++flip) strike.id = struck.disk.rot_anywhere();
-    strike.description = fmt::format("{} bits flipped on {}", flips, struck.name);
+    strike.description = fmt::format("{} flipped on {}", counted(flips, "bit"), struck.name);
     return strike;
   }
   const std::uint64_t writes = struck.drawn("writes");

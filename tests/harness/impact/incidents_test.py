@@ -131,7 +131,9 @@ class Incidents(unittest.TestCase):
         source = scenario(("1s", 'alter_config = { topic = "orders", config.min.insync.replicas = 3 }'), ("15s", "rolling_restart = {}"))
         steps = self.result(source)["explanations"][0]["steps"]
         self.assertEqual([step["text"].split("#")[0] for step in steps if step["kind"] == "fault"], ["alter_config", "rolling_restart"])
-        self.assertRegex(self.text(ACKS1, "--brief"), r"broker-\d and \[broker-\d, broker-\d, controller-1, .*\] partitioned")
+        brief = self.text(ACKS1, "--brief")
+        self.assertRegex(brief, r"broker-\d and \[broker-\d, broker-\d, controller-1, .*\] partitioned")
+        self.assertRegex(brief, r"\n  acknowledged_survive and \d+ more, ")
 
     def test_leader_crash_is_a_read_outage_of_its_partitions_only(self):
         impact = self.result(scenario(("2s", 'crash = { node = "leader(orders/0)", for = "15s" }'), topic=SIX))["impact"]

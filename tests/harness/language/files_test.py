@@ -94,6 +94,8 @@ class ScenarioFiles(unittest.TestCase):
             ("no-break space", "run =\u00a0{}"),
             ("Markdown", "```"),
             ("need quotes", "[run]\nduration=30s"),
+            ("close the inline table", 'run = { duration = "3s"\n'),
+            ("separate keys with commas", 'run = { duration = "3s" heal = "3s" }'),
         ]
         for message, text in cases:
             with self.subTest(message=message, text=text[:40]):

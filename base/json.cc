@@ -34,11 +34,25 @@ JsonValue& append_member(JsonValue& object, std::string_view key, JsonValue&& va
   return members.emplace_back(key, std::move(value)).second;
 }
 
+// The library handles only valid UTF-8.
+JsonValue with_escaped_bytes(const JsonValue& value) {
+  if (value.is_string()) return escape_invalid_utf8(*value.get_ptr<const std::string*>());
+  if (!value.is_structured()) return value;
+  JsonValue copy = value.type();
+  if (value.is_array()) {
+    for (const JsonValue& element : *value.get_ptr<const JsonValue::array_t*>()) copy.emplace_back(with_escaped_bytes(element));
+  } else {
+    for (const auto& [key, member] : *value.get_ptr<const JsonObject*>())
+      append_member(copy, escape_invalid_utf8(key), with_escaped_bytes(member));
+  }
+  return copy;
+}
+
 // Receives the parser's events (nlohmann's SAX interface), enforces the limits and builds the value. Returning false stops it.
 class JsonBuilder {
  public:
-  JsonBuilder(JsonValue& root, const JsonParseOptions& options, std::size_t text_size)
-      : root_{root}, options_{options}, text_size_{text_size} {}
+  JsonBuilder(JsonValue& root, const JsonParseOptions& options, std::size_t text_size, bool has_escaped_bytes)
+      : root_{root}, options_{options}, text_size_{text_size}, has_escaped_bytes_{has_escaped_bytes} {}
 
   [[nodiscard]] const std::optional<JsonError>& error() const { return error_; }
 
@@ -51,14 +65,14 @@ class JsonBuilder {
   bool number_float(double value, const std::string& /*text*/) {
     return options_.integers_only ? fail(JsonError::Kind::bad_number) : add(value);
   }
-  bool string(std::string& text) { return add(text); }
+  bool string(std::string& text) { return has_escaped_bytes_ ? add(unescape_invalid_utf8(text)) : add(text); }
   bool binary(JsonValue::binary_t& /*bytes*/) { return fail(JsonError::Kind::syntax); }
   bool start_object(std::size_t /*size*/) { return open(JsonValue::value_t::object); }
   bool start_array(std::size_t /*size*/) { return open(JsonValue::value_t::array); }
   bool end_object() { return close(); }
   bool end_array() { return close(); }
   bool key(std::string& name) {
-    key_ = name;
+    key_ = has_escaped_bytes_ ? unescape_invalid_utf8(name) : name;
     return open_.size() > 1 || options_.stop_at_key.empty() || name != options_.stop_at_key;
   }
   bool parse_error(std::size_t byte, const std::string& /*token*/, const JsonValue::exception& cause) {
@@ -97,6 +111,7 @@ class JsonBuilder {
   JsonValue& root_;
   const JsonParseOptions& options_;
   std::size_t text_size_;
+  bool has_escaped_bytes_;
   std::vector<JsonValue*> open_;  // only the innermost container grows, so these pointers stay valid
   JsonValue* last_ = nullptr;
   std::string key_;
@@ -163,6 +178,8 @@ std::vector<std::pair<std::string_view, JsonView>> JsonView::members() const {
 std::string JsonView::dump(JsonStyle style) const {
   if (value_ == nullptr) return "null";
   std::string text = value_->dump(style.indent, ' ', style.ascii, JsonValue::error_handler_t::replace);
+  if (style.keep_invalid_utf8 && text.contains("\ufffd"))
+    text = unescape_invalid_utf8(with_escaped_bytes(*value_).dump(style.indent));
   if (!text.contains('\x7f')) return text;
   std::string escaped;
   for (const char& c : text) escaped += c == '\x7f' ? "\\u007f" : std::string_view{&c, 1};
@@ -217,12 +234,15 @@ std::expected<Json, JsonError> Json::parse(std::string_view text, const JsonPars
     return std::unexpected(JsonError{JsonError::Kind::syntax, zero + 1});
   }
   std::string repaired;
-  if (options.replace_invalid_utf8 && std::ranges::any_of(text, [](unsigned char c) { return c >= 0x80; })) {
-    repaired = valid_utf8(text);
+  bool has_escaped_bytes = false;
+  if ((options.replace_invalid_utf8 || options.keep_invalid_utf8) &&
+      std::ranges::any_of(text, [](unsigned char c) { return c >= 0x80; })) {
+    repaired = options.keep_invalid_utf8 ? escape_invalid_utf8(text) : valid_utf8(text);
+    has_escaped_bytes = options.keep_invalid_utf8 && repaired != text;
     text = repaired;
   }
   Json json;
-  JsonBuilder builder{json.owned(), options, text.size()};
+  JsonBuilder builder{json.owned(), options, text.size(), has_escaped_bytes};
   JsonValue::sax_parse(text.data(), text.data() + text.size(), &builder);
   if (builder.error()) return std::unexpected(*builder.error());
   return json;

@@ -19,8 +19,9 @@
 namespace squall {
 
 struct JsonStyle {
-  bool ascii = false;  // escape every other character
-  int indent = -1;     // -1: one line without spaces
+  bool ascii = false;              // escape every other character
+  int indent = -1;                 // -1: one line without spaces
+  bool keep_invalid_utf8 = false;  // instead of writing U+FFFD; not with `ascii`
 };
 
 // Read access to a value inside a Json. It is valid until that Json is changed, moved or destroyed.
@@ -61,6 +62,7 @@ struct JsonParseOptions {
   std::size_t values_max = SIZE_MAX;
   bool integers_only = false;         // reject numbers that are not 64-bit signed integers
   bool replace_invalid_utf8 = false;  // by U+FFFD, instead of rejecting it
+  bool keep_invalid_utf8 = false;     // in strings and keys, instead of rejecting it
   std::string_view stop_at_key{};     // ignore this member of the outermost object, and all text after it
 };
 

@@ -33,6 +33,8 @@ Character first_character(std::string_view text) {
   return {code, text.substr(0, length)};
 }
 
+constexpr std::uint32_t first_escaped_byte = 0x10FF80;
+
 bool is_control(std::uint32_t code) {
   return code < 0x20 || (code >= 0x7F && code < 0xA0) || (code >= 0x2028 && code <= 0x202E) ||
          (code >= 0x2066 && code <= 0x2069) || code == 0xFFFE || code == 0xFFFF;
@@ -83,6 +85,37 @@ std::string valid_utf8(std::string_view text) {
     const Character one = first_character(text);
     out += one.code ? one.bytes : "\xEF\xBF\xBD";
     text.remove_prefix(one.bytes.size());
+  }
+  return out;
+}
+
+std::string escape_invalid_utf8(std::string_view bytes) {
+  std::string out;
+  while (!bytes.empty()) {
+    const Character one = first_character(bytes);
+    bytes.remove_prefix(one.bytes.size());
+    if (one.code && *one.code < first_escaped_byte) {
+      out += one.bytes;
+      continue;
+    }
+    for (const char c : one.bytes) {
+      const auto byte = static_cast<std::uint8_t>(c);
+      out += {'\xF4', '\x8F', static_cast<char>(0xBCU | (byte >> 6U)), static_cast<char>(0x80U | (byte & 0x3FU))};
+    }
+  }
+  return out;
+}
+
+std::string unescape_invalid_utf8(std::string_view text) {
+  std::string out;
+  while (!text.empty()) {
+    const Character one = first_character(text);
+    text.remove_prefix(one.bytes.size());
+    if (one.code && *one.code >= first_escaped_byte) {
+      out += static_cast<char>(*one.code & 0xFFU);
+    } else {
+      out += one.bytes;
+    }
   }
   return out;
 }

@@ -16,4 +16,8 @@ namespace squall {
 // Returns `text` with each byte of invalid UTF-8 replaced by U+FFFD.
 [[nodiscard]] std::string valid_utf8(std::string_view text);
 
+// Turns any bytes into valid UTF-8 and back without loss. An invalid byte B becomes the private-use character U+10FF00 + B.
+[[nodiscard]] std::string escape_invalid_utf8(std::string_view bytes);
+[[nodiscard]] std::string unescape_invalid_utf8(std::string_view text);
+
 }  // namespace squall

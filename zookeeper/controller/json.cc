@@ -29,7 +29,7 @@ std::string with_stored_escapes(std::string_view text) {
 }  // namespace
 
 ZnodeReader::ZnodeReader(ByteView bytes)
-    : root_{Json::parse(as_text(bytes), {.integers_only = true, .replace_invalid_utf8 = true}).value_or(Json{})},
+    : root_{Json::parse(as_text(bytes), {.integers_only = true, .keep_invalid_utf8 = true}).value_or(Json{})},
       ok_{root_.is_object()} {}
 
 std::string ZnodeReader::string(JsonView value) {
@@ -49,7 +49,7 @@ std::vector<std::pair<std::string_view, JsonView>> ZnodeReader::members(JsonView
 }
 
 ByteBuffer znode_bytes(JsonView object) {
-  std::string text = object.dump();
+  std::string text = object.dump({.keep_invalid_utf8 = true});
   if (text.contains('\\')) text = with_stored_escapes(text);
   const ByteView bytes = as_bytes(text);
   return {bytes.begin(), bytes.end()};

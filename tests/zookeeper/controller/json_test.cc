@@ -21,6 +21,18 @@ TEST(ZnodeJson, IsReadMemberByMember) {
   EXPECT_TRUE(reader.ok());
 }
 
+TEST(ZnodeJson, BytesThatAreNotUtf8AreKept) {
+  for (const std::string text : {"Z\xfcrich", "\x80\xff", "\xc3", "\ufffd", "\U0010FFFC", "\xfc \u00fc \ufffd \U0010FFFC"}) {
+    const std::string stored = "{\"" + text + "\":[\"" + text + "\",1]}";
+    Json values = Json::array();
+    values.push_back(text);
+    values.push_back(std::int64_t{1});
+    EXPECT_EQ(as_text(znode_bytes(Json::object({{text, values}}))), stored);
+    ZnodeReader reader{as_bytes(stored)};
+    EXPECT_EQ(reader.string(reader.elements(reader[text]).at(0)), text);
+  }
+}
+
 TEST(ZnodeJson, MalformedTextIsRejected) {
   for (const char* const text : {"",
                                  "{",

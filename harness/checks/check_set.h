@@ -1,5 +1,5 @@
-// All checks of a run, and the violations that they found: the checks on client history (history/), which work on every
-// target, and the checks that inspect nodes (nodes/).
+// All checks of a run, and the violations that they found: the checks on client history (history/)
+// and the checks that inspect nodes (nodes/).
 #pragma once
 
 #include <memory>

@@ -27,12 +27,17 @@ std::optional<LanguageError> find_missing_capability(const Scenario& scenario, c
     const std::string key = fmt::format("fault \"{}\"", fault.name);
     const std::string_view kind = fault_info(fault.kind).name;
     if (needs_injector(fault.kind) && !can_inject(fault.kind)) return missing(fault.place, key, fmt::format("inject {}", kind));
+    if (!can_inspect && fault.trigger == TriggerKind::on_event) {
+      return missing(fault.place, key, "observe server events, which `on` needs");
+    }
     if (!can_inspect && (is_operator_step(fault.kind) || is_voter_change(fault.kind))) {
       return missing(fault.place, key, fmt::format("inspect nodes, which {} needs", kind));
     }
   }
+  if (!can_inspect && !scenario.expect.events.empty()) return missing({}, "expect.events", "observe server events");
   if (!can_inspect && plan.migration) return missing({}, "migration", "inspect nodes, which a migration needs");
   if (!can_inspect && plan.dynamic_voters) return missing({}, "cluster", "inspect nodes, which a dynamic quorum needs");
+  if (!can_inspect && plan.ensemble > 0) return missing({}, "cluster", "inspect nodes, which a ZooKeeper ensemble needs");
   if (plan.core_first && !can_inject(FaultKind::partition))
     return missing({}, "run", "isolate a server for the check core_recovers");
   return std::nullopt;

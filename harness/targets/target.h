@@ -82,7 +82,7 @@ struct TargetSetup {
   const Scenario& scenario;
   const Plan& plan;
   ProcessListener& processes;
-  std::function<void(const runtime::ProductEvent&)> on_event;  // a target that cannot see server events never calls it
+  std::function<void(const runtime::ProductEvent&)> on_event;  // only a target with an inspector must call it
   std::function<void(std::uint64_t step)> on_branch;           // `fork_random` uses a new seed from now on
 };
 

@@ -1,5 +1,5 @@
 // The checks on client history, and the history that they compare with. Clients report every observation here.
-// These checks need no access to servers, so they work on every target.
+// These checks need no access to servers, but waivers for unclean elections and lost replicas come from server events.
 #pragma once
 
 #include <vector>

@@ -119,6 +119,15 @@ TEST_F(SecondTarget, RejectsAFaultThatItCannotInjectBeforeItStartsANode) {
   EXPECT_EQ(nodes, 0U);
 }
 
+TEST_F(SecondTarget, RejectsTriggersAndBoundsThatNeedServerEvents) {
+  for (const char* const more : {"[expect]\nevents = { isr-shrunk = 0 }\n",
+                                 "[[fault]]\non = { event = \"segment-rolled\" }\nrestart = { node = \"broker-1\" }\n"}) {
+    const auto result = run(more);
+    ASSERT_FALSE(result.has_value());
+    EXPECT_THAT(result.error().to_string(), HasSubstr("this target cannot observe server events"));
+  }
+}
+
 TEST_F(SecondTarget, RejectsAnOperatorStepBecauseItCannotInspectNodes) {
   const auto result = run("[[fault]]\nat = \"500ms\"\nrolling_restart = {}\n");
   ASSERT_FALSE(result.has_value());

@@ -60,8 +60,9 @@ void CommitsKept::found(const History& history, const CommitFound& found) {
   count();
   const PartitionHistory& partition = history.partition(found.partition);
   if (found.offset > partition.end() && partition.excused_from() == INT64_MAX) {
-    violated(found.at, fmt::format("group \"{}\" resumes at offset {} of {}, which is beyond the log end", found.group,
-                                   found.offset, partition.name()));
+    violated(found.at,
+             fmt::format("group \"{}\" resumes at offset {} of {}, which is beyond every offset that a client has seen",
+                         found.group, found.offset, partition.name()));
   }
   const Register& writes = groups_[std::string{found.group}][found.partition];
   const Instant over = overwritten_until(writes, found.generation, found.asked);

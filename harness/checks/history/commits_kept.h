@@ -37,7 +37,9 @@ class CommitsKept final : public Check {
  public:
   CommitsKept()
       : Check("commits_kept",
-              "A committed offset never moves backwards unless a member commits it, and never exceeds the log end.") {}
+              "A committed offset never moves backwards unless a member commits it, and never exceeds the offsets that clients "
+              "have seen. "
+              "An old generation cannot commit after a newer one.") {}
 
   // It leaves. If nothing more is told of it, it may be done at any time from now on: who sent it may be gone.
   void sent(const GroupCommit& commit);

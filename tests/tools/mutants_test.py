@@ -12,7 +12,7 @@ from mutant_page import MutantPage
 FLUSH = "void flush() {\n  write_indexes();\n  sync(segment, true);\n  advance();\n}\n"
 CLOSE = "void close() {\n  trim();\n  sync(segment, true);\n  release();\n}\n"
 HEADER = "diff --git a/log/flush.cc b/log/flush.cc\nindex 1..2 100644\n--- a/log/flush.cc\n+++ b/log/flush.cc\n"
-REPLACE = "@@ -2,3 +2,3 @@ void flush() {\n   write_indexes();\n-  sync(segment, true);\n+  skip();  // mutant\n   advance();\n"
+REPLACE = "@@ -1,4 +1,4 @@\n void flush() {\n   write_indexes();\n-  sync(segment, true);\n+  skip();  // mutant\n   advance();\n"
 INSERT = "@@\n   write_indexes();\n+  return;\n   sync(segment, true);\n"
 MUTATED = FLUSH.replace("sync(segment, true)", "skip()")
 
@@ -27,8 +27,13 @@ class Hunks(unittest.TestCase):
         moved = "// sync(segment, true);\nvoid flush() { write_indexes(); sync(segment,  // why\n     true); advance(); }\n"
         self.assertEqual(patched(REPLACE, {"store/sync.cc": moved}), {"store/sync.cc": tokens_of(MUTATED)})
 
-    def test_a_unique_match_needs_no_context(self) -> None:
-        self.assertEqual(patched(REPLACE, {"a.cc": CLOSE}), {"a.cc": tokens_of(CLOSE.replace("sync(segment, true)", "skip()"))})
+    def test_the_same_line_in_another_function_does_not_match(self) -> None:
+        with self.assertRaisesRegex(ValueError, "does not apply"):
+            patched(REPLACE, {"log/flush.cc": CLOSE})
+
+    def test_the_context_on_one_side_is_enough(self) -> None:
+        text = FLUSH.replace("advance", "publish")
+        self.assertEqual(patched(REPLACE, {"a.cc": text}), {"a.cc": tokens_of(MUTATED.replace("advance", "publish"))})
 
     def test_context_outranks_the_path(self) -> None:
         self.assertEqual(patched(REPLACE, {"log/flush.cc": CLOSE, "a.cc": CLOSE + FLUSH}), {"a.cc": tokens_of(CLOSE + MUTATED)})
@@ -39,12 +44,12 @@ class Hunks(unittest.TestCase):
         self.assertEqual(list(patched(REPLACE, {**files, "log/flush.cc": FLUSH})), ["log/flush.cc"])
 
     def test_a_tie_is_an_error_that_lists_the_matches(self) -> None:
-        with self.assertRaisesRegex(ValueError, "line 7: is ambiguous: it matches log/flush.cc:3, log/flush.cc:8"):
+        with self.assertRaisesRegex(ValueError, "line 8: is ambiguous: it matches log/flush.cc:3, log/flush.cc:8"):
             patched(REPLACE, {"log/flush.cc": FLUSH + FLUSH})
 
     def test_changed_code_strings_and_longer_names_do_not_match(self) -> None:
         for text in ("sync(segment, false);", 'log("sync(segment, true);");', "fsync(segment, true);"):
-            with self.subTest(text), self.assertRaisesRegex(ValueError, "line 7: does not apply.*log/flush.cc"):
+            with self.subTest(text), self.assertRaisesRegex(ValueError, "line 8: does not apply.*log/flush.cc"):
                 patched(REPLACE, {"log/flush.cc": FLUSH.replace("sync(segment, true);", text)})
 
     def test_a_trivial_line_does_not_match_without_its_context(self) -> None:

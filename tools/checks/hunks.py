@@ -1,8 +1,9 @@
 """Applies a unified diff by content, so that a patch survives file moves and reformatting.
 
 Each run of changed lines is one edit. Its removed lines are searched for in all C++ sources as a token sequence, which ignores
-whitespace and comments. An insertion is searched for by the line on each side. Line numbers are never used. If there are several
-matches, the one with the most matching context wins, and then the one in the file that the patch names.
+whitespace and comments. An insertion is searched for by the line on each side. Line numbers are never used. A match needs some of
+the adjacent context, or a mutant whose code was rewritten could move to a similar line elsewhere. Among several matches, the one
+with the most matching context wins, and then the one in the file that the patch names.
 """
 
 import functools
@@ -15,7 +16,7 @@ from pathlib import Path
 from lint_files import source_files
 
 TOKEN = re.compile(r"""//.*|/\*[\s\S]*?\*/|(R"(\w*)\([\s\S]*?\)\2"|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])+'|\d[\w'.]*|\w+|\S)""")
-# Fewer words, such as `return false;`, occur by chance and cannot identify a place.
+# Fewer words of context, such as `return false;`, occur by chance and cannot identify a place.
 WORDS_MIN = 3
 
 Tokens = list[str]
@@ -132,11 +133,11 @@ def locate(edit: Edit, sources: dict[str, Source]) -> Match:
     if not wanted:
         raise ValueError(f"line {edit.line}: an insertion needs context lines")
     matches = [Match(source, at + len(prefix), edit) for source in sources.values() for at in source.find(wanted)]
-    words_min = min(WORDS_MIN, sum(map(word_count, [edit.removed, *edit.before, *edit.after])))
-    ranked = [(match.rank(), match) for match in matches if word_count(edit.removed) + match.context_words() >= words_min]
+    words_min = min(WORDS_MIN, sum(map(word_count, [*edit.before, *edit.after])))
+    ranked = [(match.rank(), match) for match in matches if match.context_words() >= words_min]
     if not ranked:
         raise ValueError(f"line {edit.line}: does not apply to the tree: no source file contains `{' '.join(wanted)[:120]}` "
-                         f"(it was in {edit.path}); update the patch to the current code")
+                         f"next to its context lines (it was in {edit.path}); update the patch to the current code")
     best_rank = max(rank for rank, _ in ranked)
     best = [match for rank, match in ranked if rank == best_rank]
     if len(best) > 1:

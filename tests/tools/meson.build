@@ -18,13 +18,14 @@ test('replay', executable('replay_test', files('replay_test.cc'), implicit_inclu
 test('version', python, args: [files('version_test.py'), squall, squall_broker], suite: 'clients', timeout: 120)
 test('replay bundles', python, args: [files('bundle_test.py'), squall], suite: 'clients', timeout: 300)
 test('run page', python, args: [files('run_page_test.py'), squall], suite: 'clients', timeout: 300)
-test('manual', python, args: [files('manual_test.py'), squall, squall_broker], suite: 'clients', timeout: 600)
+# This test and the Slurm test pick free ephemeral ports, which a parallel test could take before they are bound.
+test('manual', python, args: [files('manual_test.py'), squall, squall_broker], suite: 'clients', timeout: 600, is_parallel: false)
 test('generated reference', python, suite: 'unit', timeout: 120, depends: [squall, squall_broker],
   args: [meson.project_source_root() / 'tools/docs/generate.py', '--check', meson.project_build_root()])
 test('squall sweep', python, args: [files('sweep_test.py'), squall], suite: ['unit', 'commands'], timeout: 600)
 test('squall compare', python, args: [files('compare_test.py'), squall], suite: ['unit', 'commands'], timeout: 600)
 test('squall calibrate', python, args: [files('calibrate_test.py'), squall], suite: 'clients', timeout: 600)
-test('squall sweep on slurm', python, args: [files('slurm_test.py'), squall], suite: 'clients', timeout: 300)
+test('squall sweep on slurm', python, args: [files('slurm_test.py'), squall], suite: 'clients', timeout: 300, is_parallel: false)
 test('results in a browser', python, args: [files('page_test.py'), squall], suite: 'clients', timeout: 300)
 if is_variable('squall') and cpp.get_id() == 'gcc' and not meson.is_cross_build()
   test('bug bank', python, args: [checks / 'bug_bank.py', meson.project_build_root()], suite: 'bugs', depends: [squall],

@@ -78,7 +78,8 @@ class Bank:
         if not commands.exists() or not filecmp.cmp(commands, build / "build.ninja", shallow=False):
             self.copy(build)
         self.update(build, planted)
-        run = subprocess.run(["ninja", "-C", str(self.build), "tools/squall"], capture_output=True, text=True)
+        jobs = subprocess.check_output(["bash", "-c", "source tools/lib/setup.sh && compile_jobs"], cwd=ROOT, text=True).strip()
+        run = subprocess.run(["ninja", "-j", jobs, "-C", str(self.build), "tools/squall"], capture_output=True, text=True)
         if run.returncode:
             raise RuntimeError("the mutant build failed:\n" + run.stdout[-5000:])
 

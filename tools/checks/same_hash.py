@@ -19,6 +19,7 @@ import tempfile
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+RUN_CPU_SECONDS = 1800  # a run that needs more is killed, and reported as having no trace
 
 
 class Place:
@@ -37,8 +38,8 @@ class Place:
         for name in ("ASAN_OPTIONS", "UBSAN_OPTIONS"):
             if name in os.environ:
                 environment[name] = os.environ[name]
-        run = subprocess.run([self.program, "run", str(scenario), "--seed", str(seed), "--json"], cwd=self.folder.name,
-                             env=environment, capture_output=True, text=True)
+        run = subprocess.run(["prlimit", f"--cpu={RUN_CPU_SECONDS}", self.program, "run", str(scenario), "--seed", str(seed), "--json"],
+                             cwd=self.folder.name, env=environment, capture_output=True, text=True)
         try:
             said = json.loads(run.stdout)
             return said["trace"], said["verdict"], said["events"]

@@ -107,9 +107,11 @@ show_progress() {
 
 # compile_jobs: one job per core, but at most one per 2 GB of memory, which the largest units need.
 compile_jobs() {
-  local cores by_memory
+  local cores by_memory limit
   cores=$(nproc)
   by_memory=$(awk '/^MemTotal:/ { print int($2 / 1900000) }' /proc/meminfo)
+  limit=$(cat /sys/fs/cgroup/memory.max 2>/dev/null) || true # of a container
+  if [[ $limit =~ ^[0-9]+$ ]] && ((limit / 1945600000 < by_memory)); then by_memory=$((limit / 1945600000)); fi
   say $((by_memory < 1 ? 1 : by_memory < cores ? by_memory : cores))
 }
 

@@ -46,7 +46,8 @@ struct LogManagerOptions {
 // Why `open` gave up: no directory is usable, or one belongs to another cluster or node.
 struct OpenError {
   std::string dir;
-  std::string reason;  // one clear line
+  std::string reason;         // one clear line
+  bool bad_identity = false;  // meta.properties is missing or corrupt, or contradicts this node
 };
 
 struct LogDirInfo {

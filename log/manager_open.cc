@@ -27,6 +27,7 @@ namespace {
 constexpr std::string_view delete_kind = "-delete";
 
 OpenError wrong(const LogDir& dir, std::string reason) { return {dir.path(), std::move(reason)}; }
+OpenError wrong_identity(const LogDir& dir, std::string reason) { return {dir.path(), std::move(reason), true}; }
 
 struct Checkpoints {
   OffsetCheckpoint recovery_points, log_starts, high_watermarks;
@@ -105,24 +106,27 @@ std::expected<std::optional<MetaProperties>, OpenError> ManagerState::claim_dir(
   }
   if (*bytes) {
     auto theirs = parse_meta_properties(as_text(**bytes));
-    if (!theirs) return std::unexpected(wrong(dir, "meta.properties: " + theirs.error() + "; restore it from a backup"));
+    if (!theirs)
+      return std::unexpected(wrong_identity(dir, "meta.properties: " + theirs.error() + "; restore it from a backup"));
     return *std::move(theirs);
   }
   if (!holds_logs(dir)) return std::nullopt;
-  return std::unexpected(wrong(
+  return std::unexpected(wrong_identity(
       dir, "contains logs but no meta.properties; restore that file from a backup, or delete the directory to start over"));
 }
 
 std::expected<void, OpenError> ManagerState::check_owner(const LogDir& dir, const MetaProperties& theirs) const {
   if (theirs.cluster_id != cluster_id) {
-    return std::unexpected(wrong(dir, fmt::format("meta.properties: belongs to cluster {}, but this node's other directories "
-                                                  "belong to {}; list only one cluster's directories in log.dirs",
-                                                  theirs.cluster_id, cluster_id)));
+    return std::unexpected(
+        wrong_identity(dir, fmt::format("meta.properties: belongs to cluster {}, but this node's other directories "
+                                        "belong to {}; list only one cluster's directories in log.dirs",
+                                        theirs.cluster_id, cluster_id)));
   }
   if (theirs.node_id != options.node_id) {
-    return std::unexpected(wrong(dir, fmt::format("meta.properties: belongs to node {}, not {}; correct node.id, or list this "
-                                                  "node's own directory in log.dirs (disks may be swapped)",
-                                                  theirs.node_id, options.node_id)));
+    return std::unexpected(
+        wrong_identity(dir, fmt::format("meta.properties: belongs to node {}, not {}; correct node.id, or list this "
+                                        "node's own directory in log.dirs (disks may be swapped)",
+                                        theirs.node_id, options.node_id)));
   }
   return {};
 }
@@ -156,9 +160,10 @@ std::expected<void, OpenError> ManagerState::claim_dirs() {
     if (!found[i]) continue;
     if (auto ours = check_owner(*dirs[i], *found[i]); !ours) return ours;
     if (found[i]->directory_id.is_zero() || ids.insert(found[i]->directory_id).second) continue;
-    return std::unexpected(wrong(*dirs[i],
-                                 "meta.properties: another log directory has the same directory.id, so one is a copy; list "
-                                 "only one of them in log.dirs"));
+    return std::unexpected(
+        wrong_identity(*dirs[i],
+                       "meta.properties: another log directory has the same directory.id, so one is a copy; list "
+                       "only one of them in log.dirs"));
   }
   for (std::size_t i = 0; i < dirs.size(); ++i) {
     if (!dirs[i]->online()) continue;

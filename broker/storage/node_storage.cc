@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "broker/storage/format.h"
-#include "log/meta_properties.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/shell/metadata_log.h"
 
@@ -105,7 +104,7 @@ std::expected<std::unique_ptr<log::LogManager>, StartError> NodeStorage::open_ma
                                                                                       const std::string& cluster_id) const {
   auto logs = std::make_unique<log::LogManager>(world_, manager_options(dirs, cluster_id));
   if (auto opened = logs->open(); !opened) {
-    const bool identity = opened.error().reason.starts_with(log::meta_properties_name);
+    const bool identity = opened.error().bad_identity;
     return cannot_start(identity ? ExitCode::corrupt_metadata : ExitCode::storage_failed,
                         fmt::format("{}: {}", opened.error().dir, opened.error().reason));
   }

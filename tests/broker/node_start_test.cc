@@ -31,6 +31,20 @@ struct NodeStartTest : BrokerTest {
   }
 };
 
+TEST_F(NodeStartTest, LogsWithoutMetaPropertiesAreCorruptMetadata) {
+  broker_node->start("broker", [&](runtime::World& world) {
+    Broker broker{world, lonely(world, {{"metadata.log.dir", "/metadata"}})};
+    ASSERT_TRUE(world.create_dir("/data/orders-0").has_value());
+    ASSERT_TRUE(world.remove("/data/meta.properties").has_value());
+    if (const auto started = broker.start(); !started) start_error = started.error();
+    broker.stop();
+  });
+  simulation.run_for(1s);
+  ASSERT_TRUE(start_error.has_value());
+  EXPECT_EQ(start_error->code, ExitCode::corrupt_metadata) << start_error->message;
+  EXPECT_TRUE(start_error->message.contains("contains logs but no meta.properties")) << start_error->message;
+}
+
 TEST_F(NodeStartTest, AStopEndsAStartThatWaitsForItsQuorum) {
   std::optional<StartError> why;
   broker_node->start("broker", [&](runtime::World& world) {

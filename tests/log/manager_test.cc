@@ -41,8 +41,10 @@ TEST_F(ManagerTest, ADirectoryOfSomebodyElseIsRefusedInOneClearLine) {
   const auto meta = [&](std::string_view text) { disk_.put("/d1/meta.properties", as_bytes(text)); };
   meta("version=1\ncluster.id=other\nnode.id=1\n");
   boot([&](LogManager&) { FAIL(); });
-  EXPECT_TRUE(open_error_->reason.starts_with("meta.properties: belongs to cluster other, not MkU3OEVBNTcwNTJENDM2Qg like "))
+  EXPECT_TRUE(open_error_->reason.starts_with(
+      "meta.properties: belongs to cluster other, but this node's other directories belong to MkU3OEVBNTcwNTJENDM2Qg;"))
       << open_error_->reason;
+  EXPECT_TRUE(open_error_->bad_identity);
   meta("version=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\nnode.id=2\n");
   boot([&](LogManager&) { FAIL(); });
   EXPECT_TRUE(open_error_->reason.starts_with("meta.properties: belongs to node 2, not 1; correct node.id"))
@@ -50,6 +52,7 @@ TEST_F(ManagerTest, ADirectoryOfSomebodyElseIsRefusedInOneClearLine) {
   meta("\x01\x02garbage");
   boot([&](LogManager&) { FAIL(); });
   EXPECT_TRUE(open_error_->reason.starts_with("meta.properties: ")) << open_error_->reason;
+  EXPECT_TRUE(open_error_->bad_identity);
 }
 
 TEST_F(ManagerTest, ADirectoryWithLogsAndNoIdentityIsNotGivenANewOne) {
@@ -57,6 +60,7 @@ TEST_F(ManagerTest, ADirectoryWithLogsAndNoIdentityIsNotGivenANewOne) {
   disk_.erase("/d1/meta.properties");
   boot([&](LogManager&) { FAIL(); });
   EXPECT_TRUE(open_error_->reason.starts_with("contains logs but no meta.properties")) << open_error_->reason;
+  EXPECT_TRUE(open_error_->bad_identity);
   EXPECT_EQ(disk_.file("/d1/meta.properties"), nullptr);
 }
 

@@ -15,7 +15,7 @@ class ControlPlane : public MetadataSource {
  public:
   // ---- state ----
   [[nodiscard]] virtual bool is_active_controller() const = 0;
-  // Of this broker's registration with a KRaft controller; -1 if it has none.
+  // The epoch of this broker's registration with a KRaft controller; -1 if it has none.
   [[nodiscard]] virtual std::int64_t broker_epoch() const = 0;
   // The level of kraft.version; 0 with static voters and in ZooKeeper mode.
   [[nodiscard]] virtual std::int16_t kraft_version() const = 0;

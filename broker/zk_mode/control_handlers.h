@@ -8,7 +8,7 @@ namespace squall::broker {
 
 class ZooKeeperPlane;
 
-// Of the APIs that a KRaft broker forwards to its controller: whether a broker in ZooKeeper mode serves it.
+// Whether a broker in ZooKeeper mode serves an API that a KRaft broker would forward to its controller.
 [[nodiscard]] bool is_decided_in_zookeeper_mode(std::int16_t key);
 // Adds the APIs between controllers and brokers. Until the broker knows its partitions, it serves only those and ApiVersions.
 void add_control_apis(ApiTable& table, ZooKeeperPlane& plane);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "protocol/messages/controller_registration.h"
+#include "raft/controller/decision.h"
 #include "raft/metadata/record_version.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/metadata_loader.h"

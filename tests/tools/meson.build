@@ -6,6 +6,7 @@ endforeach
 test('symbols', python, args: [checks / 'symbols.py', meson.project_build_root()], suite: 'checks')
 test('the checks can fail', python, args: files('checks_test.py'), suite: 'checks', timeout: 120)
 test('mutant patches', python, args: files('mutants_test.py'), suite: 'checks', timeout: 120)
+test('mutant scoring', python, args: files('mutant_scoring_test.py'), suite: 'checks', timeout: 120)
 if cpp.get_id() == 'clang'
   tidy_folders = [meson.project_source_root() / 'base', meson.project_source_root() / 'raft', meson.project_source_root() / 'log']
   test('clang-tidy', python, args: [checks / 'tidy.py', meson.project_build_root(), tidy_folders], suite: 'lint', timeout: 900)
@@ -28,6 +29,6 @@ test('squall calibrate', python, args: [files('calibrate_test.py'), squall], sui
 test('squall sweep on slurm', python, args: [files('slurm_test.py'), squall], suite: 'clients', timeout: 300, is_parallel: false)
 test('results in a browser', python, args: [files('page_test.py'), squall], suite: 'clients', timeout: 300)
 if is_variable('squall') and cpp.get_id() == 'gcc' and not meson.is_cross_build()
-  test('bug bank', python, args: [checks / 'bug_bank.py', meson.project_build_root()], suite: 'bugs', depends: [squall],
-    timeout: 7200, is_parallel: false)
+  test('bug bank', python, args: [checks / 'bug_bank.py', meson.project_build_root(), '--cpu-minutes', '1', '--min-caught', '95'],
+    suite: 'bugs', depends: [squall], timeout: 7200, is_parallel: false)
 endif

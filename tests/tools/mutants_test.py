@@ -1,13 +1,11 @@
-"""Locating the hunks of a mutant by content, and the summary page of the mutation tests."""
+"""Locating the hunks of a mutant by content."""
 
 import sys
-import tempfile
 import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tools/checks"))
 from hunks import Source, apply_patch, tokens_of
-from mutant_page import MutantPage
 
 FLUSH = "void flush() {\n  write_indexes();\n  sync(segment, true);\n  advance();\n}\n"
 CLOSE = "void close() {\n  trim();\n  sync(segment, true);\n  release();\n}\n"
@@ -69,17 +67,6 @@ class Hunks(unittest.TestCase):
         for hunks, message in ((REPLACE + REPLACE, "overlaps"), ("@@\n+// a comment\n advance();\n", "changes no code")):
             with self.subTest(message), self.assertRaisesRegex(ValueError, message):
                 patched(hunks, {"a.cc": FLUSH})
-
-
-class Page(unittest.TestCase):
-    def test_a_partial_run_keeps_other_results_and_drops_removed_mutants(self) -> None:
-        path = Path(self.enterContext(tempfile.TemporaryDirectory()), "mutants.md")
-        page = MutantPage(path, ["001-a", "002-b", "003-c"])
-        for name in ("001-a", "002-b", "003-c"):
-            page.record(name, "order_kept")
-        MutantPage(path, ["001-a", "002-b", "new"]).record("002-b", None)
-        self.assertIn("1 of 3 mutants are caught. Not tested yet: 1.", path.read_text())
-        self.assertTrue(path.read_text().endswith("| `not caught` | 002 |\n| `order_kept` | 001 |\n"))
 
 
 if __name__ == "__main__":

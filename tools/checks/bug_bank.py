@@ -1,265 +1,139 @@
 #!/usr/bin/python3
-"""Mutation tests: checks that the shipped scenarios catch every mutant in tests/bugs.
+"""Mutation tests: scores how many mutants `squall fuzz` catches, with the same command and CPU budget for each.
 
-Builds one `squall` that contains all mutants, in BUILD/bug-bank, and enables one mutant per process. A mutant is caught when a check
-fails in a run that passes without it. With no mutant enabled, every scenario must pass with the same trace hash as in BUILD.
+Builds one `squall` that contains all mutants, in BUILD/bug-bank, and enables one mutant per process. A mutant is caught when fuzz
+reports a failure whose scenario file passes without the mutant. A failure that also happens without it is reported as a false
+alarm or real bug, and the search continues with other seeds. See docs/internals/mutants.md.
 
-A mutant is a unified diff that starts with a line `Bug: one sentence`. An optional line `Tried first: scenarios/x.toml, scenarios/y.toml`
-orders the search: those scenarios run with 20 seeds, and then all scenarios run seed by seed.
+Exit codes: 0 enough mutants were caught; 1 too few were, a run failed without a mutant, or the build failed; 2 bad usage.
 """
 
 import argparse
-import concurrent.futures
-import dataclasses
-import filecmp
-import json
+import hashlib
+import math
 import os
-import pathlib
-import re
-import shutil
-import statistics
-import subprocess
 import sys
-import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from pathlib import Path
 
-import planting
-from mutant_page import MutantPage
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-PRODUCT = ("base", "runtime", "protocol", "log", "raft", "client", "zookeeper", "broker", "sim", "harness", "reports", "tools")
-JOBS = os.cpu_count() or 1
-FIRST_SEEDS = 20  # of the scenarios that are tried first
-SEEDS = 100
-RUN_SECONDS = 120  # of processor time, however busy the machine is
-# Prepended to unity units that contain a mutant: they compile faster, and the trace hash is the same.
-QUICKLY = "#pragma GCC optimize 1\n"
+from mutant_build import ROOT, MutantBuild
+from mutant_labels import Sample, read_sample
+from mutant_page import write_page
+from mutant_results import Results, describe, report, survivors
+from mutant_search import Program, Score, search, shrink
 
 
-@dataclasses.dataclass
-class Run:
-    scenario: str
-    seed: int
-    code: int
-    said: dict
-    cpu_s: float
-
-    def finding(self):
-        """Which check failed first (a failed assert is one of `nothing_asserts`), and when. A run that did too little has none."""
-        return (self.said.get("findings") or [None])[0]
-
-
-@dataclasses.dataclass
-class Shrunk:
-    """What `squall shrink` made of a failure."""
-    lines: int  # of faults and workloads
-    wall_s: float
-    same: bool  # it fails the same check, and none without the bug
-
-
-@dataclasses.dataclass
-class Search:
-    caught: Run | None = None
-    shrunk: Shrunk | None = None
-    runs: int = 0
-    cpu_s: float = 0
-
-
-class Bank:
-    """A copy of the tree with all bugs planted in it, and the program that is built there."""
-
-    def __init__(self, build, patches):
-        self.plain = build / "tools/squall"
-        self.tree = build / "bug-bank"
-        self.build = self.tree / "build"
-        self.program = self.build / "tools/squall"
-        planted = planting.plant(ROOT, patches)
-        commands = self.build / "build.ninja"
-        if not commands.exists() or not filecmp.cmp(commands, build / "build.ninja", shallow=False):
-            self.copy(build)
-        self.update(build, planted)
-        jobs = subprocess.check_output(["bash", "-c", "source tools/lib/setup.sh && compile_jobs"], cwd=ROOT, text=True).strip()
-        run = subprocess.run(["ninja", "-j", jobs, "-C", str(self.build), "tools/squall"], capture_output=True, text=True)
-        if run.returncode:
-            raise RuntimeError("the mutant build failed:\n" + run.stdout[-5000:])
-
-    def copy(self, build):
-        """The sources and what is built of the product, with their times, so that only what a bug touches is built again."""
-        shutil.rmtree(self.tree, ignore_errors=True)
-        self.tree.mkdir()
-        for path in ROOT.iterdir():
-            if (path / "build.ninja").exists() or path.name in (".git", "build-logs"):
-                continue
-            if path.is_dir():
-                shutil.copytree(path, self.tree / path.name, symlinks=True)
-            else:
-                shutil.copy2(path, self.tree)
-        self.build.mkdir()
-        for path in build.iterdir():
-            if path.name in PRODUCT or path.name in ("meson-private", "meson-info"):
-                shutil.copytree(path, self.build / path.name, symlinks=True)
-            elif path.is_file():
-                shutil.copy2(path, self.build)
-        for name, text in self.several_as_one(build, {}):
-            times = (build / name).stat()
-            (self.build / name).write_text(text)
-            os.utime(self.build / name, ns=(times.st_atime_ns, times.st_mtime_ns))
-
-    def several_as_one(self, build, planted):
-        """The files of a build with --unity=on that include others, by their whole paths."""
-        for folder in PRODUCT:
-            for path in (build / folder).rglob("*-unity*.cpp"):
-                text = path.read_text().replace(f"{build}/", f"{self.build}/")
-                yield path.relative_to(build), QUICKLY * any(f"/{name}>" in text for name in planted) + text
-
-    def update(self, build, planted):
-        """Writes what is not as it should be, and nothing else."""
-        wanted = {path.relative_to(ROOT): path.read_bytes() for folder in PRODUCT for path in (ROOT / folder).rglob("*")
-                  if path.is_file() and path.name != "meson.build"}
-        wanted |= {pathlib.Path(name): text.encode() for name, text in planted.items()}
-        wanted |= {self.build / name: text.encode() for name, text in self.several_as_one(build, planted)}
-        for name, content in wanted.items():
-            path = self.tree / name
-            if not path.exists() or path.read_bytes() != content:
-                path.parent.mkdir(parents=True, exist_ok=True)
-                path.write_bytes(content)
-
-    def run(self, bug, scenario, seed, program=None):
-        args = ["prlimit", f"--cpu={RUN_SECONDS}", str(program or self.program), "run", scenario, "--seed", str(seed), "--json"]
-        with tempfile.TemporaryFile() as out, tempfile.TemporaryFile() as err:
-            child = subprocess.Popen(args, cwd=self.tree, env=os.environ | {"SQUALL_PLANTED": bug}, stdout=out, stderr=err)
-            _, status, used = os.wait4(child.pid, 0)
-            child.returncode = os.waitstatus_to_exitcode(status)
-            out.seek(0)
-            err.seek(0)
-            try:
-                said = json.loads(out.read())
-            except ValueError:
-                said = {"error": err.read().decode().strip()[-300:]}
-        return Run(scenario, seed, child.returncode, said, used.ru_utime + used.ru_stime)
-
-    def wrong_without_bug(self, scenario):
-        """What a run says that fails without any bug, or is another one than in the build without bugs; else nothing."""
-        run, plain = self.run("", scenario, 1), self.run("", scenario, 1, self.plain)
-        if run.code != 0:
-            return f"{scenario} fails without a mutant: {run.said.get('findings') or run.said}"
-        return None if run.said["trace"] == plain.said.get("trace") else f"{scenario} has a different trace hash in the mutant build"
-
-    def search(self, patch, cpu_s_max):
-        """Goes on until a check fails with the bug, and none does without it."""
-        search = Search()
-        for scenario, seed in runs_for(patch):
-            run = self.run(patch.stem, scenario, seed)
-            search.runs += 1
-            search.cpu_s += run.cpu_s
-            if run.finding() and self.run("", scenario, seed).code == 0:
-                search.caught = run
-            if search.caught or search.cpu_s >= cpu_s_max:
-                break
-        return search
-
-    def shrink(self, patch, caught, seconds):
-        run = subprocess.run([str(self.program), "shrink", caught.said["id"], "--seconds", str(seconds), "--json"], cwd=self.tree,
-                             env=os.environ | {"SQUALL_PLANTED": patch.stem}, stdout=subprocess.PIPE, text=True)
-        said = json.loads(run.stdout)
-        if "after" not in said:
-            return Shrunk(0, seconds, False)
-        small = self.tree / "small" / f"{patch.stem}.toml"
-        small.parent.mkdir(exist_ok=True)
-        small.write_text(said["scenario"])
-        with_bug, without = self.run(patch.stem, str(small), said["seed"]), self.run("", str(small), said["seed"])
-        same = (with_bug.finding() or {}).get("check") == caught.finding()["check"] and not without.finding()
-        return Shrunk(said["after"]["lines_of_faults_and_workloads"], said["wall_s"], same)
-
-
-def header(patch, word):
-    found = re.search(rf"^{word}: (.*)$", patch.read_text(), re.M)
-    return found.group(1).strip() if found else None
-
-
-def scenarios():
-    """All but those that measure: they break nothing, and the longest takes as long as a hundred others."""
-    every = (path.relative_to(ROOT) for path in (ROOT / "scenarios").rglob("*.toml"))
-    return sorted(str(path) for path in every if path.parent.name != "benchmarks")
-
-
-def runs_for(patch):
-    """Every scenario with every seed; those that the patch names go first."""
-    first = [name.strip() for name in (header(patch, "Tried first") or "").split(",") if name.strip()]
-    yield from ((scenario, seed) for seed in range(1, FIRST_SEEDS + 1) for scenario in first)
-    every = ((scenario, seed) for seed in range(1, SEEDS + 1) for scenario in scenarios())
-    yield from ((scenario, seed) for scenario, seed in every if scenario not in first or seed > FIRST_SEEDS)
-
-
-def show(patch, search):
-    run, shrunk = search.caught, search.shrunk
-    how = f"caught by {run.finding()['check']} in {run.scenario} with seed {run.seed}" if run else "NOT CAUGHT"
-    text = f"{patch.stem}: {how}, after {search.runs} runs and {search.cpu_s:.0f} s of CPU time"
-    if shrunk:
-        text += f"; shrunk to {shrunk.lines} lines in {shrunk.wall_s:.0f} s{'' if shrunk.same else ', BUT TO A DIFFERENT FAILURE'}"
-    return text
-
-
-def show_shrunk(rows):
-    every = [search.shrunk for _, search in rows if search.shrunk]
-    same = [one for one in every if one.same]
-    if same:
-        print(f"shrunk: {len(same)} of {len(every)} fail the same check; median {statistics.median(one.lines for one in same)} lines of faults and "
-              f"workloads; the longest took {max(one.wall_s for one in every):.0f} s")
-
-
-def hold_without_bug(bank):
-    with concurrent.futures.ThreadPoolExecutor(JOBS) as pool:
-        wrong = [one for one in pool.map(bank.wrong_without_bug, scenarios()) if one]
-    print("\n".join(wrong) or f"without a mutant: {len(scenarios())} scenarios pass with unchanged trace hashes", flush=True)
-    return not wrong and bool(scenarios())
-
-
-def try_bug(bank, patch, cpu_s_max, shrink_s):
-    search = bank.search(patch, cpu_s_max)
-    if search.caught and shrink_s:
-        search.shrunk = bank.shrink(patch, search.caught, shrink_s)
-    return patch, search
-
-
-def main():
+def parse_options() -> tuple[argparse.Namespace, list[Sample]]:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("build", type=pathlib.Path, metavar="BUILD", help="a release build directory")
-    parser.add_argument("--bugs", type=pathlib.Path, default=ROOT / "tests" / "bugs", metavar="FOLDER", help="directory of patches (default: tests/bugs)")
-    parser.add_argument("--cpu-minutes", type=float, default=10, metavar="N", help="CPU time to search for each mutant; fails if exceeded (default: 10)")
-    parser.add_argument("--only", type=lambda names: names.split(","), metavar="NAME,...", help="test only these patches (file names without .patch)")
-    parser.add_argument("--shrink", type=float, default=0, metavar="SECONDS", help="shrink each failing run for up to this long")
-    parser.add_argument("--write", type=pathlib.Path, metavar="PAGE", help="update this Markdown summary")
+    add = parser.add_argument
+    add("build", type=Path, nargs="?", metavar="BUILD", help="a release build directory; optional with --program and --out")
+    add("--bugs", type=Path, action="append", metavar="FOLDER", help="directory of patches; may be repeated (default: tests/bugs)")
+    add("--cpu-minutes", type=float, default=10, metavar="N", help="CPU time to search for each mutant (default: 10)")
+    add("--min-caught", type=float, default=100, metavar="PERCENT", help="fail if a smaller share of a folder is caught (default: 100)")
+    add("--first-seed", type=int, default=1, metavar="N", help="the first seed of every search (default: 1)")
+    add("--only", type=lambda names: names.split(","), metavar="NAME,...", help="test only these patches (file names without .patch)")
+    add("--jobs", type=int, default=len(os.sched_getaffinity(0)), metavar="N", help="mutants searched for at once (default: one per core)")
+    add("--build-only", action="store_true", help="build the program with the mutants, print its path and exit")
+    add("--program", type=Path, metavar="FILE", help="score with this program, which already contains the mutants")
+    add("--out", type=Path, metavar="DIR", help="directory for each folder's results.json and failing scenarios (default: BUILD/mutants)")
+    add("--resume", action="store_true", help="skip the mutants that results.json already has")
+    add("--shrink", type=float, default=0, metavar="SECONDS", help="shrink each failing run for up to this long")
+    add("--write", type=Path, metavar="PAGE", help="update the results in this Markdown page")
     options = parser.parse_args()
-    every = sorted(options.bugs.resolve().glob("*.patch"))
-    patches = [patch for patch in every if not options.only or patch.stem in options.only]
-    unknown = sorted(set(options.only or []) - {patch.stem for patch in every})
-    if unknown or not every:
-        parser.error(f"{options.bugs} has no patch {', '.join(unknown) or 'files'}")
-    begun = time.monotonic()
+    if not options.build and not (options.program and options.out):
+        parser.error("give BUILD, or both --program and --out")
+    if options.program and options.build_only:
+        parser.error("--build-only cannot be combined with --program")
+    if not (0 < options.cpu_minutes < math.inf and options.jobs > 0 and options.first_seed >= 0 and 0 <= options.min_caught <= 100):
+        parser.error("--cpu-minutes and --jobs must be positive, --first-seed not negative, and --min-caught from 0 to 100")
+    options.out = (options.out or options.build / "mutants").resolve()
     try:
-        bank = Bank(options.build.resolve(), every)
-    except (ValueError, RuntimeError) as error:
+        samples = [read_sample(folder.resolve()) for folder in options.bugs or [ROOT / "tests/bugs"]]
+    except ValueError as error:
+        parser.error(str(error))
+    names = [patch.stem for sample in samples for patch in sample.patches]
+    if empty := [str(sample.folder) for sample in samples if not sample.patches]:
+        parser.error(f"{', '.join(empty)} has no patch files to score")
+    if len(set(names)) < len(names) or len({sample.folder.name for sample in samples}) < len(samples):
+        parser.error("the folders of --bugs, and the patches in them, need distinct names")
+    if unknown := sorted(set(options.only or []) - set(names)):
+        parser.error(f"--only: no scored patch is named {', '.join(unknown)}")
+    return options, samples
+
+
+def is_unchanged_without_mutant(program: Program, release: Program, jobs: int) -> bool:
+    """Checks that the switches alone change nothing: each shipped scenario passes with the trace hash of the release build."""
+    def problem(scenario: str) -> str:
+        run, reference = (one.run("", scenario, "--seed", "1") for one in (program, release))
+        if run.code != 0:
+            return f"{scenario} fails without a mutant: {run.json.get('findings') or run.stderr or run.json}"
+        return "" if run.json["trace"] == reference.json.get("trace") else f"{scenario} has a different trace hash in the mutant build"
+
+    scenarios = sorted(str(path.relative_to(ROOT)) for path in (ROOT / "scenarios").rglob("*.toml") if path.parent.name != "benchmarks")
+    with ThreadPoolExecutor(jobs) as pool:
+        problems = list(filter(None, pool.map(problem, scenarios)))
+    print("\n".join(problems) or f"without a mutant: {len(scenarios)} scenarios pass with unchanged trace hashes", flush=True)
+    return bool(scenarios) and not problems
+
+
+def score_sample(program: Program, sample: Sample, options: argparse.Namespace) -> bool:
+    """Scores and reports one folder. Returns whether it passes."""
+    names = [patch.stem for patch in sample.patches if not options.only or patch.stem in options.only]
+    if not names:
+        return True
+    binary = program.path.read_bytes()
+    if absent := [name for name in names if f"mutant:{name}\0".encode() not in binary]:
+        raise ValueError(f"{program.path} does not contain {', '.join(absent)}; build it with --build-only and the same --bugs")
+    out, budget_s = options.out / sample.folder.name, options.cpu_minutes * 60
+    results = Results(out / "results.json", sample, hashlib.sha256(binary).hexdigest(), options.first_seed)
+    if options.resume and results.is_outdated:
+        raise ValueError(f"{results.path} is from another program or --first-seed; omit --resume to start again")
+
+    def score_mutant(name: str) -> tuple[str, Score]:
+        (out / name).mkdir(parents=True, exist_ok=True)
+        score = search(program, name, budget_s, options.first_seed, out / name)
+        if score.check and options.shrink:
+            score.shrunk = shrink(program, name, score, options.shrink)
+        return name, score
+
+    pool = ThreadPoolExecutor(options.jobs)
+    try:
+        pending = [name for name in names if not (options.resume and results.is_scored(name, budget_s))]
+        for future in as_completed([pool.submit(score_mutant, name) for name in pending]):
+            results.record(*future.result())
+            print(describe(*future.result()), flush=True)
+    finally:
+        pool.shutdown(cancel_futures=True)
+    scores = {name: results.scores[name] for name in names}
+    print("\n".join(report(sample, scores)), flush=True)
+    if options.write:
+        write_page(options.write, results)
+    caught = len(scores) - len(survivors(scores))
+    return 100 * caught >= options.min_caught * len(scores) and not any(score.false_alarms or score.error for score in scores.values())
+
+
+def main() -> int:
+    options, samples = parse_options()
+    try:
+        if options.program:
+            program = Program(options.program.resolve())
+        else:
+            start, build = time.monotonic(), options.build.resolve()
+            program = Program(MutantBuild(build).compile([patch for sample in samples for patch in sample.patches]))
+            print(f"built {program.path} in {time.monotonic() - start:.0f} s", flush=True)
+            if options.build_only:
+                return 0
+            if not options.only and not is_unchanged_without_mutant(program, Program(build / "tools/squall"), options.jobs):
+                return 1
+        passed = [score_sample(program, sample, options) for sample in samples]
+    except (ValueError, RuntimeError, OSError) as error:
         print(error, file=sys.stderr)
         return 1
-    print(f"built in {time.monotonic() - begun:.0f} s", flush=True)
-    if not options.only and not hold_without_bug(bank):
-        return 1
-    page = MutantPage(options.write, [patch.stem for patch in every]) if options.write else None
-    searches = []
-    with concurrent.futures.ThreadPoolExecutor(JOBS) as pool:
-        tried = [pool.submit(try_bug, bank, patch, options.cpu_minutes * 60, options.shrink) for patch in patches]
-        for one in concurrent.futures.as_completed(tried):
-            patch, search = one.result()
-            searches.append((patch, search))
-            if page:
-                page.record(patch.stem, search.caught and search.caught.finding()["check"])
-            print(show(patch, search), flush=True)
-    show_shrunk(searches)
-    missed = [patch.stem for patch, search in searches if not search.caught]
-    print(f"mutation tests: {len(searches)} mutants, {len(missed)} not caught{': ' + ', '.join(missed) if missed else ''}; "
-          f"{time.monotonic() - begun:.0f} s")
-    return 1 if missed or not searches else 0
+    except KeyboardInterrupt:
+        print("interrupted; continue with --resume", file=sys.stderr)
+        return 130
+    return 0 if all(passed) else 1
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@
 
 The environment variable SQUALL_PLANTED selects the mutant of a process. A patch may therefore change only function bodies.
 The switches exist only in a copy of the tree; symbols.py checks that the release programs have none.
+Each switch leaves the string `mutant:NAME` in the program, so that scoring can tell which mutants a program contains.
 """
 
 import collections
@@ -19,7 +20,8 @@ inline bool is_planted(std::string_view bug) {
   const char* const chosen = std::getenv("SQUALL_PLANTED");
   return chosen != nullptr && bug == chosen;
 }
-#define PLANTED(bug) ([] { static const bool planted = is_planted(bug); return planted; }())
+#define PLANTED(bug) \\
+  ([] { [[gnu::used]] static const char tag[] = "mutant:" bug; static const bool planted = is_planted(bug); return planted; }())
 """
 
 TOKEN = re.compile(r"""//.*|/\*[\s\S]*?\*/|R"(\\w*)\([\s\S]*?\)\1"|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.|[^'\\\n])+'|[{};]""")

@@ -13,9 +13,20 @@ std::uint32_t EventQueue::draw() {
   return static_cast<std::uint32_t>(z >> 32);
 }
 
+// Control events inject faults. Their order depends on their instant and not on the counter, so removing a fault leaves the run
+// unchanged up to the fault's first effect. The shrinker relies on that.
+std::uint32_t EventQueue::draw_for_control(Instant at) {
+  controls_at_.erase(controls_at_.begin(), controls_at_.lower_bound(std::min(at, earliest())));
+  const auto time = static_cast<std::uint64_t>(at.time_since_epoch().count());
+  std::uint64_t z = seed_ + time * 0xd1342543de82ef95U + ++controls_at_[at] * 0x9e3779b97f4a7c15U;
+  z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9U;
+  return static_cast<std::uint32_t>(z >> 32);
+}
+
 void EventQueue::push(Instant at, EventKind kind, std::uint64_t a, std::uint64_t b) {
   SQUALL_ASSERT(at >= Instant{}, "virtual time begins at 0");
-  const Event event{.at = at.time_since_epoch().count(), .a = a, .b = b, .order = draw(), .kind = kind};
+  const std::uint32_t order = kind == EventKind::control ? draw_for_control(at) : draw();
+  const Event event{.at = at.time_since_epoch().count(), .a = a, .b = b, .order = order, .kind = kind};
   if (heap_.empty() || rank(event) < rank(heap_.front())) {
     push_next(event);
   } else {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "base/time.h"
@@ -48,6 +49,7 @@ class EventQueue {
 
  private:
   [[nodiscard]] std::uint32_t draw();
+  [[nodiscard]] std::uint32_t draw_for_control(Instant at);
   // Instant, then order, as one number: compared without a branch, which nobody could predict.
   [[nodiscard]] static uint128 rank(const Event& event) {
     return (static_cast<uint128>(static_cast<std::uint64_t>(event.at)) << 64) | event.order;
@@ -65,6 +67,7 @@ class EventQueue {
   std::vector<Event> heap_;
   std::uint64_t seed_;
   std::uint64_t serial_ = 0;
+  std::map<Instant, std::uint64_t> controls_at_;  // number of control events pushed for each pending instant
 };
 
 }  // namespace squall::sim

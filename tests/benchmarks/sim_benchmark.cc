@@ -19,10 +19,10 @@ void push_and_pop(benchmark::State& state) {
   EventQueue queue{1};
   Random random{1};
   Instant now;
-  for (int i = 0; i < state.range(0); ++i) queue.push(now + random.exponential(1ms), EventKind::control, 0, 0);
+  for (int i = 0; i < state.range(0); ++i) queue.push(now + random.exponential(1ms), EventKind::fiber_timer, 0, 0);
   for (auto _ : state) {
     now = Instant{Duration{queue.pop().at}};
-    queue.push(now + Duration{static_cast<std::int64_t>(random.next() & 0xfffff)}, EventKind::control, 0, 0);
+    queue.push(now + Duration{static_cast<std::int64_t>(random.next() & 0xfffff)}, EventKind::fiber_timer, 0, 0);
   }
   state.SetItemsProcessed(state.iterations());
 }

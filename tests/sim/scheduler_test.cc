@@ -26,6 +26,21 @@ TEST(EventQueue, GivesEventsInTheOrderOfTimeAndOneInstantInASeededOrder) {
   EXPECT_TRUE(queue.empty());
 }
 
+// The order in which twenty timers and control events of one instant are popped, after `extra` control events for a later one.
+std::vector<std::uint64_t> tie_order(std::uint64_t seed, int extra) {
+  EventQueue queue{seed};
+  for (int i = 0; i < extra; ++i) queue.push(at(9s), EventKind::control, 99, 0);
+  for (std::uint64_t i = 0; i < 20; ++i) queue.push(at(1s), i % 2 == 0 ? EventKind::control : EventKind::fiber_timer, i, 0);
+  std::vector<std::uint64_t> order;
+  while (queue.earliest() == at(1s)) order.push_back(queue.pop().a);
+  return order;
+}
+
+TEST(EventQueue, ALaterControlEventDoesNotChangeTheOrderOfEarlierEvents) {
+  EXPECT_EQ(tie_order(1, 0), tie_order(1, 3));
+  EXPECT_NE(tie_order(1, 0), tie_order(2, 0));
+}
+
 std::string order_of_ten_fibers(std::uint64_t seed) {
   Simulation simulation{quiet(seed)};
   std::string order;

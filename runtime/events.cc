@@ -64,6 +64,9 @@ constexpr std::array every_fields{
     Fields{EventName::transaction_applied, {"zxid", "crc"}},
     Fields{EventName::session_expired, {"session"}},
     Fields{EventName::controller_phase, {"phase", "epoch", "partitions", "why"}},
+    Fields{EventName::partitions_assigned, {"group", "generation", "partitions"}},
+    Fields{EventName::partitions_revoked, {"group", "partitions", "lost"}},
+    Fields{EventName::offset_committed, {"group", "generation", "topic", "partition", "offset"}},
 };
 
 }  // namespace

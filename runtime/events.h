@@ -60,7 +60,10 @@ namespace squall::runtime {
   X(zab_role_changed, 43, "zab-role-changed")         \
   X(transaction_applied, 44, "transaction-applied")   \
   X(session_expired, 45, "session-expired")           \
-  X(controller_phase, 46, "controller-phase")
+  X(controller_phase, 46, "controller-phase")         \
+  X(partitions_assigned, 47, "partitions-assigned")   \
+  X(partitions_revoked, 48, "partitions-revoked")     \
+  X(offset_committed, 49, "offset-committed")
 
 enum class EventName : std::uint16_t {
 #define SQUALL_EVENT_VALUE(name, value, text) name = value,

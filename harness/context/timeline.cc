@@ -22,6 +22,9 @@ constexpr bool is_frequent(EventName name) {
     case EventName::records_acknowledged:
     case EventName::records_consumed:
     case EventName::client_retried:
+    case EventName::partitions_assigned:
+    case EventName::partitions_revoked:
+    case EventName::offset_committed:
     case EventName::segment_rolled:
     case EventName::request_rejected:
     case EventName::segment_deleted:

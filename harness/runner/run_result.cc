@@ -46,6 +46,7 @@ RunResult collect_result(RunContext& run, std::optional<std::size_t> own_faults)
   result.available_after_heal = run.checks.availability().available_after();
   result.impact = run.impact->finish();
   result.explanations = explain(result.impact, result.findings, run.impact->journal(), result.timeline, result.faults);
+  if (!result.findings.empty()) result.journal = run.impact->journal().entries();
   return result;
 }
 

@@ -18,6 +18,7 @@
 #include "harness/context/timeline.h"
 #include "harness/faults/firing.h"
 #include "harness/impact/impact.h"
+#include "harness/impact/journal.h"
 #include "harness/inspection/node_states.h"
 #include "harness/language/scenario.h"
 #include "harness/plan/run_id.h"
@@ -102,6 +103,7 @@ struct RunResult {
   std::vector<GroupMeasures> groups;
   Impact impact;
   std::vector<Explanation> explanations;
+  std::deque<Journal::Entry> journal;  // only if a check failed
 };
 
 // A target serves one run. Returns an error for a scenario that needs a capability that the target lacks, or that the servers

@@ -8,6 +8,7 @@
 
 #include "client/group_consumer.h"
 #include "harness/impact/meter.h"
+#include "harness/workloads/member_events.h"
 #include "harness/workloads/reader.h"
 #include "harness/workloads/workloads.h"
 
@@ -53,7 +54,8 @@ class GroupClient final : public client::RebalanceListener {
     checks_.one_owner->given(run_.checks.history(), group_.name, name_, generation, owned, run_.now());
     checks_.released->given(run_.checks.history(), group_.name, name_, generation, owned, run_.now());
   }
-  void on_assigned(std::int32_t, std::span<const client::TopicPartition> partitions) override {
+  void on_assigned(std::int32_t generation, std::span<const client::TopicPartition> partitions) override {
+    emit_assigned(world_, group_.name, generation, partitions);
     for (const client::TopicPartition& one : partitions) reader_->watch(one, id(one));
     placed_ = run_.now();
     if (consumer_->assignment().empty() || !stopped_since_) return;
@@ -62,10 +64,12 @@ class GroupClient final : public client::RebalanceListener {
     node_.stopped_longest = std::max(node_.stopped_longest, stopped);
   }
   void on_revoked(std::span<const client::TopicPartition> partitions) override {
+    emit_revoked(world_, group_.name, partitions, /*lost=*/false);
     // A cooperative member hears of its generation once more before it joins again.
     if (let_go(partitions) && group_.protocol != "cooperative") checks_.generations->asks(group_.name, name_);
   }
   void on_lost(std::span<const client::TopicPartition> partitions) override {
+    emit_revoked(world_, group_.name, partitions, /*lost=*/true);
     // A rebalance goes on without a static member that does not come in time, but does not throw it out: it keeps its id.
     if (group_.static_members) checks_.released->joined_anew(group_.name, name_);
     if (let_go(partitions)) checks_.generations->asks(group_.name, name_);
@@ -89,6 +93,7 @@ class GroupClient final : public client::RebalanceListener {
   }
   void on_commit(const client::Membership& as, std::span<const client::GroupOffset> offsets,
                  const client::Result<protocol::ErrorCode>& answer) override {
+    if (answer && *answer == protocol::ErrorCode::none) emit_committed(world_, group_.name, as.generation, offsets);
     for (const client::GroupOffset& one : offsets) {
       if (answer && *answer == protocol::ErrorCode::none) checks_.commits->done(run_.checks.history(), told(as, one));
       if (answer && is_refusal(*answer)) checks_.commits->refused(told(as, one));

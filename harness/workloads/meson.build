@@ -3,6 +3,7 @@ harness_sources += files(
   'consumer_client.cc',
   'control_client.cc',
   'group_client.cc',
+  'member_events.cc',
   'producer_client.cc',
   'reader.cc',
   'start_clients.cc',

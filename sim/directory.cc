@@ -161,18 +161,20 @@ Result<void> NameTree::remove(std::string_view path) {
 }
 
 // A rename between two directories is one change: durable once either is synced, as on a journalled file system.
-Result<void> NameTree::sync(std::string_view path) {
-  const auto found = directory_at(path);
-  if (!found) return std::unexpected{found.error()};
-  Directory& directory = (*found)->directory.change();
-  for (std::uint64_t at = std::exchange(directory.last_change, Directory::never);
-       at != Directory::never && at >= first_change();) {
-    Change& change = changes_[static_cast<std::size_t>(at - first_change())];
-    change.durable = true;
-    at = change.first.directory == *found ? change.first.previous : change.second->previous;
+void NameTree::sync(const InodeRef& directory, std::uint64_t mark) {
+  const auto previous = [&](Change& change) -> std::uint64_t& {
+    return change.first.directory == directory ? change.first.previous : change.second->previous;
+  };
+  const auto is_pending = [this](std::uint64_t at) { return at != Directory::never && at >= first_change(); };
+  const auto change_at = [this](std::uint64_t at) -> Change& {
+    return changes_[static_cast<std::size_t>(at - first_change())];
+  };
+  std::uint64_t* link = &directory->directory.change().last_change;
+  while (is_pending(*link) && *link >= mark) link = &previous(change_at(*link));
+  for (std::uint64_t at = std::exchange(*link, Directory::never); is_pending(at); at = previous(change_at(at))) {
+    change_at(at).durable = true;
   }
   drop_durable();
-  return {};
 }
 
 void NameTree::commit(std::uint64_t mark) {

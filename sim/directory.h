@@ -40,7 +40,8 @@ struct Inode {
   Inode(PageCache& cache, std::uint64_t number, bool directory) : id{number}, is_directory{directory}, image{cache} {}
   std::uint64_t id;
   bool is_directory;
-  bool listed_dirty = false;  // in the disk's list of files to write back
+  bool listed_dirty = false;   // in the disk's list of files to write back
+  std::uint32_t rewrites = 0;  // truncations and overwrites, for send_file
   Rare<Directory> directory;
   FileImage image;  // of a file
 };
@@ -56,8 +57,8 @@ class NameTree {
   runtime::Result<void> create_dir(std::string_view path);
   runtime::Result<void> rename(std::string_view from, std::string_view to);
   runtime::Result<void> remove(std::string_view path);
-  // Makes the names of this directory durable.
-  runtime::Result<void> sync(std::string_view path);
+  // Makes the changes to this directory durable that came before `mark`.
+  void sync(const InodeRef& directory, std::uint64_t mark);
   // commit(mark()) makes every name durable that is one by now.
   [[nodiscard]] std::uint64_t mark() const { return next_change_; }
   void commit(std::uint64_t mark);

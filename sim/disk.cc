@@ -15,6 +15,16 @@ namespace squall::sim {
 using runtime::IoError;
 using runtime::Result;
 
+namespace {
+
+// As in runtime/linux/file.cc.
+constexpr Duration slow_write = std::chrono::milliseconds{10};
+constexpr Duration slow_writes_last = std::chrono::seconds{1};
+// The kernel throttles a writer of dirty pages by at most this much per call.
+constexpr Duration dirty_pause_max = std::chrono::milliseconds{200};
+
+}  // namespace
+
 Disk::Disk(Node& node, std::string mount, const DiskProfile& profile, std::uint64_t capacity_bytes, Random random)
     : node_{node},
       mount_{std::move(mount)},
@@ -40,27 +50,72 @@ void Disk::wait_for(NodeWorld& world, const std::string& path, Instant done) {
   hit(slow_fault_, path);
   hit(limit_fault_, path);
   while (node_.simulation().now() < done) {
-    if (device_.stalled_until() > node_.simulation().now()) hit(stall_fault_, path);
-    world.wait(done);
+    const bool stalled = device_.stalled_until() > node_.simulation().now();
+    if (stalled) hit(stall_fault_, path);
+    if (!stalled && slow_fault_ == 0 && limit_fault_ == 0) {
+      world.wait_uncancelled(done);
+    } else if (!waiters_.wait(world, done)) {
+      return;
+    }
     if (node_.simulation().now() >= done) done = std::max(done, device_.stalled_until());
   }
 }
 
-void Disk::wait_while_dirty(NodeWorld& world, const std::string& path) {
+void Disk::wait_for_metadata(NodeWorld& world, const std::string& path, Access access) {
+  const Instant now = node_.simulation().now();
+  const bool queues = access == Access::change && (slow_fault_ != 0 || limit_fault_ != 0);
+  const Instant done = queues ? device_.write(now, 0) : device_.stalled_until();
+  if (done > now) wait_for(world, path, done);
+}
+
+bool Disk::wait_in_write(Thread thread, NodeWorld& world, Instant until) {
+  const bool has_helpers = node_.options().profile.helper_threads != 0;
+  const bool blocks_all = thread == Thread::main && has_helpers;
+  const Instant begun = node_.simulation().now();
+  if (blocks_all) node_.block_other_fibers();
+  const bool whole = waiters_.wait(world, until);
+  if (blocks_all) node_.unblock_other_fibers();
+  const Instant now = node_.simulation().now();
+  if (has_helpers && now - begun >= slow_write) world.writes_use_helpers_until = now + slow_writes_last;
+  return whole;
+}
+
+// A blocking call has sampled its own delay.
+void Disk::wait_before_write(Thread thread, NodeWorld& world, const std::string& path) {
+  if (thread == Thread::main && node_.fault(TimedFaultKind::disk_delay).active(node_.simulation().now())) {
+    if (const auto until = node_.sample_disk_delay(path)) wait_in_write(thread, world, *until);
+  }
+  while (node_.simulation().now() < hung_until_) {
+    hit(stall_fault_, path);
+    wait_in_write(thread, world, hung_until_);
+  }
+}
+
+void Disk::wait_while_dirty(Thread thread, NodeWorld& world, const std::string& path) {
   const Instant now = node_.simulation().now();
   const std::uint64_t before = dirty_bytes_;
   write_back(now, now);
-  if (before > dirty_bytes_) wait_for(world, path, device_.write(now, 0));
+  if (before <= dirty_bytes_) return;
+  const Instant done = device_.write(now, 0);
+  if (device_.stalled_until() > now) hit(stall_fault_, path);
+  if (!wait_in_write(thread, world, std::min(done, now + dirty_pause_max))) return;
+  wait_for(world, path, std::max(done, device_.stalled_until()));
 }
 
 // ---- files ----
 
 Result<void> Disk::load(NodeWorld& world, Inode& inode, const std::string& path, std::uint64_t at, std::uint64_t length) {
   if (should_fail(DiskOperation::read, path, at, length)) return std::unexpected{IoError::io_failure};
-  const std::uint64_t missing = inode.image.missing(at, length);
-  if (missing > 0) {
-    hit(node_.cache_fault(), path);
-    wait_for(world, path, device_.read(node_.simulation().now(), missing));
+  const bool may_be_delayed = node_.fault(TimedFaultKind::disk_delay).active(node_.simulation().now());
+  if (may_be_delayed || inode.image.missing(at, length) > 0) {
+    BlockingCall::run(world, path, [&] {
+      const std::uint64_t missing = inode.image.missing(at, length);
+      if (missing > 0) {
+        hit(node_.cache_fault(), path);
+        wait_for(world, path, device_.read(node_.simulation().now(), missing));
+      }
+      return missing;
+    });
   }
   if (at < inode.image.size()) inode.image.touch(at, std::min(length, inode.image.size() - at));
   return {};
@@ -72,6 +127,8 @@ Result<std::size_t> Disk::read(NodeWorld& world, Inode& inode, const std::string
     return at >= size ? 0 : static_cast<std::size_t>(std::min<std::uint64_t>(into.size(), size - at));
   };
   std::size_t count = available();
+  // The Linux runtime lets a helper confirm the end of the file.
+  if (count == 0 && !into.empty()) count = BlockingCall::run(world, path, available);
   if (count == 0) return 0;
   if (count > 1 && world.draw_short()) count = 1 + world.io_random().below(count);
   if (auto loaded = load(world, inode, path, at, count); !loaded) return std::unexpected{loaded.error()};
@@ -82,9 +139,16 @@ Result<std::size_t> Disk::read(NodeWorld& world, Inode& inode, const std::string
 
 Result<std::size_t> Disk::write(NodeWorld& world, const InodeRef& inode, const std::string& path,
                                 std::span<const ByteView> from, std::uint64_t at) {
+  if (node_.simulation().now() >= world.writes_use_helpers_until) return write_on(Thread::main, world, inode, path, from, at);
+  return BlockingCall::run(world, path, [&] { return write_on(Thread::helper, world, inode, path, from, at); });
+}
+
+Result<std::size_t> Disk::write_on(Thread thread, NodeWorld& world, const InodeRef& inode, const std::string& path,
+                                   std::span<const ByteView> from, std::uint64_t at) {
   std::uint64_t total = 0;
   for (const ByteView view : from) total += view.size();
   if (total == 0) return 0;
+  wait_before_write(thread, world, path);
   if (should_fail(DiskOperation::write, path, at, total)) return std::unexpected{IoError::io_failure};
   if (total > 1 && world.draw_short()) total = 1 + world.io_random().below(total);
   FileImage& image = inode->image;
@@ -114,19 +178,24 @@ Result<std::size_t> Disk::write(NodeWorld& world, const InodeRef& inode, const s
     bytes = joined;
   }
   bytes = bytes.first(static_cast<std::size_t>(total));
+  if (position < image.size()) ++inode->rewrites;
   image.write(bytes, position, node_.simulation().now());
   dirty_bytes_ += total;
   used_bytes_ += image.allocated() - std::min(allocated_before, image.allocated());
   list_dirty(inode);
   if (phantoms_ > 0 || misdirected_ > 0) damage_last_write(*inode, path, bytes, position);
-  if (dirty_bytes_ > dirty_limit_) wait_while_dirty(world, path);
+  if (dirty_bytes_ > dirty_limit_) wait_while_dirty(thread, world, path);
   return static_cast<std::size_t>(total);
 }
 
 Result<void> Disk::sync(NodeWorld& world, Inode& inode, const std::string& path) {
+  const std::uint64_t mark = inode.image.mark();
+  return BlockingCall::run(world, path, [&] { return sync_until(world, inode, path, mark); });
+}
+
+Result<void> Disk::sync_until(NodeWorld& world, Inode& inode, const std::string& path, std::uint64_t mark) {
   FileImage& image = inode.image;
-  const std::uint64_t mark = image.mark();
-  const std::uint64_t dirty = image.dirty_bytes();
+  const std::uint64_t dirty = image.dirty_bytes_before(mark);
   const Instant now = node_.simulation().now();
   const Instant written = dirty > 0 ? device_.write(now, dirty) : now;
   const Instant flushed = image.unsynced_changes() > 0 ? device_.flush(now) : now;
@@ -148,22 +217,32 @@ Result<void> Disk::sync(NodeWorld& world, Inode& inode, const std::string& path)
   return {};
 }
 
-Result<void> Disk::truncate(const InodeRef& inode, std::uint64_t size) {
-  const std::uint64_t before = inode->image.allocated();
-  inode->image.truncate(size, node_.simulation().now());
-  used_bytes_ += inode->image.allocated();
-  used_bytes_ -= std::min(used_bytes_, before);
-  list_dirty(inode);
-  return {};
+Result<void> Disk::truncate(NodeWorld& world, const InodeRef& inode, const std::string& path, std::uint64_t size) {
+  return BlockingCall::run(world, path, [&]() -> Result<void> {
+    wait_for_metadata(world, path, Access::change);
+    if (should_fail(DiskOperation::truncate, path, 0, UINT64_MAX)) return std::unexpected{IoError::io_failure};
+    const std::uint64_t before = inode->image.allocated();
+    if (size < inode->image.size()) ++inode->rewrites;
+    inode->image.truncate(size, node_.simulation().now());
+    used_bytes_ += inode->image.allocated();
+    used_bytes_ -= std::min(used_bytes_, before);
+    list_dirty(inode);
+    return {};
+  });
 }
 
 Result<void> Disk::sync_dir(NodeWorld& world, const std::string& path) {
-  const InodeRef directory = names_.find(path);
-  if (!directory) return std::unexpected{IoError::not_found};
-  if (!directory->is_directory) return std::unexpected{IoError::not_a_directory};
-  if (names_.unsynced_changes() > 0) wait_for(world, path, device_.flush(node_.simulation().now()));
-  if (should_fail(DiskOperation::sync, path, 0, UINT64_MAX)) return std::unexpected{IoError::io_failure};
-  return names_.sync(path);
+  const std::uint64_t mark = names_.mark();
+  return BlockingCall::run(world, path, [&]() -> Result<void> {
+    if (!world.has_descriptor()) return std::unexpected{IoError::too_many_open};
+    const InodeRef directory = names_.find(path);
+    if (!directory) return std::unexpected{IoError::not_found};
+    if (!directory->is_directory) return std::unexpected{IoError::not_a_directory};
+    if (names_.unsynced_changes() > 0) wait_for(world, path, device_.flush(node_.simulation().now()));
+    if (should_fail(DiskOperation::sync, path, 0, UINT64_MAX)) return std::unexpected{IoError::io_failure};
+    names_.sync(directory, mark);
+    return {};
+  });
 }
 
 // ---- dirty pages ----
@@ -220,6 +299,7 @@ void Disk::power_cut(const PowerCut& weights, FaultId fault) {
   dirty_bytes_ = 0;
   names_mark_ = names_.mark();
   device_.reset();
+  hung_until_ = {};
   recount();
 }
 

@@ -3,9 +3,13 @@
 // What it models. Writes go to the page cache and cost nothing until the node holds too many dirty bytes; `sync` writes the
 // file's dirty bytes and flushes. Dirty bytes older than 30 s are written back in the background. Reads of chunks that are not
 // in the page cache wait for the device. A process crash loses nothing; a power cut loses what was not synced, by drawn fates.
+// A sync of a file or directory saves only what preceded the call. Syncs, cold reads, truncation and all calls on directory
+// entries are blocking calls (sim/blocking_call.h). A write runs on the process's only thread, so a slow one stops all fibers;
+// for a second after it, writes are blocking calls too.
 //
 // The fault model: what each does, and what the product must survive.
 //   stall            no request completes until it ends. Deadlines above must hold; nothing may be acknowledged early.
+//   hang             a stall in which writes to the page cache block too, as when the file system's journal is stuck.
 //   slow, limits     every request takes longer, or fewer fit into a second. Queues grow; back-pressure must reach clients.
 //   small cache      reads are cold. A lagging consumer must not starve the rest.
 //   EIO              reads or writes in a range, or one in so many, fail. A failed read of one range fails that request; a
@@ -37,6 +41,7 @@
 #include "runtime/io.h"
 #include "sim/device.h"
 #include "sim/directory.h"
+#include "sim/fault_waiters.h"
 #include "sim/file_image.h"
 #include "sim/ledger.h"
 #include "sim/profile.h"
@@ -46,7 +51,7 @@ namespace squall::sim {
 class Node;
 class NodeWorld;
 
-enum class DiskOperation : std::uint8_t { read, write, sync, name };  // name: made, moved or removed
+enum class DiskOperation : std::uint8_t { read, write, sync, name, truncate };  // name: made, moved or removed
 
 // Which operations an EIO hits: all fields must match.
 struct ErrorRule {
@@ -64,6 +69,7 @@ class Disk {
 
   // ---- faults; each returns its entry in the ledger ----
   FaultId stall(Duration duration);
+  FaultId hang(Duration duration);
   FaultId slow(std::uint64_t percent);                                // 100: as the profile says
   FaultId limit(std::uint64_t iops, std::uint64_t bytes_per_second);  // 0: as the profile says
   FaultId fail(ErrorRule rule);
@@ -100,8 +106,12 @@ class Disk {
   runtime::Result<void> sync(NodeWorld& world, Inode& inode, const std::string& path);
   // Brings the range into the page cache: what send_file needs.
   runtime::Result<void> load(NodeWorld& world, Inode& inode, const std::string& path, std::uint64_t at, std::uint64_t length);
-  runtime::Result<void> truncate(const InodeRef& inode, std::uint64_t size);
+  runtime::Result<void> truncate(NodeWorld& world, const InodeRef& inode, const std::string& path, std::uint64_t size);
   runtime::Result<void> sync_dir(NodeWorld& world, const std::string& path);
+  // Inside a blocking call on directory entries or a file's size. These are cached and journalled in the background, so they
+  // take no time on a healthy disk. They wait for a stalled one, and changes queue on a slow or limited one.
+  enum class Access : std::uint8_t { read, change };
+  void wait_for_metadata(NodeWorld& world, const std::string& path, Access access);
   // Whether an EIO is due for what makes, moves or removes `path`.
   [[nodiscard]] bool refuses_name(const std::string& path) { return should_fail(DiskOperation::name, path, 0, UINT64_MAX); }
   // A removed file's bytes are free again once nothing holds it.
@@ -110,6 +120,8 @@ class Disk {
   // ---- for the node ----
   // The power is cut, by `fault`: of each unsynced change its fate is drawn.
   void power_cut(const PowerCut& weights, FaultId fault);
+  // Ends the waits that faults have caused.
+  void release_waiters();
   // The whole machine is wiped, by `fault`.
   void wipe(FaultId fault);
   // Writes back what has been dirty since before `before`, or everything; queues device time for it. True while some is left.
@@ -125,7 +137,14 @@ class Disk {
   }
   [[nodiscard]] bool a_rule_hits(DiskOperation operation, const std::string& path, std::uint64_t at, std::uint64_t length);
   void wait_for(NodeWorld& world, const std::string& path, Instant done);
-  void wait_while_dirty(NodeWorld& world, const std::string& path);
+  enum class Thread : std::uint8_t { main, helper };
+  runtime::Result<std::size_t> write_on(Thread thread, NodeWorld& world, const InodeRef& inode, const std::string& path,
+                                        std::span<const ByteView> from, std::uint64_t at);
+  // False if the heal ended the wait.
+  bool wait_in_write(Thread thread, NodeWorld& world, Instant until);
+  void wait_before_write(Thread thread, NodeWorld& world, const std::string& path);
+  void wait_while_dirty(Thread thread, NodeWorld& world, const std::string& path);
+  runtime::Result<void> sync_until(NodeWorld& world, Inode& inode, const std::string& path, std::uint64_t mark);
   void damage_last_write(Inode& inode, const std::string& path, ByteView bytes, std::uint64_t at);
   [[nodiscard]] std::string target() const;
   FaultId inject(std::string_view kind);
@@ -141,6 +160,8 @@ class Disk {
   std::uint64_t capacity_bytes_;
   std::uint64_t full_at_ = 0;  // its capacity until `full_until_`
   Instant full_until_{};
+  Instant hung_until_{};
+  FaultWaiters waiters_;
   std::uint64_t used_bytes_ = 0;  // or more, while a recount is due: to walk all files is dear
   bool recount_due_ = false;
   std::uint64_t dirty_bytes_ = 0;

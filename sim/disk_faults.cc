@@ -26,6 +26,11 @@ FaultId Disk::stall(Duration duration) {
   return stall_fault_;
 }
 
+FaultId Disk::hang(Duration duration) {
+  hung_until_ = std::max(hung_until_, node_.simulation().now() + duration);
+  return stall(duration);
+}
+
 FaultId Disk::slow(std::uint64_t percent) {
   device_.set_slowness(percent);
   slow_fault_ = percent == 100 ? 0 : inject("disk-slow");
@@ -170,13 +175,16 @@ void Disk::wipe(FaultId fault) {
   used_bytes_ = 0;
 }
 
+void Disk::release_waiters() { waiters_.release_all(node_.simulation().scheduler()); }
+
 void Disk::heal() {
   device_.reset();
   device_.set_slowness(100);
   device_.limit(0, 0);
   rules_.clear();
   capacity_bytes_ = original_capacity_;
-  full_until_ = {};
+  full_until_ = hung_until_ = {};
+  release_waiters();
   failing_syncs_ = phantoms_ = misdirected_ = 0;
   stall_fault_ = slow_fault_ = limit_fault_ = capacity_fault_ = sync_fault_ = phantom_fault_ = misdirect_fault_ = 0;
 }

@@ -16,7 +16,7 @@ SimFile::SimFile(NodeWorld& world, Disk& disk, InodeRef inode, std::string path,
 SimFile::~SimFile() { --world_.open_files; }
 
 Result<std::size_t> SimFile::pread(MutableBytes into, std::uint64_t at) {
-  if (world_.refuse()) return std::unexpected{IoError::closed};
+  if (!world_.begin_io()) return std::unexpected{IoError::closed};
   const auto count = disk_.read(world_, *inode_, path_, into, at);
   if (!count) return std::unexpected{world_.failed(Crossing::file_read, count.error())};
   world_.record(Crossing::file_read, at, *count, digest_of(into.first(*count)));
@@ -24,7 +24,7 @@ Result<std::size_t> SimFile::pread(MutableBytes into, std::uint64_t at) {
 }
 
 Result<std::size_t> SimFile::pwritev(std::span<const ByteView> from, std::uint64_t at) {
-  if (world_.refuse()) return std::unexpected{IoError::closed};
+  if (!world_.begin_io(DiskCall::write, path_)) return std::unexpected{IoError::closed};
   if (!writable_) return std::unexpected{world_.failed(Crossing::file_write, IoError::access_denied)};
   const auto count = disk_.write(world_, inode_, path_, from, at);
   if (!count) return std::unexpected{world_.failed(Crossing::file_write, count.error())};
@@ -40,8 +40,7 @@ Result<std::size_t> SimFile::pwritev(std::span<const ByteView> from, std::uint64
 }
 
 Result<void> SimFile::sync() {
-  if (world_.refuse()) return std::unexpected{IoError::closed};
-  world_.settle();
+  if (!world_.begin_io(DiskCall::sync, path_)) return std::unexpected{IoError::closed};
   const auto result = disk_.sync(world_, *inode_, path_);
   if (!result) return std::unexpected{world_.failed(Crossing::file_sync, result.error())};
   world_.record(Crossing::file_sync, inode_->id, 0);
@@ -49,18 +48,20 @@ Result<void> SimFile::sync() {
 }
 
 Result<void> SimFile::truncate(std::uint64_t size) {
-  if (world_.refuse()) return std::unexpected{IoError::closed};
+  if (!world_.begin_io(DiskCall::truncate, path_)) return std::unexpected{IoError::closed};
   if (!writable_) return std::unexpected{world_.failed(Crossing::file_truncate, IoError::access_denied)};
-  world_.settle();
-  const auto result = disk_.truncate(inode_, size);
+  const auto result = disk_.truncate(world_, inode_, path_, size);
   if (!result) return std::unexpected{world_.failed(Crossing::file_truncate, result.error())};
   world_.record(Crossing::file_truncate, inode_->id, size);
   return {};
 }
 
 Result<void> SimFile::preallocate(std::uint64_t /*size*/) {
-  if (world_.refuse()) return std::unexpected{IoError::closed};
-  return {};  // room is only taken by what is written
+  if (!world_.begin_io()) return std::unexpected{IoError::closed};
+  return BlockingCall::run(world_, path_, [&] {
+    disk_.wait_for_metadata(world_, path_, Disk::Access::change);
+    return Result<void>{};  // room is only taken by what is written
+  });
 }
 
 Result<std::uint64_t> SimFile::size() {

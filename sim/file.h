@@ -25,6 +25,7 @@ class SimFile final : public runtime::File {
   // For send_file.
   [[nodiscard]] Disk& disk() const { return disk_; }
   [[nodiscard]] Inode& inode() const { return *inode_; }
+  [[nodiscard]] const InodeRef& inode_ref() const { return inode_; }
   [[nodiscard]] const std::string& path() const { return path_; }
 
  private:

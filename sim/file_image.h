@@ -45,7 +45,7 @@ class FileImage {
   // What the disk's capacity counts: holes at the end of a chunk are free.
   [[nodiscard]] std::uint64_t allocated() const { return allocated_; }
 
-  // What reads see. into.size() bytes from `at`, all below size().
+  // What reads see. into.size() bytes from `at`; those from size() on are zeros.
   void read(MutableBytes into, std::uint64_t at) const;
   [[nodiscard]] ByteBuffer copy(std::uint64_t at, std::uint64_t length) const;
   // Visible at once, durable once committed.

@@ -29,10 +29,12 @@ struct Link {
   std::uint32_t reset_per_million = 0;
   PartitionKind partition = PartitionKind::none;
   bool clogged = false;
+  std::int32_t node_clogs = 0;         // clogs of either end's whole network interface
   std::uint64_t partition_serial = 0;  // raised by each change, so that a scheduled one can tell that it is late
   std::uint64_t clog_serial = 0;
   FaultId partition_fault = 0;
   FaultId clog_fault = 0;
+  FaultId node_clog_fault = 0;
   FaultId loss_fault = 0;
   FaultId reset_fault = 0;
   FaultId bandwidth_fault = 0;
@@ -40,8 +42,11 @@ struct Link {
   Random random;
 
   // Nothing passes now.
-  [[nodiscard]] bool blocked() const { return partition != PartitionKind::none || clogged; }
-  [[nodiscard]] FaultId blocking_fault() const { return partition != PartitionKind::none ? partition_fault : clog_fault; }
+  [[nodiscard]] bool blocked() const { return partition != PartitionKind::none || clogged || node_clogs != 0; }
+  [[nodiscard]] FaultId blocking_fault() const {
+    if (partition != PartitionKind::none) return partition_fault;
+    return clogged ? clog_fault : node_clog_fault;
+  }
   [[nodiscard]] Duration draw_latency() { return jitter == Duration{} ? latency : latency + random.exponential(jitter); }
 };
 

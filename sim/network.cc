@@ -161,10 +161,11 @@ Result<std::unique_ptr<runtime::Connection>> Network::knock(NodeWorld& world, No
 Result<std::unique_ptr<runtime::Connection>> Network::connect(NodeWorld& world, const runtime::Endpoint& endpoint,
                                                               Instant deadline) {
   const auto fail = [&world](IoError error) { return std::unexpected{world.failed(Crossing::connect, error)}; };
-  if (!world.handle_available()) return fail(IoError::too_many_open);
+  if (!world.has_descriptor()) return fail(IoError::too_many_open);
   Node* server = resolve(world, endpoint);
   if (server == nullptr) return fail(IoError::name_not_resolved);
   const Instant limit = world.node().clock().to_world(deadline);
+  if (const auto found = suffer_look_up_faults(world, limit); !found) return fail(found.error());
   Link& out = link(world.node(), *server);
   Link& back = link(*server, world.node());
   Duration retry = options_.connect_retry_first;
@@ -231,6 +232,8 @@ void Network::sent(Stream& stream, std::size_t side, std::uint64_t count) {
     simulation_.hit(link.loss_fault);
     arrival += retransmission_delay(link);
   }
+  if (simulation_.now() < connection_faults_until_) [[unlikely]]
+    arrival = delay_segment(stream, side, count, arrival);
   arrival = std::max(arrival, pipe.last_arrival);
   pipe.last_arrival = arrival;
   if (!pipe.segments.empty() && pipe.segments.back().arrival == arrival) {
@@ -386,10 +389,12 @@ void Network::deliver(Stream& stream, std::size_t direction) {
     return;
   }
   const std::uint64_t count = pipe.staged - pipe.delivered;
+  if (!pipe.file_ranges.empty() && !receiver.gone) pipe.reread_file_ranges();
   pipe.delivered = pipe.staged;
   if (receiver.gone) {  // nobody reads here any more: the kernel answers
     if (count > 0) schedule_end(stream, 1 - direction, PipeEnd::reset);
     pipe.bytes.clear();
+    pipe.file_ranges.clear();
     pipe.segments.clear();
     pipe.written = pipe.staged = pipe.delivered;
     pipe.corked = 0;

@@ -16,6 +16,10 @@
 //                     One-way: data passes in the other direction, but its sender learns of no progress and its buffer fills.
 //   flapping          a partition that comes and goes.
 //   clogging          what is under way stands still for a while, then arrives at once; connections stay up.
+//   delay, stall      of one direction of one connection, from any byte on: a frame may stop halfway, and a request may arrive
+//                     after its retry on a newer connection. A stall also blocks the writer, like a peer that stops reading.
+//   name look-ups     slow, failing, or with a first address that does not respond.
+//   send_file         the bytes are read when they arrive, so a truncation or overwrite after the call changes them.
 //   bandwidth limit   on a link or on a node's NIC: queues grow, latency with them; replication and clients compete.
 //   connect           refused (no listener, the machine is up), black hole (partition, power off, backlog full: the caller
 //                     waits for its deadline), reset while it waits in the backlog.
@@ -62,6 +66,7 @@ struct NetworkOptions {
 };
 
 enum class Ways : std::uint8_t { both, one };  // one: only what `from` sends to `to`
+enum class Traffic : std::uint8_t { both, incoming, outgoing };
 
 class Network {
  public:
@@ -73,6 +78,8 @@ class Network {
   // Down for `down`, up for `up`, and again, until `until`; ends up.
   FaultId flap(Node& from, Node& to, Duration down, Duration up, Instant until, Ways ways = Ways::both);
   FaultId clog(Node& from, Node& to, Duration duration, Ways ways = Ways::both);
+  // Clogs the links between the node and all others, from `from` until `until`. Such clogs may overlap.
+  FaultId clog_node(Node& node, Instant from, Instant until, Traffic traffic);
   FaultId set_loss(Node& from, Node& to, std::uint32_t per_million, Ways ways = Ways::both);
   FaultId set_resets(Node& from, Node& to, std::uint32_t per_million, Ways ways = Ways::both);
   FaultId set_latency(Node& from, Node& to, Duration latency, Duration jitter, Ways ways = Ways::both);
@@ -107,7 +114,11 @@ class Network {
   [[nodiscard]] std::uint64_t room(const Stream& stream, std::size_t side) const {
     const Pipe& pipe = stream.pipes[side];
     const std::uint64_t held = pipe.written + pipe.corked - pipe.acked;
-    return held >= options_.socket_buffer_bytes ? 0 : options_.socket_buffer_bytes - held;
+    return pipe.stalled || held >= options_.socket_buffer_bytes ? 0 : options_.socket_buffer_bytes - held;
+  }
+  // How many of `count` bytes the side writes now. A fault may stall the pipe after them.
+  [[nodiscard]] std::uint64_t admit(Stream& stream, std::size_t side, std::uint64_t count, Instant now) {
+    return now < connection_faults_until_ ? stall_within(stream, side, count) : count;
   }
   // The side has put `count` bytes into its pipe: sends them on their way, behind what was corked.
   void sent(Stream& stream, std::size_t side, std::uint64_t count);
@@ -120,6 +131,10 @@ class Network {
   // ---- for nodes ----
   // The process is gone: its connections are reset (its machine is up) or fall silent, its listeners vanish.
   void process_gone(NodeWorld& world, bool silently);
+  // Some node has a connection_delay or connection_stall until then.
+  void expect_connection_faults(Instant until);
+  // Ends the delays and stalls of the node's connections.
+  void release_connections(const Node& node);
   // Every link draws anew, from the simulation's seed as it is now.
   void reseed();
   // The machine answers again.
@@ -132,6 +147,12 @@ class Network {
   friend class SimListener;
   void set_partition(Link& link, PartitionKind kind, FaultId fault);
   void set_clogged(Link& link, bool clogged, FaultId fault);
+  void add_node_clogs(Link& link, int step, FaultId fault);
+  // The arrival of the `count` bytes just written, or of the last of them. Without a delay it is `arrival`.
+  [[nodiscard]] Instant delay_segment(Stream& stream, std::size_t side, std::uint64_t count, Instant arrival);
+  [[nodiscard]] std::uint64_t stall_within(Stream& stream, std::size_t side, std::uint64_t count);
+  void end_stall(Pipe& pipe);
+  runtime::Result<void> suffer_look_up_faults(NodeWorld& world, Instant limit);
   struct Flapping {
     Duration down{};
     Duration up{};
@@ -183,6 +204,8 @@ class Network {
   std::vector<std::unique_ptr<Stream>> streams_;           // by slot; null: free
   std::vector<std::uint32_t> free_streams_;
   std::vector<std::unique_ptr<ListenerState>> listeners_;
+  Instant connection_faults_until_;
+  std::uint64_t heals_ = 0;
   std::uint64_t next_serial_ = 1;
   std::uint16_t next_port_ = 32'768;
 };

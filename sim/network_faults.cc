@@ -213,6 +213,7 @@ void Network::heal(Node& from, Node& to, Ways ways) {
 }
 
 void Network::heal_all() {
+  ++heals_;
   for (const auto& stream : streams_) {
     if (stream && std::exchange(stream->forgotten, 0) != 0) reset_both(*stream);
   }
@@ -229,6 +230,7 @@ void Network::heal_all() {
       each.latency = each.usual_latency;
       each.jitter = each.usual_jitter;
       each.latency_fault = 0;
+      add_node_clogs(each, -each.node_clogs, 0);
     }
   }
 }

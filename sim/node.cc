@@ -140,6 +140,8 @@ void Node::end_process(NodeState next) {
   }
   state_ = next;
   frozen_.clear();
+  delayed_.clear();
+  blocking_fiber_ = nullptr;
   simulation_.network().process_gone(world, next == NodeState::powered_off);
   simulation_.scheduler().unwind(world);
 }
@@ -177,7 +179,7 @@ FaultId Node::wipe() {
 
 FaultId Node::pause() {
   if (state_ != NodeState::running || paused_) return 0;
-  paused_ = true;
+  paused_ = holds_fibers_ = true;
   ++pause_serial_;
   pause_fault_ = simulation_.inject("pause", name());
   note(*worlds_.back(), NodeChange::paused, incarnation_);
@@ -191,11 +193,6 @@ FaultId Node::pause(Duration duration) {
     if (serial == pause_serial_) resume();
   });
   return fault;
-}
-
-void Node::freeze(runtime::Fiber& fiber) {
-  frozen_.push_back(&fiber);
-  simulation_.hit(pause_fault_);
 }
 
 void Node::resume() {
@@ -264,7 +261,8 @@ void Node::note_dirty() {
 void Node::write_back() {
   writeback_armed_ = false;
   bool left = false;
-  for (const auto& disk : disks_) left |= disk->write_back(simulation_.now(), simulation_.now() - writeback_age);
+  const Instant now = simulation_.now();
+  for (const auto& disk : disks_) left |= disk->device().stalled_until() > now || disk->write_back(now, now - writeback_age);
   if (left) note_dirty();
 }
 

@@ -10,9 +10,11 @@
 // accept bytes and connections. On resume everything is late at once.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,10 +26,12 @@
 #include "sim/clock.h"
 #include "sim/cpu.h"
 #include "sim/disk.h"
+#include "sim/fault_waiters.h"
 #include "sim/ledger.h"
 #include "sim/page_cache.h"
 #include "sim/profile.h"
 #include "sim/throttle.h"
+#include "sim/timed_fault.h"
 
 namespace squall::runtime {
 class Fiber;
@@ -69,6 +73,8 @@ struct LeakReport {
   [[nodiscard]] std::size_t total() const { return fibers + connections + listeners + files + locks; }
 };
 
+enum class DescriptorUse : std::uint8_t { open, accept };
+
 using ProcessFunction = std::function<void(runtime::World&)>;
 
 class Node {
@@ -84,6 +90,10 @@ class Node {
   [[nodiscard]] const NodeOptions& options() const { return options_; }
   [[nodiscard]] NodeState state() const { return state_; }
   [[nodiscard]] bool paused() const { return paused_; }
+  // Paused, or its only thread hangs in a write.
+  [[nodiscard]] bool frozen() const { return paused_ || blocking_fiber_ != nullptr; }
+  // The process was asked to stop, and is running its stop handler.
+  [[nodiscard]] bool stopping() const { return stopping_; }
   // How often a process was started here.
   [[nodiscard]] std::uint32_t incarnation() const { return incarnation_; }
 
@@ -111,6 +121,11 @@ class Node {
   // Sets the wall clock right; no fault.
   void correct_clock();
   FaultId set_drift(std::int64_t ppm);
+  // A timed fault outlives the process. It replaces the options of an active one of its kind, but does not shorten it.
+  FaultId inject(TimedFaultKind kind, const TimedFaultOptions& options);
+  // The process may have only `spare` more descriptors than it has now.
+  FaultId limit_descriptors(std::size_t spare, Duration duration);
+  void end_timed_faults();
 
   // The world of the process that runs, or of the last one. Not before the first start.
   [[nodiscard]] runtime::World& world();
@@ -147,8 +162,21 @@ class Node {
     nic_fault_ = fault;
   }
   [[nodiscard]] bool powered() const { return state_ != NodeState::powered_off; }
-  // The fiber would run now, and has to wait for the end of the pause.
-  void freeze(runtime::Fiber& fiber);
+  // False if `hold` would return false for every fiber.
+  [[nodiscard]] bool holds_fibers() const { return holds_fibers_; }
+  // The fiber would run now. Returns true if the node keeps it back, and puts it in the scheduler's queue again later.
+  [[nodiscard]] bool hold(runtime::Fiber& fiber);
+  // Between these two calls only the calling fiber runs: it is in a system call on the process's only thread.
+  void block_other_fibers();
+  void unblock_other_fibers();
+  [[nodiscard]] TimedFault& fault(TimedFaultKind kind) { return timed_faults_[static_cast<std::size_t>(kind)]; }
+  // Whether the fault affects the current operation. If so, the effect is counted.
+  [[nodiscard]] bool sample(TimedFaultKind kind);
+  // The end of the current disk call's delay, if it has one.
+  [[nodiscard]] std::optional<Instant> sample_disk_delay(std::string_view path);
+  [[nodiscard]] FaultWaiters& fault_waiters() { return fault_waiters_; }
+  // Whether a process with `open` descriptors gets another.
+  [[nodiscard]] bool has_descriptor(std::size_t open, DescriptorUse use);
   [[nodiscard]] FaultId cpu_fault() const { return cpu_fault_; }
   // What made the wall clock wrong, and reads cold.
   [[nodiscard]] FaultId clock_fault() const { return clock_fault_; }
@@ -158,6 +186,12 @@ class Node {
   void write_back();
 
  private:
+  struct DelayedFiber {
+    runtime::Fiber* fiber = nullptr;
+    std::uint64_t serial = 0;
+    bool released = false;  // it is in the scheduler's queue, and is not delayed again before it has run
+  };
+  void release(DelayedFiber& delayed);
   [[nodiscard]] Random disk_random(std::string_view mount) const;
   void launch();
   void end_process(NodeState next);
@@ -169,6 +203,7 @@ class Node {
   NodeOptions options_;
   NodeState state_ = NodeState::off;
   bool paused_ = false;
+  bool holds_fibers_ = false;
   bool writeback_armed_ = false;
   std::uint64_t pause_serial_ = 0;
   std::uint32_t incarnation_ = 0;
@@ -180,7 +215,13 @@ class Node {
   PageCache page_cache_;
   std::vector<std::unique_ptr<Disk>> disks_;  // longest mount first
   std::vector<std::unique_ptr<NodeWorld>> worlds_;
-  std::vector<runtime::Fiber*> frozen_;  // ready fibers, while paused
+  std::vector<runtime::Fiber*> frozen_;  // ready fibers, while frozen
+  const runtime::Fiber* blocking_fiber_ = nullptr;
+  std::vector<DelayedFiber> delayed_;
+  std::uint64_t delay_serial_ = 0;
+  std::array<TimedFault, timed_fault_kind_count> timed_faults_{};
+  std::size_t descriptor_limit_ = 0;  // while that fault is active
+  FaultWaiters fault_waiters_;
   runtime::FiberId main_;
   std::string_view process_;
   ProcessFunction function_;

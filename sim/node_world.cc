@@ -22,6 +22,9 @@ constexpr std::uint32_t refusals_max = 1'000;
 // microseconds here and there suspends its fiber once.
 constexpr std::uint64_t debt_max_ps = 20'000'000;
 
+// Not at once, so that time passes for a fiber that parks in a loop.
+constexpr Duration spurious_wake_after = std::chrono::milliseconds{1};
+
 bool is_path(std::string_view path) { return !path.empty() && path.front() == '/'; }
 
 }  // namespace
@@ -78,6 +81,9 @@ runtime::Wake NodeWorld::park_until(Instant deadline) {
   check_cancelled();
   runtime::Fiber& fiber = *scheduler_.running();
   if (std::exchange(fiber.permit, false)) return runtime::Wake::unparked;
+  const bool spurious =
+      node_.holds_fibers() && now() + spurious_wake_after < deadline && node_.sample(TimedFaultKind::fiber_delay);
+  if (spurious) deadline = now() + spurious_wake_after;
   runtime::Wake wake;
   do {
     fiber.parked = true;
@@ -85,7 +91,7 @@ runtime::Wake NodeWorld::park_until(Instant deadline) {
     fiber.parked = false;
     check_cancelled();
   } while (wake == runtime::Wake::deadline && now() < deadline);
-  return wake;
+  return spurious ? runtime::Wake::unparked : wake;
 }
 
 void NodeWorld::unpark(runtime::FiberId id) {
@@ -126,14 +132,45 @@ void NodeWorld::wait_full(Instant until) {
   while (scheduler_.now() < until) wait(until);
 }
 
+void NodeWorld::wait_uncancelled(Instant until) {
+  if (!dead_) scheduler_.wait(until);
+  if (dead_) throw runtime::FiberCancelled{};
+}
+
+void NodeWorld::yield_uncancelled() {
+  if (!dead_) scheduler_.yield();
+  if (dead_) throw runtime::FiberCancelled{};
+}
+
+// While fibers are delayed, every call is a chance for it.
+void NodeWorld::yield_at_io() {
+  const bool delays = node_.fault(TimedFaultKind::fiber_delay).active(scheduler_.now());
+  calls_until_yield_ = delays ? 1 : calls_per_yield;
+  if (dead_ || scheduler_.running() == nullptr) return;
+  if (delays || scheduler_.has_other_work()) yield();
+}
+
 // ---- disk ----
 
+template <class Work>
+auto NodeWorld::on_names(const std::string& path, Disk::Access access, Work work) {
+  return BlockingCall::run(*this, path, [&] {
+    Disk& disk = node_.disk(path);
+    disk.wait_for_metadata(*this, path, access);
+    return work(disk);
+  });
+}
+
 Result<std::unique_ptr<runtime::File>> NodeWorld::open(const std::string& path, runtime::OpenMode mode) {
-  if (refuse()) return std::unexpected{IoError::closed};
+  const bool creates = mode == runtime::OpenMode::create || mode == runtime::OpenMode::create_new;
+  if (!(creates ? begin_io(DiskCall::create, path) : begin_io())) return std::unexpected{IoError::closed};
   if (!is_path(path)) return std::unexpected{failed(Crossing::open, IoError::invalid_argument)};
-  settle();
-  if (!handle_available()) return std::unexpected{failed(Crossing::open, IoError::too_many_open)};
-  Disk& disk = node_.disk(path);
+  return on_names(path, creates ? Disk::Access::change : Disk::Access::read,
+                  [&](Disk& disk) { return open_on(disk, path, mode); });
+}
+
+Result<std::unique_ptr<runtime::File>> NodeWorld::open_on(Disk& disk, const std::string& path, runtime::OpenMode mode) {
+  if (!has_descriptor()) return std::unexpected{failed(Crossing::open, IoError::too_many_open)};
   InodeRef inode = disk.names().find(path);
   if (inode && inode->is_directory) return std::unexpected{failed(Crossing::open, IoError::is_a_directory)};
   if (inode && mode == runtime::OpenMode::create_new) {
@@ -161,56 +198,55 @@ Result<void> NodeWorld::names_changed(Crossing crossing, const std::string& path
 }
 
 Result<void> NodeWorld::create_dir(const std::string& path) {
-  if (refuse()) return std::unexpected{IoError::closed};
+  if (!begin_io(DiskCall::create, path)) return std::unexpected{IoError::closed};
   if (!is_path(path)) return std::unexpected{IoError::invalid_argument};
-  settle();
-  Disk& disk = node_.disk(path);
-  if (disk.refuses_name(path)) return std::unexpected{failed(Crossing::create_dir, IoError::io_failure)};
-  return names_changed(Crossing::create_dir, path, disk.names().create_dir(path));
+  return on_names(path, Disk::Access::change, [&](Disk& disk) -> Result<void> {
+    if (disk.refuses_name(path)) return std::unexpected{failed(Crossing::create_dir, IoError::io_failure)};
+    return names_changed(Crossing::create_dir, path, disk.names().create_dir(path));
+  });
 }
 
 Result<void> NodeWorld::rename(const std::string& from, const std::string& to) {
-  if (refuse()) return std::unexpected{IoError::closed};
+  if (!begin_io(DiskCall::rename, to)) return std::unexpected{IoError::closed};
   if (!is_path(from) || !is_path(to)) return std::unexpected{IoError::invalid_argument};
-  settle();
-  Disk& disk = node_.disk(from);
-  if (&disk != &node_.disk(to)) return std::unexpected{failed(Crossing::rename, IoError::invalid_argument)};
-  if (disk.refuses_name(from)) return std::unexpected{failed(Crossing::rename, IoError::io_failure)};
-  auto result = names_changed(Crossing::rename, from + '\n' + to, disk.names().rename(from, to));
-  disk.name_removed();
-  return result;
+  return on_names(from, Disk::Access::change, [&](Disk& disk) -> Result<void> {
+    if (&disk != &node_.disk(to)) return std::unexpected{failed(Crossing::rename, IoError::invalid_argument)};
+    if (disk.refuses_name(from)) return std::unexpected{failed(Crossing::rename, IoError::io_failure)};
+    disk.name_removed();
+    return names_changed(Crossing::rename, from + '\n' + to, disk.names().rename(from, to));
+  });
 }
 
 Result<void> NodeWorld::remove(const std::string& path) {
-  if (refuse()) return std::unexpected{IoError::closed};
+  if (!begin_io(DiskCall::remove, path)) return std::unexpected{IoError::closed};
   if (!is_path(path)) return std::unexpected{IoError::invalid_argument};
-  settle();
-  Disk& disk = node_.disk(path);
-  if (disk.refuses_name(path)) return std::unexpected{failed(Crossing::remove, IoError::io_failure)};
-  auto result = names_changed(Crossing::remove, path, disk.names().remove(path));
-  disk.name_removed();
-  return result;
+  return on_names(path, Disk::Access::change, [&](Disk& disk) -> Result<void> {
+    if (disk.refuses_name(path)) return std::unexpected{failed(Crossing::remove, IoError::io_failure)};
+    disk.name_removed();
+    return names_changed(Crossing::remove, path, disk.names().remove(path));
+  });
 }
 
 Result<std::vector<runtime::DirectoryEntry>> NodeWorld::list(const std::string& path) {
-  if (refuse()) return std::unexpected{IoError::closed};
+  if (!begin_io()) return std::unexpected{IoError::closed};
   if (!is_path(path)) return std::unexpected{IoError::invalid_argument};
-  settle();
-  const InodeRef directory = node_.disk(path).names().find(path);
-  if (!directory) return std::unexpected{failed(Crossing::list, IoError::not_found)};
-  if (!directory->is_directory) return std::unexpected{failed(Crossing::list, IoError::not_a_directory)};
-  std::vector<runtime::DirectoryEntry> entries;
-  for (const auto& [name, inode] : directory->directory->entries) {
-    entries.push_back({.name = std::string{name.text()}, .is_directory = inode->is_directory});
-  }
-  record(Crossing::list, entries.size(), 0, digest_of(path));
-  return entries;
+  return on_names(path, Disk::Access::read, [&](Disk& disk) -> Result<std::vector<runtime::DirectoryEntry>> {
+    if (!has_descriptor()) return std::unexpected{failed(Crossing::list, IoError::too_many_open)};
+    const InodeRef directory = disk.names().find(path);
+    if (!directory) return std::unexpected{failed(Crossing::list, IoError::not_found)};
+    if (!directory->is_directory) return std::unexpected{failed(Crossing::list, IoError::not_a_directory)};
+    std::vector<runtime::DirectoryEntry> entries;
+    for (const auto& [name, inode] : directory->directory->entries) {
+      entries.push_back({.name = std::string{name.text()}, .is_directory = inode->is_directory});
+    }
+    record(Crossing::list, entries.size(), 0, digest_of(path));
+    return entries;
+  });
 }
 
 Result<void> NodeWorld::sync_dir(const std::string& path) {
-  if (refuse()) return std::unexpected{IoError::closed};
+  if (!begin_io(DiskCall::sync, path)) return std::unexpected{IoError::closed};
   if (!is_path(path)) return std::unexpected{IoError::invalid_argument};
-  settle();
   const auto result = node_.disk(path).sync_dir(*this, path);
   if (!result) return std::unexpected{failed(Crossing::sync_dir, result.error())};
   record(Crossing::sync_dir, 0, 0, digest_of(path));
@@ -218,35 +254,39 @@ Result<void> NodeWorld::sync_dir(const std::string& path) {
 }
 
 Result<std::unique_ptr<runtime::FileLock>> NodeWorld::lock(const std::string& path) {
-  if (refuse()) return std::unexpected{IoError::closed};
+  if (!begin_io()) return std::unexpected{IoError::closed};
   if (!is_path(path)) return std::unexpected{IoError::invalid_argument};
-  settle();
-  const auto created = node_.disk(path).names().create_file(path);
-  if (!created) return std::unexpected{failed(Crossing::lock, created.error())};
-  if (std::ranges::find(locked_paths, path) != locked_paths.end()) {
-    return std::unexpected{failed(Crossing::lock, IoError::locked)};
-  }
-  record(Crossing::lock, 0, 0, digest_of(path));
-  return std::make_unique<SimFileLock>(*this, path);
+  return on_names(path, Disk::Access::change, [&](Disk& disk) -> Result<std::unique_ptr<runtime::FileLock>> {
+    if (!has_descriptor()) return std::unexpected{failed(Crossing::lock, IoError::too_many_open)};
+    const auto created = disk.names().create_file(path);
+    if (!created) return std::unexpected{failed(Crossing::lock, created.error())};
+    if (std::ranges::find(locked_paths, path) != locked_paths.end()) {
+      return std::unexpected{failed(Crossing::lock, IoError::locked)};
+    }
+    record(Crossing::lock, 0, 0, digest_of(path));
+    return std::make_unique<SimFileLock>(*this, path);
+  });
 }
 
 Result<runtime::DiskSpace> NodeWorld::space(const std::string& path) {
-  if (refuse()) return std::unexpected{IoError::closed};
+  if (!begin_io()) return std::unexpected{IoError::closed};
   if (!is_path(path)) return std::unexpected{IoError::invalid_argument};
-  Disk& disk = node_.disk(path);
-  const std::uint64_t used = std::min(disk.used_bytes(), disk.capacity_bytes());
-  return runtime::DiskSpace{.total_bytes = disk.capacity_bytes(), .usable_bytes = disk.capacity_bytes() - used};
+  return BlockingCall::run(*this, path, [&] {
+    Disk& disk = node_.disk(path);
+    const std::uint64_t used = std::min(disk.used_bytes(), disk.capacity_bytes());
+    return runtime::DiskSpace{.total_bytes = disk.capacity_bytes(), .usable_bytes = disk.capacity_bytes() - used};
+  });
 }
 
 // ---- network ----
 
 Result<std::unique_ptr<runtime::Listener>> NodeWorld::listen(const runtime::Endpoint& endpoint) {
-  if (refuse()) return std::unexpected{IoError::closed};
+  if (!begin_io()) return std::unexpected{IoError::closed};
   return node_.simulation().network().listen(*this, endpoint);
 }
 
 Result<std::unique_ptr<runtime::Connection>> NodeWorld::connect(const runtime::Endpoint& endpoint, Instant deadline) {
-  if (refuse()) return std::unexpected{IoError::closed};
+  if (!begin_io()) return std::unexpected{IoError::closed};
   settle();
   return node_.simulation().network().connect(*this, endpoint, deadline);
 }

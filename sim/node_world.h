@@ -11,8 +11,10 @@
 #include "base/assert.h"
 #include "base/random.h"
 #include "runtime/world.h"
+#include "sim/blocking_call.h"
 #include "sim/node.h"
 #include "sim/scheduler.h"
+#include "sim/simulation.h"
 #include "sim/trace.h"
 
 namespace squall::sim {
@@ -67,6 +69,22 @@ class NodeWorld final : public runtime::World {
       note_refusal();
     return dead_;
   }
+  // Starts a disk or network call; false if it must be refused. May wait: like the Linux runtime, it sometimes lets other
+  // fibers run first.
+  [[nodiscard]] bool begin_io() {
+    if (--calls_until_yield_ == 0) [[unlikely]]
+      yield_at_io();
+    return !refuse();
+  }
+  // The same for a call that changes what is stored.
+  [[nodiscard]] bool begin_io(DiskCall call, std::string_view path) {
+    if (const auto& observer = node_.simulation().disk_call_observer(); observer && !dead_) observer(node_, call, path);
+    return begin_io();
+  }
+  void yield_at_next_io() { calls_until_yield_ = 1; }
+  // Inside a system call: only the death of the process throws FiberCancelled. A cancellation stays pending.
+  void wait_uncancelled(Instant until);
+  void yield_uncancelled();
   // Throws FiberCancelled if the world is dead or the running fiber is due to be cancelled.
   void check_cancelled() {
     runtime::Fiber* fiber = scheduler_.running();
@@ -98,12 +116,19 @@ class NodeWorld final : public runtime::World {
   runtime::IoError failed(Crossing crossing, runtime::IoError error) const;
   // Whether this read or write comes back short.
   [[nodiscard]] bool draw_short() {
+    if (node_.fault(TimedFaultKind::short_io).active(scheduler_.now()) && node_.sample(TimedFaultKind::short_io)) return true;
     if (until_short_ == 0) until_short_ = draw_until_short();
     return --until_short_ == 0;
   }
   // For how short it is; only then: the draws up to the next short one are made in one go.
   [[nodiscard]] Random& io_random() { return io_random_; }
-  [[nodiscard]] bool handle_available() const { return open_files + open_connections < node_.options().handles_max; }
+  [[nodiscard]] std::size_t open_descriptors() const { return open_files + open_connections; }
+  [[nodiscard]] bool has_descriptor(DescriptorUse use = DescriptorUse::open) const {
+    return node_.has_descriptor(open_descriptors(), use);
+  }
+
+  HelperThreads helpers;
+  Instant writes_use_helpers_until;  // after a slow write, as in runtime/linux/file.cc
 
   // Handles that the process holds.
   std::size_t open_files = 0;
@@ -112,7 +137,14 @@ class NodeWorld final : public runtime::World {
   std::vector<std::string> locked_paths;
 
  private:
+  static constexpr std::uint32_t calls_per_yield = 64;
+
   void pay();
+  void yield_at_io();
+  // A blocking call on the directory entries of the disk that holds `path`: waits for that disk, then runs `work(disk)`.
+  template <class Work>
+  auto on_names(const std::string& path, Disk::Access access, Work work);
+  runtime::Result<std::unique_ptr<runtime::File>> open_on(Disk& disk, const std::string& path, runtime::OpenMode mode);
   void note_refusal();
   void cancel_due(runtime::Fiber& fiber) const;
   [[nodiscard]] std::uint64_t draw_until_short();
@@ -122,6 +154,7 @@ class NodeWorld final : public runtime::World {
   Scheduler& scheduler_;
   bool dead_ = false;
   std::uint32_t refusals_ = 0;
+  std::uint32_t calls_until_yield_ = calls_per_yield;
   Random random_;
   Random io_random_;
   std::uint64_t until_short_ = 0;  // reads and writes, the short one included; 0: not drawn yet

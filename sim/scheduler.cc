@@ -35,6 +35,8 @@ RunEnd Scheduler::run(Instant until, const std::function<bool()>& predicate,
   stop_ = false;
   while (true) {
     if (!dead_.empty()) unwind_dead();
+    if (!interrupts_.empty()) [[unlikely]]
+      run_interrupts();
     if (stop_ || steps_ >= last_step_ || (predicate && !predicate())) return RunEnd::stopped;
     if (++steps_at_instant_ > livelock_steps_) return RunEnd::livelock;
     if (!ready_.empty()) {
@@ -61,6 +63,12 @@ RunEnd Scheduler::run(Instant until, const std::function<bool()>& predicate,
   }
 }
 
+void Scheduler::run_interrupts() {
+  while (!interrupts_.empty()) {
+    for (auto& function : std::exchange(interrupts_, {})) function();
+  }
+}
+
 void Scheduler::advance(Instant to) {
   if (to != now_) steps_at_instant_ = 0;
   now_ = to;
@@ -83,10 +91,7 @@ inline runtime::Fiber* Scheduler::take_ready() {
   ready_[pick] = ready_.back();
   ready_.pop_back();
   Node& node = world_of(fiber).node();
-  if (node.paused()) {
-    node.freeze(fiber);
-    return nullptr;
-  }
+  if (node.holds_fibers() && node.hold(fiber)) return nullptr;
   fiber.queued = false;
   record_resume(fiber);
   return &fiber;
@@ -137,9 +142,9 @@ bool Scheduler::begin_wait(Instant until) {
   runtime::Fiber* fiber = engine_.running();
   SQUALL_ASSERT(fiber != nullptr, "only a fiber waits");
   ++fiber->wait_ticket;
-  const bool alone = ready_.empty() && dead_.empty() && !stop_ && steps_ < last_step_ && until <= horizon_ &&
+  const bool alone = !has_other_work() && dead_.empty() && !stop_ && steps_ < last_step_ && until <= horizon_ &&
                      queue_.earliest() > std::max(until, now_);
-  if (alone && !world_of(*fiber).node().paused() && until != end_of_time && steps_at_instant_ < livelock_steps_) {
+  if (alone && !world_of(*fiber).node().holds_fibers() && until != end_of_time && steps_at_instant_ < livelock_steps_) {
     slot_of(*fiber).armed_next = end_of_time;
     queue_.skip_draw();
     steps_ += 2;

@@ -72,6 +72,11 @@ class Scheduler {
   // From a fiber: lets others run.
   void yield();
 
+  // Runs `function` on the scheduler's stack as soon as no fiber is running, before all ready fibers and events.
+  void interrupt(std::move_only_function<void()> function) { interrupts_.push_back(std::move(function)); }
+  // Whether a yield would let anything else run.
+  [[nodiscard]] bool has_other_work() const { return !ready_.empty() || !interrupts_.empty(); }
+
   // What the running fiber computes.
   struct Work {
     std::uint64_t debt_ps = 0;  // not begun yet, in picoseconds
@@ -85,6 +90,8 @@ class Scheduler {
 
   // Puts the frozen fibers of a node back in line.
   void thaw(std::vector<runtime::Fiber*>& frozen);
+  // The same for one fiber that its node has held.
+  void requeue(runtime::Fiber& fiber) { ready_.push_back(&fiber); }
   // Ends all fibers of a dead world, before anything else runs. From anywhere.
   void unwind(NodeWorld& world);
   [[nodiscard]] std::size_t fibers_of(const NodeWorld& world) const;
@@ -98,13 +105,14 @@ class Scheduler {
     bool waiting = false;
   };
   [[nodiscard]] Slot& slot_of(const runtime::Fiber& fiber) { return slots_[fiber.id().slot]; }
-  // One of those that are ready, for its turn; null when its node is paused.
+  // One of those that are ready, for its turn; null when its node holds it back.
   runtime::Fiber* take_ready();
   // True when the wait is over at once: the running fiber has moved the clock to `until` itself.
   bool begin_wait(Instant until);
   void fire_timer(const Event& event);
   void arm(const runtime::Fiber& fiber, Slot& slot);
   void unwind_dead();
+  void run_interrupts();
   void advance(Instant to);
   void record_resume(const runtime::Fiber& fiber);
 
@@ -117,6 +125,7 @@ class Scheduler {
   std::vector<runtime::Fiber*> ready_;
   std::vector<Slot> slots_;  // by fiber slot
   std::vector<NodeWorld*> dead_;
+  std::vector<std::move_only_function<void()>> interrupts_;
   std::uint64_t steps_ = 0;
   std::uint64_t steps_at_instant_ = 0;
   std::uint64_t livelock_steps_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "sim/node_world.h"
 
 namespace squall::sim {
 
@@ -57,6 +58,16 @@ std::uint32_t Simulation::keep(ControlFunction function) {
 void Simulation::at(Instant when, ControlFunction function) {
   const std::uint32_t slot = keep(std::move(function));
   scheduler_.push(when > now() ? when : now(), EventKind::control, slot, 0);
+}
+
+void Simulation::interrupt(ControlFunction function) {
+  scheduler_.interrupt(std::move(function));
+  if (const runtime::Fiber* fiber = scheduler_.running()) static_cast<NodeWorld*>(fiber->owner)->yield_at_next_io();
+}
+
+Node* Simulation::running_node() const {
+  const runtime::Fiber* fiber = scheduler_.running();
+  return fiber == nullptr ? nullptr : &static_cast<NodeWorld*>(fiber->owner)->node();
 }
 
 void Simulation::dispatch(const Event& event) {

@@ -37,6 +37,10 @@ struct SimulationOptions {
 
 using ControlFunction = std::move_only_function<void()>;
 
+// The disk calls that change what is stored. `create` is an open that may create the file, or a new directory.
+enum class DiskCall : std::uint8_t { write, sync, rename, truncate, remove, create };
+using DiskCallObserver = std::function<void(Node&, DiskCall, std::string_view path)>;
+
 class Simulation {
  public:
   explicit Simulation(SimulationOptions options);
@@ -56,6 +60,8 @@ class Simulation {
   // Runs `function` at `when`, or at once (but never inside this call) if that has passed.
   void at(Instant when, ControlFunction function);
   void after(Duration delay, ControlFunction function) { at(now() + delay, std::move(function)); }
+  // Runs `function` without delay: before any other fiber, and before the running fiber's next disk or network call.
+  void interrupt(ControlFunction function);
   // Runs everything up to `until`, which is then the time. `idle` is never returned: time passes all the same.
   RunEnd run_until(Instant until);
   RunEnd run_for(Duration duration) { return run_until(now() + duration); }
@@ -73,6 +79,11 @@ class Simulation {
 
   // ---- what happened ----
   void on_event(EventObserver observer) { trace_.observe(std::move(observer)); }
+  // At most one. It is called on the fiber's stack before the call has any effect, and must not wait.
+  void on_disk_call(DiskCallObserver observer) { disk_call_observer_ = std::move(observer); }
+  [[nodiscard]] const DiskCallObserver& disk_call_observer() const { return disk_call_observer_; }
+  // The node of the running fiber; null between fibers.
+  [[nodiscard]] Node* running_node() const;
   [[nodiscard]] Trace& trace() { return trace_; }
   [[nodiscard]] TraceHash trace_hash() const { return trace_.hash(); }
   [[nodiscard]] Ledger& ledger() { return ledger_; }
@@ -100,6 +111,7 @@ class Simulation {
   Random random_;
   Trace trace_;
   Ledger ledger_;
+  DiskCallObserver disk_call_observer_;
   Scheduler scheduler_;
   std::unique_ptr<Network> network_;
   std::vector<std::unique_ptr<Node>> nodes_;

@@ -26,13 +26,14 @@ SimListener::~SimListener() {
 }
 
 Result<std::unique_ptr<runtime::Connection>> SimListener::accept() {
-  if (world_.refuse()) return std::unexpected{IoError::closed};
+  if (!world_.begin_io()) return std::unexpected{IoError::closed};
   while (state_ != nullptr && state_->backlog.empty()) {
     state_->acceptor = world_.scheduler().next_wait();
     world_.wait(end_of_time);
   }
   if (state_ == nullptr) return std::unexpected{IoError::closed};
-  if (!world_.handle_available()) return std::unexpected{world_.failed(Crossing::accept, IoError::too_many_open)};
+  if (!world_.has_descriptor(DescriptorUse::accept))
+    return std::unexpected{world_.failed(Crossing::accept, IoError::too_many_open)};
   Stream& stream = *state_->backlog.front();
   state_->backlog.pop_front();
   world_.record(Crossing::accept, stream.serial, 0);
@@ -80,7 +81,7 @@ inline Result<std::uint64_t> SimConnection::wait_for_bytes() {
 }
 
 Result<std::size_t> SimConnection::read(MutableBytes into) {
-  if (world_.refuse()) return std::unexpected{IoError::closed};
+  if (!world_.begin_io()) return std::unexpected{IoError::closed};
   if (into.empty()) return 0;
   const auto available = wait_for_bytes();
   if (!available) return std::unexpected{world_.failed(Crossing::net_read, available.error())};
@@ -120,7 +121,7 @@ ByteView SimConnection::put(std::size_t count, Fill fill) {
 }
 
 Result<std::size_t> SimConnection::writev(std::span<const ByteView> from, runtime::More more) {
-  if (world_.refuse()) return std::unexpected{IoError::closed};
+  if (!world_.begin_io()) return std::unexpected{IoError::closed};
   std::size_t total = 0;
   for (const ByteView view : from) total += view.size();
   if (total == 0) return 0;
@@ -128,6 +129,7 @@ Result<std::size_t> SimConnection::writev(std::span<const ByteView> from, runtim
   if (!room) return std::unexpected{world_.failed(Crossing::net_write, room.error())};
   std::size_t count = std::min<std::size_t>(total, *room);
   if (count > 1 && world_.draw_short()) count = 1 + world_.io_random().below(count);
+  count = network_.admit(*stream_, side_, count, world_.scheduler().now());
   const ByteView bytes = put(count, [from](MutableBytes left) {
     for (const ByteView view : from) {
       const ByteView part = view.first(std::min(view.size(), left.size()));
@@ -151,7 +153,7 @@ void SimConnection::sent(std::uint64_t count, runtime::More more) {
 }
 
 Result<std::size_t> SimConnection::send_file(runtime::File& file, std::uint64_t at, std::uint64_t length, runtime::More more) {
-  if (world_.refuse()) return std::unexpected{IoError::closed};
+  if (!world_.begin_io()) return std::unexpected{IoError::closed};
   auto& source = static_cast<SimFile&>(file);  // a world's files are all its own
   const auto room = wait_for_room();
   if (!room) return std::unexpected{world_.failed(Crossing::send_file, room.error())};
@@ -165,6 +167,13 @@ Result<std::size_t> SimConnection::send_file(runtime::File& file, std::uint64_t 
   if (!room_now) return std::unexpected{world_.failed(Crossing::send_file, room_now.error())};
   count = at >= image.size() ? 0 : std::min({count, image.size() - at, *room_now});
   if (count == 0) return 0;
+  count = network_.admit(*stream_, side_, count, world_.scheduler().now());
+  const std::uint64_t begin = outgoing().written + outgoing().corked;
+  outgoing().file_ranges.push_back({.inode = source.inode_ref(),
+                                    .rewrites = source.inode().rewrites,
+                                    .file_position = at,
+                                    .begin = begin,
+                                    .end = begin + count});
   (void)put(count, [&](MutableBytes bytes) { image.read(bytes, at); });
   world_.record(Crossing::send_file, serial_, count, combine(source.inode().id, at));
   sent(count, more);

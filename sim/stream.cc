@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "base/assert.h"
+#include "sim/directory.h"
 
 namespace squall::sim {
 namespace {
@@ -39,6 +40,28 @@ void ByteQueue::pop(MutableBytes into) {
   if (capacity_ > kept_max) {
     bytes_.reset();
     capacity_ = 0;
+  }
+}
+
+MutableBytes ByteQueue::view(std::size_t offset, std::size_t count) {
+  SQUALL_ASSERT(offset + count <= size(), "a view covers only queued bytes");
+  return {bytes_.get() + begin_ + offset, count};
+}
+
+// Truncation zeroes the rest of the file's last page. Pages after it leave the file and keep their old bytes.
+void Pipe::reread_file_ranges() {
+  while (!file_ranges.empty() && file_ranges.front().begin < staged) {
+    const FileRange& range = file_ranges.front();
+    const std::uint64_t from = std::max(range.begin, delivered);
+    const std::uint64_t to = std::min(range.end, staged);
+    if (const auto inode = range.inode.lock(); inode && inode->rewrites != range.rewrites && from < to) {
+      constexpr std::uint64_t page = PageCache::page_bytes;
+      const std::uint64_t at = range.file_position + (from - range.begin);
+      const std::uint64_t pages_end = (inode->image.size() + page - 1) / page * page;
+      if (at < pages_end) inode->image.read(bytes.view(from - read, std::min(to - from, pages_end - at)), at);
+    }
+    if (range.end > staged) return;
+    file_ranges.pop_front();
   }
 }
 

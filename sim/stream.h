@@ -15,6 +15,7 @@
 
 namespace squall::sim {
 
+struct Inode;
 class Node;
 class NodeWorld;
 class SimConnection;
@@ -31,6 +32,8 @@ class ByteQueue {
   }
   // Copies the first bytes out and drops them; into.size() <= size().
   void pop(MutableBytes into);
+  // `count` queued bytes, starting `offset` bytes after the first.
+  [[nodiscard]] MutableBytes view(std::size_t offset, std::size_t count);
   void clear() { begin_ = end_ = 0; }
 
  private:
@@ -50,6 +53,15 @@ struct Pipe {
     std::uint64_t end = 0;  // one past its last byte
     Instant arrival;
   };
+  // Bytes from send_file. As with sendfile(2), the pipe refers to the file's pages until it delivers them.
+  struct FileRange {
+    std::weak_ptr<const Inode> inode;
+    std::uint64_t rewrites = 0;  // of the inode, at the call
+    std::uint64_t file_position = 0;
+    std::uint64_t begin = 0;  // stream positions
+    std::uint64_t end = 0;
+  };
+  Fifo<FileRange> file_ranges;
   ByteQueue bytes;         // from `read` to `written` + `corked`
   Fifo<Segment> segments;  // under way, in order
   std::uint64_t written = 0;
@@ -65,12 +77,16 @@ struct Pipe {
   PipeEnd end = PipeEnd::open;     // as sent
   PipeEnd seen = PipeEnd::open;    // as delivered
   Instant end_arrival;
-  bool held = false;  // blocked on the way since `held_since`
+  bool held = false;     // blocked on the way since `held_since`
+  bool stalled = false;  // by a fault: the writer has no room
   Instant held_since;
+  Instant delayed_until;  // by a fault
   Waiter reader;
   Waiter writer;
   Link* link = nullptr;
 
+  // Brings the bytes from `delivered` to `staged` up to date with files that were truncated or overwritten since send_file.
+  void reread_file_ranges();
   [[nodiscard]] std::uint64_t unread() const { return delivered - read; }
   [[nodiscard]] bool under_way() const { return !segments.empty() || staged > delivered || end != seen; }
 };

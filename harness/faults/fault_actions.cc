@@ -35,14 +35,24 @@ bool is_disk_fault(FaultKind kind) {
   using enum FaultKind;
   return kind == disk_stall || kind == disk_slow || kind == disk_limit || kind == disk_eio || kind == disk_full ||
          kind == disk_fail_sync || kind == disk_capacity || kind == bit_rot || kind == misdirected_write ||
-         kind == phantom_write;
+         kind == phantom_write || kind == disk_hang;
 }
 
 // Whether the fault may make a flush later than a flush policy by time promises.
 bool delays_flushes(FaultKind kind, bool on_kafka_server) {
   using enum FaultKind;
-  if (kind == pause || kind == zombie_producer || kind == slow_cpu) return on_kafka_server;
-  return kind == disk_stall || kind == disk_slow || kind == disk_limit;
+  if (kind == pause || kind == zombie_producer || kind == slow_cpu || kind == fiber_delay) return on_kafka_server;
+  return kind == disk_stall || kind == disk_slow || kind == disk_limit || kind == disk_hang || kind == disk_delay;
+}
+
+// Each node with probability 1/2, and at least one.
+std::vector<NodeIndex> random_subset(const std::vector<NodeIndex>& nodes, Random& random) {
+  std::vector<NodeIndex> subset;
+  for (const NodeIndex node : nodes) {
+    if (random.chance(1, 2)) subset.push_back(node);
+  }
+  if (subset.empty() && !nodes.empty()) subset.push_back(nodes[random.below(nodes.size())]);
+  return subset;
 }
 
 std::string downtime_text(FaultKind kind, const std::string& node, Duration lasts) {
@@ -63,7 +73,9 @@ FaultScheduler::Injected FaultScheduler::inject(const FaultSpec& spec, Random& r
     return injected;
   }
   if (!spec.from) {
-    for (const NodeIndex node : roles_.select(*spec.node, random, firing_.node)) inject_on_node(spec, node, random, injected);
+    std::vector<NodeIndex> nodes = roles_.select(*spec.node, random, firing_.node);
+    if (spec.kind == FaultKind::swizzle) nodes = random_subset(nodes, random);
+    for (const NodeIndex node : nodes) inject_on_node(spec, node, random, injected);
     return injected;
   }
   const std::vector<NodeIndex> from = roles_.select(*spec.from, random, firing_.from);
@@ -112,7 +124,8 @@ void FaultScheduler::degrade_node(const FaultSpec& spec, NodeIndex node, Random&
   std::optional<AppliedFault> fault = injector_->inject_on_node(spec, node, random);
   if (!fault) return;
   if (delays_flushes(spec.kind, server != nullptr)) run_.atlas.slowed(run_.now(), run_.now() + fault->lasts);
-  const bool fails_syncs = spec.kind == FaultKind::disk_eio || spec.kind == FaultKind::disk_fail_sync;
+  const bool fails_syncs =
+      spec.kind == FaultKind::disk_eio || spec.kind == FaultKind::disk_fail_sync || spec.kind == FaultKind::fd_limit;
   if (fails_syncs && server != nullptr) run_.atlas.sync_failed(server->plan->id);
   add_injected(std::move(*fault), into);
 }

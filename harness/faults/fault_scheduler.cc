@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "harness/context/supervisor.h"
+#include "runtime/events.h"
 
 namespace squall::scenarios {
 
@@ -39,7 +40,11 @@ void FaultScheduler::start() {
     Armed& armed = armed_[index];
     if (armed.spec->trigger == TriggerKind::on_event) {
       armed.events_needed = armed.spec->event_count.draw(armed.random);
-      awaits_events_ = true;
+      if (armed.spec->source == TriggerSource::event) {
+        awaits_events_ = true;
+      } else {
+        injector_->observe(armed.spec->source, [this](const NodeActivity& activity) { count(activity); });
+      }
     }
     if (armed.spec->trigger != TriggerKind::at_time) continue;
     Duration first = armed.spec->at.draw_duration(armed.random);
@@ -48,16 +53,19 @@ void FaultScheduler::start() {
   }
 }
 
-void FaultScheduler::schedule(std::size_t index, Duration delay) {
+void FaultScheduler::schedule(std::size_t index, Duration delay, EventNode event_node) {
   Armed& armed = armed_[index];
   if (over_ || armed.left <= 0) return;
   if (armed.left != INT64_MAX) --armed.left;
   delay += armed.spec->delay.draw_duration(armed.random);
-  run_.target.after(delay, [this, index] { fire(index); });
+  const auto action = [this, index, event_node] { fire(index, event_node); };
+  if (event_node && delay == Duration{} && injector_ != nullptr) return injector_->interrupt(action);
+  run_.target.after(delay, action);
 }
 
-void FaultScheduler::fire(std::size_t index) {
+void FaultScheduler::fire(std::size_t index, EventNode event_node) {
   if (over_) return;
+  roles_.set_event_node(event_node);
   Armed& armed = armed_[index];
   const FaultSpec& spec = *armed.spec;
   firing_ = {};
@@ -77,7 +85,7 @@ void FaultScheduler::fire(std::size_t index) {
   if (on_fire_ && !strikes.empty()) on_fire_(firing_);
   follow(spec.name, false);
   run_.target.after(longest, [this, name = spec.name] { follow(name, true); });
-  if (spec.every) schedule(index, spec.every->draw_duration(armed.random));
+  if (spec.every) schedule(index, spec.every->draw_duration(armed.random), event_node);
 }
 
 // `every` counts from the end of a step, so that a step never overlaps itself.
@@ -101,24 +109,21 @@ void FaultScheduler::follow(const std::string& name, bool end) {
   }
 }
 
-bool FaultScheduler::matches(const FaultSpec& spec, const runtime::ProductEvent& event) const {
-  if (spec.trigger != TriggerKind::on_event || spec.event != event.name) return false;
-  return std::ranges::all_of(spec.where, [&](const auto& condition) {
-    if (condition.first == "node") return condition.second == event.node_name;
-    if (const auto text = event.text(condition.first)) return *text == condition.second;
-    if (const auto number = event.number(condition.first)) return fmt::format("{}", *number) == condition.second;
-    return false;
-  });
+void FaultScheduler::event(const runtime::ProductEvent& event) {
+  if (event.name == runtime::EventName::node_started) filter_.node_started(event.node);
+  if (awaits_events_) count(event);
 }
 
-void FaultScheduler::count(const runtime::ProductEvent& event) {
+template <class Occurrence>
+void FaultScheduler::count(const Occurrence& occurrence) {
+  if (over_) return;
   for (std::size_t index = 0; index < armed_.size(); ++index) {
     Armed& armed = armed_[index];
-    if (armed.left <= 0 || armed.events_needed == 0 || !matches(*armed.spec, event)) continue;
+    if (armed.left <= 0 || armed.events_needed == 0 || !filter_.matches(*armed.spec, occurrence)) continue;
     if (++armed.events_seen < armed.events_needed) continue;
     armed.events_seen = 0;
     armed.events_needed = armed.spec->event_count.draw(armed.random);
-    schedule(index, Duration{});
+    schedule(index, Duration{}, occurrence.node);
   }
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "harness/context/context.h"
 #include "harness/faults/firing.h"
 #include "harness/faults/node_roles.h"
+#include "harness/faults/trigger_filter.h"
 #include "harness/operator/operator_steps.h"
 #include "harness/targets/fault_injector.h"
 
@@ -27,9 +29,7 @@ class FaultScheduler final {
   // between `start` and `heal` one of the swarm's fires once more, soon: while the state that was worth a branch still lasts.
   void branch(std::uint64_t step);
   // A product event: may fire faults (not inside this call).
-  void event(const runtime::ProductEvent& event) {
-    if (!over_ && awaits_events_) count(event);
-  }
+  void event(const runtime::ProductEvent& event);
   // No fault fires any more, and what can be lifted is: links, disks, clocks' drift, pauses; nodes that are down are started.
   void heal();
   // Operator steps that have started continue after the heal.
@@ -44,12 +44,16 @@ class FaultScheduler final {
     std::int64_t events_seen = 0;
   };
 
-  void schedule(std::size_t index, Duration delay);
-  void fire(std::size_t index);
+  // The node whose activity triggered a fault, if it has an `on` trigger.
+  using EventNode = std::optional<NodeIndex>;
+
+  void schedule(std::size_t index, Duration delay, EventNode event_node = {});
+  void fire(std::size_t index, EventNode event_node = {});
   void start_step(std::size_t index);
   void follow(const std::string& name, bool end);
-  void count(const runtime::ProductEvent& event);
-  [[nodiscard]] bool matches(const FaultSpec& spec, const runtime::ProductEvent& event) const;
+  // `occurrence` is a ProductEvent or a NodeActivity.
+  template <class Occurrence>
+  void count(const Occurrence& occurrence);
 
   // ---- fault_actions.cc: each appends the faults that it could inject ----
   using Injected = std::vector<AppliedFault>;
@@ -70,6 +74,7 @@ class FaultScheduler final {
   RunContext& run_;
   FaultInjector* injector_ = run_.target.fault_injector();  // null only if the plan has no fault that needs it
   NodeRoles roles_{run_};
+  TriggerFilter filter_{run_};
   OperatorSteps steps_{run_};
   std::vector<Armed> armed_;
   std::function<void(const Firing&)> on_fire_;

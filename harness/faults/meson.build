@@ -4,5 +4,6 @@ harness_sources += files(
   'liveness_core.cc',
   'node_roles.cc',
   'struck.cc',
+  'trigger_filter.cc',
   'voter_changes.cc',
 )

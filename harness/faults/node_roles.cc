@@ -109,6 +109,10 @@ std::vector<std::size_t> NodeRoles::zookeeper_followers() const {
   return zookeepers_where([&](const EnsembleNode& one) { return &one != leader && run_.is_up(one); });
 }
 
+std::vector<std::size_t> NodeRoles::event_node() const {
+  return event_node_ ? std::vector<std::size_t>{*event_node_} : std::vector<std::size_t>{};
+}
+
 std::vector<NodeIndex> NodeRoles::select(const Selector& selector, Random& random, std::vector<std::string>& names) const {
   std::vector<NodeIndex> nodes;
   for (const std::size_t node : resolve(selector, *this, random)) {

@@ -1,6 +1,7 @@
 // Resolves selectors, such as `leader(orders/0)`, to nodes. Roles come from the plan and the target's view of the cluster.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,8 @@ class NodeRoles final : private Roles {
 
   // The nodes that `selector` matches now. Appends their names to `names`.
   [[nodiscard]] std::vector<NodeIndex> select(const Selector& selector, Random& random, std::vector<std::string>& names) const;
+  // Sets the node that `event.node` selects.
+  void set_event_node(std::optional<NodeIndex> node) { event_node_ = node; }
 
  private:
   [[nodiscard]] std::vector<std::size_t> brokers() const override;
@@ -32,12 +35,14 @@ class NodeRoles final : private Roles {
   [[nodiscard]] std::vector<std::size_t> zookeeper_leader() const override;
   [[nodiscard]] std::vector<std::size_t> zookeeper_followers() const override;
   [[nodiscard]] std::vector<std::size_t> followers(std::string_view topic, std::int32_t partition, bool in_sync) const override;
+  [[nodiscard]] std::vector<std::size_t> event_node() const override;
   template <class Wanted>
   [[nodiscard]] std::vector<std::size_t> servers_where(const Wanted& wanted) const;
   template <class Wanted>
   [[nodiscard]] std::vector<std::size_t> zookeepers_where(const Wanted& wanted) const;
 
   const RunContext& run_;
+  std::optional<NodeIndex> event_node_;
 };
 
 }  // namespace squall::scenarios

@@ -134,7 +134,8 @@ constexpr auto fault_key_help = std::to_array<KeyInfo>({
     {"at", "", "triggers at this time"},
     {"on", "",
      "triggers at the Nth matching event, such as { event = \"segment-rolled\", count = 3, where = { partition = \"orders-0\" "
-     "} }. `where` takes the fields from `squall list events` and the emitting `node`"},
+     "} }. `where` takes the fields from `squall list events` and the emitting `node`. `disk` or `probe` in place of `event` "
+     "counts disk calls or coverage probes; `during` limits it to \"start-up\" or \"shutdown\""},
     {"after", "", R"(triggers when another fault starts ("NAME") or ends ("end of NAME"))"},
     {"every", "", "triggers repeatedly, alone or after another trigger"},
     {"delay", R"("0s")", "time from the trigger to the action"},
@@ -264,6 +265,7 @@ constexpr auto selector_help = std::to_array<SelectorInfo>({
     {"follower(orders/0)", "a random follower of the partition"},
     {"in_sync_follower(orders/0)", "a random follower in its ISR"},
     {"coordinator(GROUP)", "the group's coordinator"},
+    {"event.node", "the node whose event, disk call or probe triggered the fault; needs `on`"},
 });
 
 }  // namespace

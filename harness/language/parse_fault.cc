@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/reached.h"
 #include "harness/language/parse_internal.h"
+#include "harness/language/trigger_words.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {
@@ -15,37 +17,79 @@ std::vector<std::string_view> event_names() {
   return names;
 }
 
+// The index of the key's value among `words`. Empty if the key is absent, or wrong (then reported).
+std::optional<std::size_t> parse_trigger_word(Section& section, std::string_view key, std::span<const std::string_view> words) {
+  const auto text = section.text(key);
+  if (!text) return std::nullopt;
+  const auto found = std::ranges::find(words, *text);
+  if (found != words.end()) return static_cast<std::size_t>(found - words.begin());
+  section.fail(key, fmt::format("unknown value \"{}\"{}", *text, suggestion(*text, words)));
+  return std::nullopt;
+}
+
+void parse_probe(Section& section, FaultSpec& into) {
+  into.subject = section.text("probe").value_or(std::string{any_subject});
+  const auto matches = [&](const ReachedPoint* probe) { return std::string_view{probe->name()}.contains(into.subject); };
+  if (into.subject == any_subject || std::ranges::any_of(reached_points(), matches)) return;
+  section.fail("probe", fmt::format("no coverage probe has \"{}\" in its name; use \"any\", or an area such as \"quorum:\"",
+                                    into.subject));
+}
+
+// `owner` names what has the `fields`. If it is empty, it is unknown and any field is accepted.
+void parse_where(Section& section, std::string_view owner, std::span<const std::string_view> fields, FaultSpec& into) {
+  const toml::table* where = section.table("where");
+  if (where == nullptr) return;
+  for (const auto& [key, node] : *where) {
+    const auto report = [&, &key = key, &node = node](std::string message) {
+      section.errors().report(place_of(node), section.path_of("where." + std::string{key.str()}), std::move(message));
+    };
+    if (!owner.empty() && std::ranges::find(fields, key.str()) == fields.end()) {
+      report(fmt::format("{} has no such field{}", owner, suggestion(key.str(), fields)));
+      continue;
+    }
+    const auto value = value_of(node, Unit::word);
+    if (!value) {
+      report(value.error());
+      continue;
+    }
+    const std::string text = value->to_string();
+    const bool names_file = into.source == TriggerSource::disk && key.str() == "file";
+    if (names_file && std::ranges::find(file_kind_words, text) == file_kind_words.end()) {
+      report(fmt::format("unknown kind of file \"{}\"{}", text, suggestion(text, file_kind_words)));
+    }
+    into.where.emplace_back(std::string{key.str()}, text);
+  }
+}
+
 void parse_event(Section section, FaultSpec& into) {
-  bool event_known = false;
-  section.require("event", "the name of a server event from `squall list events`");
+  const int sources = (section.has("event") ? 1 : 0) + (section.has("disk") ? 1 : 0) + (section.has("probe") ? 1 : 0);
+  if (sources > 1) section.fail("", "has more than one of `event`, `disk` and `probe`; keep one");
+  if (sources == 0) section.require("event", "the name of a server event from `squall list events`");
+  std::string owner;
+  std::vector<std::string_view> fields{"node"};
   if (const auto name = section.text("event")) {
-    const auto event = runtime::event_named(*name);
-    if (event) {
-      event_known = true;
+    if (const auto event = runtime::event_named(*name)) {
       into.event = *event;
+      owner = "the event " + *name;
+      for (const std::string_view field : runtime::fields_of(*event)) fields.push_back(field);
     } else {
       section.fail("event", fmt::format("unknown event \"{}\"{}", *name, suggestion(*name, event_names())));
     }
   }
-  section.read("count", Unit::count, into.event_count, {1, INT64_MAX});
-  if (const toml::table* where = section.table("where")) {
-    std::vector<std::string_view> fields{"node"};
-    for (const std::string_view field : runtime::fields_of(into.event)) fields.push_back(field);
-    for (const auto& [key, node] : *where) {
-      if (event_known && std::ranges::find(fields, key.str()) == fields.end()) {
-        section.errors().report(
-            place_of(node), section.path_of("where." + std::string{key.str()}),
-            fmt::format("the event {} has no such field{}", runtime::to_string(into.event), suggestion(key.str(), fields)));
-        continue;
-      }
-      const auto value = value_of(node, Unit::word);
-      if (value) {
-        into.where.emplace_back(std::string{key.str()}, value->to_string());
-      } else {
-        section.errors().report(place_of(node), section.path_of("where." + std::string{key.str()}), value.error());
-      }
-    }
+  if (const auto call = parse_trigger_word(section, "disk", disk_call_words)) {
+    into.source = TriggerSource::disk;
+    into.subject = disk_call_words[*call];
+    owner = "a disk call";
+    fields.emplace_back("file");
   }
+  if (section.node("probe") != nullptr) {
+    into.source = TriggerSource::probe;
+    owner = "a probe";
+    parse_probe(section, into);
+  }
+  into.during = static_cast<ProcessPhase>(parse_trigger_word(section, "during", process_phase_words).value_or(0));
+  section.read("count", Unit::count, into.event_count, {1, INT64_MAX});
+  parse_where(section, owner, fields, into);
   section.finish();
 }
 
@@ -75,13 +119,21 @@ void parse_trigger(Section& section, FaultSpec& into) {
   into.spare_last_copy = section.flag("spare_last_copy").value_or(false);
 }
 
-std::optional<Selector> parse_selector(Section& section, const ParameterInfo& info) {
+std::optional<Selector> parse_selector(Section& section, const ParameterInfo& info, const FaultSpec& fault) {
   const auto text = section.text(info.name);
   if (section.has(info.name) && !text) return std::nullopt;
   const auto selector = Selector::parse(text.value_or(std::string{info.fallback}));
   if (!selector) {
     section.fail(info.name, selector.error());
     return std::nullopt;
+  }
+  if (selector->kind == Selector::Kind::event_node) {  // the trigger counts only nodes that the fault can target
+    if (fault.trigger != TriggerKind::on_event) {
+      section.fail(info.name, "\"event.node\" needs an `on` trigger; add one, or use a selector such as any.broker");
+    } else if (is_operator_step(fault.kind) || is_voter_change(fault.kind)) {
+      section.fail(info.name, "an operator cannot target \"event.node\"; use a selector such as any.broker or any.controller");
+    }
+    return *selector;
   }
   if (info.kind == ParameterKind::broker && !selector->is_server()) {
     section.fail(info.name,
@@ -111,7 +163,7 @@ Bounds parameter_bounds(const ParameterInfo& info) {
 void parse_parameter(Section& section, const ParameterInfo& info, FaultSpec& into) {
   if (info.kind == ParameterKind::step) return;
   if (info.kind == ParameterKind::broker || info.kind == ParameterKind::client || info.kind == ParameterKind::node) {
-    auto selector = parse_selector(section, info);
+    auto selector = parse_selector(section, info, into);
     if (const toml::node* node = section.node(info.name)) into.selector_places.emplace_back(info.name, place_of(*node));
     (info.name == "from" ? into.from : info.name == "to" ? into.to : into.node) = std::move(selector);
     return;

@@ -7,6 +7,7 @@
 
 #include "base/json.h"
 #include "harness/language/settings.h"
+#include "harness/language/trigger_words.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {
@@ -170,7 +171,14 @@ void add_trigger(const FaultSpec& fault, Lines& lines) {
       break;
     case TriggerKind::on_event: {
       Lines event;
-      event.add("event", toml_string(runtime::to_string(fault.event)));
+      if (fault.source == TriggerSource::event) {
+        event.add("event", toml_string(runtime::to_string(fault.event)));
+      } else {
+        event.add(fault.source == TriggerSource::disk ? "disk" : "probe", toml_string(fault.subject));
+      }
+      if (fault.during != ProcessPhase::any) {
+        event.add("during", toml_string(process_phase_words[static_cast<std::size_t>(fault.during)]));
+      }
       event.add("count", fault.event_count, defaults.event_count);
       Lines where;
       for (const auto& [field, text] : fault.where) where.add(field, word_text(text));

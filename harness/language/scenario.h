@@ -178,6 +178,10 @@ struct WorkloadSpec {
 };
 
 enum class TriggerKind : std::uint8_t { at_time, on_event, after_fault };
+// What an `on` trigger counts. The names are its keys.
+enum class TriggerSource : std::uint8_t { event, disk, probe };
+// The part of a server's life to which an `on` trigger is limited.
+enum class ProcessPhase : std::uint8_t { any, start_up, shutdown };
 
 // A partition, or all partitions of a topic.
 struct PartitionChoice {
@@ -202,7 +206,10 @@ struct FaultSpec {
   TriggerKind trigger = TriggerKind::at_time;
   Value at = Value::fixed(0, Unit::duration);
   // on_event
+  TriggerSource source = TriggerSource::event;
   runtime::EventName event{};
+  std::string subject;  // the disk call, or a part of the probe's name; or "any"
+  ProcessPhase during = ProcessPhase::any;
   std::vector<std::pair<std::string, std::string>> where;  // fields that must be equal, as text
   Value event_count = Value::fixed(1, Unit::count);        // the how-manieth such event, counted anew after each firing
   // after_fault

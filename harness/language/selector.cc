@@ -32,6 +32,7 @@ constexpr auto fixed_words = std::to_array<FixedWord>({
     {"all.nodes", Kind::all_nodes},
     {"controller.active", Kind::active_controller},
     {"controller.standby", Kind::standby_controller},
+    {"event.node", Kind::event_node},
     {"any.zookeeper", Kind::any_zookeeper},
     {"all.zookeepers", Kind::all_zookeepers},
     {"zookeeper.leader", Kind::zookeeper_leader},
@@ -65,7 +66,7 @@ constexpr auto valid_forms = std::to_array<std::string_view>(
      "all.servers",        "any.node",          "all.nodes",          "rack.1",
      "zookeeper.1",        "any.zookeeper",     "all.zookeepers",     "zookeeper.leader",
      "zookeeper.follower", "leader(topic/0)",   "follower(topic/0)",  "in_sync_follower(topic/0)",
-     "coordinator(group)", "client(workload)",  "clients(workload)"});
+     "coordinator(group)", "client(workload)",  "clients(workload)",  "event.node"});
 
 std::optional<std::int32_t> number_in(std::string_view text) {
   std::int32_t number = 0;
@@ -153,7 +154,9 @@ std::string Selector::to_string() const {
   return fmt::format("{}{})", word->text, topic);
 }
 
-bool Selector::is_server() const { return !is_client() && kind != Kind::any_node && kind != Kind::all_nodes; }
+bool Selector::is_server() const {
+  return !is_client() && kind != Kind::any_node && kind != Kind::all_nodes && kind != Kind::event_node;
+}
 
 bool Selector::is_client() const {
   return kind == Kind::client || kind == Kind::any_client || kind == Kind::all_clients || kind == Kind::workload_client ||
@@ -200,6 +203,7 @@ std::vector<std::size_t> resolve(const Selector& selector, const Roles& roles, R
     case Kind::coordinator: return roles.coordinator(selector.topic);
     case Kind::workload_clients: return roles.clients_of(selector.topic);
     case Kind::workload_client: return one_of(roles.clients_of(selector.topic), random);
+    case Kind::event_node: return roles.event_node();
     case Kind::zookeeper: return numbered(roles.zookeepers(), selector.number);
     case Kind::any_zookeeper: return one_of(roles.zookeepers(), random);
     case Kind::all_zookeepers: return roles.zookeepers();

@@ -5,7 +5,7 @@
 //   any.server     all.servers      any.node           all.nodes           rack.1
 //   zookeeper.1    any.zookeeper    all.zookeepers     zookeeper.leader    zookeeper.follower
 //   leader(orders/0)   follower(orders/0)   in_sync_follower(orders/0)     coordinator(billing)
-//   client(produce orders)   clients(produce orders)
+//   client(produce orders)   clients(produce orders)   event.node
 //
 // Brokers, controllers, racks and clients are counted from 1; clients in the order of the workloads that they belong to, or by
 // workload: `client(orders)` is any client of the workload of that name, `clients(orders)` are all. A server is a broker, a
@@ -46,6 +46,7 @@ struct Selector {
     coordinator,       // topic: the name of the group
     workload_client,   // topic: the name of the workload
     workload_clients,  // likewise; every one
+    event_node,        // the node whose activity triggered the fault
     zookeeper,         // number
     any_zookeeper,
     all_zookeepers,
@@ -91,6 +92,8 @@ class Roles {
   [[nodiscard]] virtual std::vector<std::size_t> zookeepers() const { return {}; }
   [[nodiscard]] virtual std::vector<std::size_t> zookeeper_leader() const { return {}; }
   [[nodiscard]] virtual std::vector<std::size_t> zookeeper_followers() const { return {}; }
+  // The node that triggered the fault being injected, if it has an `on` trigger.
+  [[nodiscard]] virtual std::vector<std::size_t> event_node() const { return {}; }
   // Who coordinates the consumer group.
   [[nodiscard]] virtual std::vector<std::size_t> coordinator(std::string_view) const { return {}; }
   [[nodiscard]] virtual std::vector<std::size_t> followers(std::string_view topic, std::int32_t partition,

@@ -22,7 +22,8 @@ constexpr ParameterInfo down(std::string_view fallback) {
 }
 
 constexpr std::array<std::string_view, 2> partition_modes{"black_hole", "refuse"};
-constexpr std::array<std::string_view, 4> disk_operations{"read", "write", "sync", "name"};
+constexpr std::array<std::string_view, 5> disk_operations{"read", "write", "sync", "name", "truncate"};
+constexpr std::array<std::string_view, 3> dns_modes{"slow", "fail", "dead_address"};
 
 constexpr std::array pause{node, lasts("1s")};
 constexpr std::array crash{broker, down("1s")};
@@ -67,7 +68,7 @@ constexpr std::array disk_limit{
 constexpr std::array disk_eio{
     broker, weight("one_in", "1", "one in this many requests fails"), weight("times", "1", "number of failures"),
     ParameterInfo{"op", ParameterKind::value, Unit::word, "write",
-                  "failing operation: read, write, sync, or name (create, rename, delete)", disk_operations}};
+                  "failing operation: read, write, sync, truncate, or name (create, rename, delete)", disk_operations}};
 constexpr std::array disk_full{broker, lasts("2s")};
 constexpr std::array disk_fail_sync{broker, weight("syncs", "1", "number of failing syncs")};
 constexpr std::array disk_capacity{broker, ParameterInfo{"bytes", ParameterKind::value, Unit::bytes, "", "new size"}};
@@ -85,6 +86,32 @@ constexpr std::array storm{
     ParameterInfo{"rounds", ParameterKind::value, Unit::count, "1", "number of reconnects, 100 ms apart"}};
 constexpr std::array zombie{client, lasts("3s")};
 constexpr std::array kill{client, down("1s")};
+
+constexpr ParameterInfo affected_share(std::string_view fallback, std::string_view help) {
+  return {"rate", ParameterKind::value, Unit::probability, fallback, help};
+}
+constexpr ParameterInfo longest_delay(std::string_view fallback) {
+  return {"max", ParameterKind::value, Unit::duration, fallback, "longest delay; delays range from 1/64 of it"};
+}
+constexpr std::array fiber_delay{node, affected_share("2%", "share of wake-ups and I/O calls that are delayed"),
+                                 longest_delay("1s"), lasts("3s")};
+constexpr std::array connection_delay{node, affected_share("5%", "share of writes that are delayed, in either direction"),
+                                      longest_delay("2s"), lasts("3s")};
+constexpr std::array connection_stall{node, affected_share("2%", "share of writes that stall, in either direction"),
+                                      lasts("2s")};
+constexpr std::array swizzle{
+    ParameterInfo{"node", ParameterKind::node, Unit::word, "all.servers", "the nodes from which the subset is sampled"},
+    lasts("3s")};
+constexpr std::array dns{
+    node,
+    ParameterInfo{"mode", ParameterKind::value, Unit::word, "choice(slow, fail, dead_address)",
+                  "slow; fail; or dead_address, where the first of two addresses does not respond", dns_modes},
+    longest_delay("5s"), lasts("5s")};
+constexpr std::array disk_delay{broker, affected_share("10%", "share of disk calls that are delayed"), longest_delay("1s"),
+                                lasts("3s")};
+constexpr std::array short_io{node, affected_share("50%", "share of reads and writes that are short"), lasts("3s")};
+constexpr std::array fd_limit{node, weight("spare", "0", "descriptors allowed in addition to those that are open"),
+                              lasts("2s")};
 
 constexpr ParameterInfo standby{"node", ParameterKind::broker, Unit::word, "controller.standby", "target controller"};
 constexpr std::array newcomer{ParameterInfo{"node", ParameterKind::broker, Unit::word, "any.controller", "target controller"}};
@@ -155,6 +182,25 @@ constexpr std::array<FaultInfo, fault_kind_count> faults{{
     {FaultKind::zombie_producer, "zombie_producer", Harm::none,
      "a client freezes with requests in flight, and wakes after its timeouts have expired", zombie},
     {FaultKind::kill_client, "kill_client", Harm::none, "a client is killed with requests in flight, and restarted", kill},
+    {FaultKind::fiber_delay, "fiber_delay", Harm::none,
+     "single fibers run late, or wake spuriously, while the rest of the node continues", fiber_delay},
+    {FaultKind::connection_delay, "connection_delay", Harm::none,
+     "single connections of the node are delayed in one direction, possibly in the middle of a frame", connection_delay},
+    {FaultKind::connection_stall, "connection_stall", Harm::none,
+     "single connections of the node stop in one direction: a sender stops in the middle of a frame, or a receiver stops "
+     "reading",
+     connection_stall},
+    {FaultKind::swizzle, "swizzle", Harm::none,
+     "a random subset of nodes is clogged one by one, then unclogged in random order", swizzle},
+    {FaultKind::dns, "dns", Harm::none, "the node's name look-ups are slow, fail or return a dead address", dns},
+    {FaultKind::disk_delay, "disk_delay", Harm::none,
+     "single disk calls take long and complete out of order; a delayed write can freeze the node", disk_delay},
+    {FaultKind::disk_hang, "disk_hang", Harm::none,
+     "like disk_stall, but writes to the page cache block too, and the first one freezes the node", disk_stall},
+    {FaultKind::short_io, "short_io", Harm::none, "reads and writes of files and sockets transfer only part of the bytes",
+     short_io},
+    {FaultKind::fd_limit, "fd_limit", Harm::none,
+     "open and connect fail with EMFILE at the descriptor limit; accept fails before it is reached", fd_limit},
     {FaultKind::add_voter, "add_voter", Harm::none, "an operator adds a controller to the voters", newcomer},
     {FaultKind::remove_voter, "remove_voter", Harm::none, "an operator removes a voter, which may be the leader", voter},
     {FaultKind::replace_voter, "replace_voter", Harm::stored,

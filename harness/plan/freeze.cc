@@ -61,7 +61,8 @@ void fix_workload(WorkloadSpec& workload, const Random& stream) {
 
 // What a parameter of a drawn fault names; in a cluster every server may be struck, and every link.
 std::string_view drawn_target(const ParameterInfo& parameter, bool cluster) {
-  if (!cluster || parameter.kind == ParameterKind::client || parameter.fallback.contains("controller"))
+  if (!cluster || parameter.kind == ParameterKind::client || parameter.fallback.contains("controller") ||
+      parameter.fallback.starts_with("all."))
     return parameter.fallback;
   return parameter.name == "from" ? "any.node" : "any.server";
 }

@@ -30,6 +30,9 @@ std::optional<LanguageError> find_missing_capability(const Scenario& scenario, c
     if (!can_inspect && fault.trigger == TriggerKind::on_event) {
       return missing(fault.place, key, "observe server events, which `on` needs");
     }
+    if (injector == nullptr && (fault.source != TriggerSource::event || fault.during != ProcessPhase::any)) {
+      return missing(fault.place, key, "observe disk calls, probes and shutdowns, which this `on` needs");
+    }
     if (!can_inspect && (is_operator_step(fault.kind) || is_voter_change(fault.kind))) {
       return missing(fault.place, key, fmt::format("inspect nodes, which {} needs", kind));
     }

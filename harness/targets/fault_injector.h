@@ -7,6 +7,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/random.h"
 #include "harness/language/scenario.h"
@@ -28,6 +29,14 @@ struct AppliedFault {
   return sample < 0 ? 0 : static_cast<std::uint64_t>(sample);
 }
 
+// A disk call that a node is about to make, or a coverage probe that it is the first in the run to hit.
+struct NodeActivity {
+  NodeIndex node = 0;
+  TriggerSource source = TriggerSource::disk;
+  std::string_view name;    // one of `disk_call_words`, or the probe's name
+  std::string_view path{};  // of a disk call
+};
+
 class FaultInjector {
  public:
   virtual ~FaultInjector() = default;
@@ -48,8 +57,15 @@ class FaultInjector {
   // Partitions the node from all others until `heal_network`. Needs support for `partition`.
   virtual void isolate(NodeIndex node) = 0;
 
+  // From now on, reports all activity of `source` (disk or probe). The observer runs on the node's fiber and must not wait.
+  virtual void observe(TriggerSource source, std::function<void(const NodeActivity&)> observer) = 0;
+  // Calls `callback` before any node's next disk or network call, but not from within this call.
+  virtual void interrupt(std::move_only_function<void()> callback) = 0;
+  // Whether the node's process is in a controlled shutdown.
+  [[nodiscard]] virtual bool is_stopping(NodeIndex node) const = 0;
+
   virtual void heal_network() = 0;
-  // Ends the node's pause, and its CPU, clock and disk faults. Does not start its process.
+  // Ends the node's pause, and its CPU, clock, disk and delay faults. Does not start its process.
   virtual void heal_node(NodeIndex node) = 0;
 };
 

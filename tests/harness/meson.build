@@ -4,6 +4,7 @@ test('scenarios', executable('scenarios_test',
   implicit_include_directories: false, override_options: test_options, link_with: build_stamp, dependencies: [commands, gtest, gmock]),
   env: {'SQUALL_SCENARIOS': meson.project_source_root() / 'scenarios'}, suite: 'unit', timeout: 900)
 subdir('language')
+subdir('faults')
 subdir('impact')
 subdir('operator')
 subdir('targets')

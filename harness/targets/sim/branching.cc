@@ -4,10 +4,11 @@
 
 namespace squall::scenarios {
 
-Branching::Branching(sim::Simulation& simulation, const RunOptions& options, std::function<void()> reseeded)
-    : simulation_{simulation}, options_{options}, reseeded_{std::move(reseeded)} {
+Branching::Branching(sim::Simulation& simulation, const RunOptions& options, std::function<void()> reseeded,
+                     std::function<void(const ReachedPoint&)> first_hit)
+    : simulation_{simulation}, options_{options}, reseeded_{std::move(reseeded)}, first_hit_{std::move(first_hit)} {
   forget_reached();
-  if (options.on_reached) observe_reached({&Branching::note, this});
+  observe_reached({&Branching::note, this});
   await_next();
 }
 
@@ -15,6 +16,8 @@ Branching::~Branching() { observe_reached({}); }
 
 void Branching::note(void* self, const ReachedPoint& point) {
   auto& branching = *static_cast<Branching*>(self);
+  branching.first_hit_(point);
+  if (!branching.options_.on_reached) return;
   branching.points_.push_back(&point);
   branching.simulation_.stop();
 }

@@ -14,7 +14,9 @@ namespace squall::scenarios {
 class Branching {
  public:
   // Points that were reached are forgotten. `reseeded` is called after the simulation draws from another seed.
-  Branching(sim::Simulation& simulation, const RunOptions& options, std::function<void()> reseeded);
+  // `first_hit` is called for each probe when the run first hits it.
+  Branching(sim::Simulation& simulation, const RunOptions& options, std::function<void()> reseeded,
+            std::function<void(const ReachedPoint&)> first_hit);
   ~Branching();
   Branching(const Branching&) = delete;
   Branching& operator=(const Branching&) = delete;
@@ -32,6 +34,7 @@ class Branching {
   sim::Simulation& simulation_;
   const RunOptions& options_;
   std::function<void()> reseeded_;
+  std::function<void(const ReachedPoint&)> first_hit_;
   std::vector<Branch> taken_;
   std::vector<const ReachedPoint*> points_;  // reached for the first time, and not yet shown
 };

@@ -35,6 +35,9 @@ AppliedFault slow_disk(const StruckDisk& struck) {
   if (struck.spec.kind == FaultKind::disk_stall) {
     strike.id = disk.stall(strike.lasts);
     strike.description = fmt::format("{} stalled for {}", struck.name, show(strike.lasts));
+  } else if (struck.spec.kind == FaultKind::disk_hang) {
+    strike.id = disk.hang(strike.lasts);
+    strike.description = fmt::format("{} hangs for {}", struck.name, show(strike.lasts));
   } else if (struck.spec.kind == FaultKind::disk_slow) {
     const std::uint64_t factor = struck.drawn("factor");
     strike.id = disk.slow(factor * 100 / factor_one);
@@ -76,10 +79,11 @@ AppliedFault fail_disk(const StruckDisk& struck) {
   } else {
     const std::string op = struck.spec.value("op").draw_word(struck.random);
     sim::ErrorRule rule;
-    rule.operation = op == "read"   ? sim::DiskOperation::read
-                     : op == "sync" ? sim::DiskOperation::sync
-                     : op == "name" ? sim::DiskOperation::name
-                                    : sim::DiskOperation::write;
+    rule.operation = op == "read"       ? sim::DiskOperation::read
+                     : op == "sync"     ? sim::DiskOperation::sync
+                     : op == "truncate" ? sim::DiskOperation::truncate
+                     : op == "name"     ? sim::DiskOperation::name
+                                        : sim::DiskOperation::write;
     rule.path_prefix = struck.disk.mount();
     rule.one_in = static_cast<std::uint32_t>(std::max<std::uint64_t>(1, struck.drawn("one_in")));
     rule.times = static_cast<std::uint32_t>(struck.drawn("times"));
@@ -119,6 +123,7 @@ std::optional<AppliedFault> inject_disk_fault(const FaultSpec& spec, sim::Node& 
   const StruckDisk struck{.spec = spec, .disk = *disk, .name = node.name() + ":" + disk->mount(), .random = random};
   switch (spec.kind) {
     case FaultKind::disk_stall:
+    case FaultKind::disk_hang:
     case FaultKind::disk_slow:
     case FaultKind::disk_limit: return slow_disk(struck);
     case FaultKind::disk_full:

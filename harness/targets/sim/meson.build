@@ -10,5 +10,6 @@ harness_sources += files(
   'simulated_faults.cc',
   'simulated_nodes.cc',
   'simulator_target.cc',
+  'timed_faults.cc',
   'zookeeper_process.cc',
 )

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "harness/language/trigger_words.h"
+
 namespace squall::scenarios {
 namespace {
 
@@ -60,6 +62,7 @@ sim::PowerCut sample_power_cut(const FaultSpec& spec, Random& random) {
 
 std::optional<AppliedFault> SimulatedFaults::inject_on_node(const FaultSpec& spec, NodeIndex node, Random& random) {
   sim::Node& machine = nodes_.machine(node);
+  if (auto fault = inject_timed_fault(spec, machine, random)) return fault;
   switch (spec.kind) {
     case FaultKind::pause:
     case FaultKind::zombie_producer: return pause_process(spec, machine, random);
@@ -86,10 +89,27 @@ FaultId SimulatedFaults::replace_disks(NodeIndex server) {
   return fault;
 }
 
+void SimulatedFaults::observe(TriggerSource source, std::function<void(const NodeActivity&)> observer) {
+  if (source == TriggerSource::probe) {
+    probe_observer_ = std::move(observer);
+    return;
+  }
+  simulation_.on_disk_call([observer = std::move(observer)](sim::Node& node, sim::DiskCall call, std::string_view path) {
+    observer({.node = node.index(), .name = disk_call_words[static_cast<std::size_t>(call)], .path = path});
+  });
+}
+
+void SimulatedFaults::probe_hit(std::string_view name) {
+  const sim::Node* node = simulation_.running_node();
+  if (probe_observer_ && node != nullptr)
+    probe_observer_({.node = node->index(), .source = TriggerSource::probe, .name = name});
+}
+
 void SimulatedFaults::heal_node(NodeIndex node) {
   sim::Node& machine = nodes_.machine(node);
   if (machine.paused()) machine.resume();
   for (const auto& disk : machine.disks()) disk->heal();
+  machine.end_timed_faults();
   if (nodes_[node].cpu_slowed) machine.set_cpu_percent(100);
   if (nodes_[node].clock_drifted) machine.set_drift(0);
   machine.correct_clock();

@@ -19,13 +19,23 @@ class SimulatedFaults final : public FaultInjector {
   FaultId replace_disks(NodeIndex server) override;
   void reset_connections(NodeIndex from, NodeIndex to, FaultId fault) override;
   void isolate(NodeIndex node) override;
+  void observe(TriggerSource source, std::function<void(const NodeActivity&)> observer) override;
+  void interrupt(std::move_only_function<void()> callback) override { simulation_.interrupt(std::move(callback)); }
+  [[nodiscard]] bool is_stopping(NodeIndex node) const override { return nodes_.machine(node).stopping(); }
   void heal_network() override;
   void heal_node(NodeIndex node) override;
+
+  // A coverage probe was hit for the first time in the run.
+  void probe_hit(std::string_view name);
 
  private:
   sim::Simulation& simulation_;
   SimulatedNodes& nodes_;
+  std::function<void(const NodeActivity&)> probe_observer_;
 };
+
+// Injects a fault that sim/timed_fault.h describes, or one node's part of a swizzle. Empty for all other kinds.
+[[nodiscard]] std::optional<AppliedFault> inject_timed_fault(const FaultSpec& spec, sim::Node& node, Random& random);
 
 // Injects a disk fault into a random data disk of the node. Empty if it has none.
 [[nodiscard]] std::optional<AppliedFault> inject_disk_fault(const FaultSpec& spec, sim::Node& node, Random& random);

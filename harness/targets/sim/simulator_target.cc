@@ -14,7 +14,9 @@ SimulatorTarget::SimulatorTarget(const RunOptions& options)
 void SimulatorTarget::attach(TargetSetup setup) {
   setup_.emplace(std::move(setup));
   view_ = nodes_.make_view(*setup_);
-  branching_.emplace(simulation_, options_, [this] { setup_->on_branch(simulation_.steps()); });
+  branching_.emplace(
+      simulation_, options_, [this] { setup_->on_branch(simulation_.steps()); },
+      [this](const ReachedPoint& probe) { faults_.probe_hit(probe.name()); });
   simulation_.network().observe_traffic(&nodes_.message_log());
   simulation_.ledger().tell_files_apart(kind_of_file);
   simulation_.on_event(setup_->on_event);
@@ -86,7 +88,7 @@ void SimulatorTarget::start_client(NodeIndex node, std::string_view process, std
 
 ProcessState SimulatorTarget::state(NodeIndex node) const {
   const sim::Node& machine = nodes_.machine(node);
-  if (machine.state() == sim::NodeState::running) return machine.paused() ? ProcessState::paused : ProcessState::running;
+  if (machine.state() == sim::NodeState::running) return machine.frozen() ? ProcessState::paused : ProcessState::running;
   return machine.state() == sim::NodeState::off ? ProcessState::stopped : ProcessState::powered_off;
 }
 

@@ -1,0 +1,117 @@
+// Faults of single connections, of name look-ups, and of all links of one node.
+#include <algorithm>
+#include <utility>
+
+#include "sim/network.h"
+#include "sim/node_world.h"
+#include "sim/simulation.h"
+
+namespace squall::sim {
+
+using runtime::IoError;
+
+// ---- delays and stalls ----
+
+void Network::expect_connection_faults(Instant until) { connection_faults_until_ = std::max(connection_faults_until_, until); }
+
+Instant Network::delay_segment(Stream& stream, std::size_t side, std::uint64_t count, Instant arrival) {
+  Pipe& pipe = stream.pipes[side];
+  for (const StreamSide& end : stream.sides) {
+    if (!end.node->sample(TimedFaultKind::connection_delay)) continue;
+    TimedFault& fault = end.node->fault(TimedFaultKind::connection_delay);
+    if (count > 1 && fault.random.chance(1, 2)) {  // the first bytes arrive on time
+      pipe.last_arrival = std::max(arrival, pipe.last_arrival);
+      pipe.segments.push_back({.end = pipe.written - 1 - fault.random.below(count - 1), .arrival = pipe.last_arrival});
+    }
+    const Instant until = fault.sample_delay_end(now());
+    pipe.delayed_until = std::max(pipe.delayed_until, until);
+    return std::max(arrival, until);
+  }
+  return arrival;
+}
+
+std::uint64_t Network::stall_within(Stream& stream, std::size_t side, std::uint64_t count) {
+  for (const StreamSide& end : stream.sides) {
+    if (!end.node->sample(TimedFaultKind::connection_stall)) continue;
+    TimedFault& fault = end.node->fault(TimedFaultKind::connection_stall);
+    stream.pipes[side].stalled = true;
+    simulation_.at(fault.until, [this, slot = stream.slot, serial = stream.serial, side] {
+      Stream* same = streams_[slot].get();
+      if (same != nullptr && same->serial == serial) end_stall(same->pipes[side]);
+    });
+    return 1 + fault.random.below(count);
+  }
+  return count;
+}
+
+void Network::end_stall(Pipe& pipe) {
+  if (std::exchange(pipe.stalled, false)) simulation_.scheduler().wake(pipe.writer);
+}
+
+void Network::release_connections(const Node& node) {
+  if (now() >= connection_faults_until_) return;
+  for (const auto& stream : streams_) {
+    if (!stream || (stream->sides[0].node != &node && stream->sides[1].node != &node)) continue;
+    for (std::size_t side = 0; side < 2; ++side) {
+      Pipe& pipe = stream->pipes[side];
+      end_stall(pipe);
+      if (std::exchange(pipe.delayed_until, {}) <= now()) continue;
+      const Instant latest = now() + pipe.link->latency;
+      for (Pipe::Segment& segment : pipe.segments) segment.arrival = std::min(segment.arrival, latest);
+      pipe.last_arrival = std::min(pipe.last_arrival, latest);
+      pipe.end_arrival = std::min(pipe.end_arrival, latest);
+      if (!pipe.held) arm_next(*stream, side);
+    }
+  }
+}
+
+// ---- name look-ups ----
+
+runtime::Result<void> Network::suffer_look_up_faults(NodeWorld& world, Instant limit) {
+  Node& node = world.node();
+  const auto wait = [&](Instant until) {
+    node.fault_waiters().wait(world, std::min(until, limit), FaultWaiters::Cancel::interrupts);
+  };
+  if (node.sample(TimedFaultKind::dns_slow)) {
+    wait(node.fault(TimedFaultKind::dns_slow).sample_delay_end(now()));
+    if (now() >= limit) return std::unexpected{IoError::timed_out};
+  }
+  if (node.sample(TimedFaultKind::dns_failure)) {
+    world.wait_full(std::min(now() + node.options().profile.network.latency * 2, limit));
+    return std::unexpected{IoError::name_not_resolved};
+  }
+  // Each address gets an equal share of the time (runtime/linux/socket.cc).
+  if (node.sample(TimedFaultKind::dns_dead_address)) {
+    wait(std::min(now() + (limit - now()) / 2, node.fault(TimedFaultKind::dns_dead_address).until));
+  }
+  return {};
+}
+
+// ---- all links of a node ----
+
+FaultId Network::clog_node(Node& node, Instant from, Instant until, Traffic traffic) {
+  const FaultId fault = simulation_.inject("clogging", node.name());
+  const auto change = [this, &node, traffic, fault, heals = heals_, peers = simulation_.node_count()](int step) {
+    if (heals != heals_) return;
+    for (std::size_t index = 0; index < peers; ++index) {
+      const Node& peer = simulation_.node(index);
+      if (&peer == &node) continue;
+      if (traffic != Traffic::incoming) add_node_clogs(link(node, peer), step, fault);
+      if (traffic != Traffic::outgoing) add_node_clogs(link(peer, node), step, fault);
+    }
+  };
+  simulation_.at(from, [this, change, until] {
+    change(1);
+    simulation_.at(until, [change] { change(-1); });
+  });
+  return fault;
+}
+
+void Network::add_node_clogs(Link& link, int step, FaultId fault) {
+  const bool was_blocked = link.blocked();
+  link.node_clogs += step;
+  if (step > 0) link.node_clog_fault = fault;
+  if (was_blocked && !link.blocked()) unblock(link, true);
+}
+
+}  // namespace squall::sim

@@ -1,0 +1,170 @@
+// Triggers at state transitions, and the faults that delay or fail single operations, in whole runs.
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "harness/faults/struck.h"
+#include "harness/language/print.h"
+#include "harness/language/trigger_words.h"
+#include "harness/targets/sim/run_scenario.h"
+#include "runtime/events.h"
+
+namespace squall::scenarios {
+namespace {
+
+using runtime::EventName;
+using testing::ElementsAre;
+using testing::HasSubstr;
+
+constexpr std::string_view small_cluster = R"toml(title = "small cluster"
+[cluster]
+brokers = 3
+controllers = 3
+combined = true
+[[topic]]
+name = "orders"
+replication = 3
+config = { "flush.messages" = 1 }
+[[workload]]
+produce = "orders"
+rate = "40/s"
+[[workload]]
+consume = "orders"
+[run]
+duration = "3s"
+)toml";
+
+std::expected<Scenario, LanguageError> parse_with_faults(std::string_view faults) {
+  return parse_scenario(std::string{small_cluster} + std::string{faults}, "x.toml", "x");
+}
+
+std::string parse_error_of(std::string_view fault) {
+  const auto scenario = parse_with_faults("[[fault]]\n" + std::string{fault});
+  return scenario ? "no error" : scenario.error().to_string();
+}
+
+struct ObservedRun {
+  RunResult result;
+  std::vector<Firing> firings;
+  std::vector<std::string> life_cycle;  // of broker-2: its node-started and node-stopped events
+};
+
+ObservedRun run_with_faults(std::string_view faults, std::function<void(sim::Simulation&)> ready = {}) {
+  ObservedRun run;
+  const auto scenario = parse_with_faults(faults);
+  if (!scenario) {
+    ADD_FAILURE() << scenario.error().to_string();
+    return run;
+  }
+  RunOptions options;
+  options.ready = std::move(ready);
+  options.on_fault = [&](const Firing& firing) { run.firings.push_back(firing); };
+  options.on_event = [&](const runtime::ProductEvent& event) {
+    const bool of_life_cycle = event.name == EventName::node_started || event.name == EventName::node_stopped;
+    if (of_life_cycle && event.node_name == "broker-2") run.life_cycle.emplace_back(runtime::to_string(event.name));
+  };
+  run.result = run_scenario(*scenario, options).value();
+  for (const Finding& finding : run.result.findings) ADD_FAILURE() << finding.check << ": " << finding.what;
+  return run;
+}
+
+TEST(Triggers, EventNodeIsKilledBeforeItsNextIo) {
+  std::vector<sim::TraceRecord> records;
+  const ObservedRun run = run_with_faults(
+      "[[fault]]\non = { event = 'records-appended', count = 5, where = { partition = 'orders-0' } }\n"
+      "crash = { node = 'event.node' }\n",
+      [&](sim::Simulation& simulation) {
+        simulation.trace().set_sink([&](const auto& record) { records.push_back(record); });
+      });
+  ASSERT_EQ(run.firings.size(), 1U);
+  const auto fault = std::ranges::find(records, sim::Crossing::fault, &sim::TraceRecord::crossing);
+  ASSERT_NE(fault, records.end());
+  auto event = fault - 1;
+  while (event->crossing == sim::Crossing::event && event->a != static_cast<std::uint64_t>(EventName::records_appended))
+    --event;
+  EXPECT_EQ(event->crossing, sim::Crossing::event);
+  EXPECT_EQ(event->at, fault->at);
+  EXPECT_THAT(run.firings[0].node, ElementsAre(fmt::format("broker-{}", event->node + 1)));
+}
+
+TEST(Triggers, PowerCutHitsADiskCallOfStartUp) {
+  const ObservedRun run = run_with_faults(
+      "[[fault]]\nat = '500ms'\ncrash = { node = 'broker.2', for = '200ms' }\n"
+      "[[fault]]\non = { disk = 'any', count = 2, during = 'start-up' }\npower_cut = { node = 'event.node', for = '200ms' }\n");
+  ASSERT_EQ(run.firings.size(), 2U);
+  EXPECT_THAT(run.firings[1].node, ElementsAre("broker-2"));
+  EXPECT_THAT(run.life_cycle, ElementsAre("node-started", "node-started", "node-stopped"));  // of three starts
+}
+
+TEST(Triggers, CrashHitsASyncOfControlledShutdown) {
+  const ObservedRun run = run_with_faults(
+      "[[fault]]\nat = '500ms'\nrestart = { node = 'broker.2' }\n"
+      "[[fault]]\non = { disk = 'sync', during = 'shutdown', where = { file = 'checkpoint' } }\ncrash = { node = 'event.node' "
+      "}\n");
+  ASSERT_EQ(run.firings.size(), 2U);
+  EXPECT_THAT(run.firings[1].node, ElementsAre("broker-2"));
+  EXPECT_THAT(run.life_cycle, ElementsAre("node-started", "node-started", "node-stopped"));  // the first stop never ends
+}
+
+TEST(Triggers, ProbeTriggerIsRepeatable) {
+  constexpr std::string_view faults =
+      "[[fault]]\nat = '500ms'\ncrash = { node = 'controller.active' }\n"
+      "[[fault]]\non = { probe = 'any' }\npause = { node = 'event.node', for = '100ms' }\n";
+  const ObservedRun run = run_with_faults(faults);
+  EXPECT_EQ(run.firings.size(), 2U);
+  EXPECT_EQ(run_with_faults(faults).result.trace, run.result.trace);
+}
+
+TEST(Triggers, BadTriggersAreRejected) {
+  EXPECT_THAT(parse_error_of("at = '1s'\ncrash = { node = 'event.node' }"), HasSubstr("needs an `on` trigger"));
+  EXPECT_THAT(parse_error_of("on = { disk = 'any' }\nrolling_restart = { node = 'event.node' }"),
+              HasSubstr("an operator cannot"));
+  EXPECT_THAT(parse_error_of("on = { disk = 'synk' }\ncrash = {}"), HasSubstr("did you mean \"sync\"?"));
+  EXPECT_THAT(parse_error_of("on = { disk = 'sync', probe = 'any' }\ncrash = {}"), HasSubstr("more than one of"));
+  EXPECT_THAT(parse_error_of("on = { disk = 'sync', where = { file = 'indx' } }\ncrash = {}"), HasSubstr("\"index\"?"));
+  EXPECT_THAT(parse_error_of("on = { probe = 'any', where = { file = 'index' } }\ncrash = {}"), HasSubstr("no such field"));
+  EXPECT_THAT(parse_error_of("on = { probe = 'no such text' }\ncrash = {}"), HasSubstr("no coverage probe"));
+  EXPECT_THAT(parse_error_of("on = { probe = 'any', during = 'startup' }\ncrash = {}"), HasSubstr("\"start-up\"?"));
+}
+
+TEST(Triggers, PrintingKeepsThem) {
+  for (const std::string_view on : {R"({ disk = "rename", during = "shutdown", count = 3 })", R"({ probe = "quorum:" })"}) {
+    const auto scenario = parse_with_faults(fmt::format("[[fault]]\non = {}\ncrash = {{ node = 'event.node' }}\n", on));
+    ASSERT_TRUE(scenario);
+    EXPECT_THAT(print_scenario(*scenario), testing::AllOf(HasSubstr(std::string{on}), HasSubstr("event.node")));
+  }
+}
+
+TEST(Triggers, FileKindsAreThoseOfTheFaultStatistics) {
+  std::vector<std::string_view> kinds;
+  for (const std::string_view path : {"/d/t-0/0.log", "/d/t-0/0.index", "/d/t-0/0.snapshot", "/d/t-0/leader-epoch-checkpoint",
+                                      "/d/__cluster_metadata-0/0.log", "/d/__cluster_metadata-0/0-0.checkpoint",
+                                      "/d/__cluster_metadata-0/quorum-state", "/d/t-0", "/d/meta.properties"}) {
+    kinds.push_back(kind_of_file(path));
+  }
+  EXPECT_THAT(kinds, testing::ElementsAreArray(file_kind_words));
+}
+
+class TimedFaultInSwarm : public testing::TestWithParam<std::string_view> {};
+
+// The resets make nodes connect again, which look-up and descriptor faults need.
+TEST_P(TimedFaultInSwarm, HasAnEffectAndTheClusterRecovers) {
+  const ObservedRun run =
+      run_with_faults(fmt::format("[[fault]]\nat = '1500ms'\nreset = {{ from = 'all.nodes', to = 'all.servers' }}\n"
+                                  "[swarm]\nfaults = ['{}']\ncount = 4\nbetween = '300ms'\nfor = '1500ms'\n",
+                                  GetParam()));
+  EXPECT_TRUE(std::ranges::any_of(run.result.faults,
+                                  [](const FaultEntry& fault) { return fault.kind == GetParam() && fault.effects > 0; }));
+}
+
+INSTANTIATE_TEST_SUITE_P(Kinds, TimedFaultInSwarm,
+                         testing::Values("fiber_delay", "connection_delay", "connection_stall", "swizzle", "dns", "disk_delay",
+                                         "disk_hang", "short_io", "fd_limit"),
+                         [](const auto& kind) { return std::string{kind.param}; });
+
+}  // namespace
+}  // namespace squall::scenarios

@@ -14,6 +14,7 @@
 #include "client/cluster.h"
 #include "harness/checks/check_set.h"
 #include "harness/context/atlas.h"
+#include "harness/context/quiet_periods.h"
 #include "harness/context/timeline.h"
 #include "harness/language/scenario.h"
 #include "harness/plan/plan.h"
@@ -87,6 +88,7 @@ struct RunContext {
   CheckSet checks;
   Timeline timeline;
   Atlas atlas;
+  QuietPeriods quiet;
   std::shared_ptr<ImpactMeter> impact;  // set by the runner; shared, so that this header needs no definition
   std::vector<ServerNode> servers;      // as in the plan: brokers first
   std::vector<EnsembleNode> ensemble;

@@ -2,6 +2,7 @@ harness_sources += files(
   'atlas.cc',
   'cluster_status.cc',
   'context.cc',
+  'quiet_periods.cc',
   'series.cc',
   'serve_check.cc',
   'supervisor.cc',

@@ -79,6 +79,7 @@ void FaultScheduler::fire(std::size_t index, EventNode event_node) {
   Duration longest{};
   for (const AppliedFault& one : strikes) {
     longest = std::max(longest, one.lasts);
+    run_.quiet.fault(spec.kind, run_.now(), one.lasts);
     run_.timeline.add(run_.now(), EntryKind::fault, fmt::format("{}: {}", spec.name, one.description), {}, one.lasts, one.id);
   }
   firing_.lasts = longest;
@@ -135,6 +136,7 @@ void FaultScheduler::later(Duration lasts, std::function<void()> undo) {
 
 void FaultScheduler::heal() {
   over_ = true;
+  run_.quiet.healed(run_.now());
   if (injector_ != nullptr) injector_->heal_network();
   const auto revive = [this](NodeIndex node) {
     if (injector_ != nullptr) injector_->heal_node(node);

@@ -29,6 +29,7 @@ std::optional<LivenessCore> LivenessCore::cut_out(RunContext& run) {
   Random random = run.target.fork_random("outside the core");
   const auto [outsider, id] = spare[random.below(spare.size())];
   run.target.fault_injector()->isolate(outsider);
+  run.quiet.fault(FaultKind::partition, run.now(), Duration{});
   run.timeline.add(run.now(), EntryKind::phase,
                    fmt::format("the core is healed, and {} is isolated from it", run.node_names[outsider]));
   return LivenessCore{run, outsider, id};

@@ -19,6 +19,7 @@ class MigrationOperator {
   // Takes note of who decides.
   void event(const runtime::ProductEvent& event);
   [[nodiscard]] bool ended() const { return ended_; }
+  [[nodiscard]] bool in_progress() const { return !ended_ && run_.now() >= run_.begun + plan_.at; }
   // What he does, or waits for.
   [[nodiscard]] const std::string& step() const { return step_; }
 

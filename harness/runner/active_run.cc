@@ -61,6 +61,7 @@ void ActiveRun::on_leader_elected(const runtime::ProductEvent& event) {
 }
 
 void ActiveRun::sample() {
+  if (is_set_up) quiet.sample();
   if (is_set_up && context.plan.is_cluster()) {
     StaysAvailable& availability = context.checks.availability();
     availability.possible(context.could_serve(), context.now());

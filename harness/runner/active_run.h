@@ -13,6 +13,7 @@
 #include "harness/runner/gauges.h"
 #include "harness/runner/group_watch.h"
 #include "harness/runner/run_driver.h"
+#include "harness/service/quiet_watch.h"
 #include "log/topic_partition.h"
 
 namespace squall::scenarios {
@@ -37,6 +38,7 @@ class ActiveRun {
   std::optional<ClusterWatch> cluster;    // if there are brokers, and the target has an inspector
   std::optional<EnsembleWatch> ensemble;  // likewise for ZooKeeper servers
   std::optional<MigrationOperator> migration;
+  QuietWatch quiet{context, [this] { return !faults.steps().idle() || (migration && migration->in_progress()); }};
   std::optional<Gauges> gauges;  // from the start of the workloads
 
   PartitionMap<std::string, std::optional<PartitionId>> tracked_partitions;  // those of declared topics and of groups

@@ -62,6 +62,7 @@ void compare_nodes(ActiveRun& run) {
 void stop_cluster(ActiveRun& run) {
   RunContext& context = run.context;
   context.timeline.add(context.now(), EntryKind::phase, "all processes are stopped");
+  context.quiet.close();
   context.target.request_stop(context.control);
   stop_servers(run, context.servers, [](const ServerNode& server) { return server.plan->is_broker; });
   if (!run.stopped()) stop_servers(run, context.servers, [](const ServerNode& server) { return !server.plan->is_broker; });

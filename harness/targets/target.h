@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,7 @@
 #include "base/time.h"
 #include "harness/plan/run_id.h"
 #include "harness/targets/fault_statistics.h"
+#include "harness/targets/hardware_costs.h"
 #include "harness/targets/node_index.h"
 #include "runtime/product_event.h"
 #include "runtime/world.h"
@@ -152,6 +154,7 @@ class Target {
   // ---- optional capabilities; null if the target lacks them ----
   [[nodiscard]] virtual FaultInjector* fault_injector() { return nullptr; }
   [[nodiscard]] virtual NodeInspector* inspector() { return nullptr; }
+  [[nodiscard]] virtual std::optional<HardwareCosts> hardware_costs() const { return std::nullopt; }
 };
 
 }  // namespace squall::scenarios

@@ -1,5 +1,7 @@
 #include "harness/targets/sim/hardware.h"
 
+#include <algorithm>
+
 #include "sim/prices.h"
 
 namespace squall::scenarios {
@@ -8,6 +10,24 @@ sim::HardwareProfile hardware_of(const ClusterSpec& cluster) {
   sim::HardwareProfile profile = *sim::profile_named(cluster.hardware);
   for (const auto& [name, price] : cluster.costs) sim::set_price(profile, *sim::price_named(name), Duration{price.least()});
   return profile;
+}
+
+HardwareCosts costs_of(const sim::HardwareProfile& profile) {
+  using enum runtime::Cost;
+  const auto picoseconds = [&](runtime::Cost cost) { return profile.price_ps[static_cast<std::size_t>(cost)]; };
+  const auto price = [&](runtime::Cost cost) { return Duration{static_cast<std::int64_t>(picoseconds(cost) / 1'000)}; };
+  const Duration disk_request =
+      Duration{std::chrono::seconds{1}} / static_cast<std::int64_t>(std::max<std::uint64_t>(profile.disk.iops, 1));
+  const std::uint64_t byte_ps = picoseconds(checksummed_byte) + picoseconds(compressed_byte) + picoseconds(decompressed_byte);
+  const std::uint64_t bytes_per_second = std::min<std::uint64_t>(
+      {profile.network.bytes_per_second, profile.disk.write_bytes_per_second, 1'000'000'000'000 / (byte_ps + 1)});
+  return {.round_trip = 2 * (profile.network.latency + 4 * profile.network.jitter),
+          .disk_sync = std::max(profile.disk.latency, disk_request) + profile.disk.sync_latency,
+          .cpu_request = price(request) + price(partition) + price(ensemble_message),
+          .cpu_partition = price(connection) + 4 * (price(metadata_record) + price(told_partition) + price(znode_answer)) +
+                           price(replica_role) + price(opened_log),
+          .cpu_record = price(record),
+          .bytes_per_second = static_cast<std::int64_t>(std::max<std::uint64_t>(bytes_per_second, 1))};
 }
 
 }  // namespace squall::scenarios

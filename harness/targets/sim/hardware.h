@@ -2,10 +2,12 @@
 #pragma once
 
 #include "harness/language/scenario.h"
+#include "harness/targets/hardware_costs.h"
 #include "sim/profile.h"
 
 namespace squall::scenarios {
 
 [[nodiscard]] sim::HardwareProfile hardware_of(const ClusterSpec& cluster);
+[[nodiscard]] HardwareCosts costs_of(const sim::HardwareProfile& profile);
 
 }  // namespace squall::scenarios

@@ -5,6 +5,7 @@
 #include "harness/faults/struck.h"
 #include "harness/plan/ensemble_config.h"
 #include "harness/plan/node_config.h"
+#include "harness/targets/sim/hardware.h"
 
 namespace squall::scenarios {
 
@@ -95,6 +96,8 @@ ProcessState SimulatorTarget::state(NodeIndex node) const {
 FaultId SimulatorTarget::record_fault(std::string_view kind, std::string subject) {
   return simulation_.inject(kind, std::move(subject));
 }
+
+std::optional<HardwareCosts> SimulatorTarget::hardware_costs() const { return costs_of(hardware_of(setup_->scenario.cluster)); }
 
 ExecutionRecord SimulatorTarget::execution_record() {
   return {.trace_hash = sim::to_string(simulation_.trace_hash()),

@@ -43,6 +43,7 @@ class SimulatorTarget final : public Target {
 
   [[nodiscard]] FaultInjector* fault_injector() override { return &faults_; }
   [[nodiscard]] NodeInspector* inspector() override { return &nodes_; }
+  [[nodiscard]] std::optional<HardwareCosts> hardware_costs() const override;
 
  private:
   // Repeats `run` for as long as it returns only because the run branches, or might have.

@@ -1,0 +1,86 @@
+// Tracks when no fault, no operator step and no aftermath of either can affect the cluster.
+//
+// A disturbance is a fault, an operator step, a migration, or the start or stop of the cluster. Its aftermath lasts until the
+// cluster has looked healthy for `Allowances::settle`, and at most until every timeout has expired. A quiet period starts then,
+// and only the next disturbance ends it: whatever goes wrong in it is the cluster's own doing.
+//
+// A fault kind that this file does not know counts as the worst case. A run never has a quiet period if its load is close to
+// the capacity of its hardware, if a timeout is close to a normal response time, if a fault has destroyed stored data, or if
+// its target does not know its hardware. All times are on the target's clock.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <utility>
+
+#include "base/time.h"
+#include "harness/language/vocabulary.h"
+
+namespace squall::scenarios {
+
+// Upper bounds for a healthy cluster, derived from the run's settings, hardware and load.
+struct Allowances {
+  bool has_room = false;     // the load is light and no failure detector is too tight; if false, the bounds below do not hold
+  Duration response{};       // one request that waits for no timer, including its disk syncs and a metadata commit
+  Duration replication{};    // one request that also waits for followers, which may be in a long poll or a backoff
+  Duration settle{};         // from a healthy look of the cluster until no retry or timer from before is pending
+  Duration aftermath_max{};  // from the end of a disturbance until every timeout has expired
+};
+
+class QuietPeriods {
+ public:
+  // ---- queries ----
+  // Whether the time from `from` until now lies within one quiet period.
+  [[nodiscard]] bool covers(Instant from) const;
+  // The start of the current quiet period; empty if there is none.
+  [[nodiscard]] std::optional<Instant> since() const;
+  // When the last disturbance ended, without its aftermath. Later than now while one is active.
+  [[nodiscard]] Instant disturbed_until() const { return disturbed_until_; }
+  // Until when a fault may have delayed a live process, its clock, its disk or its messages. Stopped processes do not count.
+  [[nodiscard]] Instant delayed_until() const { return delayed_until_; }
+  // When the retransmissions and retries that those delays caused are over.
+  [[nodiscard]] Instant undelayed_from() const;
+  // When the last quiet period ended; empty if none has.
+  [[nodiscard]] std::optional<Instant> interrupted_at() const { return interrupted_at_; }
+  // Whether a fault has made disk requests fail, at any time so far.
+  [[nodiscard]] bool had_disk_errors() const { return disk_errors_; }
+  // Whether a fault has wiped or corrupted a disk, at any time so far.
+  [[nodiscard]] bool had_data_destroyed() const { return data_destroyed_; }
+  [[nodiscard]] const Allowances& allowances() const { return allowances_; }
+
+  // ---- inputs ----
+  void set_allowances(const Allowances& allowances) { allowances_ = allowances; }
+  // `probe` returns whether a disturbance has begun that was not reported yet. Each query about a quiet period calls it.
+  void set_probe(std::function<bool()> probe) { probe_ = std::move(probe); }
+  // A fault is injected. With `lasts` zero it lasts until the heal, unless its kind is instantaneous.
+  void fault(FaultKind kind, Instant now, Duration lasts);
+  // Any other disturbance is active now. `delays`: it may delay live processes or their messages.
+  void disturb(Instant now, bool delays);
+  // All faults end now.
+  void healed(Instant now);
+  // The cluster is being stopped: there is no quiet period from now on.
+  void close();
+  // Whether `sample` could start a quiet period now.
+  [[nodiscard]] bool in_aftermath(Instant now) const;
+  // Called periodically during an aftermath. `drained`: no request from before `disturbed_until` is still in flight.
+  void sample(Instant now, bool healthy, bool drained);
+
+ private:
+  void extend(Instant now, Instant until, bool delays);
+  [[nodiscard]] Duration retransmission_wait() const;
+
+  Allowances allowances_;
+  std::function<bool()> probe_;
+  std::optional<Instant> since_;
+  std::optional<Instant> interrupted_at_;
+  std::optional<Instant> healthy_since_;
+  std::optional<Instant> silent_from_;  // the first fault since the last quiet period that may have dropped packets
+  Instant disturbed_until_{};
+  Instant delayed_until_{};
+  bool starting_ = true;  // no fault or operator step so far
+  bool closed_ = false;
+  bool disk_errors_ = false;
+  bool data_destroyed_ = false;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,4 @@
+harness_sources += files(
+  'allowances.cc',
+  'quiet_watch.cc',
+)

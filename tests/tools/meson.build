@@ -7,6 +7,8 @@ test('symbols', python, args: [checks / 'symbols.py', meson.project_build_root()
 test('the checks can fail', python, args: files('checks_test.py'), suite: 'checks', timeout: 120)
 test('mutant patches', python, args: files('mutants_test.py'), suite: 'checks', timeout: 120)
 test('mutant scoring', python, args: files('mutant_scoring_test.py'), suite: 'checks', timeout: 120)
+test('mutant generation', python, args: files('mutation_test.py'), suite: 'checks', timeout: 120)
+test('fuzz coverage report', python, args: files('fuzz_coverage_test.py'), suite: 'checks', timeout: 120)
 if cpp.get_id() == 'clang'
   tidy_folders = [meson.project_source_root() / 'base', meson.project_source_root() / 'raft', meson.project_source_root() / 'log']
   test('clang-tidy', python, args: [checks / 'tidy.py', meson.project_build_root(), tidy_folders], suite: 'lint', timeout: 900)
@@ -31,4 +33,6 @@ test('results in a browser', python, args: [files('page_test.py'), squall], suit
 if is_variable('squall') and cpp.get_id() == 'gcc' and not meson.is_cross_build()
   test('bug bank', python, args: [checks / 'bug_bank.py', meson.project_build_root(), '--cpu-minutes', '1', '--min-caught', '95'],
     suite: 'bugs', depends: [squall], timeout: 7200, is_parallel: false)
+  test('generated mutants', python, suite: 'bugs', depends: [squall], timeout: 7200, is_parallel: false,
+    args: [checks / 'bug_bank.py', meson.project_build_root(), '--bugs', meson.project_source_root() / 'tests/bugs/tuning', '--min-caught', '90'])
 endif

@@ -29,9 +29,12 @@ harness_lib = static_library('squall_harness', harness_sources,
 harness = declare_dependency(link_with: [harness_lib, harness_cold_lib], include_directories: root,
   dependencies: [base, runtime, protocol, log, raft, broker, client, zookeeper, sim, tomlplusplus])
 
+subdir('generator')
+
 # These folders use the host and reports/. commands/meson.build makes one library of them.
 command_sources = []
 subdir('host')
 subdir('sweep')
+subdir('fuzz')
 subdir('compare')
 subdir('calibrate')

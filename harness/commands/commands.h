@@ -27,7 +27,9 @@ struct RunArguments {
   const scenarios::Scenario* loaded = nullptr;  // if set, used instead of `scenario`
   const ReplaySource* replayed = nullptr;       // set by `replay`
   std::vector<scenarios::Branch> branches;
-  scenarios::OnReached on_reached;  // may branch the run off; empty: it does not
+  scenarios::OnReached on_reached;                                 // may branch the run off; empty: it does not
+  std::function<void(std::uint64_t state, Duration at)> on_state;  // as in RunnerOptions
+  std::function<void(std::uint64_t steps)> on_end;
   bool verify = false;
   bool json = false;
   bool verbose = false;

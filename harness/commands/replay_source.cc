@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
@@ -9,6 +10,7 @@
 #include <fstream>
 
 #include "base/text.h"
+#include "harness/generator/generator.h"
 #include "harness/host/library.h"
 
 namespace squall::tools {
@@ -55,10 +57,21 @@ std::expected<ReplaySource, std::string> load_bundle(const std::string& path) {
   return ReplaySource{std::move(*scenario), bundle->id, path, *bundle};
 }
 
+// Only the scenario of a plain seed can be generated again.
+std::expected<ReplaySource, std::string> regenerate(const scenarios::RunId& id) {
+  const generator::GeneratedScenario generated = generator::generate({id.seed, id.seed});
+  auto scenario = scenarios::parse_scenario(generated.text, generated.name, generated.name);
+  if (scenario && scenario->name == id.name && scenario->digest == id.digest)
+    return ReplaySource{std::move(*scenario), id, "", std::nullopt};
+  return std::unexpected(fmt::format(
+      "{} is a mutated scenario, or comes from another build; use the bundle that `squall fuzz` wrote for it", id.to_string()));
+}
+
 }  // namespace
 
 std::expected<ReplaySource, std::string> load_replay_source(const std::string& id_or_file) {
   const auto id = scenarios::RunId::parse(id_or_file);
+  if (id && std::ranges::count(generator::scenario_names(), id->name) > 0) return regenerate(*id);
   const auto scenario = load_replayed(id_or_file);
   if (id && scenario) return ReplaySource{*scenario, *id, scenario->file, std::nullopt};
   std::error_code ignored;

@@ -94,6 +94,7 @@ class Session {
     options.break_on = break_on_;
     options.break_count = break_count_;
     options.branches = arguments_.branches;
+    options.on_state = arguments_.on_state;
     return options;
   }
 
@@ -162,6 +163,7 @@ class Session {
                         arguments_.json, exit_harness, first->result.id);
       }
     }
+    if (arguments_.on_end) arguments_.on_end(first->result.events);
     impact_.add(seed, first->result.impact);
     return report(*first, many);
   }

@@ -15,6 +15,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
 #include <exception>
 
 #include "harness/host/exit_codes.h"
@@ -40,6 +41,21 @@ bool read_some(int from, std::string& into) {
   const ssize_t size = ::read(from, buffer.data(), buffer.size());
   if (size > 0) into.append(buffer.data(), static_cast<std::size_t>(size));
   return size > 0 || (size < 0 && errno == EINTR);
+}
+
+// Precedes a job's input on the socket.
+struct JobHeader {
+  std::size_t subject = 0;
+  std::uint64_t seed = 0;
+  std::size_t input_size = 0;
+};
+
+std::optional<ChildJob> receive_job(int line) {
+  JobHeader header;
+  if (::recv(line, &header, sizeof header, MSG_WAITALL) != sizeof header) return std::nullopt;
+  ChildJob job{header.subject, header.seed, std::string(header.input_size, '\0')};
+  if (job.input.empty() || ::recv(line, job.input.data(), job.input.size(), MSG_WAITALL) == std::ssize(job.input)) return job;
+  return std::nullopt;
 }
 
 }  // namespace
@@ -70,12 +86,32 @@ bool ChildRuns::start(const ChildJob& job) {
   }
   free->job = job;
   // A process that has died meanwhile is told of by `wait`.
-  (void)::send(free->line, &job, sizeof job, MSG_NOSIGNAL);
+  const JobHeader header{job.subject, job.seed, job.input.size()};
+  (void)::send(free->line, &header, sizeof header, MSG_NOSIGNAL);
+  (void)::send(free->line, job.input.data(), job.input.size(), MSG_NOSIGNAL);
   return true;
 }
 
 std::size_t ChildRuns::running() const {
   return static_cast<std::size_t>(std::ranges::count_if(children_, [](const Child& child) { return child.job.has_value(); }));
+}
+
+std::chrono::duration<double> ChildRuns::cpu_time() const {
+  std::chrono::duration<double> total{};
+  for (const int who : {RUSAGE_SELF, RUSAGE_CHILDREN}) {
+    rusage used{};
+    ::getrusage(who, &used);
+    for (const timeval& time : {used.ru_utime, used.ru_stime}) {
+      total += std::chrono::seconds{time.tv_sec} + std::chrono::microseconds{time.tv_usec};
+    }
+  }
+  for (const Child& child : children_) {
+    clockid_t clock{};
+    timespec time{};
+    if (::clock_getcpuclockid(child.process, &clock) != 0 || ::clock_gettime(clock, &time) != 0) continue;
+    total += std::chrono::seconds{time.tv_sec} + std::chrono::nanoseconds{time.tv_nsec};
+  }
+  return total;
 }
 
 bool ChildRuns::add_child() {
@@ -105,13 +141,13 @@ void ChildRuns::serve(int line) const {
   int code = exit_harness;
   bool is_last = false;
   for (std::size_t run = 1; !is_last; ++run) {
-    ChildJob job;
-    if (::recv(line, &job, sizeof job, MSG_WAITALL) != sizeof job) break;
+    const std::optional<ChildJob> job = receive_job(line);
+    if (!job) break;
     limit_run();
     code = exit_harness;
     is_last = run == runs_each_;
     try {
-      code = body_(job);
+      code = body_(*job);
     } catch (const std::exception& error) {
       (void)complain(std::string{"internal error: "} + error.what(), false, exit_harness);
       is_last = true;  // no other run is to find what this one has left

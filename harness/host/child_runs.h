@@ -18,6 +18,7 @@ namespace squall::tools {
 struct ChildJob {
   std::size_t subject = 0;  // the caller's index of what is run
   std::uint64_t seed = 0;
+  std::string input{};  // what the process cannot find in the caller's memory
 };
 
 struct EndedRun {
@@ -61,6 +62,8 @@ class ChildRuns {
   // False if the system has no room for one more process.
   [[nodiscard]] bool start(const ChildJob& job);
   [[nodiscard]] std::size_t running() const;
+  // Of the caller and all its child processes, running or ended.
+  [[nodiscard]] std::chrono::duration<double> cpu_time() const;
   // Those that have ended, after at most `patience` of waiting for the first.
   [[nodiscard]] std::vector<EndedRun> wait(std::chrono::milliseconds patience);
 

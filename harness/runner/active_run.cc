@@ -36,6 +36,9 @@ void ActiveRun::on_event(const runtime::ProductEvent& event) {
     if (ServerNode* server = context.server_at(event.node)) server->dir_failed = true;
   }
   if (event.name == runtime::EventName::leader_elected) on_leader_elected(event);
+  if (options.on_state && under_faults) {
+    if (const auto state = states_.at(event)) options.on_state(*state, context.now() - context.begun);
+  }
   faults.event(event);
   if (options.on_event) options.on_event(event);
   if (options.break_on && event.name == *options.break_on && ++break_events_ == options.break_count) {

@@ -10,6 +10,7 @@
 #include "harness/inspection/cluster_watch.h"
 #include "harness/inspection/ensemble_watch.h"
 #include "harness/operator/migration_operator.h"
+#include "harness/runner/abstract_state.h"
 #include "harness/runner/gauges.h"
 #include "harness/runner/group_watch.h"
 #include "harness/runner/run_driver.h"
@@ -54,6 +55,7 @@ class ActiveRun {
   void on_leader_elected(const runtime::ProductEvent& event);
   void sample();
 
+  AbstractStates states_{context};
   std::uint64_t break_events_ = 0;
 };
 

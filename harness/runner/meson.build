@@ -1,4 +1,5 @@
 harness_sources += files(
+  'abstract_state.cc',
   'active_run.cc',
   'capabilities.cc',
   'gates.cc',

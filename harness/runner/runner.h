@@ -47,7 +47,9 @@ struct RunnerOptions {
   std::function<void(const Progress&)> progress;  // about every 100 virtual milliseconds
   std::function<void(const runtime::ProductEvent&)> on_event;
   std::function<void(const Firing&)> on_fault;  // one that struck something
-  std::function<void()> after_final_read;       // the servers still run
+  // Receives each abstract cluster state (abstract_state.h) under faults, with the time since the workloads started.
+  std::function<void(std::uint64_t state, Duration at)> on_state;
+  std::function<void()> after_final_read;  // the servers still run
   // The process ends after this run: the cluster is not taken apart, and nothing is told of how its nodes stand.
   bool ends_process = false;
   // Is given what ends the run from within, for an assert that failed: the result so far, and in it a finding of

@@ -21,12 +21,15 @@ constexpr std::uint64_t rare = 50;  // reached by fewer than one run in so many
 // In so many ways a run goes on from a place that is just rare; in twice as many from one that half as many runs reach.
 constexpr std::uint64_t ways_min = 4;
 constexpr std::uint64_t depth_max = 3;
-constexpr std::uint64_t branches_max = 32;  // of one run, so that it does not hold up the others
+// A fork costs as much as a small run and covers less, so most runs must be new seeds.
+constexpr std::uint64_t runs_per_branch = 20;
+constexpr std::uint64_t branches_max = 8;  // of one run, so that it does not hold up the others
 
 }  // namespace
 
 struct Explorer::Shared {
   std::atomic<std::uint64_t> runs;
+  std::atomic<std::uint64_t> branches;
   std::array<std::atomic<std::uint64_t>, 4096> reached;  // by how many runs, by the place in `reached_points`
 };
 
@@ -51,7 +54,8 @@ std::uint64_t Explorer::ways_from(const std::vector<const ReachedPoint*>& points
     const auto index = static_cast<std::size_t>(std::ranges::find(all, point) - all.begin());
     ways = std::max(ways, ways_min * (shared_->runs / (++shared_->reached[index] * rare)));
   }
-  return depth_ == depth_max ? 0 : std::min(ways, left_);
+  if (depth_ == depth_max || shared_->branches * runs_per_branch > shared_->runs) return 0;
+  return std::min(ways, left_);
 }
 
 std::optional<std::uint64_t> Explorer::at(const std::vector<const ReachedPoint*>& points,
@@ -65,6 +69,7 @@ std::optional<std::uint64_t> Explorer::at(const std::vector<const ReachedPoint*>
       end_with_parent();
       ++depth_;
       ++shared_->runs;
+      ++shared_->branches;
       left_ = branches_max >> depth_;
       return seed;
     }

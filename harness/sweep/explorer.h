@@ -29,6 +29,8 @@ class Explorer {
                                   const std::function<void(std::uint64_t seed, int status)>& ended);
   // In the process of a run that begins.
   void begin_run();
+  // Such a process must exit when its run ends.
+  [[nodiscard]] bool is_branch() const { return depth_ > 0; }
 
  private:
   struct Shared;

@@ -14,15 +14,17 @@ struct SweepArguments {
   std::uint64_t jobs = 0;                 // processes at a time; 0: one a core
   std::string shard;                      // "i/n"
   std::string budget;                     // of real time
+  std::string cpu_budget;                 // of the CPU time of all processes
   std::optional<std::uint64_t> failures;  // stop after so many; 0: never. Default 1; with `vary` 0, and counted per variant
   std::string verify = "0%";              // so many of the runs are made twice and compared
-  bool explore = false;                   // branches runs off where they reach what few reach
+  bool explore = false;                   // spends the budget where new coverage appears
   std::string reach = "0%";               // of all marked places, or the sweep fails
   std::string label;                      // of this program
   std::string results;                    // the database; what is in it already is not run again
   bool timelines = false;                 // of every run
   bool faults = false;                    // tells what each kind of fault struck
   std::string junit;                      // a file
+  std::string out;                        // the folder for the files of failed runs; empty: next to `results`
   std::vector<std::string> vary;          // each "KEY=a,b,c"
   bool json = false;
   std::string command = "squall";

@@ -11,13 +11,13 @@
 
 namespace squall::tools {
 
-FindingsCollector::FindingsCollector(SweepResults& results, const std::vector<SweepScenario>& scenarios,
-                                     const SweepArguments& arguments)
+FindingsCollector::FindingsCollector(SweepResults& results, const SweepSettings& settings, const SweepArguments& arguments)
     : reader_{results.database()},
-      bundle_folder_{std::filesystem::path{arguments.results}.parent_path() / "squall-bundles"},
+      bundle_folder_{arguments.out.empty() ? std::filesystem::path{arguments.results}.parent_path() / "squall-bundles"
+                                           : std::filesystem::path{arguments.out}},
       findings_{summarize(results.runs()), Json::array(), reports::group_failures(results.runs()), arguments.command, {}} {
   std::map<std::int64_t, std::string> worst_bundles;
-  for (const SweepScenario& one : scenarios) {
+  for (const SweepScenario& one : settings.scenarios) {
     const auto own = std::ranges::equal_range(results.runs(), one.scenario.name, {},
                                               [](const reports::RunRow& run) { return run.key.scenario; });
     Json summary = Json::object({{"scenario", one.scenario.name}});
@@ -26,8 +26,12 @@ FindingsCollector::FindingsCollector(SweepResults& results, const std::vector<Sw
     for (const auto& [key, value] : impact.members()) summary.add(key, value);
     const std::int64_t worst = reports::integer_of(summary["worst_run"], "run");
     for (const reports::RunRow& run : own) {
+      if (settings.generated) {
+        if (!run.held()) write_generated_failure(run);
+        continue;
+      }
       if (worst != 0 && run.number == worst) worst_bundles[worst] = bundle_of(one.scenario, run);
-      if (one.variant && !run.held()) write_bundle_file(one.scenario, run);
+      if (one.variant && !run.held()) write_bundle_file(run, bundle_of(one.scenario, run));
     }
     findings_.by_scenario.push_back(std::move(summary));
   }
@@ -47,22 +51,33 @@ std::string FindingsCollector::bundle_of(const scenarios::Scenario& scenario, co
   return bundle_text(scenario, run.key.id, reports::text_of(row, "trace"));
 }
 
-void FindingsCollector::write_bundle_file(const scenarios::Scenario& scenario, const reports::RunRow& run) {
-  if (!error_.empty()) return;
-  const std::string name = reports::bundle_file_name(run.key);
-  const std::string text = bundle_of(scenario, run);
+void FindingsCollector::write_bundle_file(const reports::RunRow& run, const std::string& bundle) {
+  if (auto path = write_file(reports::bundle_file_name(run.key), bundle)) findings_.bundle_files[run.key.id] = std::move(*path);
+}
+
+void FindingsCollector::write_generated_failure(const reports::RunRow& run) {
+  const std::string stored = reports::stored_bundle(reader_, run.number);
+  const auto bundle = parse_bundle(stored);
+  if (!bundle) return;  // the run was lost, or the database failed; both are reported
+  write_bundle_file(run, stored);
+  const std::string name = std::filesystem::path{reports::bundle_file_name(run.key)}.replace_extension(".toml");
+  if (auto path = write_file(name, bundle->scenario_text)) findings_.scenario_files[run.key.id] = std::move(*path);
+}
+
+std::optional<std::string> FindingsCollector::write_file(const std::string& name, const std::string& text) {
+  if (!error_.empty()) return std::nullopt;
   std::error_code ignored;
-  std::filesystem::create_directory(bundle_folder_, ignored);
+  std::filesystem::create_directories(bundle_folder_, ignored);
   if (!write_whole(bundle_folder_ / name, text)) {
     // A sweep may run in a read-only directory.
     std::string temporary = std::filesystem::temp_directory_path(ignored) / "squall-bundles-XXXXXX";
     if (::mkdtemp(temporary.data()) == nullptr || !write_whole(temporary + "/" + name, text)) {
-      error_ = bundle_folder_.string() + ": replay bundles cannot be written; use --results with a writable folder";
-      return;
+      error_ = bundle_folder_.string() + ": replay bundles cannot be written; use --out with a writable folder";
+      return std::nullopt;
     }
     bundle_folder_ = temporary;
   }
-  findings_.bundle_files[run.key.id] = bundle_folder_ / name;
+  return (bundle_folder_ / name).string();
 }
 
 }  // namespace squall::tools

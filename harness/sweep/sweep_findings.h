@@ -2,12 +2,13 @@
 #pragma once
 
 #include <filesystem>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "harness/sweep/sweep.h"
-#include "harness/sweep/sweep_jobs.h"
+#include "harness/sweep/sweep_loop.h"
 #include "harness/sweep/sweep_results.h"
 #include "reports/database/reader.h"
 #include "reports/sweep/sweep_report.h"
@@ -17,8 +18,9 @@ namespace squall::tools {
 class FindingsCollector {
  public:
   // The runs of `results` must be sorted by scenario. Stores the bundle of each scenario's worst run, and writes a bundle file
-  // for each run of a variant that did not pass.
-  FindingsCollector(SweepResults& results, const std::vector<SweepScenario>& scenarios, const SweepArguments& arguments);
+  // for each run of a variant that did not pass. Of generated scenarios it writes only the failures, as bundles and scenario
+  // files.
+  FindingsCollector(SweepResults& results, const SweepSettings& settings, const SweepArguments& arguments);
 
   [[nodiscard]] const reports::SweepFindings& findings() const { return findings_; }
   [[nodiscard]] reports::Reader& reader() { return reader_; }
@@ -28,7 +30,10 @@ class FindingsCollector {
  private:
   [[nodiscard]] Json summarize(std::span<const reports::RunRow> runs);
   [[nodiscard]] std::string bundle_of(const scenarios::Scenario& scenario, const reports::RunRow& run);
-  void write_bundle_file(const scenarios::Scenario& scenario, const reports::RunRow& run);
+  void write_bundle_file(const reports::RunRow& run, const std::string& bundle);
+  void write_generated_failure(const reports::RunRow& run);
+  // Returns the file's path, or nothing after an error.
+  std::optional<std::string> write_file(const std::string& name, const std::string& text);
 
   reports::Reader reader_;
   std::filesystem::path bundle_folder_;

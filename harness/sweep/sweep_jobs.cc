@@ -69,7 +69,9 @@ std::expected<std::vector<SweepScenario>, std::string> sweep_scenarios(const std
     files.insert(files.end(), found.begin(), found.end());
   }
   if (asked.empty()) {
-    for (const FoundScenario& shipped : shipped_scenarios()) files.push_back(shipped.path.string());
+    for (const FoundScenario& shipped : shipped_scenarios()) {
+      if (!shipped.name.starts_with("benchmarks/")) files.push_back(shipped.path.string());
+    }
     if (files.empty()) return std::unexpected("no shipped scenarios were found next to this program; name a directory");
   }
   std::vector<SweepScenario> list;
@@ -128,10 +130,26 @@ std::optional<SweepJob> SweepJobs::next_of_all() {
   return std::nullopt;
 }
 
+bool SweepJobs::is_in_shard(std::uint64_t number) const {
+  return (number + number / turns_move_after()) % shard_.count == shard_.index - 1;
+}
+
 std::optional<SweepJob> SweepJobs::next() {
   while (const auto job = next_of_all()) {
-    const std::uint64_t number = number_++;
-    if ((number + number / turns_move_after()) % shard_.count == shard_.index - 1) return job;
+    if (is_in_shard(number_++)) return job;
+  }
+  return std::nullopt;
+}
+
+std::optional<SweepJob> SweepJobs::next_of(std::size_t scenario, std::uint64_t& round) const {
+  const scenarios::SeedRange& seeds = scenarios_[scenario].seeds;
+  for (; round <= seeds.last - seeds.first; ++round) {
+    std::uint64_t number = 0;  // the job's position in the order of `next_of_all`
+    for (std::size_t other = 0; other < scenarios_.size(); ++other) {
+      const std::uint64_t count = scenarios_[other].seeds.last - scenarios_[other].seeds.first + 1;
+      number += std::min(count, other < scenario ? round + 1 : round);
+    }
+    if (is_in_shard(number)) return SweepJob{scenario, seeds.first + round++};
   }
   return std::nullopt;
 }

@@ -35,8 +35,8 @@ struct Shard {
 // "2/8", or "auto/8": the index that Slurm (SLURM_ARRAY_TASK_ID) or Kubernetes (JOB_COMPLETION_INDEX) has given this process.
 [[nodiscard]] std::expected<Shard, std::string> parse_shard(const std::string& text);
 
-// The scenarios below folders, in files, or of a name; all shipped ones if nothing is given. `seeds` in place of their own
-// ranges. The error is one line: a sweep with a scenario that cannot be read does not begin.
+// The scenarios below folders, in files, or of a name; all shipped ones but the benchmarks if nothing is given. `seeds` in
+// place of their own ranges. The error is one line: a sweep with a scenario that cannot be read does not begin.
 [[nodiscard]] std::expected<std::vector<SweepScenario>, std::string> sweep_scenarios(const std::vector<std::string>& asked,
                                                                                      std::optional<scenarios::SeedRange> seeds);
 
@@ -45,12 +45,15 @@ class SweepJobs {
  public:
   SweepJobs(const std::vector<SweepScenario>& scenarios, Shard shard);
   [[nodiscard]] std::optional<SweepJob> next();
+  // One scenario's next job in this shard, from `round` on, which it advances. Use either this or `next`.
+  [[nodiscard]] std::optional<SweepJob> next_of(std::size_t scenario, std::uint64_t& round) const;
   [[nodiscard]] std::uint64_t total() const { return total_; }
 
  private:
   [[nodiscard]] std::optional<SweepJob> next_of_all();
   // Runs are dealt out in turn. After so many the same scenarios would go to the same parts again: the turn moves on by one.
   [[nodiscard]] std::uint64_t turns_move_after() const;
+  [[nodiscard]] bool is_in_shard(std::uint64_t number) const;
 
   const std::vector<SweepScenario>& scenarios_;
   Shard shard_;

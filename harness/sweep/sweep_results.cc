@@ -66,6 +66,10 @@ void SweepResults::take_line(const scenarios::Scenario& scenario, const reports:
 }
 
 void SweepResults::note(reports::RunRow row) {
+  if (skips_inconclusive_ && row.inconclusive()) {
+    ++skipped_;
+    return;
+  }
   if (!row.held()) {
     ++failed_;
     ++failed_by_scenario_[row.key.scenario];

@@ -19,7 +19,9 @@ namespace squall::tools {
 
 class SweepResults {
  public:
-  SweepResults(reports::Database database, bool timelines) : database_{std::move(database)}, timelines_{timelines} {}
+  // If `skips_inconclusive`, such runs are stored and counted, but are neither failures nor among `runs`.
+  SweepResults(reports::Database database, bool timelines, bool skips_inconclusive)
+      : database_{std::move(database)}, timelines_{timelines}, skips_inconclusive_{skips_inconclusive} {}
 
   // Takes in a run and its branches if the database has them.
   bool take_known(const reports::RunKey& run);
@@ -35,6 +37,7 @@ class SweepResults {
   [[nodiscard]] reports::Database& database() { return database_; }
   [[nodiscard]] std::vector<reports::RunRow>& runs() { return runs_; }
   [[nodiscard]] std::uint64_t ended() const { return ended_; }  // of those that were asked for; branches come on top
+  [[nodiscard]] std::uint64_t skipped() const { return skipped_; }
   [[nodiscard]] std::uint64_t known() const { return known_; }
   [[nodiscard]] std::uint64_t failed() const { return failed_; }
   [[nodiscard]] std::uint64_t failed(const std::string& scenario) const;
@@ -54,6 +57,8 @@ class SweepResults {
 
   reports::Database database_;
   bool timelines_;
+  bool skips_inconclusive_;
+  std::uint64_t skipped_ = 0;
   std::vector<reports::RunRow> runs_;
   std::uint64_t ended_ = 0;
   std::uint64_t known_ = 0;

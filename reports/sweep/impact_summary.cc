@@ -24,9 +24,10 @@ SELECT COUNT(*) AS runs, COUNT(*) FILTER (WHERE verdict = 'held') AS runs_passed
   MAX(end_to_end_max_s) FILTER (WHERE end_to_end_count > 0) AS end_to_end_max_s
 FROM run_impact)";
 
-// A variant whose runs all belong to a missing shard still gets a row.
+// A variant whose runs all belong to a missing shard still gets a row. Each generated run has a text of its own.
 constexpr const char* scenario_runs_sql = R"(
-SELECT scenario, substr(id, -8) AS digest, COALESCE(label, program) AS build, base, settings AS variant,
+SELECT scenario, IIF(scenario GLOB 'fuzz:*', '', substr(id, -8)) AS digest,
+  COALESCE(label, program) AS build, base, settings AS variant,
   json_group_array(run) FILTER (WHERE run IS NOT NULL) AS numbers
 FROM (SELECT scenario FROM run UNION SELECT scenario FROM variant)
   LEFT JOIN run USING (scenario) LEFT JOIN program USING (program) LEFT JOIN variant USING (scenario)

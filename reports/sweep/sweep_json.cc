@@ -35,12 +35,16 @@ std::string sweep_json(const SweepOutcome& outcome, const SweepFindings& finding
   const std::vector<const RunRow*> failed = outcome.broken();
   const std::string verdict = !outcome.good() ? "failed" : outcome.interrupted ? "interrupted" : "held";
   const auto failure = [&](const RunRow* run) {
-    return Json::object(
+    Json one = Json::object(
         {{"id", run->key.id}, {"check", run->check}, {"what", run->what}, {"replay", findings.command("replay", *run)}});
+    if (const auto file = findings.scenario_files.find(run->key.id); file != findings.scenario_files.end())
+      one.add("file", file->second);
+    return one;
   };
   const auto failure_group = [&](const FailureGroup& group) { return failure_group_json(group, findings, reader); };
   Json gates = Json::array();
   if (!outcome.reached_enough()) gates.push_back(outcome.coverage_shortfall());
+  if (!outcome.mostly_conclusive()) gates.push_back("most generated runs were inconclusive");
   const Json json = Json::object({{"verdict", verdict},
                                   {"scenarios", outcome.scenarios},
                                   {"runs", outcome.runs.size()},
@@ -50,6 +54,9 @@ std::string sweep_json(const SweepOutcome& outcome, const SweepFindings& finding
                                   {"verified", outcome.verified},
                                   {"not_run", outcome.left},
                                   {"wall_s", std::round(outcome.wall.count() * 1e6) / 1e6},
+                                  {"cpu_s", std::round(outcome.cpu.count() * 1e3) / 1e3},
+                                  {"states", outcome.states},
+                                  {"inconclusive_skipped", outcome.inconclusive},
                                   {"failures", Json::array(failed, failure)},
                                   {"gates", std::move(gates)},
                                   {"points", outcome.reached.points},

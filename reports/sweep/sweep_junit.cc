@@ -28,10 +28,12 @@ JunitDetails junit_details(std::span<const RunRow* const> runs, const SweepFindi
 
 std::string sweep_junit(const SweepOutcome& outcome, const SweepFindings& findings, Reader& reader) {
   std::vector<RunRow> cases = outcome.runs;
-  // These two cases are not runs, and have no id.
+  // These cases are not runs, and have no id.
   if (outcome.runs.empty()) cases.push_back({{"", "runs", 0}, "failed", 0, 0, "gate", "the sweep had no runs"});
   if (!outcome.reached_enough())
     cases.push_back({{"", "marked places", 0}, "failed", 0, 0, "gate", outcome.coverage_shortfall()});
+  if (!outcome.mostly_conclusive())
+    cases.push_back({{"", "conclusive runs", 0}, "failed", 0, 0, "gate", "most generated runs were inconclusive"});
   std::set<std::string> first_of_group;
   for (const FailureGroup& group : findings.groups) first_of_group.insert(group.front()->key.id);
   const auto replay = [&](const RunRow& run) {

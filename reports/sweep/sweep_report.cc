@@ -45,6 +45,9 @@ std::string failure_group_text(const FailureGroup& group, const SweepFindings& f
   }
   text += fmt::format("{}  replay: {}\n", explanation_lines(stored_explanations(reader, first.number)),
                       findings.command("replay", first));
+  if (const auto file = findings.scenario_files.find(first.key.id); file != findings.scenario_files.end()) {
+    text += fmt::format("  scenario: {}\n", printable(file->second));
+  }
   if (first.verdict == "failed") text += fmt::format("  shrink: {}\n", findings.command("shrink", first));
   if (!annotations) return text;
   for (const RunRow* run : group) {
@@ -59,13 +62,15 @@ std::string sweep_verdict_line(const SweepOutcome& outcome, JsonView impact, boo
   const auto part = [](auto count, std::string_view what) {
     return count == 0 ? std::string{} : fmt::format(", {} {}", count, what);
   };
-  return fmt::format("{}: {} of {} of {}{}{}{}{}{}{}{}\n", outcome.good() ? "passed" : "FAILED",
+  return fmt::format("{}: {} of {} of {}{}{}{}{}{}{}{}{}\n", outcome.good() ? "passed" : "FAILED",
                      outcome.good() ? runs : outcome.broken().size(), counted(runs, "run"),
-                     counted(static_cast<std::int64_t>(outcome.scenarios), varied ? "variant" : "scenario"),
+                     outcome.generated ? "generated scenarios"
+                                       : counted(static_cast<std::int64_t>(outcome.scenarios), varied ? "variant" : "scenario"),
                      part(std::ranges::count_if(outcome.runs, &RunRow::inconclusive), "of them inconclusive"),
-                     part(outcome.branches, "forked"), part(outcome.known, "already in the database"),
-                     part(outcome.verified, "verified"), part(outcome.left, "not run"),
-                     outcome.interrupted ? ", interrupted" : "", loss_clause(impact));
+                     part(outcome.inconclusive, "more were inconclusive"), part(outcome.branches, "forked"),
+                     part(outcome.known, "already in the database"), part(outcome.verified, "verified"),
+                     part(outcome.left, "not run"), outcome.interrupted ? ", interrupted" : "",
+                     outcome.generated ? "" : loss_clause(impact));
 }
 
 }  // namespace
@@ -128,14 +133,16 @@ std::string sweep_text(const SweepOutcome& outcome, const SweepFindings& finding
       std::ranges::any_of(outcome.runs, [&](const RunRow& run) { return run.number == worst && run.held(); });
   for (const std::string& part :
        {worst_passed ? worst_run_lines(impact) : "", impact_lines(impact), impact_table(findings.by_scenario)}) {
-    if (!part.empty() && !outcome.runs.empty()) text += fmt::format("{}\n", part);
+    // The impact of random faults on random settings says nothing about a cluster.
+    if (!part.empty() && !outcome.runs.empty() && !outcome.generated) text += fmt::format("{}\n", part);
   }
   text += sweep_verdict_line(outcome, impact, options.varied);
   double virtual_s = 0;
   for (const RunRow& run : outcome.runs) virtual_s += run.virtual_s;
-  text += fmt::format("{:.1f} s, {:.1f} runs/s, {}; {} of {} coverage probes reached\n", outcome.wall.count(),
-                      outcome.runs_a_second, virtual_time_text(virtual_s),
-                      outcome.reached.points - outcome.reached.never.size(), outcome.reached.points);
+  text +=
+      fmt::format("{:.1f} s, {:.1f} runs/s, {}; {} of {} coverage probes reached{}\n", outcome.wall.count(),
+                  outcome.runs_a_second, virtual_time_text(virtual_s), outcome.reached.points - outcome.reached.never.size(),
+                  outcome.reached.points, outcome.generated ? fmt::format(", {} cluster states", outcome.states) : "");
   if (options.fault_statistics) text += scenarios::struck_table(outcome.faults.struck);
   if (!outcome.faults.never.empty() && !outcome.runs.empty()) {
     text += fmt::format("{} of {} kinds of faults never had an effect: {}\n", outcome.faults.never.size(), outcome.faults.kinds,
@@ -144,6 +151,7 @@ std::string sweep_text(const SweepOutcome& outcome, const SweepFindings& finding
   if (outcome.runs.empty()) {
     text += fmt::format("inconclusive: no runs{}\n", outcome.left == 0 ? "; the sweep has more shards than runs" : "");
   }
+  if (!outcome.mostly_conclusive()) text += "inconclusive: most generated runs did too little to test anything\n";
   if (outcome.reached_enough()) return text;
   text += fmt::format("coverage is {}, and --reach requires {}; no run reached these probes:\n",
                       percent(outcome.reached.share()), percent(outcome.reach_wanted));

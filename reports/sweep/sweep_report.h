@@ -41,12 +41,17 @@ struct SweepOutcome {
   std::chrono::duration<double> wall{};
   double runs_a_second = 0;
   bool interrupted = false;
+  bool generated = false;          // by `squall fuzz`
+  std::uint64_t inconclusive = 0;  // generated runs that did too little; they are not among `runs`
+  std::uint64_t states = 0;        // distinct abstract cluster states of the runs that were not known
+  std::chrono::duration<double> cpu{};
 
   [[nodiscard]] std::vector<const RunRow*> broken() const;
   [[nodiscard]] bool reached_enough() const { return reached.share() >= reach_wanted; }
   [[nodiscard]] std::string coverage_shortfall() const;
+  [[nodiscard]] bool mostly_conclusive() const { return inconclusive <= runs.size(); }
   // There were runs, all held, and they came about enough.
-  [[nodiscard]] bool good() const { return !runs.empty() && broken().empty() && reached_enough(); }
+  [[nodiscard]] bool good() const { return !runs.empty() && broken().empty() && reached_enough() && mostly_conclusive(); }
 };
 
 // The impact, failure groups and replay commands of a finished sweep, shared by its text, JSON and JUnit output.
@@ -54,8 +59,9 @@ struct SweepFindings {
   Json total;        // an impact summary of all runs
   Json by_scenario;  // an array of impact summaries
   std::vector<FailureGroup> groups;
-  std::string program;                              // how `squall` was called
-  std::map<std::string, std::string> bundle_files;  // by run id
+  std::string program;                                  // how `squall` was called
+  std::map<std::string, std::string> bundle_files;      // by run id
+  std::map<std::string, std::string> scenario_files{};  // of generated runs that failed, by run id
 
   // The values of --vary as an object; missing if the run is not of a variant.
   [[nodiscard]] JsonView variant_of(const RunRow& run) const;

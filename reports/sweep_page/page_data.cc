@@ -56,7 +56,8 @@ class PageRuns {
     const RunKey key{text_of(run, "id"), text_of(run, "scenario"), static_cast<std::uint64_t>(integer_of(run, "seed"))};
     run.set("seed", std::to_string(key.seed));  // JavaScript numbers have only 53 bits
     run.set("file", bundle_file_name(key));
-    run.set("replay", command_line("squall", "replay", run["base"].is_null() ? key.id : bundle_file_name(key)));
+    const bool has_scenario_file = run["base"].is_null() && !key.scenario.starts_with("fuzz:");
+    run.set("replay", command_line("squall", "replay", has_scenario_file ? key.id : bundle_file_name(key)));
     run.set("reasons", Json::array(reader_.rows("SELECT what FROM gate WHERE run = ?1 ORDER BY nth", parameter)));
     const std::string bundle = stored_bundle(reader_, number);
     run.set("bundle_stored", !bundle.empty());

@@ -15,6 +15,7 @@
 #include "harness/commands/commands.h"
 #include "harness/compare/compare.h"
 #include "harness/compare/grid.h"
+#include "harness/fuzz/fuzz.h"
 #include "harness/host/out_of_memory.h"
 #include "harness/language/error.h"
 #include "harness/sweep/sweep.h"
@@ -64,27 +65,48 @@ void add_run_options(CLI::App& command, RunArguments& arguments, CLI::Option* se
   command.add_flag("--brief", arguments.brief, "print one screen: faults, impact and verdict")->excludes("--verbose");
 }
 
-void add_sweep_options(CLI::App& command, squall::tools::SweepArguments& sweep) {
-  command.add_option("scenarios", sweep.scenarios, "directories, files or names (default: all shipped scenarios)");
-  command.add_option("--seeds", sweep.seeds, "a range A..B (default: each scenario's own)");
+// The options of both `sweep` and `fuzz`.
+void add_search_options(CLI::App& command, squall::tools::SweepArguments& sweep, const std::string& failures_default) {
   command.add_option("--jobs,-j", sweep.jobs, "parallel runs (default: one per core)")->check(CLI::Range(1, 4096));
   command.add_option("--shard", sweep.shard, "run shard i/n of the sweep; auto/n takes i from Slurm or Kubernetes");
   command.add_option("--budget", sweep.budget, "start no run after this time, such as 10m");
+  command.add_option("--cpu-budget", sweep.cpu_budget, "start no run after all processes together have used this CPU time");
   command
-      .add_option("--failures", sweep.failures,
-                  "stop after this many failures; 0: never (default: 1; with --vary 0, counted per variant)")
+      .add_option("--failures", sweep.failures, "stop after this many failures; 0: never (default: " + failures_default + ")")
       ->check(CLI::Range(0, 1'000'000'000));
   command.add_option("--verify", sweep.verify, "percentage of runs to repeat and compare event by event, such as 5%");
   command.add_option("--results", sweep.results, "store results in this SQLite database, and skip the runs already in it");
-  command.add_flag("--explore", sweep.explore, "fork a run when it hits a rare coverage probe");
+  command
+      .add_option("--out,-o", sweep.out,
+                  "the directory for files that replay failures (default: squall-bundles, next to --results)")
+      ->check(CLI::Validator{output_file()}.description("DIRECTORY"));
   command.add_option("--reach", sweep.reach, "fail if probe coverage is below this, such as 80%");
   command.add_option("--label", sweep.label, "name of this build in the report, such as a commit or version");
   command.add_flag("--timelines", sweep.timelines, "store the timelines of passing runs too");
   command.add_flag("--faults", sweep.faults, "print fault statistics: targets, and how often a fault had an effect");
-  command.add_option("--vary", sweep.vary, "KEY=a,b,c: run with each value and compare the impact; may be repeated")
-      ->allow_extra_args(false);
   command.add_option("--junit", sweep.junit, "write a JUnit XML report");
   command.add_flag("--json", sweep.json, "print JSON on standard output");
+}
+
+void add_sweep_options(CLI::App& command, squall::tools::SweepArguments& sweep) {
+  command.add_option("scenarios", sweep.scenarios,
+                     "directories, files or names (default: all shipped scenarios but the benchmarks)");
+  command.add_option("--seeds", sweep.seeds, "a range A..B (default: each scenario's own)");
+  command.add_flag("--explore", sweep.explore,
+                   "spend the budget on scenarios that reach new states, and fork runs at rare coverage probes");
+  command.add_option("--vary", sweep.vary, "KEY=a,b,c: run with each value and compare the impact; may be repeated")
+      ->allow_extra_args(false);
+  add_search_options(command, sweep, "1; with --vary 0, counted per variant");
+}
+
+void add_fuzz_options(CLI::App& command, squall::tools::FuzzArguments& fuzz) {
+  command.add_option("--seeds", fuzz.sweep.seeds, "a range A..B, or with a budget A.. (default: 1..)");
+  command.add_flag("--no-feedback", fuzz.no_feedback,
+                   "with a budget, run only new seeds, and no mutations of scenarios that reached new states");
+  CLI::Option* show =
+      command.add_option("--show", fuzz.show, "print the scenario of this seed, and run nothing")->check(check_seed);
+  add_search_options(command, fuzz.sweep, "1");
+  for (const char* other : {"--seeds", "--budget", "--cpu-budget", "--json"}) show->excludes(command.get_option(other));
 }
 
 std::string compare_footer() {
@@ -209,6 +231,11 @@ int main(int argc, char** argv) {
   CLI::App* sweep_app = app.add_subcommand("sweep", "run many scenarios with many seeds, on all cores");
   add_sweep_options(*sweep_app, sweep);
 
+  squall::tools::FuzzArguments fuzz;
+  fuzz.sweep.command = argv[0];
+  CLI::App* fuzz_app = app.add_subcommand("fuzz", "search for bugs with generated clusters, workloads and faults");
+  add_fuzz_options(*fuzz_app, fuzz);
+
   squall::tools::CompareArguments compare;
   CLI::App* compare_app = app.add_subcommand("compare", "compare failover times of KRaft and ZooKeeper mode, by phase");
   add_compare_options(*compare_app, compare);
@@ -246,6 +273,7 @@ int main(int argc, char** argv) {
     const int code = run_app->parsed()         ? squall::tools::run_command(run)
                      : replay_app->parsed()    ? squall::tools::replay_command(id, std::move(replay))
                      : sweep_app->parsed()     ? squall::tools::sweep_command(sweep)
+                     : fuzz_app->parsed()      ? squall::tools::fuzz_command(fuzz)
                      : compare_app->parsed()   ? squall::tools::compare_command(compare)
                      : calibrate_app->parsed() ? squall::tools::calibrate_command(calibrate)
                      : report_app->parsed()    ? squall::tools::report_command(databases, page)

@@ -1,0 +1,5 @@
+command_sources += files(
+  'corpus.cc',
+  'fuzz.cc',
+  'generated_runs.cc',
+)

@@ -1,0 +1,81 @@
+// A generated scenario while the features (features.h) fill it in.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "harness/generator/choices.h"
+#include "harness/generator/table.h"
+
+namespace squall::generator {
+
+enum class Mode : std::uint8_t { single_node, kraft, zookeeper_mode, migration, ensemble };
+
+// The subsystem that a scenario concentrates its load and faults on. The others still get a share.
+enum class Focus : std::uint8_t { storage, replication, metadata, groups, znodes };
+
+struct Topic {
+  std::string name;
+  std::int64_t partitions = 1;
+  std::int64_t replication = 1;
+  Table config{};
+};
+
+// A state transition that faults may fire at.
+struct Transition {
+  std::string event;
+  Table where{};
+  std::int64_t count_max = 3;  // the fault waits for at most so many of them
+};
+
+struct Draft {
+  // Set by the topology.
+  Mode mode = Mode::kraft;
+  Focus focus = Focus::replication;
+  std::int64_t brokers = 0;
+  std::int64_t controllers = 0;
+  std::int64_t ensemble = 0;
+  std::int64_t racks = 0;
+  bool combined = false;
+  bool dynamic_voters = false;
+  // The broker session timeout. Other timers, rates and fault durations are multiples of it, so the cost of a run hardly
+  // depends on it.
+  Duration unit{};
+  Duration duration{};  // of the fault phase
+
+  // The scenario's tables.
+  Table cluster;
+  Table config;
+  Table ensemble_config;
+  Table migration;
+  Table expect;
+  Table run;
+  std::vector<Topic> topics;
+  std::vector<Table> workloads;
+  std::vector<Table> faults;
+
+  // What features register for the faults.
+  std::vector<Weighted<std::string>> servers;  // selectors
+  std::vector<Weighted<std::string>> clients;  // selectors
+  std::vector<Weighted<Transition>> transitions;
+  std::vector<Duration> timeouts;  // faults last about as long as one of these
+
+  [[nodiscard]] bool has_brokers() const { return brokers > 0; }
+  [[nodiscard]] bool has_quorum() const { return mode != Mode::zookeeper_mode && mode != Mode::ensemble; }
+  // A share of `unit`, in percent.
+  [[nodiscard]] Duration share(std::int64_t percent) const { return unit * percent / 100; }
+  // Samples a time between two shares of `unit`.
+  [[nodiscard]] Duration timer(const Choices& choices, std::string_view name, std::int64_t low, std::int64_t high) const {
+    return share(choices.scaled(name, low, high));
+  }
+  // Likewise, and registers it in `timeouts`.
+  [[nodiscard]] Duration timeout(const Choices& choices, std::string_view name, std::int64_t low, std::int64_t high) {
+    return timeouts.emplace_back(timer(choices, name, low, high));
+  }
+  // The weight of a target or transition of this subsystem.
+  [[nodiscard]] std::int64_t weight(Focus subsystem, std::int64_t base) const { return focus == subsystem ? 6 * base : base; }
+};
+
+}  // namespace squall::generator

@@ -1,0 +1,35 @@
+// The features that make up a generated scenario. Each adds its settings and workloads to the draft, and registers the roles,
+// state transitions and timeouts that faults should aim at. To add one, write such a function and list it in generator.cc.
+#pragma once
+
+#include "harness/generator/choices.h"
+#include "harness/generator/draft.h"
+
+namespace squall::generator {
+
+// topology.cc
+void add_topology(Draft& draft, const Choices& choices);
+
+// metadata_features.cc
+void add_quorum(Draft& draft, const Choices& choices);
+void add_ensemble(Draft& draft, const Choices& choices);
+void add_migration(Draft& draft, const Choices& choices);
+
+// broker_features.cc
+void add_broker_settings(Draft& draft, const Choices& choices);
+void add_topics(Draft& draft, const Choices& choices);
+void add_replication(Draft& draft, const Choices& choices);
+
+// client_features.cc
+void add_producers(Draft& draft, const Choices& choices);
+void add_consumers(Draft& draft, const Choices& choices);
+void add_admin_clients(Draft& draft, const Choices& choices);
+void add_znode_clients(Draft& draft, const Choices& choices);
+
+// group_feature.cc
+void add_groups(Draft& draft, const Choices& choices);
+
+// operator_feature.cc
+void add_operator_steps(Draft& draft, const Choices& choices);
+
+}  // namespace squall::generator

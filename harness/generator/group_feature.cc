@@ -1,0 +1,104 @@
+// Consumer groups: the coordinators' settings, and members of both protocols.
+#include <algorithm>
+
+#include "harness/generator/features.h"
+
+namespace squall::generator {
+namespace {
+
+void sample_coordinator(Draft& draft, const Choices& choices) {
+  Table& config = draft.config;
+  config.number("offsets.topic.num.partitions", choices.one_of("partitions", {1, 1, 1, 2, 3}));
+  config.number("offsets.topic.replication.factor", choices.one_of("replication", {2, 3, 3}));
+  config.millis("offsets.commit.timeout.ms", draft.timeout(choices, "commit timeout", 80, 400));
+  config.millis("group.initial.rebalance.delay.ms", draft.timer(choices, "initial delay", 0, 100));
+  config.number("group.min.session.timeout.ms", 1);
+  const Duration session = draft.timeout(choices, "session", 100, 400);
+  config.millis("group.consumer.session.timeout.ms", session);
+  config.millis("group.consumer.heartbeat.interval.ms", session * choices.between("heartbeat", 10, 30) / 100);
+  if (choices.percent("small segments", 30))
+    config.number("offsets.topic.segment.bytes", choices.scaled("segment", 8192, 65'536));
+  if (draft.duration > std::chrono::minutes{1} || choices.percent("short retention", 30)) {
+    config.number("offsets.retention.minutes", 1);
+  }
+  config.millis("offsets.retention.check.interval.ms", draft.timer(choices, "expiry check", 10, 200));
+  if (choices.percent("flush", 30)) config.number("log.flush.interval.messages", 1);
+}
+
+// The scenario language accepts no shorter ones than a second.
+Duration member_timeout(Draft& draft, const Choices& choices, std::string_view name, std::int64_t low, std::int64_t high) {
+  return draft.timeouts.emplace_back(std::max<Duration>(draft.timer(choices, name, low, high), std::chrono::seconds{1}));
+}
+
+void sample_processing(const Draft& draft, Table& members, const Choices& choices) {
+  members.time("max_wait", draft.timer(choices, "max wait", 25, 60));
+  if (choices.percent("manual commits", 40)) {
+    members.word("commit", "manual");
+  } else {
+    members.time("commit_interval", draft.timer(choices, "commit interval", 20, 300));
+  }
+  if (choices.percent("small polls", 40)) members.number("poll_records", choices.scaled("poll records", 1, 10));
+  if (choices.percent("works", 30)) members.word("work", "exponential(" + time_text(draft.timer(choices, "work", 1, 15)) + ")");
+  if (choices.percent("poisoned", 8)) members.word("poison", "3%");
+}
+
+Table sample_members(Draft& draft, const std::string& topic, std::string_view protocol, const Choices& choices) {
+  Table members;
+  members.word("consume", topic).word("group", "billing").word("protocol", protocol);
+  members.number("clients", choices.one_of("clients", {1, 2, 2, 3, 3}));
+  if (protocol == "eager") members.word("assignor", choices.one_of("assignor", {"range", "roundrobin", "sticky"}));
+  if (protocol == "consumer") members.word("assignor", choices.one_of("assignor", {"uniform", "range"}));
+  if (protocol != "consumer") {
+    const Duration session = member_timeout(draft, choices, "session", 100, 400);
+    members.time("session_timeout", session).time("heartbeat_interval", session * choices.between("heartbeat", 10, 30) / 100);
+  }
+  if (choices.percent("static", 30)) members.flag("instance_ids", true);
+  members.time("max_poll_interval", member_timeout(draft, choices, "poll interval", 200, 1200));
+  members.time("request_timeout", draft.timer(choices, "request timeout", 100, 500));
+  members.time("metadata_max_age", draft.timer(choices, "metadata age", 100, 600));
+  sample_processing(draft, members, choices);
+  if (choices.percent("come and go", 55)) {
+    // With a fixed stay, all members leave together.
+    const std::string stay = time_text(draft.timer(choices, "stay", 150, 800));
+    members.word("stay", choices.percent("together", 25) ? stay : "exponential(" + stay + ")");
+    members.word("away", "uniform(1ms, " + time_text(draft.timer(choices, "away", 10, 400)) + ")");
+  }
+  return members;
+}
+
+}  // namespace
+
+void add_groups(Draft& draft, const Choices& choices) {
+  if (!draft.has_brokers() || (draft.focus != Focus::groups && !choices.percent("present", 8))) return;
+  sample_coordinator(draft, choices.in("coordinator"));
+  // A group cannot mix eager and cooperative members, and KIP-848 needs KRaft.
+  const std::string_view classic = choices.one_of("classic", {"eager", "cooperative"});
+  const bool on_kraft = draft.ensemble == 0;
+  const std::int64_t consumer_percent = on_kraft ? choices.one_of("protocols", {0, 0, 0, 100, 100, 50}) : 0;
+  const std::int64_t workloads = choices.one_of("workloads", {1, 2, 2});
+  for (std::int64_t number = 1; number <= workloads; ++number) {
+    const Choices own = choices.in(std::to_string(number));
+    const std::string name = "members " + std::to_string(number);
+    const std::string& topic = (number == 1 ? draft.topics.front() : draft.topics.back()).name;
+    Table members = sample_members(draft, topic, own.percent("KIP-848", consumer_percent) ? "consumer" : classic, own);
+    members.word("name", name);
+    if (number > 1 && own.percent("starts late", 35)) {
+      members.time("start", draft.duration * own.between("start", 5, 45) / 100);
+    }
+    if (number > 1 && own.percent("leaves for good", 30))
+      members.time("stop", draft.duration * own.between("stop", 50, 95) / 100);
+    draft.workloads.push_back(std::move(members));
+    draft.clients.push_back({"client(" + name + ")", draft.weight(Focus::groups, 4)});
+    draft.clients.push_back({"clients(" + name + ")", draft.weight(Focus::groups, 1)});
+  }
+
+  const auto weight = [&](std::int64_t base) { return draft.weight(Focus::groups, base); };
+  draft.servers.push_back({"coordinator(billing)", weight(8)});
+  draft.transitions.push_back({{"group-rebalancing"}, weight(6)});
+  draft.transitions.push_back({{"group-stable"}, weight(4)});
+  draft.transitions.push_back({{"coordinator-loaded", {}, 2}, weight(2)});
+  draft.transitions.push_back({{"coordinator-unloaded", {}, 1}, weight(1)});
+  draft.transitions.push_back({{"records-consumed", {}, 20}, weight(1)});
+}
+
+}  // namespace squall::generator

@@ -1,0 +1,90 @@
+// Operator steps and changes of the quorum's voters, which run while the faults do.
+#include <algorithm>
+
+#include "harness/generator/features.h"
+
+namespace squall::generator {
+namespace {
+
+class StepWriter {
+ public:
+  StepWriter(Draft& draft, const Choices& choices) : draft_{draft}, choices_{choices} {}
+
+  // Adds the step to so many percent of the scenarios. Returns its table, or null.
+  Table* maybe(std::string_view action, std::int64_t percent, const Table& parameters) {
+    const Choices own = choices_.in(action);
+    if (!own.percent("present", percent)) return nullptr;
+    Table step;
+    step.word("name", action).time("at", draft_.duration * own.between("at", 2, 70) / 100).table(action, parameters);
+    return &draft_.faults.emplace_back(std::move(step));
+  }
+
+ private:
+  Draft& draft_;
+  const Choices& choices_;
+};
+
+void add_voter_changes(Draft& draft, const Choices& choices) {
+  StepWriter steps{draft, choices};
+  for (const std::string_view action : {"add_voter", "remove_voter"}) {
+    const std::string_view node = choices.in(action).one_of("node", {"any.controller", "any.controller", "controller.active"});
+    if (Table* step = steps.maybe(action, 80, Table{}.word("node", action == "add_voter" ? "any.controller" : node))) {
+      step->time("every", draft.timer(choices.in(action), "every", 50, 400));
+    }
+  }
+  if (draft.combined) return;
+  if (Table* step = steps.maybe("replace_voter", 15, Table{}.time("for", draft.timer(choices, "replacement", 10, 300)))) {
+    step->flag("spare_last_copy", true);
+  }
+}
+
+Table sample_reassignment(const Draft& draft, const Choices& choices) {
+  const Topic& topic = draft.topics.front();
+  const std::int64_t first = choices.between("first", 0, draft.brokers - 1);
+  std::string replicas;
+  for (std::int64_t nth = 0, count = choices.between("replicas", topic.replication, draft.brokers); nth < count; ++nth) {
+    replicas += (nth == 0 ? "[" : ", ") + std::to_string((first + nth) % draft.brokers + 1);
+  }
+  Table parameters;
+  parameters.word("partition", choices.percent("whole topic", 50) ? topic.name : topic.name + "/0").raw("to", replicas + "]");
+  if (choices.percent("throttled", 40)) parameters.number("throttle", choices.scaled("throttle", 16'384, 1 << 20));
+  return parameters;
+}
+
+Table sample_topic_change(const Draft& draft, const Choices& choices) {
+  const Topic& topic = draft.topics.front();
+  Table config;
+  switch (choices.between("setting", 0, 3)) {
+    case 0: config.number("min.insync.replicas", choices.between("min ISR", 1, topic.replication)); break;
+    case 1: config.number("flush.messages", choices.one_of("flush", {1, 1000})); break;
+    case 2: config.flag("unclean.leader.election.enable", choices.percent("unclean", 50)); break;
+    default: config.number("segment.bytes", choices.scaled("segment", 2048, 16'384)); break;
+  }
+  return Table{}.word("topic", topic.name).table("config", config);
+}
+
+}  // namespace
+
+void add_operator_steps(Draft& draft, const Choices& choices) {
+  if (draft.mode == Mode::migration) return;
+  if (draft.dynamic_voters) add_voter_changes(draft, choices);
+  // A step must finish within a fixed time after the heal.
+  if (draft.unit > std::chrono::seconds{2}) return;
+  StepWriter steps{draft, choices};
+  Table restart;
+  restart.word("node", draft.has_brokers() && choices.percent("only brokers", 60) ? "all.brokers" : "all.servers");
+  restart.time("for", draft.timer(choices, "downtime", 1, 150))
+      .word("wait", choices.one_of("wait", {"isr", "started", "none"}));
+  steps.maybe("rolling_restart", 8, restart);
+  if (!draft.has_brokers()) return;
+  steps.maybe("alter_config", 8, sample_topic_change(draft, choices.in("topic change")));
+  if (draft.mode == Mode::single_node) return;
+  steps.maybe("reassign", 10, sample_reassignment(draft, choices.in("reassignment")));
+  steps.maybe("add_broker", 3, {});
+  const bool has_spare_broker =
+      draft.brokers > 3 && !(draft.combined && draft.controllers >= draft.brokers) &&
+      std::ranges::all_of(draft.topics, [&](const Topic& one) { return one.replication < draft.brokers; });
+  if (has_spare_broker) steps.maybe("remove_broker", 10, Table{}.word("node", "broker." + std::to_string(draft.brokers)));
+}
+
+}  // namespace squall::generator

@@ -1,0 +1,103 @@
+// The metadata mode, the nodes, their hardware and the time scale of a generated scenario.
+#include <algorithm>
+
+#include "harness/generator/features.h"
+
+namespace squall::generator {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+Focus sample_focus(Mode mode, const Choices& choices) {
+  using enum Focus;
+  switch (mode) {
+    case Mode::single_node: return choices.weighted<Focus>("focus", {{storage, 3}, {groups, 2}, {metadata, 1}});
+    case Mode::kraft: return choices.weighted<Focus>("focus", {{replication, 6}, {metadata, 6}, {groups, 5}, {storage, 1}});
+    case Mode::zookeeper_mode: return choices.weighted<Focus>("focus", {{replication, 4}, {metadata, 5}, {groups, 1}});
+    case Mode::migration: return metadata;
+    case Mode::ensemble: return znodes;
+  }
+  return replication;
+}
+
+void sample_nodes(Draft& draft, const Choices& choices) {
+  if (draft.mode == Mode::single_node) {
+    draft.brokers = 1;
+    return;
+  }
+  if (draft.mode == Mode::ensemble) {
+    draft.ensemble = choices.one_of("ensemble", {1, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5});
+    return;
+  }
+  // A node costs CPU time whether or not anything happens to it, so the subsystems out of focus are mostly small.
+  const bool on_metadata = draft.focus == Focus::metadata;
+  draft.brokers = on_metadata || draft.focus == Focus::groups ? choices.one_of("brokers", {1, 2, 2, 2, 3, 3, 3, 3, 4})
+                                                              : choices.one_of("brokers", {2, 2, 3, 3, 3, 3, 3, 4, 4, 5});
+  if (draft.mode != Mode::kraft) {
+    draft.brokers = std::max<std::int64_t>(draft.brokers, 2);
+    draft.ensemble = choices.one_of("ensemble", {1, 1, 1, 3, 3});
+  }
+  if (draft.mode == Mode::zookeeper_mode) return;
+  draft.controllers = on_metadata && draft.mode == Mode::kraft ? choices.one_of("controllers", {2, 3, 3, 3, 3, 3, 4, 5, 5})
+                                                               : choices.one_of("controllers", {1, 1, 1, 3});
+  if (draft.mode == Mode::migration) return;
+  draft.combined = draft.controllers <= draft.brokers && choices.percent("combined", 25);
+  draft.dynamic_voters = draft.controllers >= 3 && choices.percent("dynamic", on_metadata ? 35 : 10);
+}
+
+void sample_time_scale(Draft& draft, const Choices& choices) {
+  // Long runs reach the timers that cannot be shortened, such as the retention of offsets.
+  const bool slow = choices.percent("slow", draft.focus == Focus::groups ? 25 : 6);
+  const std::int64_t shortest = draft.focus == Focus::groups ? 600 : 200;
+  draft.unit =
+      slow ? milliseconds{choices.between("unit", 4000, 15'000)} : milliseconds{choices.scaled("unit", shortest, 2000)};
+  draft.duration = draft.unit * choices.scaled("duration", 6, draft.mode == Mode::migration ? 40 : 24);
+  const Duration heal = seconds{40} + draft.unit * 40;
+  draft.run.time("duration", draft.duration).time("heal", heal);
+  // A fault may find no target, or have no effect.
+  draft.expect.number("faults_min", 0);
+  if (draft.has_brokers()) draft.expect.word("full_isr_after_heal", "< " + time_text(heal));
+  if (draft.mode != Mode::single_node && draft.mode != Mode::migration && choices.percent("core", 12))
+    draft.run.number("core", 1);
+}
+
+void sample_hardware(Draft& draft, const Choices& choices) {
+  // Timeouts leave room for some syncs, or the cluster would never be stable.
+  const std::int64_t slow_disks = draft.unit >= seconds{1} ? 2 : 0;
+  draft.cluster.word(
+      "hardware", choices.weighted<std::string_view>(
+                      "hardware", {{"nvme-10g", 3}, {"squall", 3}, {"cloud-ssd", 3}, {"laptop", 3}, {"hdd-1g", slow_disks}}));
+  if (!draft.has_brokers()) return;
+  if (choices.percent("disks", 25)) draft.cluster.number("disks", choices.between("disk count", 2, 3));
+  if (choices.percent("small cache", 15)) draft.cluster.number("page_cache", choices.scaled("page_cache", 64 << 10, 4 << 20));
+  if (choices.percent("skew", 15)) draft.cluster.word("clock_skew", "uniform(-20s, 20s)");
+  if (draft.brokers > 1 && choices.percent("racks", 20)) draft.racks = choices.between("rack count", 2, 3);
+  draft.racks = std::min(draft.racks, draft.brokers);
+  if (draft.racks > 0) draft.cluster.number("racks", draft.racks);
+}
+
+}  // namespace
+
+void add_topology(Draft& draft, const Choices& choices) {
+  using enum Mode;
+  draft.mode =
+      choices.weighted<Mode>("mode", {{kraft, 54}, {single_node, 16}, {zookeeper_mode, 16}, {ensemble, 11}, {migration, 3}});
+  draft.focus = sample_focus(draft.mode, choices);
+  sample_nodes(draft, choices);
+  if (draft.brokers > 0) draft.cluster.number("brokers", draft.brokers);
+  if (draft.controllers > 0) draft.cluster.number("controllers", draft.controllers);
+  if (draft.ensemble > 0) draft.cluster.number("ensemble", draft.ensemble);
+  if (draft.combined) draft.cluster.flag("combined", true);
+  sample_time_scale(draft, choices);
+  sample_hardware(draft, choices);
+  draft.timeouts.push_back(draft.unit);
+  draft.servers.push_back({"any.server", 6});
+  draft.servers.push_back({"all.servers", 1});
+  if (draft.racks > 0) draft.servers.push_back({"rack.1", 4});
+  draft.transitions.push_back({{"node-started"}, 8});
+  draft.transitions.push_back({{"node-stopped"}, 3});
+  draft.transitions.push_back({{"listener-opened"}, 4});
+}
+
+}  // namespace squall::generator

@@ -115,6 +115,7 @@ Topic sample_topic(Draft& draft, std::string name, const Choices& choices) {
 void add_broker_settings(Draft& draft, const Choices& choices) {
   if (!draft.has_brokers()) return;
   sample_settings(broker_settings, draft, choices, draft.config);
+  if (draft.calm) draft.config.millis("squall.shutdown.grace.ms", draft.share(300));
   draft.servers.push_back({"any.broker", 8});
   draft.servers.push_back({"all.brokers", 2});
 }
@@ -140,9 +141,12 @@ void add_replication(Draft& draft, const Choices& choices) {
   if (draft.brokers < 2) return;
   sample_settings(replication_settings, draft, choices, draft.config);
   // A follower that lags may leave the ISR before or after its broker is fenced.
-  const Duration lag = draft.timeout(choices, "lag", 50, 500);
+  const Duration lag = draft.timeout(choices, "lag", draft.calm ? 150 : 50, 500);
   draft.config.millis("replica.lag.time.max.ms", lag);
   draft.config.millis("replica.fetch.wait.max.ms", std::min(lag / 3, draft.timer(choices, "fetch wait", 20, 60)));
+  if (draft.calm) {
+    draft.config.millis("replica.fetch.wait.max.ms", draft.share(12)).millis("replica.fetch.backoff.ms", draft.share(6));
+  }
   if (choices.percent("min bytes", 10))
     draft.config.number("replica.fetch.min.bytes", choices.scaled("min bytes value", 1, 4096));
   if (draft.racks > 0 && choices.percent("follower reads", 70)) {

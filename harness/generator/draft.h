@@ -25,9 +25,11 @@ struct Topic {
 
 // A state transition that faults may fire at.
 struct Transition {
-  std::string event;
+  std::string subject;  // an event, a kind of disk call or a prefix of coverage probes
   Table where{};
-  std::int64_t count_max = 3;  // the fault waits for at most so many of them
+  std::int64_t count_max = 3;         // the fault waits for at most so many of them
+  std::string_view source = "event";  // or "disk" or "probe"
+  std::string_view during{};          // a phase of the node's process; empty: any
 };
 
 struct Draft {
@@ -40,6 +42,9 @@ struct Draft {
   std::int64_t racks = 0;
   bool combined = false;
   bool dynamic_voters = false;
+  // Some checks apply only while the cluster is healthy and its timeouts leave room. A calm scenario has such settings, and
+  // few faults that are far apart.
+  bool calm = false;
   // The broker session timeout. Other timers, rates and fault durations are multiples of it, so the cost of a run hardly
   // depends on it.
   Duration unit{};

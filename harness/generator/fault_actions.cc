@@ -119,7 +119,8 @@ Table disk_limit_parameters(const ActionContext& context) {
 
 Table disk_error_parameters(const ActionContext& context) {
   const Choices& choices = context.choices;
-  Table parameters = on_server(context).word("op", choices.one_of("op", {"write", "write", "sync", "name", "read"}));
+  Table parameters =
+      on_server(context).word("op", choices.one_of("op", {"write", "write", "sync", "name", "read", "truncate"}));
   return parameters.number("one_in", choices.scaled("one in", 1, 6)).number("times", choices.between("times", 1, 3));
 }
 
@@ -147,6 +148,34 @@ Table storm_parameters(const ActionContext& context) {
   return Table{}.number("rounds", context.choices.between("rounds", 1, 3));
 }
 
+Table with_rate(const ActionContext& context, std::int64_t low, std::int64_t high) {
+  return on_node_for(context)
+      .time("for", context.lasts * 3)
+      .word("rate", std::to_string(context.choices.scaled("rate", low, high)) + "%");
+}
+
+Table delay_parameters(const ActionContext& context) {
+  return with_rate(context, 1, 30).time("max", context.draft.timer(context.choices, "max", 2, 300));
+}
+
+Table disk_delay_parameters(const ActionContext& context) { return delay_parameters(context).word("node", context.server); }
+
+Table stall_parameters(const ActionContext& context) { return with_rate(context, 1, 20).time("for", context.lasts); }
+
+Table short_io_parameters(const ActionContext& context) { return with_rate(context, 20, 80); }
+
+Table swizzle_parameters(const ActionContext& context) {
+  return Table{}.word("node", context.choices.one_of("nodes", {"all.servers", "all.nodes"})).time("for", context.lasts * 2);
+}
+
+Table descriptor_parameters(const ActionContext& context) {
+  return on_server_for(context).number("spare", context.choices.between("spare", 0, 8));
+}
+
+Table dns_parameters(const ActionContext& context) {
+  return on_node_for(context).time("for", context.lasts * 3).time("max", context.draft.timer(context.choices, "max", 10, 300));
+}
+
 constexpr auto actions = std::to_array<Action>({
     {"crash", always<22>, on_server_for},
     {"power_cut", by_focus<Focus::groups, 10, 24>, power_cut_parameters},
@@ -162,6 +191,15 @@ constexpr auto actions = std::to_array<Action>({
     {"reset", always<7>, on_links},
     {"forget", always<2>, on_links},
     {"bandwidth", always<2>, bandwidth_parameters},
+    {"swizzle", always<6>, swizzle_parameters},
+    {"connection_delay", always<12>, delay_parameters},
+    {"connection_stall", always<5>, stall_parameters},
+    {"dns", always<2>, dns_parameters},
+    {"fiber_delay", always<12>, delay_parameters},
+    {"short_io", always<2>, short_io_parameters},
+    {"fd_limit", always<2>, descriptor_parameters},
+    {"disk_delay", always<7>, disk_delay_parameters},
+    {"disk_hang", always<2>, on_server_for},
     {"disk_stall", always<12>, on_server_for},
     {"disk_slow", always<4>, slowed_by_factor},
     {"disk_limit", always<1>, disk_limit_parameters},

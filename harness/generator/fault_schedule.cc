@@ -70,6 +70,17 @@ class FaultSchedule {
     add_action(std::move(fault), choices, at_event);
   }
 
+  // One fault in the middle of the run's `number`th part, so that the cluster is stable before it and again after it.
+  void add_isolated(std::int64_t number, std::int64_t count, const Choices& choices) {
+    Table fault;
+    const Duration part = draft_.duration / count;
+    fault.word("name", fault_name(number)).time("at", part * (number - 1) + part * choices.between("at", 20, 45) / 100);
+    if (choices.percent("sampled action", 35)) return add_action(std::move(fault), choices, false);
+    Table parameters;
+    parameters.word("node", choices.weighted("server", draft_.servers)).time("for", draft_.timer(choices, "downtime", 50, 400));
+    draft_.faults.push_back(fault.table(choices.one_of("stop", {"restart", "restart", "crash"}), parameters));
+  }
+
   void add_extra(std::int64_t number, Duration at, const Choices& choices) {
     Table fault;
     at = std::min(at + short_delay(choices), draft_.duration - milliseconds{1});
@@ -102,7 +113,8 @@ class FaultSchedule {
   void trigger_at_transition(Table& fault, const Choices& choices) const {
     const Transition transition = choices.weighted("transition", draft_.transitions);
     Table on;
-    on.word("event", transition.event);
+    on.word(transition.source, transition.subject);
+    if (!transition.during.empty()) on.word("during", transition.during);
     if (!transition.where.empty()) on.table("where", transition.where);
     if (const std::int64_t count = choices.scaled("count", 1, transition.count_max); count > 1) on.number("count", count);
     fault.table("on", on);
@@ -119,9 +131,10 @@ class FaultSchedule {
     if (choices.percent("repeats", 40)) fault.number("times", choices.between("times", 2, 4));
   }
 
-  void add_action(Table fault, const Choices& choices, bool /*at_event*/) {
+  void add_action(Table fault, const Choices& choices, bool at_event) {
     const Action& action = all_actions()[choices.weighted_index("action", weights_)];
     std::string server = choices.percent("favourite", 25) ? favourite_ : choices.weighted("server", draft_.servers);
+    if (at_event && choices.percent("at its node", 55)) server = "event.node";
     fault.table(action.name, action.parameters({draft_, choices.in("parameters"), std::move(server), sample_length(choices)}));
     const bool destroys = action.name == "power_cut" && spares_last_copy_;
     if (destroys || action.needs_another_copy) fault.flag("spare_last_copy", true);
@@ -138,13 +151,13 @@ class FaultSchedule {
 
 void add_faults(Draft& draft, const Choices& choices, std::span<const Recipe::ExtraFault> extra) {
   const Choices common = choices.in("faults");
-  // Some checks apply only while no fault is active.
-  if (extra.empty() && common.percent("none", draft.focus == Focus::groups ? 8 : 2)) return;
   FaultSchedule schedule{draft, common};
-  schedule.add_background(common.in("background"));
-  const std::int64_t count = common.scaled("count", 3, sampled_faults_max);
+  if (!draft.calm) schedule.add_background(common.in("background"));
+  const std::int64_t count =
+      draft.calm ? common.one_of("count", {0, 1, 1, 1, 2}) : common.scaled("count", 3, sampled_faults_max);
   for (std::int64_t number = 1; number <= count; ++number) {
-    schedule.add_sampled(number, choices.in("fault", static_cast<std::uint64_t>(number)));
+    const Choices own = choices.in("fault", static_cast<std::uint64_t>(number));
+    draft.calm ? schedule.add_isolated(number, count, own) : schedule.add_sampled(number, own);
   }
   std::int64_t number = 0;
   for (const Recipe::ExtraFault& one : extra) schedule.add_extra(++number, one.at, choices.in("extra", one.seed));

@@ -51,6 +51,9 @@ void add_quorum(Draft& draft, const Choices& choices) {
   const auto weight = [&](std::int64_t base) { return draft.weight(Focus::metadata, base); };
   draft.transitions.push_back({{"metadata-replayed", {}, 30}, weight(2)});
   draft.transitions.push_back({{"metadata-loaded"}, weight(1)});
+  for (const std::string_view file : {"metadata log", "metadata snapshot", "quorum state"}) {
+    draft.transitions.push_back({{"any", Table{}.word("file", file), 12, "disk"}, weight(1)});
+  }
   if (draft.mode == Mode::single_node) return;
   draft.servers.push_back({"controller.active", weight(5)});
   draft.servers.push_back({"any.controller", weight(1)});

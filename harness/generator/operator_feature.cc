@@ -67,7 +67,7 @@ Table sample_topic_change(const Draft& draft, const Choices& choices) {
 
 void add_operator_steps(Draft& draft, const Choices& choices) {
   if (draft.mode == Mode::migration) return;
-  if (draft.dynamic_voters) add_voter_changes(draft, choices);
+  if (draft.dynamic_voters && !draft.calm) add_voter_changes(draft, choices);
   // A step must finish within a fixed time after the heal.
   if (draft.unit > std::chrono::seconds{2}) return;
   StepWriter steps{draft, choices};

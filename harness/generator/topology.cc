@@ -64,7 +64,7 @@ void sample_time_scale(Draft& draft, const Choices& choices) {
 
 void sample_hardware(Draft& draft, const Choices& choices) {
   // Timeouts leave room for some syncs, or the cluster would never be stable.
-  const std::int64_t slow_disks = draft.unit >= seconds{1} ? 2 : 0;
+  const std::int64_t slow_disks = draft.unit >= seconds{1} && !draft.calm ? 2 : 0;
   draft.cluster.word(
       "hardware", choices.weighted<std::string_view>(
                       "hardware", {{"nvme-10g", 3}, {"squall", 3}, {"cloud-ssd", 3}, {"laptop", 3}, {"hdd-1g", slow_disks}}));
@@ -97,7 +97,15 @@ void add_topology(Draft& draft, const Choices& choices) {
   if (draft.racks > 0) draft.servers.push_back({"rack.1", 4});
   draft.transitions.push_back({{"node-started"}, 8});
   draft.transitions.push_back({{"node-stopped"}, 3});
-  draft.transitions.push_back({{"listener-opened"}, 4});
+  draft.transitions.push_back({{"listener-opened"}, 3});
+  draft.transitions.push_back({{"any", {}, 12, "probe"}, 25});
+  for (const std::string_view phase : {"start-up", "shutdown"})
+    draft.transitions.push_back({{"any", {}, 30, "disk", phase}, 7});
+  const std::int64_t disk_weight = draft.focus == Focus::storage ? 5 : 2;
+  draft.transitions.push_back({{"write", {}, 100, "disk"}, disk_weight});
+  draft.transitions.push_back({{"sync", {}, 40, "disk"}, 3 * disk_weight});
+  for (const char* call : {"rename", "truncate", "delete", "create"})
+    draft.transitions.push_back({{call, {}, 6, "disk"}, disk_weight});
 }
 
 }  // namespace squall::generator

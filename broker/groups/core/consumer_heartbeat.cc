@@ -133,6 +133,10 @@ GroupCoordinator::Verdict GroupCoordinator::leave_consumer_group(const GroupCall
   } else {
     remove_consumers(call.at, group, {request.member_id}, "member-left");
   }
+  // A static member that leaves has revoked everything, so only its session can still expire.
+  if (ConsumerMember* const away = group.consumer ? group.consumer->find(request.member_id) : nullptr) {
+    away->revocation_ends = end_of_time;
+  }
   ConsumerGroupHeartbeatResponse response;
   response.member_id = request.member_id;
   response.member_epoch = request.member_epoch;

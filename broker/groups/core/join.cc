@@ -188,6 +188,7 @@ void GroupCoordinator::replace_static(const GroupCall& call, const JoinGroupRequ
     reply(*std::exchange(member.sync, std::nullopt), 0, std::move(fenced));
   }
   member.id = id;
+  member.is_new = false;  // its session must not run while its JoinGroup waits
   classic.remove(old_id);
   ClassicMember& back = classic.add(std::move(member));
   if (led) classic.leader = id;

@@ -148,6 +148,22 @@ TEST_F(ConsumerProtocol, AnInstanceThatIsBackHasWhatItHad) {
   EXPECT_EQ(error(heed(leaving)), ErrorCode::fenced_instance_id);
 }
 
+TEST_F(ConsumerProtocol, AStaticMemberThatLeavesWhileRevokingKeepsItsWholeSession) {
+  Request request = joining("a");
+  request.instance_id = "one";
+  request.rebalance_timeout_ms = 1'000;
+  const PartitionSet all = given(heed(request));
+  (void)heed(joining("b"));
+  EXPECT_EQ(given(heed(beat("a", 1, all))).size(), 6U);
+  Request leaving = beat("a", -2);
+  leaving.instance_id = "one";
+  (void)heed(leaving);
+  pass(config.consumer_session_timeout - 1ms);
+  EXPECT_EQ(described_consumers().members.size(), 2U);
+  pass(1ms);
+  EXPECT_TRUE(described_consumers().members.empty());
+}
+
 TEST_F(ConsumerProtocol, NothingStaysOfAnInstanceThatItsMemberIsNoMore) {
   Request request = joining("a");
   request.instance_id = "one";

@@ -186,6 +186,18 @@ TEST_F(StaticMembers, AnInstanceThatDoesNotComeBackIsMissedWhenItsSessionEnds) {
   EXPECT_EQ(heartbeat(b, generation, "b"), ErrorCode::unknown_member_id);
 }
 
+TEST_F(StaticMembers, ANewInstanceThatRestartsIsNotEvictedWhileItsJoinWaits) {
+  (void)join({.instance = "c"});
+  const GroupRequestId back = join({.instance = "c"});
+  for (int round = 0; round < 3; ++round) {
+    pass(5s);
+    EXPECT_EQ(heartbeat(a, generation, "a"), ErrorCode::rebalance_in_progress);
+  }
+  EXPECT_EQ(joined(back), nullptr);
+  (void)join({.member = a, .instance = "a"});
+  EXPECT_EQ(join_error(back), ErrorCode::none);
+}
+
 TEST_F(StaticMembers, AnAdministratorRemovesAnInstanceByItsNameAlone) {
   leave("", "b");
   EXPECT_EQ(heartbeat(b, generation, "b"), ErrorCode::unknown_member_id);

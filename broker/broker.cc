@@ -63,6 +63,8 @@ Uuid Broker::metadata_directory() const {
   return member.is_open() ? member.quorum().core().config().local.directory : Uuid{};
 }
 
+void Broker::observe_groups(GroupObserver* observer) { node_->observe_groups(observer); }
+
 const std::vector<runtime::Endpoint>& Broker::endpoints() const { return node_->endpoints(); }
 const BrokerConfig& Broker::config() const { return node_->config(); }
 const ApiTable& Broker::apis(ListenerKind kind) const { return node_->apis(kind); }

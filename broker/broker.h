@@ -32,6 +32,7 @@ namespace squall::broker {
 
 class ApiTable;
 class BrokerNode;
+class GroupObserver;
 
 class Broker {
  public:
@@ -78,6 +79,9 @@ class Broker {
   [[nodiscard]] std::shared_ptr<const raft::VoterSet> voters() const;
   // The id of the directory that holds the metadata log: with the node id, the replica's (KIP-853). Zero before it is open.
   [[nodiscard]] Uuid metadata_directory() const;
+
+  // Call before `start`. `observer` may be null; it outlives the fibers of the node.
+  void observe_groups(GroupObserver* observer);
 
   // Where it listens, in the order of `listeners`, with the ports that the world chose. After `start`.
   [[nodiscard]] const std::vector<runtime::Endpoint>& endpoints() const;

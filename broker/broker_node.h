@@ -38,6 +38,8 @@ class BrokerNode final : private ControlPlaneHost {
   void stop();
   [[nodiscard]] std::optional<StartError> wait_until_failed() { return status_.wait_until_failed(); }
 
+  void observe_groups(GroupObserver* observer) { groups_.observe(observer); }
+
   [[nodiscard]] const BrokerConfig& config() const { return config_; }
   [[nodiscard]] const ManagedControlPlane& control() const { return *control_; }
   [[nodiscard]] const QuorumMember& member() const { return member_; }

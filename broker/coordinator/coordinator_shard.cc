@@ -46,6 +46,7 @@ void CoordinatorShard::run() {
     }
   }
   unload();
+  on_exit();
 }
 
 void CoordinatorShard::work() {

@@ -71,6 +71,8 @@ class CoordinatorShard {
   // for that reason since the last call.
   virtual void run_timers(bool resumed) = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;
+  // The shard's fiber is about to exit.
+  virtual void on_exit() {}
 
   struct Mark {
     CoordinatorPosition position = 0;

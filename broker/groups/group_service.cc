@@ -61,12 +61,23 @@ GroupService::GroupService(runtime::World& world, const BrokerConfig& config, co
       shards_{world, status, offsets_topic_name, "group-coordinator", [this, &compressor](const PartitionRef& partition) {
                 return std::make_shared<GroupShard>(world_, partition, compressor,
                                                     config_.milliseconds("offsets.commit.timeout.ms"), topics_, group_config_,
-                                                    Random{random_.next()});
+                                                    Random{random_.next()}, observer_);
               }} {}
 
 GroupService::~GroupService() = default;
 
+void GroupService::follow(const MetadataImage& image, const PartitionTable& partitions) {
+  shards_.follow(image, partitions);
+  if (observer_ != nullptr) observer_->leaderships_applied(partitions);
+}
+
+void GroupService::stop() {
+  if (observer_ != nullptr) observer_->stopping();
+  shards_.stop();
+}
+
 void GroupService::topics_changed(const MetadataImage& before, const MetadataImage& image, const ImageChange& change) {
+  if (observer_ != nullptr && (change.all || !change.topics.empty())) observer_->topics_changed();
   if (const std::set<std::string> deleted = deleted_topics(before, image, change); !deleted.empty()) {
     for (const auto& [index, shard] : shards_.by_partition()) shard->topics_deleted(deleted);
   }

@@ -29,11 +29,13 @@ class GroupService {
   GroupService& operator=(const GroupService&) = delete;
 
   // The partitions have their roles of `image`: shards begin and end with the leaderships. Never waits.
-  void follow(const MetadataImage& image, const PartitionTable& partitions) { shards_.follow(image, partitions); }
+  void follow(const MetadataImage& image, const PartitionTable& partitions);
   // Tells the groups of the topics that `change` deleted, created or enlarged. Never waits.
   void topics_changed(const MetadataImage& before, const MetadataImage& image, const ImageChange& change);
   // May wait: all who ask are answered with NOT_COORDINATOR, and nothing is coordinated any more.
-  void stop() { shards_.stop(); }
+  void stop();
+  // Call before the first `follow`. `observer` may be null; it outlives the shards.
+  void observe(GroupObserver* observer) { observer_ = observer; }
 
   // May wait. NOT_COORDINATOR if the group belongs to another broker; others as GroupShard::ask.
   template <class Request>
@@ -62,6 +64,7 @@ class GroupService {
   MetadataTopics topics_;
   Random random_;
   runtime::Mutex topic_turn_;
+  GroupObserver* observer_ = nullptr;
   ShardSet<GroupShard> shards_;
 };
 

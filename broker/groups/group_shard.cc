@@ -19,17 +19,22 @@ bool writes_records(const GroupRequest& request) {
 }  // namespace
 
 GroupShard::GroupShard(runtime::World& world, PartitionRef partition, protocol::Compressor& compressor, Duration commit_timeout,
-                       const GroupTopics& topics, const GroupConfig& config, Random random)
+                       const GroupTopics& topics, const GroupConfig& config, Random random, GroupObserver* observer)
     : RequestShard{world, std::move(partition), compressor, commit_timeout}, topics_{topics}, config_{config}, random_{random} {
   config_.record_bytes_max = batch_bytes_max();
+  if (observer != nullptr) observer_ = observer->shard_created(this->partition(), config_);
 }
 
 GroupMoment GroupShard::moment() const { return {world().now(), to_ms(world().wall_now()), &topics_}; }
 
-void GroupShard::begin_load() { coordinator_ = std::make_unique<GroupCoordinator>(config_, Random{random_.next()}); }
+void GroupShard::begin_load() {
+  if (observer_) observer_->load_began();
+  coordinator_ = std::make_unique<GroupCoordinator>(config_, Random{random_.next()});
+}
 
 // Skips record types from later versions.
 void GroupShard::replay(const protocol::RecordBatchView& batch, const protocol::RecordView& record) {
+  if (observer_) observer_->replayed(record);
   if (batch.is_control() || !record.key) return;
   const auto key = protocol::decode_group_key(*record.key);
   if (!key) return;
@@ -41,9 +46,10 @@ void GroupShard::replay(const protocol::RecordBatchView& batch, const protocol::
 }
 
 void GroupShard::end_load() {
-  GroupEffects effects = coordinator_->loaded(moment());
+  const GroupMoment at = moment();
+  GroupEffects effects = coordinator_->loaded(at);
   SQUALL_ASSERT(coordinator_->position() == loaded_position + effects.records.size(), "the loaded log counts as one record");
-  carry_out(std::move(effects));
+  carry_out(GroupStep::Loaded{}, at, std::move(effects));
   // Topics may have been deleted while the partition had no leader. The metadata that made this broker the leader includes
   // every topic for which an earlier leader accepted offsets.
   for (const std::string& topic : coordinator_->committed_topics()) {
@@ -53,27 +59,45 @@ void GroupShard::end_load() {
                                                         {"groups", static_cast<std::int64_t>(coordinator_->size())}});
 }
 
-void GroupShard::destroy_state_machine() { coordinator_.reset(); }
+void GroupShard::destroy_state_machine() {
+  if (observer_) observer_->discarded();
+  coordinator_.reset();
+}
+
+void GroupShard::on_exit() {
+  if (observer_) observer_->ended();
+}
 
 void GroupShard::run_timers(bool resumed) {
-  if (resumed) coordinator_->resume(moment());
-  if (!deleted_topics_.empty()) carry_out(coordinator_->topics_deleted(std::exchange(deleted_topics_, {})));
-  if (coordinator_->next_deadline() <= world().now()) carry_out(coordinator_->tick(moment()));
+  const GroupMoment at = moment();
+  if (observer_) observer_->timers_checked(at);
+  if (resumed) coordinator_->resume(at);
+  if (!deleted_topics_.empty()) {
+    const std::set<std::string> deleted = std::exchange(deleted_topics_, {});
+    carry_out(GroupStep::TopicsDeleted{&deleted}, at, coordinator_->topics_deleted(deleted));
+  }
+  if (coordinator_->next_deadline() <= at.now) carry_out(GroupStep::Tick{}, at, coordinator_->tick(at));
 }
 
 GroupOutcome GroupShard::ask(const GroupAsker& asker, const GroupRequest& request) {
-  return serve(writes_records(request), [&](CoordinatorRequestId id) {
+  CoordinatorRequestId admitted = 0;
+  GroupOutcome outcome = serve(writes_records(request), [&](CoordinatorRequestId id) {
+    admitted = id;
     const GroupCall call{.at = moment(),
                          .request = id,
                          .version = asker.version,
                          .client_id = asker.client_id,
                          .client_host = asker.client_host,
                          .connection = asker.connection};
-    carry_out(std::visit([&](const auto* one) { return coordinator_->step(call, *one); }, request));
+    carry_out(GroupStep::Request{&call, request}, call.at,
+              std::visit([&](const auto* one) { return coordinator_->step(call, *one); }, request));
   });
+  if (observer_) observer_->responded(admitted, outcome ? protocol::ErrorCode::none : outcome.error());
+  return outcome;
 }
 
-void GroupShard::carry_out(GroupEffects effects) {
+void GroupShard::carry_out(const GroupStep::Input& input, const GroupMoment& at, GroupEffects effects) {
+  if (observer_) observer_->stepped({.at = at, .input = input, .effects = effects, .coordinator = *coordinator_});
   const bool wrote = !effects.records.empty();
   if (wrote) write(std::move(effects.records));
   for (GroupNews& news : effects.news) {

@@ -10,6 +10,7 @@
 
 #include "broker/coordinator/request_shard.h"
 #include "broker/groups/core/group_coordinator.h"
+#include "broker/groups/group_observer.h"
 
 namespace squall::broker {
 
@@ -25,9 +26,9 @@ struct GroupAsker {
 
 class GroupShard final : public RequestShard<GroupAnswer> {
  public:
-  // `random` makes the ids of members: never the same twice.
+  // `random` makes the ids of members: never the same twice. `observer` may be null.
   GroupShard(runtime::World& world, PartitionRef partition, protocol::Compressor& compressor, Duration commit_timeout,
-             const GroupTopics& topics, const GroupConfig& config, Random random);
+             const GroupTopics& topics, const GroupConfig& config, Random random, GroupObserver* observer);
 
   // May wait: for other members, and until what the answer stands on is committed. NOT_COORDINATOR,
   // COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE: nothing can be written now, or it is not known to be committed.
@@ -42,11 +43,12 @@ class GroupShard final : public RequestShard<GroupAnswer> {
   void replay(const protocol::RecordBatchView& batch, const protocol::RecordView& record) override;
   void end_load() override;
   void destroy_state_machine() override;
+  void on_exit() override;
   void run_timers(bool resumed) override;
   [[nodiscard]] Instant next_deadline() const override { return coordinator_->next_deadline(); }
 
   [[nodiscard]] GroupMoment moment() const;
-  void carry_out(GroupEffects effects);
+  void carry_out(const GroupStep::Input& input, const GroupMoment& at, GroupEffects effects);
   void emit(const GroupNews& news) const;
 
   const GroupTopics& topics_;
@@ -54,6 +56,7 @@ class GroupShard final : public RequestShard<GroupAnswer> {
   Random random_;
   std::unique_ptr<GroupCoordinator> coordinator_;  // null until the load begins
   std::set<std::string> deleted_topics_;           // whose offsets are still to be forgotten
+  std::unique_ptr<GroupShardObserver> observer_;   // null in production
 };
 
 }  // namespace squall::broker

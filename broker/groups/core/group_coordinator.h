@@ -84,7 +84,6 @@ class GroupCoordinator {
   [[nodiscard]] GroupPosition position() const { return position_; }
   void check_invariants() const;
 
- private:
   struct Group {
     std::string id;
     ClassicGroup classic;                   // empty if it is of the other protocol
@@ -101,6 +100,9 @@ class GroupCoordinator {
       return consumer ? std::min(classic.deadline(), consumer->deadline()) : classic.deadline();
     }
   };
+  [[nodiscard]] const std::map<std::string, Group, std::less<>>& groups() const { return groups_; }
+
+ private:
   // What a request is refused with.
   struct Refusal {
     protocol::ErrorCode error = protocol::ErrorCode::none;

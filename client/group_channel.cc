@@ -84,7 +84,8 @@ std::optional<GroupAnswer> GroupChannel::ask(const GroupRequest& request) {
 }
 
 Result<GroupAnswer> GroupChannel::carry_out(const GroupRequest& request) {
-  const bool waits = request.kind == GroupRequest::Kind::join || request.kind == GroupRequest::Kind::sync;
+  // As in Kafka's Java client, SyncGroup has the ordinary request timeout. A member whose leader is slower joins again.
+  const bool waits = request.kind == GroupRequest::Kind::join;
   const Duration limit = waits ? options_.rebalance_timeout + answer_grace : options_.request_timeout;
   const Instant deadline = runtime::deadline_in(cluster_.world(), std::max(limit, options_.request_timeout));
   if (request.kind == GroupRequest::Kind::find_coordinator) return find_coordinator(deadline);

@@ -34,7 +34,7 @@ struct GroupChannelOptions {
   std::vector<std::string> topics;
   Duration session_timeout{};
   Duration rebalance_timeout{};
-  Duration request_timeout{};                                        // of all but JoinGroup and SyncGroup
+  Duration request_timeout{};                                        // of all but JoinGroup
   std::function<void(const Error&)> on_error = [](const Error&) {};  // of membership requests
 };
 

@@ -92,7 +92,7 @@ void GroupConsumer::run_membership() {
       }
       continue;
     }
-    auto answer = channel_.ask(*request);
+    auto answer = send(*request);
     if (answer) {
       member_->answered(world_.now(), std::move(*answer));
     } else {
@@ -102,6 +102,15 @@ void GroupConsumer::run_membership() {
     if (member_->wants_poll()) consumer_.wake();
   }
   answered_.notify_all();
+}
+
+std::optional<GroupAnswer> GroupConsumer::send(const GroupRequest& request) {
+  if (listener_ == nullptr) return channel_.ask(request);
+  if (!listener_->before_request(request)) return std::nullopt;
+  auto answer = channel_.ask(request);
+  if (!answer || listener_->after_response(request)) return answer;
+  channel_.interrupt();
+  return std::nullopt;
 }
 
 // The leader answers for what it has assigned: if a topic has other partitions by now, the group must join again.
@@ -245,9 +254,7 @@ Result<void> GroupConsumer::commit(std::span<const GroupOffset> offsets, Instant
     if (closed_) return std::unexpected{Error{.failure = Failure::closed}};
     const Membership as = member_->membership();
     if (as.generation < 0) return std::unexpected{refused_with(ErrorCode::unknown_member_id, "not a member any more")};
-    if (listener_ != nullptr) listener_->on_committing(as, offsets);
-    const auto answer = channel_.commit(as, offsets, deadline);
-    if (listener_ != nullptr) listener_->on_commit(as, offsets, answer);
+    const auto answer = commit_as(as, offsets, deadline);
     if (answer && *answer == ErrorCode::none) return {};
     const Error error = answer ? refused_with(*answer, "OffsetCommit") : answer.error();
     options_.consumer.on_error(error);
@@ -257,6 +264,13 @@ Result<void> GroupConsumer::commit(std::span<const GroupOffset> offsets, Instant
     const bool passes = is_retriable(error) || error.code == ErrorCode::stale_member_epoch;
     if (!passes || !cluster_.wait_before_retry(attempts, deadline)) return std::unexpected{error};
   }
+}
+
+Result<ErrorCode> GroupConsumer::commit_as(const Membership& as, std::span<const GroupOffset> offsets, Instant deadline) {
+  if (listener_ != nullptr) listener_->on_committing(as, offsets);
+  auto answer = channel_.commit(as, offsets, deadline);
+  if (listener_ != nullptr) listener_->on_commit(as, offsets, answer);
+  return answer;
 }
 
 void GroupConsumer::close(Instant deadline) {

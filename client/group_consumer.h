@@ -61,6 +61,10 @@ class RebalanceListener {
   virtual void on_commit(const Membership& /*as*/, std::span<const GroupOffset>, const Result<protocol::ErrorCode>&) {}
   // The member leaves because the application exceeded max.poll.interval.ms. Called outside `poll`; must not wait.
   virtual void on_poll_timeout() {}
+  // For fault injection; both are called outside `poll`, and may wait. A request is not sent, or its response is dropped with
+  // the connection, if they return false.
+  [[nodiscard]] virtual bool before_request(const GroupRequest&) { return true; }
+  [[nodiscard]] virtual bool after_response(const GroupRequest&) { return true; }
 
  protected:
   ~RebalanceListener() = default;
@@ -86,6 +90,9 @@ class GroupConsumer {
   // unknown_member_id or rebalance_in_progress: the partitions are, or will be, somebody else's.
   [[nodiscard]] Result<void> commit(Instant deadline);
   [[nodiscard]] Result<void> commit(std::span<const GroupOffset> offsets, Instant deadline);
+  // May wait. One attempt under any membership, also an earlier one. The outcome does not affect this member.
+  [[nodiscard]] Result<protocol::ErrorCode> commit_as(const Membership& as, std::span<const GroupOffset> offsets,
+                                                      Instant deadline);
 
   [[nodiscard]] Result<void> seek(const TopicPartition& partition, Offset offset) { return consumer_.seek(partition, offset); }
   void pause(std::span<const TopicPartition> partitions) { set_paused(partitions, true); }
@@ -93,8 +100,12 @@ class GroupConsumer {
 
   [[nodiscard]] const std::vector<TopicPartition>& assignment() const { return member_->owned(); }
   [[nodiscard]] const Membership& membership() const { return member_->membership(); }
+  // The next offsets to consume, of the assigned partitions that have one.
+  [[nodiscard]] std::vector<GroupOffset> positions() const;
   // It has its partitions, and knows of no rebalance.
   [[nodiscard]] bool is_settled() const { return member_->is_settled(); }
+  // Its JoinGroup request waits for a response.
+  [[nodiscard]] bool is_joining() const { return member_->is_joining(); }
   [[nodiscard]] Consumer& consumer() { return consumer_; }
 
   // Commits (if it does so by itself), lets its partitions go, tells the group, and ends its fibers. May wait until the
@@ -103,6 +114,7 @@ class GroupConsumer {
 
  private:
   void run_membership();
+  [[nodiscard]] std::optional<GroupAnswer> send(const GroupRequest& request);
   void watch_topics();
   void carry_out(const PartitionChange& change);
   void take(const PartitionChange& change);
@@ -110,7 +122,6 @@ class GroupConsumer {
   void commit_if_due();
   void note_epochs(std::span<const ConsumedRecord> records);
   void set_paused(std::span<const TopicPartition> partitions, bool paused);
-  [[nodiscard]] std::vector<GroupOffset> positions() const;
   // Whether it is still the member that it was, whatever has changed in the group.
   [[nodiscard]] bool is_still(const Membership& as) const {
     return membership().generation >= 0 && membership().member_id == as.member_id;

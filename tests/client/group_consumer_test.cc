@@ -107,6 +107,42 @@ TEST_F(GroupConsumerTest, TwoEagerMembersShareThePartitions) {
   });
 }
 
+// Never sends its SyncGroup from its second generation on.
+class StalledLeader final : public RebalanceListener {
+ public:
+  explicit StalledLeader(runtime::World& world) : world_{world} {}
+  void on_assigned(std::int32_t, std::span<const TopicPartition>) override {}
+  void on_revoked(std::span<const TopicPartition>) override {}
+  void on_lost(std::span<const TopicPartition>) override {}
+  bool before_request(const GroupRequest& request) override {
+    if (request.members.size() > 1) world_.sleep_until(world_.now() + 1h);
+    return true;
+  }
+
+ private:
+  runtime::World& world_;
+};
+
+TEST_F(GroupConsumerTest, SyncGroupHasTheRequestTimeout) {
+  run([&](runtime::World& world) {
+    StalledLeader stalled{world};
+    GroupConsumer leader{world, options(), in_group(), &stalled};
+    leader.subscribe({"bills"});
+    (void)leader.poll(world.now() + 1s);
+    GroupConsumerOptions impatient = in_group();
+    impatient.consumer.request_timeout = 1s;
+    int timeouts = 0;
+    impatient.consumer.on_error = [&](const Error& error) { timeouts += error.failure == Failure::timed_out ? 1 : 0; };
+    GroupConsumer follower{world, options(), impatient, nullptr};
+    follower.subscribe({"bills"});
+    for (int round = 0; round < 15; ++round) {
+      (void)leader.poll(world.now() + 100ms);
+      (void)follower.poll(world.now() + 100ms);
+    }
+    EXPECT_GE(timeouts, 1);
+  });
+}
+
 TEST_F(GroupConsumerTest, ACooperativeMemberLetsGoOnlyWhatTheOtherGets) {
   run([&](runtime::World& world) {
     Diary diary;

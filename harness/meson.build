@@ -11,6 +11,7 @@ harness_cold_sources = harness_sources
 harness_sources = []
 subdir('checks/history')
 subdir('checks/nodes')
+subdir('checks/groups')
 subdir('checks')
 subdir('targets')
 subdir('context')

@@ -51,6 +51,7 @@ struct ClientNode {
   const client::GroupConsumer* member = nullptr;  // while it is in a group, or about to be
   Duration stopped{};                             // before the heal: as a member that had let everything go, in all
   Duration stopped_longest{};
+  Instant unsteady_until{};  // when it last joined or left a group, was slow to poll, or misbehaved
 };
 
 // A broker, a controller, or both, and its process.

@@ -1,5 +1,7 @@
 harness_sources += files(
   'cluster_watch.cc',
+  'coordinator_watch.cc',
   'ensemble_watch.cc',
+  'member_progress.cc',
   'node_states.cc',
 )

@@ -105,6 +105,16 @@ constexpr auto member_key_help = std::to_array<KeyInfo>({
     {"stay", R"("0s")",
      "time until a member leaves, sampled at each use; 0s: never. A fixed time restarts all members together"},
     {"away", R"("1s")", "time until it rejoins, sampled at each use"},
+    {"abandon", "0", "probability that a member crashes before a step of a rebalance, or, per second, with a commit in flight"},
+    {"lose_response", "0",
+     "probability that a member misses a response of its coordinator, reconnects and repeats the request"},
+    {"zombie_commit", "0", "probability per second that a member repeats a commit from an earlier generation or member id"},
+    {"resubscribe", "0",
+     "probability per second that a member drops or resumes its subscription; ignored by static classic members"},
+    {"stray_request", "0",
+     "probability per second that a member sends a late request of an earlier membership, or describes or tries to delete its "
+     "group or an offset"},
+    {"assign_time", R"("0s")", "time that the leader of a classic group takes to assign partitions, sampled at each use"},
 });
 
 constexpr auto admin_key_help = std::to_array<KeyInfo>({

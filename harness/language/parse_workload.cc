@@ -17,9 +17,27 @@ constexpr std::array<std::string_view, 3> assignors{"range", "roundrobin", "stic
 constexpr std::array<std::string_view, 2> server_assignors{"uniform", "range"};
 constexpr std::array<std::string_view, 2> commits{"auto", "manual"};
 // What only members of a group have.
-constexpr auto group_keys = std::to_array<std::string_view>(
-    {"protocol", "assignor", "instance_ids", "commit", "commit_interval", "session_timeout", "heartbeat_interval",
-     "max_poll_interval", "metadata_max_age", "poll_records", "work", "partition_work", "poison", "stay", "away"});
+constexpr auto group_keys = std::to_array<std::string_view>({"protocol",
+                                                             "assignor",
+                                                             "instance_ids",
+                                                             "commit",
+                                                             "commit_interval",
+                                                             "session_timeout",
+                                                             "heartbeat_interval",
+                                                             "max_poll_interval",
+                                                             "metadata_max_age",
+                                                             "poll_records",
+                                                             "work",
+                                                             "partition_work",
+                                                             "poison",
+                                                             "stay",
+                                                             "away",
+                                                             "abandon",
+                                                             "lose_response",
+                                                             "zombie_commit",
+                                                             "resubscribe",
+                                                             "stray_request",
+                                                             "assign_time"});
 constexpr std::array<std::string_view, admin_operation_count> operations{
     "create-topic", "delete-topic", "add-partitions", "delete-records", "alter-config", "describe",
     "list-offsets", "reassign",     "elect-leader",   "recreate-topic", "widen-topic"};
@@ -97,6 +115,12 @@ void parse_group(Section& section, WorkloadSpec& into) {
   section.read("poison", Unit::probability, into.poison);
   section.read("stay", Unit::duration, into.stay, {0, INT64_MAX});
   section.read("away", Unit::duration, into.away, {0, INT64_MAX});
+  section.read("abandon", Unit::probability, into.abandon);
+  section.read("lose_response", Unit::probability, into.lose_response);
+  section.read("zombie_commit", Unit::probability, into.zombie_commit);
+  section.read("resubscribe", Unit::probability, into.resubscribe);
+  section.read("stray_request", Unit::probability, into.stray_request);
+  section.read("assign_time", Unit::duration, into.assign_time, {0, INT64_MAX});
 }
 
 void parse_consume(Section& section, WorkloadSpec& into) {

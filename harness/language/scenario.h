@@ -162,6 +162,12 @@ struct WorkloadSpec {
   Value stay = Value::fixed(0, Unit::duration);              // leaves after so long; 0: never
   Value away = Value::fixed(1'000'000'000, Unit::duration);  // and comes back after that
   PartitionWork partition_work;                              // overrides `work`
+  Value abandon = Value::fixed(0, Unit::probability);
+  Value lose_response = Value::fixed(0, Unit::probability);
+  Value zombie_commit = Value::fixed(0, Unit::probability);
+  Value resubscribe = Value::fixed(0, Unit::probability);
+  Value stray_request = Value::fixed(0, Unit::probability);
+  Value assign_time = Value::fixed(0, Unit::duration);
 
   // admin
   std::vector<AdminOperation> operations;

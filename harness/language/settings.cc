@@ -12,7 +12,7 @@ constexpr auto consume = WorkloadKind::consume;
 constexpr auto admin = WorkloadKind::admin;
 constexpr auto znodes = WorkloadKind::znodes;
 
-constexpr std::array<WorkloadSetting, 40> settings{{
+constexpr std::array<WorkloadSetting, 46> settings{{
     {"clients", &WorkloadSpec::clients, produce, true},
     {"start", &WorkloadSpec::start, produce, true},
     {"request_timeout", &WorkloadSpec::request_timeout, produce, true},
@@ -48,6 +48,12 @@ constexpr std::array<WorkloadSetting, 40> settings{{
     {"poison", &WorkloadSpec::poison, consume},
     {"stay", &WorkloadSpec::stay, consume, false, true},
     {"away", &WorkloadSpec::away, consume, false, true},
+    {"abandon", &WorkloadSpec::abandon, consume},
+    {"lose_response", &WorkloadSpec::lose_response, consume},
+    {"zombie_commit", &WorkloadSpec::zombie_commit, consume},
+    {"resubscribe", &WorkloadSpec::resubscribe, consume},
+    {"stray_request", &WorkloadSpec::stray_request, consume},
+    {"assign_time", &WorkloadSpec::assign_time, consume, false, true},
     {"topics", &WorkloadSpec::topics, admin},
     {"paths", &WorkloadSpec::znodes, znodes},
     {"data_size", &WorkloadSpec::data_size, znodes, false, true},

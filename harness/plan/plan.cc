@@ -50,7 +50,13 @@ GroupPlan plan_group(const WorkloadSpec& spec) {
           .work = spec.work,
           .stay = spec.stay,
           .away = spec.away,
-          .partition_work = spec.partition_work};
+          .partition_work = spec.partition_work,
+          .abandon = spec.abandon.least(),
+          .lose_response = spec.lose_response.least(),
+          .zombie_commit = spec.zombie_commit.least(),
+          .resubscribe = spec.resubscribe.least(),
+          .stray_request = spec.stray_request.least(),
+          .assign_time = spec.assign_time};
 }
 
 void plan_consume(const WorkloadSpec& spec, WorkloadPlan& plan) {

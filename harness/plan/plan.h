@@ -59,6 +59,13 @@ struct GroupPlan {
   Value stay;               // drawn for each time
   Value away;
   PartitionWork partition_work;
+  // Misbehaviour; probabilities are in parts per million.
+  std::int64_t abandon = 0;
+  std::int64_t lose_response = 0;
+  std::int64_t zombie_commit = 0;
+  std::int64_t resubscribe = 0;
+  std::int64_t stray_request = 0;
+  Value assign_time;
 
   [[nodiscard]] const Value& work_on(PartitionIndex partition) const {
     const auto found = partition_work.find(partition.value());

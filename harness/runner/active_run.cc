@@ -20,7 +20,8 @@ ActiveRun::ActiveRun(const Scenario& scenario, Target& target, const RunnerOptio
                  .plan = context.plan,
                  .processes = supervisor,
                  .on_event = [this](const runtime::ProductEvent& event) { on_event(event); },
-                 .on_branch = [this](std::uint64_t step) { faults.branch(step); }});
+                 .on_branch = [this](std::uint64_t step) { faults.branch(step); },
+                 .observe_groups = [this](NodeIndex node) { return coordinators.process_started(node); }});
 }
 
 ActiveRun::~ActiveRun() { context.target.shut_down(); }
@@ -73,6 +74,7 @@ void ActiveRun::sample() {
   }
   if (cluster) cluster->sample();
   groups.sample();
+  coordinators.sample();
   if (gauges && !context.stopping) gauges->sample();
 }
 

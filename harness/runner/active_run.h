@@ -8,6 +8,7 @@
 #include "harness/context/supervisor.h"
 #include "harness/faults/fault_scheduler.h"
 #include "harness/inspection/cluster_watch.h"
+#include "harness/inspection/coordinator_watch.h"
 #include "harness/inspection/ensemble_watch.h"
 #include "harness/operator/migration_operator.h"
 #include "harness/runner/abstract_state.h"
@@ -36,6 +37,7 @@ class ActiveRun {
   Supervisor supervisor{context};
   FaultScheduler faults;
   GroupWatch groups{context};
+  CoordinatorWatch coordinators{context};
   std::optional<ClusterWatch> cluster;    // if there are brokers, and the target has an inspector
   std::optional<EnsembleWatch> ensemble;  // likewise for ZooKeeper servers
   std::optional<MigrationOperator> migration;

@@ -147,8 +147,12 @@ void GroupWatch::healed() {
     const Duration news = assigned_by_coordinator ? 3 * workload.group->heartbeat_interval
                           : widened               ? workload.group->metadata_max_age
                                                   : Duration{};
-    // A machine without power does not say so: who waits there for the others to join does it for as long as that may take.
-    const Duration unheard = power_fails && !assigned_by_coordinator ? workload.group->max_poll_interval : Duration{};
+    // A JoinGroup that waits on a machine that has lost power ends only by its timeout, as in Kafka.
+    const bool may_be_lost =
+        power_fails && std::ranges::any_of(run_.clients, [&](const auto& client) {
+          return client->workload == workload.index && client->member != nullptr && client->member->is_joining();
+        });
+    const Duration unheard = may_be_lost ? workload.group->max_poll_interval : Duration{};
     bound = std::max(bound, workload.group->session_timeout + 2 * workload.request_timeout + rest_grace + news + unheard);
   }
   const auto& expected = run_.scenario.expect.groups_settle_after_heal;

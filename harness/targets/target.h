@@ -29,6 +29,10 @@ namespace squall::broker {
 class BrokerConfig;
 }
 
+namespace squall::broker {
+class GroupObserver;
+}
+
 namespace squall::scenarios {
 
 class ClusterView;
@@ -86,6 +90,8 @@ struct TargetSetup {
   ProcessListener& processes;
   std::function<void(const runtime::ProductEvent&)> on_event;  // only a target with an inspector must call it
   std::function<void(std::uint64_t step)> on_branch;           // `fork_random` uses a new seed from now on
+  // Creates the observer for a new process of a broker. Only a target with an inspector must call it.
+  std::function<broker::GroupObserver*(NodeIndex)> observe_groups{};
 };
 
 // What identifies a run on a deterministic target. Other targets leave it empty.

@@ -9,7 +9,9 @@
 #include "client/group_consumer.h"
 #include "harness/impact/meter.h"
 #include "harness/workloads/member_events.h"
+#include "harness/workloads/member_misbehaviour.h"
 #include "harness/workloads/reader.h"
+#include "harness/workloads/stray_requests.h"
 #include "harness/workloads/workloads.h"
 
 namespace squall::scenarios {
@@ -17,7 +19,8 @@ namespace {
 
 constexpr Duration member_polls_for = std::chrono::milliseconds{500};
 constexpr Duration rest_after_error = std::chrono::milliseconds{100};
-constexpr int poison_deaths = 3;  // then somebody looks into it, and the record is skipped
+constexpr Duration slow_work = std::chrono::milliseconds{50};  // for the records of one poll
+constexpr int poison_deaths = 3;                               // then somebody looks into it, and the record is skipped
 
 class GroupClient final : public client::RebalanceListener {
  public:
@@ -28,7 +31,8 @@ class GroupClient final : public client::RebalanceListener {
         plan_{run.plan.workloads[node.workload]},
         group_{*plan_.group},
         checks_{run.checks.groups()},
-        random_{world.fork_random("workload")} {}
+        random_{world.fork_random("workload")},
+        misbehaviour_{run, node, world} {}
   ~GroupClient() { leave(); }
   GroupClient(const GroupClient&) = delete;
   GroupClient& operator=(const GroupClient&) = delete;
@@ -37,6 +41,7 @@ class GroupClient final : public client::RebalanceListener {
     while (!run_.stopping && run_.now() < run_.begun + plan_.start) world_.sleep_until(world_.now() + member_polls_for);
     while (goes_on()) {
       stay();
+      send_stray_request_sometimes();
       const Instant back = world_.now() + group_.away.draw_duration(random_);
       while (goes_on() && !run_.healed && world_.now() < back) {
         world_.sleep_until(std::min(back, world_.now() + member_polls_for));
@@ -49,6 +54,7 @@ class GroupClient final : public client::RebalanceListener {
   void on_given(std::int32_t generation, std::span<const client::TopicPartition>) override {
     const std::vector<PartitionId> owned = ids(consumer_->assignment());
     const std::string& member_id = consumer_->membership().member_id;
+    given_as_ = {generation, member_id};
     if (std::exchange(member_id_, member_id) != member_id) checks_.released->joined_anew(group_.name, name_);
     checks_.generations->given(group_.name, name_, generation, run_.now());
     checks_.one_owner->given(run_.checks.history(), group_.name, name_, generation, owned, run_.now());
@@ -94,13 +100,29 @@ class GroupClient final : public client::RebalanceListener {
   void on_commit(const client::Membership& as, std::span<const client::GroupOffset> offsets,
                  const client::Result<protocol::ErrorCode>& answer) override {
     if (answer && *answer == protocol::ErrorCode::none) emit_committed(world_, group_.name, as.generation, offsets);
+    if (group_.zombie_commit > 0 && as == consumer_->membership()) remember_commit(as, offsets);
     for (const client::GroupOffset& one : offsets) {
       if (answer && *answer == protocol::ErrorCode::none) checks_.commits->done(run_.checks.history(), told(as, one));
       if (answer && is_refusal(*answer)) checks_.commits->refused(told(as, one));
     }
   }
 
+  bool before_request(const client::GroupRequest& request) override {
+    using Kind = client::GroupRequest::Kind;
+    if (request.kind == Kind::find_coordinator) return true;
+    if (request.kind == Kind::sync && !request.members.empty()) misbehaviour_.stall(group_.assign_time);
+    // A full ConsumerGroupHeartbeat joins, or acknowledges a revocation.
+    if (!abandoned_ && (request.kind == Kind::join || request.kind == Kind::sync || request.states_all)) {
+      if (misbehaviour_.happens(group_.abandon)) abandon("during a rebalance");
+    }
+    return !abandoned_;
+  }
+  bool after_response(const client::GroupRequest& request) override {
+    return request.kind == client::GroupRequest::Kind::find_coordinator || !misbehaviour_.happens(group_.lose_response);
+  }
+
   void on_poll_timeout() override {
+    misbehaviour_.unsteady();
     const std::string text = fmt::format("exceeds its poll interval (max_poll_interval, {}) and leaves group \"{}\"",
                                          show(group_.max_poll_interval), group_.name);
     run_.timeline.add(run_.now(), EntryKind::event, text, node_.name);
@@ -110,6 +132,11 @@ class GroupClient final : public client::RebalanceListener {
   }
 
  private:
+  struct Commit {
+    client::Membership as;
+    std::vector<client::GroupOffset> offsets;
+  };
+
   [[nodiscard]] bool goes_on() const { return !run_.stopping && !(plan_.stop && run_.now() >= run_.begun + *plan_.stop); }
 
   // Nothing was written.
@@ -158,6 +185,7 @@ class GroupClient final : public client::RebalanceListener {
     const Instant until = length.count() > 0 ? world_.now() + length : end_of_time;
     while (goes_on() && (run_.healed || world_.now() < until)) {
       const auto polled = consumer_->poll(world_.now() + member_polls_for);
+      if (abandoned_) return leave();
       if (!polled) {
         recover(polled.error());
         if (consumer_->membership().member_id.empty() && polled.error().failure == client::Failure::refused) break;
@@ -165,7 +193,10 @@ class GroupClient final : public client::RebalanceListener {
       }
       if (!work(*polled)) return leave();
       if (!group_.auto_commit && !polled->empty()) static_cast<void>(consumer_->commit(world_.now() + plan_.request_timeout));
+      misbehave();
+      if (abandoned_) return leave();
     }
+    misbehaviour_.unsteady();
     consumer_->close(world_.now() + plan_.request_timeout);
     leave();
   }
@@ -179,11 +210,68 @@ class GroupClient final : public client::RebalanceListener {
     reader_.emplace(run_, consumer_->consumer(), &node_);
     checks_.generations->asks(group_.name, name_);
     node_.member = &*consumer_;
-    consumer_->subscribe({plan_.topic});
+    abandoned_ = false;
+    subscribe(true);
+  }
+
+  void subscribe(bool to_topic) {
+    misbehaviour_.unsteady();
+    is_subscribed_ = to_topic;
+    consumer_->subscribe(to_topic ? std::vector{plan_.topic} : std::vector<std::string>{});
+  }
+
+  // ---- misbehaviour ----
+
+  void misbehave() {
+    if (run_.healed && !is_subscribed_) subscribe(true);
+    if (world_.now() < next_misbehaviour_) return;
+    next_misbehaviour_ = world_.now() + std::chrono::seconds{1};
+    // As in Kafka, a classic group does not rebalance for a static member that returns with another subscription.
+    const bool may_resubscribe = !group_.static_members || group_.protocol == "consumer";
+    if (may_resubscribe && misbehaviour_.happens(group_.resubscribe)) subscribe(!is_subscribed_);
+    if (!old_commit_.offsets.empty() && misbehaviour_.happens(group_.zombie_commit)) {
+      const Commit zombie = old_commit_;
+      static_cast<void>(consumer_->commit_as(zombie.as, zombie.offsets, world_.now() + plan_.request_timeout));
+      misbehaviour_.unsteady();
+    }
+    send_stray_request_sometimes();
+    if (!consumer_->is_settled() || consumer_->assignment().empty()) return;
+    const bool crashes = misbehaviour_.happens(group_.abandon);
+    if (!crashes && !misbehaviour_.happens(group_.lose_response)) return;
+    const client::Membership as = consumer_->membership();
+    const std::vector<client::GroupOffset> offsets = consumer_->positions();
+    if (!offsets.empty()) static_cast<void>(consumer_->commit_as(as, offsets, misbehaviour_.early_deadline()));
+    if (crashes) abandon("with a commit in flight");
+  }
+
+  void send_stray_request_sometimes() {
+    if (!misbehaviour_.happens(group_.stray_request)) return;
+    const StraySender sender{.group = group_.name,
+                             .topic = plan_.topic,
+                             .instance_id = options().instance_id,
+                             .uses_consumer_protocol = group_.protocol == "consumer",
+                             .current = given_as_,
+                             .ended = ended_as_};
+    const Instant deadline = world_.now() + std::min(plan_.request_timeout, member_polls_for);
+    send_stray_request(world_, run_.cluster_options(node_.name, plan_.request_timeout), sender, random_, deadline);
+    misbehaviour_.unsteady();
+  }
+
+  void abandon(std::string_view when) {
+    abandoned_ = true;
+    run_.timeline.add(run_.now(), EntryKind::fault,
+                      fmt::format("crashes {}, and does not leave group \"{}\"", when, group_.name), node_.name);
+  }
+
+  void remember_commit(const client::Membership& as, std::span<const client::GroupOffset> offsets) {
+    if (as != last_commit_.as) old_commit_ = std::move(last_commit_);
+    last_commit_ = {as, {offsets.begin(), offsets.end()}};
   }
 
   void leave() {
     if (!consumer_) return;
+    misbehaviour_.unsteady();
+    if (given_as_.generation >= 0) ended_as_ = std::exchange(given_as_, {});
     node_.member = nullptr;
     stopped_since_.reset();
     checks_.released->gone(group_.name, name_);
@@ -248,7 +336,9 @@ class GroupClient final : public client::RebalanceListener {
     }
     const Instant done = world_.now() + takes;
     while (!run_.healed && !run_.stopping && world_.now() < done) {
-      world_.sleep_until(std::min(done, world_.now() + member_polls_for));
+      const Duration step = std::min(done - world_.now(), member_polls_for);
+      if (takes >= slow_work) node_.unsteady_until = run_.now() + 2 * step;
+      world_.sleep_until(world_.now() + step);
     }
     for (std::size_t first = 0; first < records.size();) {
       std::size_t last = first;
@@ -289,6 +379,14 @@ class GroupClient final : public client::RebalanceListener {
   const GroupPlan& group_;
   const GroupChecks& checks_;
   Random random_;
+  MemberMisbehaviour misbehaviour_;
+  Instant next_misbehaviour_{};
+  bool abandoned_ = false;  // the member has crashed: it sends no more membership requests, and ends after its poll
+  bool is_subscribed_ = true;
+  client::Membership given_as_;  // at the last assignment of this stay
+  client::Membership ended_as_;  // and of an earlier stay
+  Commit last_commit_;
+  Commit old_commit_;      // the last one under an earlier membership
   std::string name_;       // of the member: as long as it is one, or for ever if it is static
   std::string member_id_;  // as the coordinator knows it
   std::uint32_t stays_ = 0;

@@ -7,6 +7,7 @@ harness_sources += files(
   'producer_client.cc',
   'reader.cc',
   'start_clients.cc',
+  'stray_requests.cc',
   'znode_client.cc',
   'znode_control.cc',
   'znode_reporter.cc',

@@ -64,10 +64,23 @@ TEST_P(GroupRun, MembersShareTheWorkAndEveryCheckComparesSomething) {
   EXPECT_GE(result.groups[0].generations, 1U);
   EXPECT_EQ(result.groups[0].repeated, 0U) << "nobody came or went";
   EXPECT_GT(result.tally.records_read, 600U);
-  for (const std::string_view check : {"one_owner_a_generation", "released_before_given", "generations_grow", "commits_kept",
-                                       "delivered_at_least_once", "groups_settle"}) {
+  for (const std::string_view check :
+       {"one_owner_a_generation", "released_before_given", "generations_grow", "commits_kept", "delivered_at_least_once",
+        "groups_settle", "group_responses_committed", "group_state_matches_log", "group_errors_correct",
+        "group_membership_valid", "group_timeouts_enforced", "group_rebalances_valid", "group_assignments_valid",
+        "group_offsets_retained", "group_requests_answered"}) {
     EXPECT_GT(compared(result, check), 0U) << check;
   }
+}
+
+TEST_P(GroupRun, MisbehavingMembersCostRebalancesButBreakNothing) {
+  const RunResult calm = run_members(GetParam());
+  const RunResult result =
+      run_members(GetParam(),
+                  "abandon = \"10%\"\nlose_response = \"20%\"\nzombie_commit = \"50%\"\nresubscribe = \"20%\"\n"
+                  "stray_request = \"50%\"\nassign_time = \"300ms\"\ncommit_interval = \"1s\"\n");
+  EXPECT_EQ(result.verdict, Verdict::held) << (result.findings.empty() ? "" : result.findings[0].what);
+  EXPECT_GT(result.groups.at(0).generations, calm.groups.at(0).generations);
 }
 
 TEST_P(GroupRun, MembersThatComeAndGoMakeGenerations) {

@@ -5,6 +5,7 @@ test('scenarios', executable('scenarios_test',
   env: {'SQUALL_SCENARIOS': meson.project_source_root() / 'scenarios'}, suite: 'unit', timeout: 900)
 subdir('language')
 subdir('faults')
+subdir('groups')
 subdir('impact')
 subdir('operator')
 subdir('targets')

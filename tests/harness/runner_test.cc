@@ -87,6 +87,7 @@ TEST(Runner, AQuietRunHoldsAndComparesWithEveryRecordCheck) {
                                         "one_zab_leader_an_epoch",
                                         "ensemble_recovers"};
   for (const CheckResult& check : result.checks) {
+    if (check.name.starts_with("group_")) continue;  // see group_run_test.cc
     EXPECT_EQ(check.compared > 0, !of_others.contains(check.name)) << check.name;
   }
 }

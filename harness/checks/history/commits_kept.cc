@@ -71,7 +71,8 @@ void CommitsKept::found(const History& history, const CommitFound& found) {
   for (const Write& one : writes) {
     if (one.done < found.asked && one.generation <= found.generation) latest = std::max(latest, one.generation);
   }
-  const bool none_done = latest < 0;
+  const auto expiry = expired_.find({std::string{found.group}, found.partition});
+  const bool none_done = latest < 0 || (expiry != expired_.end() && expiry->second >= over);
   const auto may_stand = [&](const Write& one) { return one.done >= over && one.generation >= latest; };
   if (found.offset < 0
           ? none_done

@@ -46,6 +46,8 @@ class CommitsKept final : public Check {
   // It was acknowledged, or it was refused and has changed nothing.
   void done(const History& history, const GroupCommit& commit);
   void refused(const GroupCommit& commit);
+  // The coordinator deletes the offset on request, or because its retention has ended (KIP-211).
+  void expired(std::string_view group, PartitionId partition, Instant at) { expired_[{std::string{group}, partition}] = at; }
   void found(const History& history, const CommitFound& found);
 
  private:
@@ -62,6 +64,7 @@ class CommitsKept final : public Check {
   [[nodiscard]] static Instant overwritten_until(const Register& writes, std::int32_t generation, Instant time);
 
   std::map<std::string, std::map<PartitionId, Register>, std::less<>> groups_;
+  std::map<std::pair<std::string, PartitionId>, Instant> expired_;
 };
 
 }  // namespace squall::scenarios

@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -158,8 +159,11 @@ class History {
 
   // What the consumer group is and has committed stands in that partition. No client reads it, but faults may strike it.
   void place_group(std::string_view group, PartitionId in) { groups_.emplace(group, in); }
+  // The coordinator has deleted the group, so its generations may start again.
+  void group_deleted(std::string_view group) { deleted_groups_.emplace(group); }
   // Whether that is all still there: no fault may have cost any of it.
   [[nodiscard]] bool keeps_group(std::string_view group) const {
+    if (deleted_groups_.contains(group)) return false;
     const auto at = groups_.find(group);
     return at == groups_.end() || partitions_[at->second]->excused_from() == INT64_MAX;
   }
@@ -168,6 +172,7 @@ class History {
   std::vector<std::unique_ptr<PartitionHistory>> partitions_;  // references to them stay valid
   PartitionMap<std::string, std::optional<PartitionId>> ids_;
   std::map<std::string, PartitionId, std::less<>> groups_;
+  std::set<std::string, std::less<>> deleted_groups_;
 };
 
 }  // namespace squall::scenarios

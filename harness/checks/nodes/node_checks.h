@@ -5,6 +5,7 @@
 
 #include "harness/checks/history/check_list.h"
 #include "harness/checks/nodes/committed_never_truncated.h"
+#include "harness/checks/nodes/coordinator_checks.h"
 #include "harness/checks/nodes/high_watermark_monotonic.h"
 #include "harness/checks/nodes/identity_kept.h"
 #include "harness/checks/nodes/leader_completeness.h"
@@ -37,6 +38,7 @@ struct NodeChecks {
   MigrationEnds* migration = list.add<MigrationEnds>();
   TreesEqual* trees = list.add<TreesEqual>();
   OneZabLeaderAnEpoch* one_zab_leader = list.add<OneZabLeaderAnEpoch>();
+  CoordinatorChecks coordinator{list};
 
   void forget_metadata() const {
     one_leader->forget_all();

@@ -131,6 +131,7 @@ class ServerProcess {
         launch_{setup.processes.launching(node.index())},
         broker_{world, *launch_.config} {
     server_.inspector = &inspector_;
+    if (setup.observe_groups) broker_.observe_groups(setup.observe_groups(node.index()));
   }
   ~ServerProcess() { server_.inspector = nullptr; }
   ServerProcess(const ServerProcess&) = delete;

@@ -1,0 +1,10 @@
+harness_sources += files(
+  'admin_audit.cc',
+  'classic_audit.cc',
+  'consumer_audit.cc',
+  'consumer_audit_assignments.cc',
+  'coordinator_audit.cc',
+  'expected_errors.cc',
+  'logged_group.cc',
+  'offset_audit.cc',
+)

@@ -29,6 +29,8 @@ elif [[ $1 == shrink ]]; then
   echo '{"after": {"lines_of_faults_and_workloads": 4}, "wall_s": 1, "seed": 1, "scenario": "order_kept fail pass"}'
 elif [[ $SQUALL_PLANTED == unusable ]]; then
   echo "unknown option" >&2; exit 2
+elif [[ $SQUALL_PLANTED == idle ]]; then
+  echo '{"runs": 7, "failures": [], "gates": ["most runs were inconclusive"]}'; exit 1
 elif file=$PWD/$SQUALL_PLANTED.${7%..*} && [[ -f $file ]]; then
   read -r check _ <"$file"
   echo '{"runs": 3, "failures": [{"check": "'"$check"'", "what": "text", "file": "'"$file"'"}]}'; exit 1
@@ -101,6 +103,12 @@ class Scoring(unittest.TestCase):
         self.assertEqual(self.score(), 1)
         score = self.results()["mutants"]["a"]
         self.assertEqual((score["check"], len(score["unconfirmed"]), score["false_alarms"]), (None, 2, []))
+
+    def test_a_mutant_that_only_makes_runs_inconclusive_survives(self):
+        self.add("idle")
+        self.assertEqual(self.score("--min-caught", 0), 0)
+        self.assertEqual(self.results()["survivors"], ["idle"])
+        self.assertIn("not counted: idle: gate: most runs were inconclusive", self.output)
 
     def test_an_error_of_fuzz_fails_the_scoring(self):
         self.add("unusable")

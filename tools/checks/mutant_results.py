@@ -81,9 +81,9 @@ def describe(name: str, score: Score) -> str:
 def report(sample: Sample, scores: dict[str, Score]) -> list[str]:
     """The closing lines for one sample."""
     lines = [f"{one.label}: {one.name}: {one.reason}" for one in sample.exclusions]
-    for score in scores.values():
+    for name, score in scores.items():
         lines += [f"FALSE ALARM OR REAL BUG: {one['file']} fails {one['check_without_mutant']} without a mutant" for one in score.false_alarms]
-        lines += [f"not counted: {one['check']} in {one['file']}: {one['why']}" for one in score.unconfirmed]
+        lines += [f"not counted: {one['file'] or name}: {one['check']}: {one['why']}" for one in score.unconfirmed]
     shrunk = [score.shrunk for score in scores.values() if score.shrunk]
     if same := [one for one in shrunk if one["same"]]:
         lines.append(f"shrunk: {len(same)} of {len(shrunk)} fail the same check; median {statistics.median(one['lines'] for one in same)} lines of "

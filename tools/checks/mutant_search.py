@@ -98,11 +98,11 @@ def search(program: Program, mutant: str, budget_s: float, first_seed: int, out:
         score.cpu_s = round(score.cpu_s + fuzz.cpu_s, 3)
         score.runs += fuzz.json.get("runs", 0)
         failures = fuzz.json.get("failures")
+        if failures is None or (not failures and fuzz.code not in (0, 1)):
+            score.error = f"squall fuzz exited with {fuzz.code}: {fuzz.json.get('error') or fuzz.stderr}"
         if not failures:
-            if fuzz.code != 0 or not fuzz.json.get("runs"):
-                # The remainder of a budget can be too short for a single run.
-                if fuzz.json.get("runs") != 0 or score.runs == 0:
-                    score.error = f"squall fuzz exited with {fuzz.code}: {fuzz.json.get('error') or fuzz.stderr}"
+            # The budget is spent. Exit code 1 then means that too many runs were inconclusive, which is no catch.
+            score.unconfirmed += [{"check": "gate", "what": gate, "file": "", "why": gate} for gate in fuzz.json.get("gates", [])]
             break
         for failure in failures:
             if score.check is None:

@@ -21,6 +21,7 @@ echo "$SQUALL_PLANTED $*" >>calls
 pass() { echo '{"findings": []}'; }
 fail() { echo '{"findings": [{"check": "order_kept"}]}'; exit 1; }
 inconclusive() { pass; exit 1; }
+never_starts() { echo '{"verdict": "error"}'; exit 2; }
 crash() { kill -SEGV $$; }
 if [[ $1 == run ]]; then
   read -r _ with without <"$2"
@@ -94,7 +95,8 @@ class Scoring(unittest.TestCase):
         self.assertIn("FALSE ALARM OR REAL BUG", self.output)
         self.assertEqual(sum("60000ms" in call for call in self.searches()), 1, "later attempts get only the rest of the budget")
 
-    def test_a_crash_counts(self):
+    def test_a_crash_and_a_cluster_that_never_starts_count(self):
+        self.add("b", "harness never_starts pass")
         self.add("a", "process_ends crash pass")
         self.assertEqual(self.score(), 0)
 

@@ -24,10 +24,10 @@ class Output:
     cpu_s: float  # includes the workers
 
     def failed_check(self) -> str | None:
-        """The first check that a `squall run` failed; None if it passed, was inconclusive or did not start."""
+        """The first check that a `squall run` failed; None if it passed or was inconclusive. A cluster that never starts exits with 2."""
         if findings := self.json.get("findings"):
             return str(findings[0]["check"])
-        return "process_ends" if self.code < 0 else "harness" if self.code > 2 else None
+        return "process_ends" if self.code < 0 else "harness" if self.code > 1 else None
 
 
 @dataclass
@@ -81,7 +81,7 @@ def confirm(program: Program, mutant: str, failure: dict[str, str], score: Score
     if check := without.failed_check():
         score.false_alarms.append(entry | {"check_without_mutant": check})
     elif without.code != 0:
-        score.unconfirmed.append(entry | {"why": "the file neither passes nor fails without the mutant"})
+        score.unconfirmed.append(entry | {"why": "the run is inconclusive without the mutant"})
     elif HANG not in entry["what"] and not program.run(mutant, entry["file"]).failed_check():
         score.unconfirmed.append(entry | {"why": "the file does not reproduce the failure"})
     else:

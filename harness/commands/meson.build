@@ -1,4 +1,5 @@
 command_sources += files(
+  'chain_run.cc',
   'list.cc',
   'replay_source.cc',
   'report.cc',

@@ -9,11 +9,13 @@
 
 #include "base/json.h"
 #include "base/text.h"
+#include "harness/commands/chain_run.h"
 #include "harness/commands/commands.h"
 #include "harness/commands/replay_source.h"
 #include "harness/commands/trials.h"
 #include "harness/host/child_runs.h"
 #include "harness/host/freed_memory.h"
+#include "harness/host/library.h"
 #include "harness/host/whole_file.h"
 #include "harness/language/print.h"
 #include "harness/runner/runner.h"
@@ -114,10 +116,18 @@ int write_out(const reports::ShrinkOutcome& outcome, const ShrinkArguments& argu
   return outcome.smaller() ? exit_held : exit_failed;
 }
 
+// A scenario file stands for the run that `squall run` makes of it.
+std::expected<ReplaySource, std::string> load_run_to_shrink(const std::string& argument) {
+  if (!argument.ends_with(".toml")) return load_replay_source(argument);
+  const auto scenario = load_scenario(argument);
+  if (!scenario) return std::unexpected(scenario.error());
+  return ReplaySource{*scenario, {scenario->name, scenario->run.first_seed, scenario->digest}, scenario->file, std::nullopt};
+}
+
 }  // namespace
 
 int shrink_command(const ShrinkArguments& arguments) {
-  const auto source = load_replay_source(arguments.id);
+  const auto source = load_run_to_shrink(arguments.id);
   if (!source) return complain(source.error(), arguments.json, exit_usage);
   const auto writable = check_output_paths({source->input(), {"the properties file", source->scenario.properties_file}},
                                            {{"--out", arguments.out}, {"--bundle", arguments.bundle}});
@@ -143,7 +153,7 @@ int shrink_command(const ShrinkArguments& arguments) {
   });
   if (!arguments.json && isatty(STDERR_FILENO) == 1) fmt::print(stderr, "\r\x1b[K");
   // A scenario is run from its beginning, and so far only the branch has failed.
-  if (!run.branches.empty() && outcome.shrunk.scenario.digest == scenario.digest && outcome.shrunk.failure.seed == run.seed) {
+  if (outcome.shrunk.failure.forked) {
     return complain(fmt::format("{} fails only as a forked run (--explore); no scenario was found that fails without the fork",
                                 arguments.id),
                     arguments.json, exit_failed);
@@ -151,6 +161,7 @@ int shrink_command(const ShrinkArguments& arguments) {
   const Scenario result = finished(outcome.shrunk, outcome.id);
   outcome.text = with_controls_escaped(scenarios::print_scenario(result));
   outcome.after = measure(result, outcome.shrunk.failure);
+  outcome.chain = chain_of_run(result, outcome.shrunk.failure);
   outcome.runs = trials.runs();
   outcome.wall = steady_clock::now() - begun;
   return write_out(outcome, arguments);

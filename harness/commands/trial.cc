@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <sstream>
@@ -22,8 +23,21 @@ using scenarios::Firing;
 struct Told {
   sim::Simulation* simulation = nullptr;
   Instant begun{};  // 0: the workloads have not begun
+  // For each firing, the size of the fault ledger after it.
+  std::vector<std::size_t> ledger_sizes;
 };
 Told told;
+
+// A firing owns the ledger entries since the one before it.
+void say_firings_without_effect(const std::vector<sim::FaultEntry>& ledger) {
+  std::size_t entry = 0;
+  for (std::size_t firing = 0; firing < told.ledger_sizes.size(); ++firing) {
+    bool has_effect = entry == told.ledger_sizes[firing];  // unknown
+    for (; entry < std::min(told.ledger_sizes[firing], ledger.size()); ++entry)
+      has_effect = has_effect || ledger[entry].effects > 0;
+    if (!has_effect) fmt::print("idle {}\n", firing);
+  }
+}
 
 void say_failed(std::string_view check, Instant at, const std::string& what) {
   const Duration under_way = told.begun == Instant{} ? Duration{} : at - told.begun;
@@ -32,6 +46,7 @@ void say_failed(std::string_view check, Instant at, const std::string& what) {
 
 void say_assert(std::string_view what, std::string_view file, int line) {
   if (told.simulation != nullptr) {
+    say_firings_without_effect(told.simulation->ledger().entries());
     say_failed("nothing_asserts", told.simulation->now(), fmt::format("{} ({}:{})", what, file, line));
   }
   std::fflush(stdout);
@@ -64,12 +79,14 @@ int run_trial(const scenarios::Scenario& scenario, std::uint64_t seed, const std
     if (progress.phase == "under faults") told.begun = progress.until - scenario.run.duration;
   };
   options.on_fault = [](const Firing& firing) {
+    told.ledger_sizes.push_back(told.simulation->ledger().injected());
     fmt::print("fired {} {} {} {} {} {}\n", firing.fault, firing.at.count(), firing.lasts.count(), names_text(firing.node),
                names_text(firing.from), names_text(firing.to));
   };
   const auto result = scenarios::run_scenario(scenario, options);
   if (!result || result->findings.empty()) return exit_held;
   const scenarios::Finding& first = result->findings.front();
+  say_firings_without_effect(result->faults);
   say_failed(first.check, first.at, first.what);
   return exit_failed;
 }
@@ -96,6 +113,8 @@ std::optional<Failure> read_trial(const std::string& said, std::uint64_t seed) {
       firing.from = read_names(from);
       firing.to = read_names(to);
       failure.firings.push_back(std::move(firing));
+    } else if (kind == "idle") {
+      words >> failure.without_effect.emplace_back();
     } else if (kind == "failed") {
       words >> failure.check >> at >> length;
       std::getline(words >> std::ws, failure.what);

@@ -18,11 +18,11 @@ class ProcessTrials final : public scenarios::Trials {
   // `budget` is for all runs together.
   explicit ProcessTrials(std::chrono::duration<double> budget);
 
-  std::optional<Hit> first_to_fail(const std::vector<scenarios::Scenario>& candidates, const scenarios::Failure& wanted,
-                                   std::size_t seeds) override;
-  std::optional<scenarios::Failure> sooner(const scenarios::Scenario& scenario, const scenarios::Failure& wanted,
-                                           std::size_t seeds) override;
-  [[nodiscard]] bool over() const override;
+  std::vector<std::optional<scenarios::Failure>> run(const std::vector<scenarios::Trial>& trials,
+                                                     const scenarios::Failure& like, Wanted wanted) override;
+  [[nodiscard]] std::size_t batch_size() const override;
+  [[nodiscard]] double spent() const override;
+  [[nodiscard]] bool over() const { return spent() >= 1; }
 
   // The failure of one whole run, which may take long; nothing if it holds, or `death` says how its process ended instead.
   [[nodiscard]] std::optional<scenarios::Failure> fail(const scenarios::Scenario& scenario, std::uint64_t seed,
@@ -34,18 +34,18 @@ class ProcessTrials final : public scenarios::Trials {
   struct Job {
     const scenarios::Scenario* scenario = nullptr;
     std::uint64_t seed = 0;
-    std::size_t candidate = 0;
+    std::optional<Duration> until;  // the virtual time at which it stops
     std::vector<scenarios::Branch> branches{};
   };
   // Told of the end of one job; returns the first job that is not wanted any more.
   using Ended = std::function<std::size_t(std::size_t job, std::optional<scenarios::Failure> failure)>;
-  // Each run stops at the virtual time `until`, and is given up after `limit` of processor time.
-  void run(const std::vector<Job>& jobs, std::optional<Duration> until, std::chrono::seconds limit, const Ended& ended);
+  // Each run is given up after `limit` of processor time.
+  void run_jobs(const std::vector<Job>& jobs, std::chrono::seconds limit, const Ended& ended);
 
-  std::chrono::steady_clock::time_point end_;
+  std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();
+  std::chrono::duration<double> budget_;
   std::size_t runs_ = 0;
   std::string death_;
-  std::vector<std::string> in_vain_;  // runs that did not fail as wanted, sorted
 };
 
 }  // namespace squall::tools

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <array>
-#include <set>
+#include <ranges>
 
 #include "harness/language/print.h"
 
@@ -12,42 +12,43 @@ namespace {
 constexpr std::int64_t millisecond = 1'000'000;
 
 constexpr bool asks_more = true;
+constexpr bool at_once = true;
+constexpr bool one_by_one = false;
 
+constexpr std::size_t exact_step_count = 2;
 constexpr std::array steps{
-    Step{"fixed values in place of random ones", true, write_draws_down},
-    Step{"a shorter run", false, end_sooner},
-    Step{"fixed fault times and targets", true, write_firings_down},
-    Step{"fewer faults", true, drop_faults},
-    Step{"fewer workloads", true, drop_workloads},
-    Step{"fewer topics", true, drop_topics},
-    Step{"fewer expectations", true, drop_expectations},
-    Step{"fewer nodes", false, drop_nodes, asks_more},
-    Step{"fewer replicas", false, drop_replicas, asks_more},
-    Step{"fewer settings", true, drop_settings, asks_more},
-    Step{"fewer operations", true, drop_operations},
-    Step{"fewer records", true, slow_down, asks_more},
-    Step{"shorter faults", true, halve_faults},
-    Step{"less waiting", true, wait_less, asks_more},
-    Step{"whole seconds", true, round_times<1'000 * millisecond>, asks_more},
-    Step{"tenths of seconds", true, round_times<100 * millisecond>},
-    Step{"hundredths of seconds", true, round_times<10 * millisecond>},
-    Step{"milliseconds", true, round_times<millisecond>},
+    Step{"fewer expectations", drop_expectations, 20, 0.5, at_once, Disturbance::none},
+    Step{"fixed fault times and targets", write_firings_down, 20, 0.3, at_once, Disturbance::none},
+    Step{"fewer faults", drop_faults, 4, 2.5},
+    Step{"fewer workloads", drop_workloads, 4, 1.3},
+    Step{"fewer repetitions", repeat_less, 3, 1, one_by_one},
+    Step{"fewer topics", drop_topics, 3, 1, at_once, Disturbance::placement},
+    Step{"fewer nodes", drop_nodes, 2.5, 1, one_by_one, Disturbance::placement, asks_more},
+    Step{"fewer partitions", drop_partitions, 2, 1, one_by_one, Disturbance::placement, asks_more},
+    Step{"fewer clients", drop_clients, 2, 1, one_by_one, Disturbance::timing, asks_more},
+    Step{"fewer replicas", drop_replicas, 0.7, 1, one_by_one, Disturbance::placement, asks_more},
+    Step{"fewer settings", drop_settings, 0.8, 3.5, at_once, Disturbance::timing, asks_more},
+    Step{"less waiting", wait_less, 1.5, 1, at_once, Disturbance::timing, asks_more},
+    Step{"a shorter run", end_sooner, 1, 1, one_by_one},
+    Step{"fewer operations", drop_operations, 0.8, 1.5},
+    Step{"fewer records", slow_down, 0.5, 1, at_once, Disturbance::timing, asks_more},
+    Step{"shorter faults", halve_faults, 0.3, 2},
 };
 
-// Whether the failure may be that a bound of the scenario was missed. After the step that drops expectations it is so: no other
-// bound is left then.
-bool may_miss_a_bound(const ExpectSpec& expect, std::string_view check) {
-  const auto bounded = [](const EventExpectation& event) { return event.most != INT64_MAX; };
-  if (std::ranges::count(impact_bound_keys, check, &ImpactBoundKey::name) > 0) return true;
-  return expect.available_after_heal || expect.produce_latency_max || expect.unavailable_max || expect.controller_failover ||
-         std::ranges::any_of(expect.events, bounded) || (expect.full_isr_after_heal && check == "recovers") ||
-         (expect.groups_settle_after_heal && check == "groups_settle") ||
-         (expect.migrated_after_heal && check == "migration_ends");
-}
+constexpr std::array tidying{
+    Step{"fixed fault times and targets", write_firings_down, 100, 0.3, at_once, Disturbance::none},
+    Step{"no fault names", drop_fault_names, 50},
+    Step{"an end at the failure", end_at_failure, 20, 1, one_by_one, Disturbance::none},
+    Step{"whole seconds", round_times<1'000 * millisecond>, 1, 2, at_once, Disturbance::timing, asks_more},
+    Step{"tenths of seconds", round_times<100 * millisecond>, 0.5, 1},
+    Step{"hundredths of seconds", round_times<10 * millisecond>, 0.2, 0.5},
+    Step{"milliseconds", round_times<millisecond>, 0.2, 0.3},
+};
 
 void lower_min_isr(ConfigEntries& config, std::int64_t replication) {
   for (auto& [key, value] : config) {
-    if (key != "min.insync.replicas" || value.to_string().size() != 1) continue;
+    const bool counts_replicas = key == "min.insync.replicas" || key.ends_with("replication.factor");
+    if (!counts_replicas || value.to_string().size() != 1) continue;
     if (value.to_string() > std::to_string(replication)) value = Value::word(std::to_string(replication));
   }
 }
@@ -94,43 +95,61 @@ void fit(Scenario& scenario) {
   }
 }
 
-class Collector {
- public:
-  explicit Collector(const Scenario& scenario) : file_{scenario.file}, name_{scenario.name}, seen_{print_scenario(scenario)} {}
-
-  void add(Scenario edited) {
-    fit(edited);
-    const std::string text = print_scenario(edited);
-    if (!seen_.insert(text).second) return;
-    if (auto parsed = parse_scenario(text, file_, name_)) list.push_back(std::move(*parsed));
+// The index of the [[fault]] table that contains this line of a printed scenario.
+std::optional<std::size_t> fault_at_line(std::string_view text, std::uint32_t line) {
+  std::size_t faults = 0;
+  bool in_fault = false;
+  for (const auto part : text | std::views::split('\n') | std::views::take(line)) {
+    const std::string_view one{part.begin(), part.end()};
+    if (!one.starts_with('[')) continue;
+    in_fault = one == "[[fault]]";
+    faults += in_fault ? 1 : 0;
   }
+  return in_fault ? std::optional{faults - 1} : std::nullopt;
+}
 
-  std::vector<Scenario> list;
-
- private:
-  std::string file_;
-  std::string name_;
-  std::set<std::string> seen_;
-};
+const Firing* first_firing(const Scenario& scenario, const Failure& failure, const std::string& fault) {
+  const auto found = std::ranges::find_if(failure.firings, [&](const Firing& firing) {
+    return firing.fault < scenario.faults.size() && scenario.faults[firing.fault].name == fault;
+  });
+  return found == failure.firings.end() ? nullptr : &*found;
+}
 
 }  // namespace
 
+std::span<const Step> exact_steps() { return std::span{steps}.first(exact_step_count); }
 std::span<const Step> shrink_steps() { return steps; }
+std::span<const Step> tidy_steps() { return tidying; }
 
-std::vector<Scenario> candidates(const Step& step, const Scenario& scenario, const Failure& failure) {
-  if (step.may_ask_more && may_miss_a_bound(scenario.expect, failure.check)) return {};
-  const std::vector<Edit> edits = step.edits(scenario, failure);
-  Collector collector{scenario};
-  std::size_t size = step.together ? edits.size() : std::min<std::size_t>(1, edits.size());
-  while (size > 0) {
-    for (std::size_t begin = 0; begin < edits.size(); begin += size) {
-      Scenario edited = scenario;
-      for (std::size_t at = std::min(begin + size, edits.size()); at > begin; --at) edits[at - 1](edited);
-      collector.add(std::move(edited));
+bool may_miss_a_bound(const ExpectSpec& expect, std::string_view check) {
+  const auto bounded = [](const EventExpectation& event) { return event.most != INT64_MAX; };
+  if (std::ranges::count(impact_bound_keys, check, &ImpactBoundKey::name) > 0) return true;
+  return expect.available_after_heal || expect.produce_latency_max || expect.unavailable_max || expect.controller_failover ||
+         std::ranges::any_of(expect.events, bounded);
+}
+
+std::optional<Scenario> apply_edits(const Scenario& scenario, const Failure& failure, std::span<const Edit> edits) {
+  Scenario edited = scenario;
+  for (const Edit& edit : edits | std::views::reverse) edit.apply(edited);
+  const std::string original = print_scenario(scenario);
+  std::vector<std::string> pinned;
+  while (true) {
+    fit(edited);
+    const std::string text = print_scenario(edited);
+    if (text == original) return std::nullopt;
+    auto parsed = parse_scenario(text, scenario.file, scenario.name);
+    if (parsed) return std::move(*parsed);
+    const std::optional<std::size_t> invalid = fault_at_line(text, parsed.error().place.line);
+    if (!invalid) return std::nullopt;
+    FaultSpec& fault = edited.faults[*invalid];
+    const Firing* firing = first_firing(scenario, failure, fault.name);
+    if (firing != nullptr && std::ranges::count(pinned, fault.name) == 0) {
+      pinned.push_back(fault.name);
+      pin_targets(fault, *firing);
+    } else {
+      edited.faults.erase(edited.faults.begin() + static_cast<std::ptrdiff_t>(*invalid));
     }
-    size = size == 1 ? 0 : (size + 1) / 2;
   }
-  return std::move(collector.list);
 }
 
 }  // namespace squall::scenarios

@@ -1,79 +1,152 @@
-#include <algorithm>
+#include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
+#include <ranges>
+
+#include "harness/language/print.h"
 #include "harness/language/settings.h"
 #include "harness/shrink/edits.h"
 
 namespace squall::scenarios {
 namespace {
 
-void drop_keys(const ConfigEntries& entries, const std::function<ConfigEntries&(Scenario&)>& list, std::vector<Edit>& into) {
+void drop_keys(std::string_view owner, const ConfigEntries& entries, const std::function<ConfigEntries&(Scenario&)>& list,
+               std::vector<Edit>& into) {
   for (const auto& entry : entries) {
-    into.push_back([key = entry.first, list](Scenario& one) {
-      std::erase_if(list(one), [&](const auto& other) { return other.first == key; });
-    });
+    into.push_back({fmt::format("{} {}", owner, entry.first), [key = entry.first, list](Scenario& one) {
+                      std::erase_if(list(one), [&](const auto& other) { return other.first == key; });
+                    }});
   }
 }
 
-template <class T>
-void set_back(const ClusterSpec& cluster, T ClusterSpec::* member, std::vector<Edit>& into) {
-  if (cluster.*member == ClusterSpec{}.*member) return;
-  into.push_back([member](Scenario& one) { one.cluster.*member = ClusterSpec{}.*member; });
+// A `key = value` line of a printed scenario.
+struct PrintedLine {
+  std::string table;        // its header
+  std::size_t ordinal = 0;  // of the table, among those with this header
+  std::string key;
+  std::string_view text;
+};
+
+std::vector<PrintedLine> printed_lines(std::string_view printed) {
+  std::vector<PrintedLine> lines;
+  PrintedLine line;
+  for (const auto part : printed | std::views::split('\n')) {
+    line.text = {part.begin(), part.end()};
+    if (line.text.starts_with('[')) {
+      line.ordinal = line.text == line.table ? line.ordinal + 1 : 0;
+      line.table = line.text;
+    } else if (!line.text.empty()) {
+      line.key = line.text.substr(0, line.text.find(" = "));
+      lines.push_back(line);
+    }
+  }
+  return lines;
+}
+
+// Removes the line, unless the scenario is invalid without it.
+void drop_printed_line(Scenario& scenario, const PrintedLine& wanted) {
+  std::string text = print_scenario(scenario);
+  for (const PrintedLine& line : printed_lines(text)) {
+    if (line.table != wanted.table || line.ordinal != wanted.ordinal || line.key != wanted.key) continue;
+    text.erase(static_cast<std::size_t>(line.text.data() - text.data()), line.text.size() + 1);
+    if (auto parsed = parse_scenario(text, scenario.file, scenario.name)) scenario = std::move(*parsed);
+    return;
+  }
+}
+
+// Keys that other steps reduce, or that a scenario needs.
+bool is_structural_key(const PrintedLine& line) {
+  constexpr auto keys = std::to_array<std::string_view>(
+      {"title",   "brokers", "controllers", "combined", "ensemble",   "name",    "partitions", "replication",
+       "produce", "consume", "admin",       "znodes",   "operations", "clients", "rate",       "at",
+       "on",      "after",   "every",       "times",    "duration",   "heal",    "seeds",      "core"});
+  const bool is_action = line.table == "[[fault]]" && fault_named(line.key) != nullptr;
+  return is_action || line.table == "[expect]" || std::ranges::count(keys, line.key) > 0;
+}
+
+// Adds an edit for every line that the edits so far would leave. This covers new keys without a change here.
+void drop_other_keys(const Scenario& scenario, std::vector<Edit>& into) {
+  Scenario rest = scenario;
+  for (const Edit& edit : into | std::views::reverse) edit.apply(rest);
+  const std::string text = print_scenario(rest);
+  std::vector<Edit> others;
+  for (PrintedLine line : printed_lines(text)) {
+    if (is_structural_key(line)) continue;
+    line.text = {};
+    const std::string owner =
+        line.table == "[[fault]]" ? scenario.faults[line.ordinal].name : fmt::format("{} {}", line.table, line.ordinal);
+    others.push_back({fmt::format("{} {}", owner, line.key), [line](Scenario& one) { drop_printed_line(one, line); }});
+  }
+  // They are applied last, because parsing drops the values that the other edits expect to find.
+  into.insert(into.begin(), others.begin(), others.end());
 }
 
 void set_cluster_back(const ClusterSpec& cluster, std::vector<Edit>& into) {
-  drop_keys(cluster.config, [](Scenario& one) -> ConfigEntries& { return one.cluster.config; }, into);
-  drop_keys(cluster.broker_config, [](Scenario& one) -> ConfigEntries& { return one.cluster.broker_config; }, into);
-  drop_keys(cluster.controller_config, [](Scenario& one) -> ConfigEntries& { return one.cluster.controller_config; }, into);
-  drop_keys(cluster.ensemble_config, [](Scenario& one) -> ConfigEntries& { return one.cluster.ensemble_config; }, into);
-  drop_keys(cluster.costs, [](Scenario& one) -> ConfigEntries& { return one.cluster.costs; }, into);
-  set_back(cluster, &ClusterSpec::hardware, into);
-  set_back(cluster, &ClusterSpec::racks, into);
-  set_back(cluster, &ClusterSpec::disks, into);
-  set_back(cluster, &ClusterSpec::disk_size, into);
-  set_back(cluster, &ClusterSpec::page_cache, into);
-  set_back(cluster, &ClusterSpec::clock_skew, into);
-  set_back(cluster, &ClusterSpec::initial_voters, into);
-  set_back(cluster, &ClusterSpec::dynamic_voters, into);
+  const auto drop = [&](std::string_view name, ConfigEntries ClusterSpec::* member) {
+    drop_keys(name, cluster.*member, [member](Scenario& one) -> ConfigEntries& { return one.cluster.*member; }, into);
+  };
+  drop("config", &ClusterSpec::config);
+  drop("broker_config", &ClusterSpec::broker_config);
+  drop("controller_config", &ClusterSpec::controller_config);
+  drop("ensemble_config", &ClusterSpec::ensemble_config);
+  drop("costs", &ClusterSpec::costs);
+  if (cluster.racks > 0) into.push_back({"racks", [](Scenario& one) { one.cluster.racks = 0; }});
 }
 
-void set_workload_back(const WorkloadSpec& workload, std::size_t index, std::vector<Edit>& into) {
+bool is_selected_by_name(const Scenario& scenario, const WorkloadSpec& workload) {
+  const auto names_it = [&](const std::optional<Selector>& selector) { return selector && selector->topic == workload.name; };
+  return std::ranges::any_of(scenario.faults, [&](const FaultSpec& fault) {
+    return names_it(fault.node) || names_it(fault.from) || names_it(fault.to);
+  });
+}
+
+void set_workload_back(const Scenario& scenario, std::size_t index, std::vector<Edit>& into) {
+  const WorkloadSpec& workload = scenario.workloads[index];
+  const auto add = [&](std::string_view key, std::function<void(WorkloadSpec&)> change) {
+    into.push_back({fmt::format("{} {}", workload.name, key),
+                    [index, change = std::move(change)](Scenario& one) { change(one.workloads[index]); }});
+  };
   for (const WorkloadSetting& setting : workload_settings()) {
     if (!setting.belongs_to(workload.kind) || workload.*setting.member == setting.fallback()) continue;
-    into.push_back([index, &setting](Scenario& one) { one.workloads[index].*setting.member = setting.fallback(); });
+    if (setting.member == &WorkloadSpec::clients) continue;
+    add(setting.key, [&setting](WorkloadSpec& one) { one.*setting.member = setting.fallback(); });
   }
-  if (!workload.group.empty()) into.push_back([index](Scenario& one) { one.workloads[index].group.clear(); });
-  if (workload.stop) into.push_back([index](Scenario& one) { one.workloads[index].stop.reset(); });
-  if (workload.rack > 0) into.emplace_back([index](Scenario& one) { one.workloads[index].rack = 0; });
+  if (!workload.group.empty()) add("group", [](WorkloadSpec& one) { one.group.clear(); });
+  if (workload.name_place.line > 0 && !is_selected_by_name(scenario, workload))
+    add("name", [](WorkloadSpec& one) { one.name.clear(); });
   for (const RateChange& change : workload.rate_changes) {
-    into.emplace_back([index, at = change.at](Scenario& one) {
-      std::erase_if(one.workloads[index].rate_changes, [at](const RateChange& other) { return other.at == at; });
+    add(fmt::format("rate at {}", change.at.count()), [at = change.at](WorkloadSpec& one) {
+      std::erase_if(one.rate_changes, [at](const RateChange& other) { return other.at == at; });
     });
   }
   for (const auto& entry : workload.partition_work) {
-    into.emplace_back(
-        [index, partition = entry.first](Scenario& one) { one.workloads[index].partition_work.erase(partition); });
-  }
-}
-
-void simplify_step(const StepSpec& step, std::size_t index, std::vector<Edit>& into) {
-  drop_keys(step.config, [index](Scenario& one) -> ConfigEntries& { return one.faults[index].step.config; }, into);
-  if (step.rack > 0) into.emplace_back([index](Scenario& one) { one.faults[index].step.rack = 0; });
-  for (std::ptrdiff_t at = 0; at < std::ssize(step.partitions); ++at) {
-    into.emplace_back([index, at](Scenario& one) {
-      std::vector<PartitionChoice>& partitions = one.faults[index].step.partitions;
-      if (partitions.size() > 1) partitions.erase(partitions.begin() + at);
-    });
+    add(fmt::format("work of {}", entry.first),
+        [partition = entry.first](WorkloadSpec& one) { one.partition_work.erase(partition); });
   }
 }
 
 void set_fault_back(const FaultSpec& fault, std::size_t index, std::vector<Edit>& into) {
-  simplify_step(fault.step, index, into);
+  const auto add = [&](std::string_view key, std::function<void(FaultSpec&)> change) {
+    into.push_back({fmt::format("{} {}", fault.name, key),
+                    [index, change = std::move(change)](Scenario& one) { change(one.faults[index]); }});
+  };
+  drop_keys(
+      fault.name, fault.step.config, [index](Scenario& one) -> ConfigEntries& { return one.faults[index].step.config; }, into);
+  if (fault.step.rack > 0) add("rack", [](FaultSpec& one) { one.step.rack = 0; });
+  for (std::ptrdiff_t at = 0; at < std::ssize(fault.step.partitions); ++at) {
+    add(fmt::format("partition {}", at), [at](FaultSpec& one) {
+      if (one.step.partitions.size() > 1) one.step.partitions.erase(one.step.partitions.begin() + at);
+    });
+  }
+  if (fault.delay != FaultSpec{}.delay) add("delay", [](FaultSpec& one) { one.delay = FaultSpec{}.delay; });
+  if (fault.spare_last_copy) add("spare_last_copy", [](FaultSpec& one) { one.spare_last_copy = false; });
   for (const ParameterInfo& parameter : fault_info(fault.kind).parameters) {
     const bool is_value = parameter.kind == ParameterKind::value || parameter.kind == ParameterKind::flag;
     if (!is_value || parameter.fallback.empty() || fault.value(parameter.name) == fallback_of(parameter)) continue;
-    into.push_back([index, &parameter](Scenario& one) {
-      auto& values = one.faults[index].values;
-      std::ranges::find(values, parameter.name, &std::pair<std::string_view, Value>::first)->second = fallback_of(parameter);
+    add(parameter.name, [&parameter](FaultSpec& one) {
+      std::ranges::find(one.values, parameter.name, &std::pair<std::string_view, Value>::first)->second =
+          fallback_of(parameter);
     });
   }
 }
@@ -85,15 +158,11 @@ std::vector<Edit> drop_settings(const Scenario& scenario, const Failure&) {
   set_cluster_back(scenario.cluster, edits);
   for (std::size_t index = 0; index < scenario.topics.size(); ++index) {
     const TopicSpec& topic = scenario.topics[index];
-    drop_keys(topic.config, [index](Scenario& one) -> ConfigEntries& { return one.topics[index].config; }, edits);
-    if (topic.partitions == TopicSpec{}.partitions) continue;
-    edits.push_back([index](Scenario& one) { one.topics[index].partitions = TopicSpec{}.partitions; });
+    drop_keys(topic.name, topic.config, [index](Scenario& one) -> ConfigEntries& { return one.topics[index].config; }, edits);
   }
-  for (std::size_t index = 0; index < scenario.workloads.size(); ++index) {
-    set_workload_back(scenario.workloads[index], index, edits);
-  }
+  for (std::size_t index = 0; index < scenario.workloads.size(); ++index) set_workload_back(scenario, index, edits);
   for (std::size_t index = 0; index < scenario.faults.size(); ++index) set_fault_back(scenario.faults[index], index, edits);
-  if (scenario.migration) edits.push_back([](Scenario& one) { one.migration.reset(); });
+  drop_other_keys(scenario, edits);
   return edits;
 }
 
@@ -104,35 +173,39 @@ std::vector<Edit> drop_expectations(const Scenario& scenario, const Failure& fai
   const ExpectSpec& expect = scenario.expect;
   std::vector<Edit> edits;
   // The gates: a run that fails a check is not asked whether it did enough.
-  edits.push_back([](Scenario& one) {
-    const ExpectSpec defaults;
-    one.expect.produce_latency_min.reset();
-    one.expect.unavailable_min.reset();
-    one.expect.impact.expired_min = 0;
-    one.expect.acked_min = defaults.acked_min;
-    one.expect.read_min = defaults.read_min;
-    one.expect.faults_min = defaults.faults_min;
-    one.expect.operations_min = defaults.operations_min;
-    for (EventExpectation& event : one.expect.events) event.least = 0;
-    std::erase_if(one.expect.events, [](const EventExpectation& event) { return event.most == INT64_MAX; });
-  });
+  edits.push_back({"activity", [](Scenario& one) {
+                     const ExpectSpec defaults;
+                     one.expect.produce_latency_min.reset();
+                     one.expect.unavailable_min.reset();
+                     one.expect.impact.expired_min = 0;
+                     one.expect.acked_min = defaults.acked_min;
+                     one.expect.read_min = defaults.read_min;
+                     one.expect.faults_min = defaults.faults_min;
+                     one.expect.operations_min = defaults.operations_min;
+                     for (EventExpectation& event : one.expect.events) event.least = 0;
+                     std::erase_if(one.expect.events, [](const EventExpectation& event) { return event.most == INT64_MAX; });
+                   }});
+  std::size_t number = 0;
   for (const auto bound : {&ExpectSpec::available_after_heal, &ExpectSpec::produce_latency_max, &ExpectSpec::unavailable_max,
                            &ExpectSpec::controller_failover}) {
-    if (expect.*bound) edits.push_back([bound](Scenario& one) { (one.expect.*bound).reset(); });
+    ++number;
+    if (expect.*bound)
+      edits.push_back({fmt::format("bound {}", number), [bound](Scenario& one) { (one.expect.*bound).reset(); }});
   }
   for (const ImpactBoundKey& key : impact_bound_keys) {
-    if (expect.impact.*key.member) edits.push_back([&key](Scenario& one) { (one.expect.impact.*key.member).reset(); });
+    if (expect.impact.*key.member)
+      edits.push_back({std::string{key.name}, [&key](Scenario& one) { (one.expect.impact.*key.member).reset(); }});
   }
   for (const EventExpectation& event : expect.events) {
-    edits.push_back([name = event.event](Scenario& one) {
-      std::erase_if(one.expect.events, [&](const EventExpectation& other) { return other.event == name; });
-    });
+    edits.push_back({fmt::format("event {}", static_cast<int>(event.event)), [name = event.event](Scenario& one) {
+                       std::erase_if(one.expect.events, [&](const EventExpectation& other) { return other.event == name; });
+                     }});
   }
   if (failure.under_way < scenario.run.duration) {
-    edits.push_back([](Scenario& one) {
-      one.expect.full_isr_after_heal.reset();
-      one.expect.migrated_after_heal.reset();
-    });
+    edits.push_back({"recovery", [](Scenario& one) {
+                       one.expect.full_isr_after_heal.reset();
+                       one.expect.migrated_after_heal.reset();
+                     }});
   }
   return edits;
 }

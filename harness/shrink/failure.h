@@ -17,6 +17,8 @@ struct Failure {
   Duration at{};         // since the run began
   Duration under_way{};  // since the workloads began; 0 if they had not
   std::vector<Firing> firings;
+  std::vector<std::size_t> without_effect;  // indices of the firings that changed no operation
+  bool forked = false;                      // the run switched seeds (--explore), so its seed alone does not repeat it
 };
 
 // Whether both broke the same check; if it is one that demands many things, the same of them: asserts, expected events, and

@@ -1,7 +1,8 @@
 // The smallest scenario that still fails the same check, as far as it is found in the time that there is.
 //
-// Delta debugging: each step of edits.h is repeated while it makes the scenario smaller, and all of them until none does. What
-// is changed is another run, so each candidate is tried with more than one seed once one seed leads no further.
+// The search first makes the edits that leave the failing run as it is, and measures how often the failure reproduces
+// (retry.h). Then it always tries the chunk of edits with the highest expected gain (necessity.h), until every edit that is
+// left probably removes the failure. Apart from the time limit, the result does not depend on the number of cores.
 #pragma once
 
 #include <cstddef>
@@ -15,21 +16,25 @@
 
 namespace squall::scenarios {
 
+struct Trial {
+  Scenario scenario;
+  std::uint64_t seed = 0;
+  std::optional<Duration> until;  // the virtual time at which the run stops
+};
+
 // Runs scenarios; how, and on how many cores, is its own business.
 class Trials {
  public:
   virtual ~Trials() = default;
-  struct Hit {
-    std::size_t candidate = 0;
-    Failure failure;
-  };
-  // The first of `candidates` that fails as `wanted` did: with the seed of `wanted`, then with the next of `seeds` seeds.
-  [[nodiscard]] virtual std::optional<Hit> first_to_fail(const std::vector<Scenario>& candidates, const Failure& wanted,
-                                                         std::size_t seeds) = 0;
-  // The failure like `wanted` that comes soonest, among the runs with so many other seeds; nothing if none comes sooner.
-  [[nodiscard]] virtual std::optional<Failure> sooner(const Scenario& scenario, const Failure& wanted, std::size_t seeds) = 0;
-  // No more runs: what has been found is the result.
-  [[nodiscard]] virtual bool over() const = 0;
+  enum class Wanted : std::uint8_t { first, all };
+  // For each trial, its failure if that is the same as `like`. With Wanted::first, the trials after the first failure need not
+  // run.
+  [[nodiscard]] virtual std::vector<std::optional<Failure>> run(const std::vector<Trial>& trials, const Failure& like,
+                                                                Wanted wanted) = 0;
+  // How many trials keep all cores busy.
+  [[nodiscard]] virtual std::size_t batch_size() const = 0;
+  // The share of the budget that is used. At 1 nothing runs any more, and what has been found is the result.
+  [[nodiscard]] virtual double spent() const = 0;
 };
 
 struct Shrunk {

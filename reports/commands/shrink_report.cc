@@ -18,6 +18,26 @@ Json shrink_measure_json(const ShrinkMeasure& one) {
                        {"virtual_s", scenarios::seconds_json(one.at)}});
 }
 
+Json event_chain_json(const scenarios::Chain& chain) {
+  const auto step_json = [](const scenarios::ChainStep& step) {
+    return Json::object(
+        {{"at_s", scenarios::seconds_json(step.at)}, {"kind", step.kind}, {"node", step.node}, {"text", step.text}});
+  };
+  return Json::object({{"subject", chain.subject}, {"steps", Json::array(chain.steps, step_json)}, {"omitted", chain.omitted}});
+}
+
+std::string event_chain_text(const scenarios::Chain& chain) {
+  if (chain.steps.empty()) return "no event chain: the run that records it crashed\n";
+  const std::string omitted =
+      chain.omitted > 0 ? fmt::format(" ({} omitted)", counted(chain.omitted, "less relevant step")) : "";
+  std::string text = fmt::format("event chain of {}{}:\n", printable(chain.subject), omitted);
+  for (const scenarios::ChainStep& step : chain.steps) {
+    const std::string actor = !step.node.empty() ? step.node + " " : step.kind == "fault" ? "fault " : "";
+    text += fmt::format("  {:>12}  {}\n", scenarios::show_time(step.at), printable(actor + step.text));
+  }
+  return text;
+}
+
 }  // namespace
 
 std::string shrink_text(const ShrinkOutcome& outcome) {
@@ -35,7 +55,8 @@ std::string shrink_text(const ShrinkOutcome& outcome) {
   text += row("virtual seconds", tenths(outcome.before.at), tenths(outcome.after.at));
   text += fmt::format("{} in {:.0f} s; {}\n", counted(outcome.runs, "run"), seconds(outcome.wall),
                       outcome.shrunk.complete ? "nothing more can be removed" : "more --seconds may shrink it further");
-  return outcome.smaller() ? text : text + "no smaller scenario was found\n";
+  if (!outcome.smaller()) text += "no smaller scenario was found\n";
+  return text + event_chain_text(outcome.chain);
 }
 
 std::string shrink_json(const ShrinkOutcome& outcome, const std::string& bundle_file) {
@@ -50,7 +71,8 @@ std::string shrink_json(const ShrinkOutcome& outcome, const std::string& bundle_
                             {"complete", outcome.shrunk.complete},
                             {"runs", outcome.runs},
                             {"wall_s", scenarios::seconds_json(outcome.wall)},
-                            {"scenario", outcome.text}});
+                            {"scenario", outcome.text},
+                            {"chain", event_chain_json(outcome.chain)}});
   if (!bundle_file.empty()) json.add("bundle", bundle_file);
   return json.dump() + "\n";
 }

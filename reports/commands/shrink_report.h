@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/time.h"
+#include "harness/shrink/chain.h"
 #include "harness/shrink/shrink.h"
 
 namespace squall::reports {
@@ -20,7 +21,8 @@ struct ShrinkOutcome {
   ShrinkMeasure before;
   ShrinkMeasure after;
   scenarios::Shrunk shrunk;
-  std::string text;  // the shrunk scenario
+  std::string text;        // the shrunk scenario
+  scenarios::Chain chain;  // of the shrunk run; without steps if that run crashed
   std::size_t runs = 0;
   Duration wall{};
 

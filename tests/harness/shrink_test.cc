@@ -34,22 +34,30 @@ class Pretended final : public Trials {
     for (std::size_t fault = 0; fault < scenario.faults.size(); ++fault) {
       const auto& node = scenario.faults[fault].node;
       const std::string struck = node && node->is_zookeeper() ? "zookeeper-2" : "broker-1";
-      for (std::size_t time = 0; time < (scenario.faults[fault].every ? times : 1); ++time) {
-        failure.firings.push_back({fault, seconds{2 + fault + time}, seconds{1}, {struck}, {}, {}});
+      const FaultSpec& spec = scenario.faults[fault];
+      const std::size_t count = !spec.every  ? 1
+                                : spec.times ? std::min(times, static_cast<std::size_t>(spec.times->least()))
+                                             : times;
+      for (std::size_t time = 0; time < count; ++time) {
+        const Duration at = std::max<Duration>(Duration{spec.at.least()}, seconds{1}) + seconds{time};
+        failure.firings.push_back({fault, at, seconds{1}, {struck}, {}, {}});
       }
     }
     return failure;
   }
 
-  std::optional<Hit> first_to_fail(const std::vector<Scenario>& candidates, const Failure& wanted, std::size_t) override {
-    for (std::size_t at = 0; at < candidates.size(); ++at) {
-      if (++runs > 5'000) return std::nullopt;
-      if (bug_(candidates[at])) return Hit{at, failure_of(candidates[at], wanted.seed, times)};
+  std::vector<std::optional<Failure>> run(const std::vector<Trial>& trials, const Failure&, Wanted wanted) override {
+    std::vector<std::optional<Failure>> failures(trials.size());
+    for (std::size_t at = 0; at < trials.size() && spent() < 1; ++at) {
+      ++runs;
+      if (!bug_(trials[at].scenario)) continue;
+      failures[at] = failure_of(trials[at].scenario, trials[at].seed, times);
+      if (wanted == Wanted::first) break;
     }
-    return std::nullopt;
+    return failures;
   }
-  std::optional<Failure> sooner(const Scenario&, const Failure&, std::size_t) override { return std::nullopt; }
-  [[nodiscard]] bool over() const override { return runs > 5'000; }
+  [[nodiscard]] std::size_t batch_size() const override { return 1; }
+  [[nodiscard]] double spent() const override { return static_cast<double>(runs) / 5'000; }
 
   std::size_t runs = 0;
   std::size_t times = 1;
@@ -112,7 +120,7 @@ name = "orders"
 consume = "orders"
 
 [[fault]]
-at = "2s"
+at = "1s"
 disk_stall = {}
 
 [run]
@@ -142,7 +150,8 @@ every = "uniform(1s, 2s)"
 crash = {}
 )toml");
   Pretended trials{[](const Scenario& one) {
-    return std::ranges::any_of(one.faults, [&](const FaultSpec& fault) { return fault.every || one.faults.size() >= 5; });
+    return std::ranges::any_of(one.faults,
+                               [&](const FaultSpec& fault) { return (fault.every && !fault.times) || one.faults.size() >= 5; });
   }};
   trials.times = 5;
   const Scenario shrunk = shrink(scenario, Pretended::failure_of(scenario, 5, 5), trials, nullptr).scenario;
@@ -226,6 +235,7 @@ heal = "45s"
 TEST(Shrink, WritesDownTheFaultThatABranchAdded) {
   const Scenario scenario = read_scenario("title = \"t\"\n[swarm]\ncount = 1\nbetween = \"1s\"\nfaults = [\"crash\"]\n");
   Failure failure = Pretended::failure_of(scenario, 5);
+  failure.forked = true;
   failure.firings = {{0, seconds{1}, seconds{1}, {"broker-1"}, {}, {}}, {0, seconds{4}, seconds{1}, {"broker-1"}, {}, {}}};
   Pretended trials{[](const Scenario& one) { return one.faults.size() == 2; }};
   const Scenario shrunk = shrink(scenario, failure, trials, nullptr).scenario;
@@ -277,7 +287,7 @@ crash = { node = "zookeeper.leader" }
   EXPECT_EQ(shrunk.scenario.cluster.ensemble, 3);
   EXPECT_EQ(size_of(shrunk.scenario, 5).nodes, 5);
   ASSERT_EQ(shrunk.scenario.faults.size(), 1U);
-  EXPECT_EQ(shrunk.scenario.faults[0].node->to_string(), "zookeeper.2");
+  EXPECT_EQ(shrunk.scenario.faults[0].node->to_string(), "zookeeper.leader") << "a role says more than a node";
 }
 
 TEST(Shrink, LeavesFaultsInZooKeeperModeOnTheNodesThatTheyName) {

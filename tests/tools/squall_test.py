@@ -131,6 +131,10 @@ class SquallTest(unittest.TestCase):
         self.assertLess(text.count("\n"), 22, text)
         again = json.loads(self.squall(*shrunk.stderr.split("\nrun: ")[1].split()[1:], "--json").stdout)
         self.assertEqual(again["findings"][0]["check"], "stays_available")
+        self.assertRegex(shrunk.stderr, r"(?s)\nevent chain of .* s  fault pause.* s  stays_available fails: ")
+        chain = json.loads(self.squall("shrink", "small.toml", "--seconds", "1", "--json").stdout)["chain"]
+        self.assertEqual([step["kind"] for step in chain["steps"]].count("fault"), 1)
+        self.assertEqual((chain["steps"][-1]["kind"], chain["steps"][-1]["at_s"]), ("violation", again["findings"][0]["at_s"]))
 
     def test_shrinks_only_what_fails(self):
         identity = json.loads(self.squall("run", "quiet.toml", "--json").stdout)["id"]

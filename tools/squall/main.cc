@@ -163,7 +163,9 @@ void add_calibrate_options(CLI::App& command, squall::tools::CalibrateArguments&
 }
 
 void add_shrink_options(CLI::App& command, squall::tools::ShrinkArguments& arguments) {
-  command.add_option("id", arguments.id, "a bundle file, or a run id such as broker/gc_pause@17#1a2b3c4d")->required();
+  command
+      .add_option("id", arguments.id, "a bundle file, a .toml scenario file, or a run id such as broker/gc_pause@17#1a2b3c4d")
+      ->required();
   command.add_option("--bundle", arguments.bundle, "write a file that replays the shrunk run on any machine")
       ->check(output_file());
   command.add_option("--out,-o", arguments.out, "the file to write (default: standard output)");
@@ -253,7 +255,8 @@ int main(int argc, char** argv) {
 
   squall::tools::ShrinkArguments shrink;
   shrink.command = argv[0];
-  CLI::App* shrink_app = app.add_subcommand("shrink", "find the smallest scenario that fails like a given run");
+  CLI::App* shrink_app =
+      app.add_subcommand("shrink", "find the smallest scenario that fails like a given run, and its event chain");
   add_shrink_options(*shrink_app, shrink);
   shrink_app->footer(
       "Exit codes: 0 found a smaller scenario; 1 found none; 2 bad usage, or the run does not fail a check within --seconds; "

@@ -3,9 +3,13 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <cctype>
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "harness/language/parse.h"
 #include "harness/language/print.h"
@@ -75,6 +79,85 @@ TEST(KeyReference, WritingADescribedDefaultChangesNothing) {
       if (key.default_value.empty()) continue;
       EXPECT_EQ(canonical_text(fmt::format("{}{} = {}\n", text, key.name, key.default_value)), canonical_text(text))
           << table.name << ": " << key.name;
+    }
+  }
+}
+
+// Values to try for any key: one of each unit, and every word of its description.
+std::vector<std::string> sample_values(std::string_view help) {
+  std::vector<std::string> values{"2",    "true",   "false",  "'7s'",   "'7/s'",   "'7%'",
+                                  "'7x'", "'7GiB'", "'< 7s'", "'> 7s'", "'rack-1'"};
+  std::string word;
+  for (const char letter : std::string{help} + " ") {
+    if (std::isalnum(static_cast<unsigned char>(letter)) != 0 || letter == '-' || letter == '_') {
+      word += letter;
+    } else if (!word.empty()) {
+      values.push_back(fmt::format("'{}'", std::exchange(word, {})));
+    }
+  }
+  return values;
+}
+
+// Whether one of `candidates` is valid and prints differently from `base`. Every valid one must print as a valid scenario.
+bool some_value_is_printed(const std::string& base, const std::vector<std::string>& candidates) {
+  return std::ranges::any_of(candidates, [&](const std::string& text) {
+    if (!parse_scenario(text, "x.toml", "x")) return false;
+    const std::string printed = canonical_text(text);
+    EXPECT_EQ(canonical_text(printed), printed);
+    return printed != canonical_text(base);
+  });
+}
+
+// `squall shrink` and `squall fuzz` print scenarios, so a key that the printer forgets silently changes their runs.
+TEST(KeyReference, ThePrinterKeepsEveryKey) {
+  struct Sample {
+    std::string before;  // what the key needs, after the table's example
+    std::string value;   // empty: any of sample_values()
+  };
+  const std::map<std::string_view, Sample> samples{
+      {"cluster.brokers", {"controllers = 1\n", ""}},
+      {"cluster.combined", {"brokers = 3\ncontrollers = 3\n", ""}},
+      {"cluster.racks", {"brokers = 3\ncontrollers = 3\n", ""}},
+      {"cluster.voters", {"controllers = 3\n", ""}},
+      {"cluster.initial_voters", {"controllers = 3\nvoters = 'dynamic'\n", ""}},
+      {"cluster.ensemble_config", {"ensemble = 3\n", "{ tickTime = 700 }"}},
+      {"cluster.config", {"", "{ 'log.segment.bytes' = 70000 }"}},
+      {"cluster.broker_config", {"", "{ 'log.segment.bytes' = 70000 }"}},
+      {"cluster.controller_config", {"", "{ 'log.segment.bytes' = 70000 }"}},
+      {"cluster.hardware", {"", fmt::format("'{}'", hardware_profile_names().back())}},
+      {"cluster.costs", {"", "{ replica_role = '70us' }"}},
+      {"topic.config", {"", "{ 'segment.bytes' = 70000 }"}},
+      {"producer.record_size", {"", "70"}},
+      {"producer.rate_changes", {"rate = '1/s'\n", "[{ at = '1s', to = '7/s' }]"}},
+      {"group member.partition_work", {"", "{ 0 = '7ms' }"}},
+      {"znode client.operations", {"", "['set']"}},
+      {"znode client.data_size", {"", "70"}},
+      {"recovery bounds.events", {"", "{ isr-shrunk = 0 }"}},
+  };
+  // No valid scenario lacks these, or they are not kept by design. Other tests print them.
+  const std::set<std::string_view> elsewhere{
+      "cluster.properties", "topic.name",      "workload.produce", "workload.consume",
+      "workload.admin",     "workload.znodes", "consumer.mode",    "admin client.operations",
+      "fault.at",           "fault.on",        "fault.after",      "swarm.faults",
+      "swarm.count",        "swarm.between"};
+  // For the keys that need more servers or clients than their table's example has.
+  const std::string cluster = "[cluster]\nensemble = 3\nbrokers = 3\ncontrollers = 3\nracks = 2\n[migration]\n";
+  const std::string clients = "[[topic]]\nname = 'u'\n[[workload]]\nproduce = 'u'\n[[workload]]\nconsume = 'u'\n";
+  for (const KeyTable& table : all_key_tables()) {
+    for (const KeyInfo& key : table.keys) {
+      const std::string name = fmt::format("{}.{}", table.name, key.name);
+      if (elsewhere.contains(name)) continue;
+      const Sample sample = samples.contains(name) ? samples.at(name) : Sample{};
+      const std::string base = table_example(table.name).text + sample.before;
+      const auto is_printed_with = [&](const std::string& after) {
+        std::vector<std::string> candidates;
+        for (const std::string& value : sample.value.empty() ? sample_values(key.help) : std::vector{sample.value}) {
+          candidates.push_back(fmt::format("{}{} = {}\n{}", base, key.name, value, after));
+        }
+        return parse_scenario(base + after, "x.toml", "x") && some_value_is_printed(base + after, candidates);
+      };
+      EXPECT_TRUE(is_printed_with("") || is_printed_with(cluster) || is_printed_with(clients))
+          << name << ": print it in print.cc, or give this test a valid sample for it";
     }
   }
 }

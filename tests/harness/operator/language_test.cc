@@ -92,8 +92,9 @@ TEST(OperatorLanguage, EveryKeySurvivesPrinting) {
 
 TEST(OperatorLanguage, ShrinkerDropsEachKeyAndKeepsAddedBrokers) {
   std::vector<std::string> texts;
-  for (const Scenario& one : candidates({.name = "", .together = false, .edits = drop_settings}, with_every_key(), {})) {
-    texts.push_back(print_scenario(one));
+  const Scenario scenario = with_every_key();
+  for (const Edit& edit : drop_settings(scenario, {})) {
+    if (const auto one = apply_edits(scenario, {}, std::span{&edit, 1})) texts.push_back(print_scenario(*one));
   }
   for (const char* part :
        {"over =", "partition_work", "rack-3", "rack-2", "orders/1", "1MiB", "segment.ms", "log.roll.ms", "wait ="}) {

@@ -1,0 +1,123 @@
+// The event chain, from made-up events and violations.
+#include "harness/shrink/chain.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "harness/plan/plan.h"
+#include "harness/runner/runner.h"
+#include "harness/shrink/chain_events.h"
+#include "harness/shrink/chain_text.h"
+#include "runtime/events.h"
+
+namespace squall::scenarios {
+namespace {
+
+using namespace std::string_view_literals;
+using enum runtime::EventName;
+
+// Each call happens a millisecond after the one before it.
+class MadeUpRun {
+ public:
+  explicit MadeUpRun(std::string violation) : violation_{std::move(violation)}, events_{violation_} {
+    plan_.servers.push_back({NodeId{1}, "broker-1"});
+    plan_.ensemble = 3;
+    plan_.config = {{"offsets.topic.num.partitions", "1"}};
+  }
+
+  void event(std::string_view node, runtime::EventName name, runtime::EventFields fields) {
+    events_.add({tick(), 0, node, name, {fields.begin(), fields.size()}});
+  }
+  void fault(std::string text) { result_.timeline.push_back({tick(), EntryKind::fault, std::move(text), {}, {}}); }
+
+  Chain chain() {
+    result_.findings = {{"a_new_check", violation_, tick()}};
+    return build_chain(result_, events_, plan_);
+  }
+  std::vector<std::string> lines() {
+    std::vector<std::string> lines;
+    for (const ChainStep& step : chain().steps) lines.push_back(step.node.empty() ? step.text : step.node + " " + step.text);
+    return lines;
+  }
+
+ private:
+  Instant tick() { return now_ += std::chrono::milliseconds{1}; }
+
+  std::string violation_;
+  ChainEvents events_;
+  RunResult result_;
+  Plan plan_;
+  Instant now_{};
+};
+
+TEST(EventChain, FollowsALostRecordAndLeavesOutOtherPartitionsRecordsAndNodes) {
+  MadeUpRun run{"record 3 of client 1 (offset 7 of orders/1) was acknowledged and is missing"};
+  run.event("broker-1", leader_elected, {{"partition", "orders-1"sv}, {"epoch", 0}, {"log_end", 0}});
+  run.event("broker-3", leader_elected, {{"partition", "orders-11"sv}, {"epoch", 0}, {"log_end", 0}});
+  run.event("client-1", records_acknowledged, {{"topic", "orders"sv}, {"partition", 1}, {"offset", 0}, {"records", 6}});
+  run.fault("partition#1: broker-1 and broker-2 partitioned");
+  run.event("client-1", records_acknowledged, {{"topic", "orders"sv}, {"partition", 1}, {"offset", 6}, {"records", 3}});
+  run.event("broker-3", node_started, {});
+  run.event("broker-3", log_truncated, {{"partition", "orders-11"sv}, {"offset", 2}});
+  run.event("broker-2", leader_elected, {{"partition", "orders-1"sv}, {"epoch", 1}, {"log_end", 6}, {"unclean", 1}});
+  run.event("broker-1", log_truncated, {{"partition", "orders-1"sv}, {"offset", 6}, {"high_watermark", 9}});
+  EXPECT_EQ(run.chain().subject, "orders/1");
+  EXPECT_THAT(run.lines(),
+              testing::ElementsAre("broker-1 becomes leader in epoch 0; its log ends at offset 0",
+                                   "partition#1: broker-1 and broker-2 partitioned",
+                                   "client-1 gets the acknowledgement for offsets 6-8",
+                                   "broker-2 becomes leader in epoch 1 by an unclean election; its log ends at offset 6",
+                                   "broker-1 truncates its log to offset 6; its high watermark was 9",
+                                   testing::StartsWith("a_new_check fails: record 3")));
+}
+
+TEST(EventChain, FollowsAGroupAcrossCoordinators) {
+  MadeUpRun run{"group \"billing\" finds offset 2 committed for orders/0, but had committed 5"};
+  run.event("broker-1", coordinator_loaded, {{"partition", "__consumer_offsets-0"sv}});
+  run.fault("crash#1: broker-1 killed");
+  for (const std::int64_t offset : {1, 2, 3, 5}) {
+    run.event("client-2", offset_committed,
+              {{"group", "billing"sv}, {"generation", 1}, {"topic", "orders"sv}, {"partition", 0}, {"offset", offset}});
+  }
+  run.event("broker-2", coordinator_loaded, {{"partition", "__consumer_offsets-0"sv}});
+  run.event("broker-2", group_stable, {{"group", "other"sv}, {"generation", 9}, {"members", 1}});
+  run.event("broker-2", group_rebalancing, {{"group", "billing"sv}, {"generation", 1}, {"reason", "session-expired"sv}});
+  EXPECT_EQ(run.chain().subject, "group \"billing\"");
+  EXPECT_THAT(
+      run.lines(),
+      testing::ElementsAre("broker-1 becomes the group coordinator", "crash#1: broker-1 killed",
+                           "client-2 commits offset 2 for orders/0 in generation 1",
+                           "client-2 commits offset 5 for orders/0 in generation 1", "broker-2 becomes the group coordinator",
+                           testing::StartsWith("broker-2 evicts"), testing::StartsWith("a_new_check fails")));
+}
+
+TEST(EventChain, FindsTheSubjectOfAViolationThatNamesNone) {
+  EXPECT_EQ(MadeUpRun{"controller-1 truncated its metadata log to 5"}.chain().subject, "quorum");
+  EXPECT_EQ(MadeUpRun{"a vote is durable (../raft/quorum/vote.cc:12)"}.chain().subject, "quorum");
+  EXPECT_EQ(MadeUpRun{"two writes have the zxid 0x100000002"}.chain().subject, "ensemble");
+  EXPECT_EQ(MadeUpRun{"broker-1 did not exit after a stop request"}.chain().subject, "cluster");
+}
+
+TEST(EventChain, StaysShortInABusyRun) {
+  MadeUpRun run{"the replicas of orders/0 differ"};
+  for (std::int64_t epoch = 1; epoch <= 100; ++epoch) {
+    run.fault("pause#1: broker-1 paused");
+    run.event(epoch % 2 == 0 ? "broker-1" : "broker-2", leader_elected, {{"partition", "orders-0"sv}, {"epoch", epoch}});
+  }
+  const Chain chain = run.chain();
+  EXPECT_EQ(chain.steps.size(), 31U);
+  EXPECT_EQ(chain.omitted, 170U);
+  EXPECT_THAT(chain.steps[29].text, testing::HasSubstr("epoch 100"));
+}
+
+TEST(EventChain, WordingsUseOnlyTheFieldsOfTheirEvents) {
+  for (const runtime::EventName name : runtime::all_events()) {
+    ChainEvent event{{}, "broker-1", name, "orders/0", {}};
+    for (const std::string_view field : runtime::fields_of(name)) event.fields.emplace_back(field, "7");
+    const std::string text = chain_step_of(event, "").text;
+    EXPECT_THAT(text, testing::Not(testing::ContainsRegex("  | [,;:]| $|[{}]|\"\"| -1"))) << runtime::to_string(name);
+  }
+}
+
+}  // namespace
+}  // namespace squall::scenarios

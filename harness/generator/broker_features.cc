@@ -60,6 +60,9 @@ constexpr auto topic_settings = std::to_array<Setting>({
     {"segment.ms", 15, Range::timer, 100, 1000},
     {"segment.jitter.ms", 10, Range::timer, 0, 100},
     {"file.delete.delay.ms", 15, Range::timer, 0, 400},
+    {"compression.gzip.level", 5, Range::number, 1, 9},
+    {"compression.lz4.level", 5, Range::number, 1, 12},
+    {"compression.zstd.level", 5, Range::number, 1, 5},
 });
 
 void sample_settings(std::span<const Setting> settings, const Draft& draft, const Choices& all, Table& into) {

@@ -56,6 +56,8 @@ void add_admin_workload(Draft& draft, const std::string& name, const std::vector
   Table admin;
   admin.word("admin", "orders").words("operations", operations).word("rate", rate_text(draft, per_unit));
   admin.number("clients", choices.one_of("clients", {1, 1, 2})).number("topics", choices.between("topics", 1, 4));
+  // Partitions that are added without end would make the recovery expensive.
+  admin.time("stop", draft.duration);
   add_client_workload(draft, std::move(admin), name, choices);
 }
 
@@ -82,6 +84,7 @@ void add_consumers(Draft& draft, const Choices& choices) {
   if (!draft.has_brokers() || !choices.percent("present", draft.focus == Focus::groups ? 10 : 80)) return;
   Table consumer;
   consumer.word("consume", "orders").time("max_wait", draft.timer(choices, "max wait", 20, 70));
+  if (choices.percent("from the end", 10)) consumer.word("from", "latest");
   if (choices.percent("small fetches", 35)) consumer.number("max_bytes", choices.scaled("max bytes", 1, 4096));
   if (choices.percent("waits", 10)) consumer.number("min_bytes", choices.scaled("min bytes", 1, 2048));
   if (choices.percent("thinks", 25)) consumer.time("think", draft.timer(choices, "think", 2, 30));
@@ -107,7 +110,7 @@ void add_admin_clients(Draft& draft, const Choices& choices) {
     if (draft.brokers > 1) all.insert(all.end(), {"reassign", "elect-leader"});
     std::vector<std::string> operations = some_of(data, all, 35);
     if (draft.focus == Focus::groups && data.percent("more partitions", 50)) operations = {"widen-topic", "list-offsets"};
-    add_admin_workload(draft, "partition admins", operations, data.scaled("rate", 1, 2), data);
+    add_admin_workload(draft, "partition admins", operations, 1, data);
     draft.transitions.push_back({{"partitions-added"}, 1});
   }
 }

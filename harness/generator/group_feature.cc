@@ -42,6 +42,21 @@ void sample_processing(const Draft& draft, Table& members, const Choices& choice
   if (choices.percent("poisoned", 8)) members.word("poison", "3%");
 }
 
+// Legal behaviour that well-behaved clients rarely show.
+void sample_misbehaviour(const Draft& draft, Table& members, const Choices& choices) {
+  const auto maybe = [&](std::string_view key, std::int64_t low, std::int64_t high) {
+    if (choices.in(key).percent("present", 30)) members.word(key, std::to_string(choices.scaled(key, low, high)) + "%");
+  };
+  maybe("abandon", 2, 15);
+  maybe("lose_response", 2, 25);
+  maybe("zombie_commit", 10, 60);
+  maybe("resubscribe", 2, 20);
+  maybe("stray_request", 20, 90);
+  if (choices.percent("slow assignor", 35)) {
+    members.word("assign_time", "exponential(" + time_text(draft.timer(choices, "assign time", 5, 100)) + ")");
+  }
+}
+
 Table sample_members(Draft& draft, const std::string& topic, std::string_view protocol, const Choices& choices) {
   Table members;
   members.word("consume", topic).word("group", "billing").word("protocol", protocol);
@@ -52,14 +67,15 @@ Table sample_members(Draft& draft, const std::string& topic, std::string_view pr
     const Duration session = member_timeout(draft, choices, "session", 100, 400);
     members.time("session_timeout", session).time("heartbeat_interval", session * choices.between("heartbeat", 10, 30) / 100);
   }
-  if (choices.percent("static", 30)) members.flag("instance_ids", true);
+  if (choices.percent("static", 40)) members.flag("instance_ids", true);
   members.time("max_poll_interval", member_timeout(draft, choices, "poll interval", 200, 1200));
   members.time("request_timeout", draft.timer(choices, "request timeout", 100, 500));
   members.time("metadata_max_age", draft.timer(choices, "metadata age", 100, 600));
   sample_processing(draft, members, choices);
-  if (choices.percent("come and go", 55)) {
+  if (choices.percent("misbehave", 60)) sample_misbehaviour(draft, members, choices.in("misbehaviour"));
+  if (choices.percent("come and go", 65)) {
     // With a fixed stay, all members leave together.
-    const std::string stay = time_text(draft.timer(choices, "stay", 150, 800));
+    const std::string stay = time_text(draft.timer(choices, "stay", 100, 600));
     members.word("stay", choices.percent("together", 25) ? stay : "exponential(" + stay + ")");
     members.word("away", "uniform(1ms, " + time_text(draft.timer(choices, "away", 10, 400)) + ")");
   }

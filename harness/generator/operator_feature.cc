@@ -79,8 +79,9 @@ void add_operator_steps(Draft& draft, const Choices& choices) {
   if (!draft.has_brokers()) return;
   steps.maybe("alter_config", 8, sample_topic_change(draft, choices.in("topic change")));
   if (draft.mode == Mode::single_node) return;
-  steps.maybe("reassign", 10, sample_reassignment(draft, choices.in("reassignment")));
   steps.maybe("add_broker", 3, {});
+  // A reassignment may name any broker, so none is removed with it.
+  if (steps.maybe("reassign", 10, sample_reassignment(draft, choices.in("reassignment"))) != nullptr) return;
   const bool has_spare_broker =
       draft.brokers > 3 && !(draft.combined && draft.controllers >= draft.brokers) &&
       std::ranges::all_of(draft.topics, [&](const Topic& one) { return one.replication < draft.brokers; });

@@ -48,13 +48,13 @@ void sample_nodes(Draft& draft, const Choices& choices) {
 
 void sample_time_scale(Draft& draft, const Choices& choices) {
   // Long runs reach the timers that cannot be shortened, such as the retention of offsets.
-  const bool slow = choices.percent("slow", draft.focus == Focus::groups ? 25 : 6);
+  const bool slow = choices.percent("slow", draft.focus == Focus::groups ? 20 : 4);
   const std::int64_t shortest = draft.focus == Focus::groups ? 600 : 200;
   draft.unit =
-      slow ? milliseconds{choices.between("unit", 4000, 15'000)} : milliseconds{choices.scaled("unit", shortest, 2000)};
+      slow ? milliseconds{choices.between("unit", 5000, 15'000)} : milliseconds{choices.scaled("unit", shortest, 2000)};
   draft.calm = draft.mode != Mode::migration && choices.percent("calm", 12);
   if (draft.calm) draft.unit = std::max<Duration>(draft.unit, milliseconds{choices.between("calm unit", 1500, 3000)});
-  draft.duration = draft.unit * choices.scaled("duration", draft.calm ? 12 : 6, draft.mode == Mode::migration ? 40 : 24);
+  draft.duration = draft.unit * choices.scaled("duration", draft.calm ? 10 : 5, draft.mode == Mode::migration ? 30 : 16);
   const Duration heal = seconds{40} + draft.unit * 40;
   draft.run.time("duration", draft.duration).time("heal", heal);
   // A fault may find no target, or have no effect.

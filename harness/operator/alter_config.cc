@@ -14,8 +14,8 @@ void elect_leaderless_uncleanly(RunningStep& step, const std::string& name) {
   const auto topic = step.image()->find(name);
   for (std::size_t index = 0; topic != nullptr && index < topic->partitions.size(); ++index) {
     if (topic->partitions[index].leader != no_node) continue;
-    const auto outcome = step.admin.elect_unclean_leader({name, PartitionIndex{static_cast<std::int32_t>(index)}},
-                                                         step.run.control_world().now() + std::chrono::seconds{5});
+    const auto outcome = step.admin().elect_unclean_leader({name, PartitionIndex{static_cast<std::int32_t>(index)}},
+                                                           step.run.control_world().now() + std::chrono::seconds{5});
     std::string result = "done";
     if (!outcome || !outcome->done()) result = outcome ? error_text(*outcome) : outcome.error().to_string();
     step.note(fmt::format("unclean election for {}/{}: {}", name, index, result));

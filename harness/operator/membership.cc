@@ -94,7 +94,7 @@ StepResult stop_and_unregister(RunningStep& step, ServerNode& server) {
   while (step.image()->brokers.contains(id)) {
     if (!step.run.znodes_decide) {
       const auto outcome =
-          step.request("UnregisterBroker", [&](Instant deadline) { return step.admin.unregister_broker(id, deadline); });
+          step.request("UnregisterBroker", [&](Instant deadline) { return step.admin().unregister_broker(id, deadline); });
       if (!outcome.done() && outcome.code != protocol::ErrorCode::broker_id_not_registered)
         return std::unexpected(error_text(outcome));
     }

@@ -68,7 +68,7 @@ StepResult submit_move(RunningStep& step, const client::TopicPartition& name, co
     }
     const client::Outcome outcome = step.request(what, [&](Instant deadline) -> client::Result<client::Outcome> {
       if (find_moved(*step.image(), name) == nullptr || step.shared.movers[name] != step.id) return client::Outcome{};
-      return step.admin.reassign(name, to, deadline);
+      return step.admin().reassign(name, to, deadline);
     });
     if (outcome.done()) return {};
     if (outcome.code != protocol::ErrorCode::invalid_replica_assignment) return std::unexpected(error_text(outcome));
@@ -115,7 +115,7 @@ StepResult execute_moves(RunningStep& step, ReplicaMoves moves) {
 client::Reassignments ongoing_reassignments(RunningStep& step) {
   client::Reassignments ongoing;
   (void)step.request("the list of reassignments", [&](Instant deadline) -> client::Result<client::Outcome> {
-    auto listed = step.admin.list_reassignments(deadline);
+    auto listed = step.admin().list_reassignments(deadline);
     if (!listed) return std::unexpected(listed.error());
     ongoing = std::move(*listed);
     return client::Outcome{};

@@ -19,11 +19,12 @@ std::string error_text(const client::Outcome& outcome) {
 }
 
 RunningStep::RunningStep(RunContext& context, OperatorState& state, const FaultSpec& fault, StepId step_id)
-    : run{context},
-      shared{state},
-      spec{fault},
-      id{step_id},
-      admin{run.control_world(), run.cluster_options("operator", step_request_timeout)} {}
+    : run{context}, shared{state}, spec{fault}, id{step_id} {}
+
+client::Admin& RunningStep::admin() {
+  if (!admin_) admin_.emplace(run.control_world(), run.cluster_options("operator", step_request_timeout));
+  return *admin_;
+}
 
 void RunningStep::begin(std::string description, const std::string& target) {
   description_ = std::move(description);
@@ -44,7 +45,7 @@ void RunningStep::end(const StepResult& result) {
   } else {
     run.timeline.add(run.now(), EntryKind::fault, fmt::format("{}: rejected: {}", spec.name, result.error()));
   }
-  admin.close();
+  if (admin_) admin_->close();
 }
 
 void RunningStep::sleep(Duration time) { runtime::sleep_for(run.control_world(), time); }
@@ -73,7 +74,7 @@ client::Outcome RunningStep::request(const std::string& what,
     const std::string error = outcome ? error_text(*outcome) : outcome.error().to_string();
     if (first) note(fmt::format("retrying {} ({})", what, error));
     wait(fmt::format("{} ({})", what, error));
-    (void)admin.cluster().refresh(runtime::deadline_in(run.control_world(), step_request_timeout));
+    (void)admin().cluster().refresh(runtime::deadline_in(run.control_world(), step_request_timeout));
   }
 }
 
@@ -84,7 +85,7 @@ StepResult RunningStep::alter(client::ConfigResource type, const std::string& na
     const bool temporary = type == client::ConfigResource::topic && name != offsets_topic &&
                            std::ranges::count(run.plan.topics, name, &TopicPlan::name) == 0;
     if (temporary && image()->find(name) == nullptr) return client::Outcome{};
-    return admin.alter_configs(type, name, changes, deadline);
+    return admin().alter_configs(type, name, changes, deadline);
   });
   return outcome.done() ? StepResult{} : std::unexpected(error_text(outcome));
 }

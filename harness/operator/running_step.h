@@ -72,13 +72,16 @@ class RunningStep {
   // Null if the broker has not been added yet, or has been removed.
   [[nodiscard]] const ServerNode* find_broker(NodeId broker) const;
 
+  // Created at its first use, because a step on a ZooKeeper ensemble has no broker to connect to.
+  [[nodiscard]] client::Admin& admin();
+
   RunContext& run;
   OperatorState& shared;
   const FaultSpec& spec;
   StepId id;
-  client::Admin admin;
 
  private:
+  std::optional<client::Admin> admin_;
   std::string description_;
   std::size_t entry_ = 0;  // of the start, in the timeline
   FaultId fault_ = 0;      // 0 before `begin`

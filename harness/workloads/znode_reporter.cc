@@ -98,7 +98,7 @@ void ZnodeReporter::listed(const std::string& parent, const zookeeper::Reply<zoo
   checks_.watches->read(session_->id(), Watched::children, parent, reply.response.stat.children_zxid, watch, run_.now());
   std::set<std::string> paths;
   for (const std::string& name : reply.response.children) paths.insert(parent + "/" + name);
-  checks_.ephemerals->listed(paths, reply.zxid, run_.now());
+  checks_.ephemerals->listed(parent, paths, reply.zxid, run_.now());
 }
 
 }  // namespace squall::scenarios

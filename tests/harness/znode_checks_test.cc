@@ -196,27 +196,28 @@ TEST_F(ZnodeChecksTest, ALostDeletionExplainsOneDisappearance) {
 TEST_F(ZnodeChecksTest, EphemeralsComeAndGoWithTheirSessions) {
   checks.ephemerals->created("/e/1", one, Zxid{5});
   checks.ephemerals->created("/e/2", other, Zxid{6});
-  checks.ephemerals->listed({"/e/1"}, Zxid{5}, now);
+  checks.ephemerals->listed("/e", {"/e/1"}, Zxid{5}, now);
   checks.ephemerals->closed(one, Zxid{8});
-  checks.ephemerals->listed({"/e/1", "/e/2"}, Zxid{7}, now);  // by a server that lags
-  checks.ephemerals->listed({"/e/2"}, Zxid{8}, now);
+  checks.ephemerals->listed("/e", {"/e/1", "/e/2"}, Zxid{7}, now);  // by a server that lags
+  checks.ephemerals->listed("/e", {"/e/2"}, Zxid{8}, now);
+  checks.ephemerals->listed("/another/workload", {}, Zxid{8}, now);
   checks.ephemerals->ending(other);
-  checks.ephemerals->listed({"/e/2"}, Zxid{9}, now);
-  checks.ephemerals->listed({}, Zxid{10}, now);
+  checks.ephemerals->listed("/e", {"/e/2"}, Zxid{9}, now);
+  checks.ephemerals->listed("/e", {}, Zxid{10}, now);
   checks.ephemerals->left({}, now);
   EXPECT_THAT(broken(), IsEmpty());
 }
 
 TEST_F(ZnodeChecksTest, AnEphemeralThatIsGoneBeforeItsSessionIsFound) {
   checks.ephemerals->created("/e/1", one, Zxid{5});
-  checks.ephemerals->listed({}, Zxid{5}, now);
+  checks.ephemerals->listed("/e", {}, Zxid{5}, now);
   EXPECT_THAT(broken(), ElementsAre("ephemerals_end_with_sessions"));
 }
 
 TEST_F(ZnodeChecksTest, AnEphemeralThatOutlivesItsSessionIsFound) {
   checks.ephemerals->created("/e/1", one, Zxid{5});
   checks.ephemerals->closed(one, Zxid{8});
-  checks.ephemerals->listed({"/e/1"}, Zxid{8}, now);
+  checks.ephemerals->listed("/e", {"/e/1"}, Zxid{8}, now);
   EXPECT_THAT(broken(), ElementsAre("ephemerals_end_with_sessions"));
   checks.ephemerals->left({"/e/9"}, now);
   EXPECT_THAT(broken(), ElementsAre("ephemerals_end_with_sessions", "ephemerals_end_with_sessions"));

@@ -11,10 +11,12 @@ void EphemeralsEndWithSessions::closed(zookeeper::SessionId session, zookeeper::
   sessions_[session].over = true;
 }
 
-void EphemeralsEndWithSessions::listed(const std::set<std::string>& paths, zookeeper::Zxid shown, Instant at) {
+void EphemeralsEndWithSessions::listed(const std::string& parent, const std::set<std::string>& paths, zookeeper::Zxid shown,
+                                       Instant at) {
   if (destroyed()) return;
   for (const auto& [id, session] : sessions_) {
     for (const auto& [path, since] : session.znodes) {
+      if (path.compare(0, path.rfind('/'), parent) != 0) continue;
       const bool there = paths.contains(path);
       if (!session.over && since <= shown) {
         count();

@@ -23,8 +23,8 @@ class EphemeralsEndWithSessions final : public ZnodeCheck {
   // The client was told that it was closed by this zxid.
   void closed(zookeeper::SessionId session, zookeeper::Zxid zxid);
 
-  // All ephemeral znodes, by a server that had applied `shown`.
-  void listed(const std::set<std::string>& paths, zookeeper::Zxid shown, Instant at);
+  // All ephemeral znodes below `parent`, by a server that had applied `shown`.
+  void listed(const std::string& parent, const std::set<std::string>& paths, zookeeper::Zxid shown, Instant at);
   // The same, after all clients have ended and so much time that their sessions must have, too.
   void left(const std::set<std::string>& paths, Instant at);
 

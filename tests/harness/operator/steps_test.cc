@@ -14,6 +14,20 @@ std::set<std::string> replicas_after(const Played& run, std::string_view entry, 
   return run.emitters(runtime::EventName::high_watermark_moved, partition, entry);
 }
 
+TEST(EnsembleStep, RollingRestartNeedsNoBroker) {
+  const auto scenario = parse_scenario(R"(
+title = "t"
+cluster.ensemble = 3
+workload = [{ znodes = "/a", rate = "10/s" }, { znodes = "/b", rate = "10/s" }]
+fault = [{ at = "1s", rolling_restart = { node = "all.servers", for = "100ms" } }]
+run.duration = "5s")",
+                                       "test", "test");
+  ASSERT_TRUE(scenario) << scenario.error().to_string();
+  const RunResult result = run_scenario(*scenario, {}).value();
+  EXPECT_EQ(result.verdict, Verdict::held);
+  EXPECT_THAT(result.timeline, Contains(Field(&TimelineEntry::text, HasSubstr("done after"))));
+}
+
 TEST_P(OperatorStep, AddedBrokerTakesOverAPartition) {
   const Played run{{.cluster = GetParam(),
                     .rest = fault_at("1s", "add_broker = {}") +

@@ -1,0 +1,194 @@
+#include "harness/generator/generator.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "broker/config/config_keys.h"
+#include "harness/fuzz/corpus.h"
+#include "harness/language/key_reference.h"
+#include "harness/language/scenario.h"
+#include "harness/sweep/scenario_runs.h"
+
+namespace squall::generator {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Not;
+
+// The keys of all tables in the scenarios of many seeds.
+const std::set<std::string, std::less<>>& generated_keys() {
+  static const auto keys = [] {
+    std::set<std::string, std::less<>> found;
+    for (std::uint64_t seed = 1; seed <= 2500; ++seed) {
+      const std::string text = generate({seed, seed}).text;
+      for (std::size_t end = text.find(" = "); end != std::string::npos; end = text.find(" = ", end + 1)) {
+        const std::size_t last = text[end - 1] == '"' ? end - 1 : end;
+        const std::size_t first = text.find_last_of(" \n\"", last - 1) + 1;
+        found.insert(text.substr(first, last - first));
+      }
+    }
+    return found;
+  }();
+  return keys;
+}
+
+// Returns the names that are neither generated nor exempt, and the exemptions that are not needed.
+std::vector<std::string> unregistered(const std::vector<std::string_view>& names, const std::set<std::string_view>& exempt) {
+  std::vector<std::string> wrong;
+  for (const std::string_view name : names) {
+    if (generated_keys().contains(name) == exempt.contains(name)) wrong.emplace_back(name);
+  }
+  return wrong;
+}
+
+TEST(Generator, UsesEveryFaultAction) {
+  const auto names = scenarios::fault_names();
+  // disk_full covers a disk that is too small.
+  EXPECT_THAT(unregistered({names.begin(), names.end()}, {"disk_capacity"}), IsEmpty());
+}
+
+TEST(Generator, UsesEveryWorkloadKey) {
+  std::vector<std::string_view> names;
+  for (const scenarios::KeyTable& table : scenarios::all_key_tables()) {
+    if (!table.help.starts_with("[[workload]]")) continue;
+    for (const scenarios::KeyInfo& key : table.keys) names.push_back(key.name);
+  }
+  // These shape the load of an incident, and reach no other code.
+  EXPECT_THAT(unregistered(names, {"rate_changes", "records", "mode", "partition_work"}), IsEmpty());
+}
+
+TEST(Generator, SamplesEveryNumericSetting) {
+  std::vector<std::string_view> names;
+  std::set<std::string_view> topic_defaults;
+  const auto add = [&](const broker::ConfigKey& key) {
+    const bool numeric = key.type != broker::ConfigType::string && key.type != broker::ConfigType::list;
+    if (numeric && !key.doc.contains("no effect") && !topic_defaults.contains(key.name)) names.push_back(key.name);
+  };
+  for (const broker::TopicConfigKey& row : broker::topic_config_keys()) {
+    add(row.key);
+    for (const broker::Synonym& synonym : row.synonyms) topic_defaults.insert(synonym.broker_key);
+  }
+  for (const broker::ConfigKey& key : broker::broker_config_keys()) add(key);
+  const std::set<std::string_view> exempt{
+      // The simulator sets these, or the workloads name their own.
+      "node.id", "broker.id", "zookeeper.metadata.migration.enable", "squall.metrics.port", "num.partitions",
+      "default.replication.factor", "auto.create.topics.enable", "delete.topic.enable",
+      // A low value makes the broker reject correct clients.
+      "socket.request.max.bytes", "max.connections", "max.connections.per.ip", "max.message.bytes",
+      "message.timestamp.before.max.ms", "message.timestamp.after.max.ms", "offset.metadata.max.bytes",
+      "group.max.session.timeout.ms", "group.max.size", "group.consumer.max.size",
+      // A low value permits duplicates.
+      "producer.id.expiration.ms"};
+  EXPECT_THAT(unregistered(names, exempt), IsEmpty());
+}
+
+TEST(Generator, ScenariosAndTheirMutationsAreValid) {
+  Random random{1};
+  std::set<std::string> names;
+  for (std::uint64_t seed = 1; seed <= 150; ++seed) {
+    Recipe recipe{seed, seed};
+    for (int generation = 0; generation < 3; ++generation) {
+      const GeneratedScenario generated = generate(recipe);
+      const auto scenario = scenarios::parse_scenario(generated.text, "generated", generated.name);
+      ASSERT_TRUE(scenario) << scenario.error().to_string() << "\n" << generated.text;
+      EXPECT_EQ(scenario->run.first_seed, recipe.run_seed);
+      names.insert(generated.name);
+      recipe = mutate(recipe, std::chrono::hours{random.between(0, 1)}, random);
+    }
+  }
+  EXPECT_THAT(names, ::testing::ElementsAreArray(scenario_names()));
+}
+
+TEST(Generator, ResamplingTheFaultsKeepsTheClusterAndWorkloads) {
+  const std::string parent = generate({7, 7}).text;
+  const std::string child = generate({7, 7, {{"fault/", 99}}}).text;
+  const std::size_t faults = parent.find("[[fault]]");
+  ASSERT_NE(faults, std::string::npos);
+  EXPECT_NE(parent, child);
+  EXPECT_EQ(parent.substr(0, faults), child.substr(0, faults));
+}
+
+TEST(Generator, AnExtraFaultLeavesTheRestAlone) {
+  const std::string parent = generate({7, 7}).text;
+  const std::string child = generate({7, 7, {}, {{std::chrono::seconds{1}, 5}}}).text;
+  EXPECT_THAT(parent, Not(HasSubstr("extra-1")));
+  EXPECT_THAT(child, HasSubstr("extra-1"));
+  EXPECT_TRUE(child.starts_with(parent.substr(0, parent.find("\n[expect]"))));
+}
+
+TEST(Choices, ScaledReachesBothBoundsAndEveryMagnitude) {
+  std::map<int, int> by_digits;
+  std::set<std::int64_t> values;
+  for (std::uint64_t seed = 1; seed <= 1000; ++seed) {
+    const Recipe recipe{seed};
+    const std::int64_t value = Choices{recipe}.scaled("size", 3, 99'999);
+    values.insert(value);
+    ++by_digits[static_cast<int>(std::to_string(value).size())];
+  }
+  EXPECT_EQ(*values.begin(), 3);
+  EXPECT_EQ(*values.rbegin(), 99'999);
+  for (int digits = 1; digits <= 5; ++digits) EXPECT_GT(by_digits[digits], 100) << digits;
+}
+
+TEST(Corpus, PrefersTheEntryWhoseStateIsStillRare) {
+  const tools::CoveredItem rare{1, Duration{}};
+  const tools::CoveredItem common{2, Duration{}};
+  tools::CoverageCounts counts;
+  tools::Corpus corpus;
+  corpus.add({.seed = 10}, counts.add({{rare}}), 1000);
+  corpus.add({.seed = 20}, counts.add({{common}}), 1000);
+  for (int run = 0; run < 100; ++run) EXPECT_THAT(counts.add({{common}}), IsEmpty());
+  Random random{1};
+  for (int nth = 0; nth < 20; ++nth) EXPECT_EQ(corpus.derive(counts, random).seed, 10U);
+}
+
+// Runs 600 runs, in which scenario 0 takes ten times as long as the others and only scenario 2 finds new states.
+std::vector<double> seconds_by_scenario(tools::RunOrder order) {
+  const std::vector<tools::SweepScenario> scenarios(3, {{}, {1, 100'000}});
+  tools::ScenarioRuns runs{scenarios, {}, order};
+  std::vector<double> seconds(3);
+  for (int nth = 0; nth < 600; ++nth) {
+    const tools::PlannedRun run = runs.next({}).value().value();
+    tools::RunFeedback feedback{.wall = std::chrono::milliseconds{run.scenario == 0 ? 1000 : 100}};
+    if (run.scenario == 2) feedback.new_items.push_back({1, Duration{}});
+    seconds[run.scenario] += feedback.wall.count();
+    runs.ended(run, feedback);
+  }
+  return seconds;
+}
+
+TEST(ScenarioRuns, ABudgetIsSharedEquallyOrByYield) {
+  const std::vector<double> equal = seconds_by_scenario(tools::RunOrder::equal_time);
+  EXPECT_NEAR(equal[0], equal[1], 1.01);
+  EXPECT_NEAR(equal[2], equal[1], 0.11);
+  const std::vector<double> by_yield = seconds_by_scenario(tools::RunOrder::by_yield);
+  EXPECT_GT(by_yield[2], 5 * by_yield[1]);
+  EXPECT_GT(by_yield[1], 1);
+}
+
+TEST(ScenarioRuns, AShardHasTheSameRunsInEveryOrder) {
+  const std::vector<tools::SweepScenario> scenarios{{{}, {1, 7}}, {{}, {5, 6}}, {{}, {1, 12}}};
+  const auto runs_of = [&](std::uint64_t shard, tools::RunOrder order) {
+    tools::ScenarioRuns runs{scenarios, {shard, 3}, order};
+    std::multiset<std::pair<std::size_t, std::uint64_t>> all;
+    while (const auto run = runs.next({}).value()) {
+      all.emplace(run->scenario, run->seed);
+      runs.ended(*run, {.wall = std::chrono::seconds{static_cast<std::int64_t>(run->scenario) + 1}});
+    }
+    return all;
+  };
+  for (std::uint64_t shard = 1; shard <= 3; ++shard) {
+    EXPECT_EQ(runs_of(shard, tools::RunOrder::by_seed).size(), 7U);
+    EXPECT_EQ(runs_of(shard, tools::RunOrder::equal_time), runs_of(shard, tools::RunOrder::by_seed));
+  }
+}
+
+}  // namespace
+}  // namespace squall::generator

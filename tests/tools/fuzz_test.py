@@ -1,0 +1,100 @@
+#!/usr/bin/python3
+"""`squall fuzz`: fixed seeds pass, and budgets, shards, the database and the files of a failure work. fuzz_test.py PROGRAM"""
+
+import json
+import os
+import pathlib
+import sqlite3
+import subprocess
+import sys
+import tempfile
+import unittest
+import xml.etree.ElementTree
+
+PROGRAM = os.path.abspath(sys.argv.pop(1)) if __name__ == "__main__" else ""
+
+
+class FuzzTest(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder = pathlib.Path(folder.name)
+
+    def squall(self, *arguments):
+        return subprocess.run([PROGRAM, *arguments], cwd=self.folder, capture_output=True, text=True, timeout=500)
+
+    def result(self, *arguments):
+        return json.loads(self.squall(*arguments, "--json").stdout)
+
+    def query(self, database, sql):
+        with sqlite3.connect(self.folder / database) as results:
+            return results.execute(sql).fetchall()
+
+    def test_fixed_seeds_pass_in_every_metadata_mode(self):
+        result = self.result("fuzz", "--seeds", "1..400", "--failures", "0", "--verify", "5%", "--reach", "50%")
+        self.assertEqual((result["verdict"], result["failures"]), ("held", []))
+        self.assertEqual(result["runs"] + result["inconclusive_skipped"], 400)
+        self.assertLess(result["inconclusive_skipped"], 20)
+        self.assertEqual([one["scenario"] for one in result["impact_by_scenario"] if one["runs"]],
+                         ["fuzz:ensemble", "fuzz:kraft", "fuzz:migration", "fuzz:single_node", "fuzz:zookeeper_mode"])
+        self.assertFalse((self.folder / "squall-bundles").exists())
+
+    def test_a_run_repeats_from_its_id_and_from_its_scenario_file(self):
+        self.squall("fuzz", "--seeds", "1..4", "--results", "r.db")
+        runs = self.query("r.db", "SELECT id, seed, trace FROM run")
+        self.assertEqual(len(runs), 4)
+        for run_id, seed, trace in runs:
+            (self.folder / "shown.toml").write_text(self.squall("fuzz", "--show", str(seed)).stdout)
+            self.assertEqual(self.result("run", "shown.toml")["trace"], trace)
+            self.assertEqual(self.result("replay", run_id)["trace"], trace)
+        other = self.squall("replay", "fuzz:kraft@1#00000000")
+        self.assertEqual(other.returncode, 2)
+        self.assertIn("use the bundle", other.stderr)
+
+    def test_shards_divide_the_seeds_and_resume(self):
+        for shard in "12":
+            self.squall("fuzz", "--seeds", "11..19", "--shard", f"{shard}/2", "--results", f"{shard}.db", "--junit", f"{shard}.xml")
+        seeds = [[seed for seed, in self.query(f"{shard}.db", "SELECT seed FROM run ORDER BY seed")] for shard in "12"]
+        self.assertEqual(seeds, [[11, 13, 15, 17, 19], [12, 14, 16, 18]])
+        self.assertEqual(xml.etree.ElementTree.parse(self.folder / "1.xml").getroot().get("failures"), "0")
+        self.assertEqual(self.result("fuzz", "--seeds", "11..19", "--shard", "2/2", "--results", "2.db")["known"], 4)
+        self.assertIn("shard 2 of 2", self.squall("report", "1.db").stdout)
+        merged = self.squall("report", "1.db", "2.db")
+        self.assertEqual(merged.returncode, 0, merged.stderr)
+        self.assertNotIn("missing", merged.stdout)
+
+    def test_a_cpu_budget_ends_an_open_range(self):
+        result = self.result("fuzz", "--cpu-budget", "500ms", "--seeds", "1..")
+        self.assertEqual(result["verdict"], "held", result["failures"])
+        self.assertGreaterEqual(result["cpu_s"], 0.5)
+        self.assertGreater(result["states"], 0)
+
+    def test_a_failure_is_written_as_a_scenario_and_a_bundle(self):
+        # A resumed run reports the failures in its database, so one is planted there.
+        self.squall("fuzz", "--seeds", "1", "--results", "r.db")
+        (run_id, trace), = self.query("r.db", "SELECT id, trace FROM run")
+        self.squall("replay", run_id, "--bundle", "b.json")
+        with sqlite3.connect(self.folder / "r.db") as results:
+            results.execute("UPDATE run SET verdict = 'failed'")
+            results.execute("INSERT INTO finding (run, nth, \"check\", what) SELECT run, 0, 'planted', 'by the test' FROM run")
+            results.execute("INSERT INTO bundle (run, bundle) SELECT run, ? FROM run", [(self.folder / "b.json").read_text()])
+        run = self.squall("fuzz", "--seeds", "1..50", "--results", "r.db", "--out", "a b/c", "--json")
+        self.assertEqual(run.returncode, 1)
+        failure, = json.loads(run.stdout)["failures"]
+        self.assertEqual(pathlib.Path(failure["file"]).parent, pathlib.Path("a b/c"))
+        self.assertEqual(self.result("run", failure["file"])["trace"], trace)
+        replay = subprocess.run(failure["replay"] + " --json", shell=True, cwd=self.folder, capture_output=True, text=True)
+        self.assertEqual(json.loads(replay.stdout)["replay"]["trace"], "matches")
+
+    def test_bad_usage_names_the_remedy(self):
+        (self.folder / "file").write_text("kept")
+        for arguments, remedy in [([], "add --budget"), (["--seeds", "5.."], "add --budget"), (["--seeds", "9..1"], "such as 1..200"),
+                                  (["--cpu-budget", "0s"], "more than 0s"), (["--budget", "1s", "--out", "file"], "not a directory")]:
+            run = self.squall("fuzz", *arguments)
+            self.assertEqual((run.returncode, run.stdout), (2, ""), arguments)
+            self.assertIn(remedy, run.stderr)
+        self.assertEqual((self.folder / "file").read_text(), "kept")
+
+
+if __name__ == "__main__":
+    unittest.main()

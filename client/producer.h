@@ -52,6 +52,9 @@ struct ProducerOptions {
   Backoff retry{std::chrono::milliseconds{100}, std::chrono::seconds{1}};  // retry.backoff.ms, retry.backoff.max.ms
   // Called for each failed attempt to connect or to deliver a batch, also if it is retried. Must not wait.
   std::function<void(const Error&)> on_error = [](const Error&) {};
+  // Called if a broker rejects the sequence of a batch that directly follows the last acknowledged one. That broker has lost
+  // acknowledged records, or its producer state. The producer recovers with a new epoch. Must not wait.
+  std::function<void(PartitionIndex, const Error&)> on_sequence_lost = [](PartitionIndex, const Error&) {};
 };
 
 // A record to send. All of it is copied before `send` returns.

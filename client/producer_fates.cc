@@ -118,6 +118,9 @@ bool Producer::Core::take_sequence_error(Batch& batch, ErrorCode code) {
         reached<"client: a batch is refused behind one that failed">();
         return true;
       }
+      if (batch.follows_acknowledged && queue.is_next_after_acknowledged(batch)) {
+        options_.on_sequence_lost(queue.index, refused_with(code, "Produce"));
+      }
       queue.needs_reset = true;
       queue.reset_code = code;
       return true;
@@ -157,6 +160,7 @@ void Producer::Core::retry(std::unique_ptr<Batch> batch, const Error& error) {
 void Producer::Core::complete(std::unique_ptr<Batch> batch, Offset base_offset, std::int64_t log_append_time_ms) {
   PartitionQueue& queue = *batch->queue;
   if (batch->order > queue.unresolved_order) queue.unresolved_order = 0;
+  queue.acknowledged_order = std::max(queue.established ? queue.acknowledged_order : 0, batch->order);
   queue.established = true;
   world_.emit(runtime::EventName::records_acknowledged, {{"topic", std::string_view{queue.topic->name}},
                                                          {"partition", std::int64_t{queue.index.value()}},

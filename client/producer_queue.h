@@ -52,7 +52,8 @@ struct Batch {
   NodeId sent_to = no_node;  // at the last attempt
   bool full = false;
   bool sequenced = false;
-  bool maybe_appended = false;  // an attempt of it ended without a word on whether it was
+  bool follows_acknowledged = false;  // the batch before it had been acknowledged when it was last sent
+  bool maybe_appended = false;        // an attempt of it ended without a word on whether it was
 
   [[nodiscard]] std::int32_t count() const { return static_cast<std::int32_t>(records.size()); }
 };
@@ -72,10 +73,11 @@ struct PartitionQueue {
   // Idempotence
   ProducerIdentity identity;
   std::int32_t next_sequence = 0;
-  bool established = false;            // the broker has acknowledged a batch of this identity
-  bool needs_reset = false;            // the broker does not go on from our sequence: raise the epoch, begin at 0
-  protocol::ErrorCode reset_code{};    // the answer that told so
-  std::uint64_t unresolved_order = 0;  // a batch that was given up: whether its sequences were used is not known
+  bool established = false;              // the broker has acknowledged a batch of this identity
+  bool needs_reset = false;              // the broker does not go on from our sequence: raise the epoch, begin at 0
+  protocol::ErrorCode reset_code{};      // the answer that told so
+  std::uint64_t acknowledged_order = 0;  // the highest under this identity; 0: none
+  std::uint64_t unresolved_order = 0;    // a batch that was given up: whether its sequences were used is not known
 
   // The open batch, if there is one.
   [[nodiscard]] Batch* open_batch() const {
@@ -96,6 +98,9 @@ struct PartitionQueue {
       return taken;
     }
     return nullptr;
+  }
+  [[nodiscard]] bool is_next_after_acknowledged(const Batch& batch) const {
+    return established && batch.order == acknowledged_order + 1;
   }
   [[nodiscard]] bool is_first_outstanding(const Batch& batch) const {
     const auto earlier = [&batch](const std::unique_ptr<Batch>& other) {

@@ -150,6 +150,7 @@ bool Producer::Core::take_batches(NodeSender& sender, InFlight& request, std::si
     }
     request.bytes += batch.bytes.size();
     batch.sent_to = sender.node;
+    batch.follows_acknowledged = queue.is_next_after_acknowledged(batch);
     request.batches.push_back(&batch);
     queue.in_flight.push_back(std::move(queue.waiting.front()));
     queue.waiting.pop_front();

@@ -28,6 +28,16 @@ Instant Device::write(Instant now, std::uint64_t bytes) {
   return turn(now, bytes, profile_.write_bytes_per_second, profile_.latency);
 }
 
-Instant Device::flush(Instant now) { return turn(now, 0, profile_.write_bytes_per_second, profile_.sync_latency); }
+// A device runs one cache flush at a time, and those that arrive meanwhile share the next one, as in Linux's block layer.
+// The sync latency of a profile includes that wait at normal speed.
+Instant Device::flush(Instant now) {
+  if (percent_ <= 100) return turn(now, 0, profile_.write_bytes_per_second, profile_.sync_latency);
+  const Instant ready = turn(now, 0, profile_.write_bytes_per_second, Duration{});
+  if (ready > flush_start_) {
+    flush_start_ = std::max(ready, flush_end_);
+    flush_end_ = flush_start_ + profile_.sync_latency * static_cast<std::int64_t>(percent_) / 100;
+  }
+  return flush_end_;
+}
 
 }  // namespace squall::sim

@@ -19,7 +19,7 @@ class Device {
 
   void stall_until(Instant until) { stalled_until_ = until > stalled_until_ ? until : stalled_until_; }
   // Forgets the queue and the stall, not the limits.
-  void reset() { free_at_ = stalled_until_ = Instant{}; }
+  void reset() { free_at_ = stalled_until_ = flush_start_ = flush_end_ = Instant{}; }
   [[nodiscard]] Instant stalled_until() const { return stalled_until_; }
   void set_slowness(std::uint64_t percent) { percent_ = percent; }
   // 0: the profile's.
@@ -34,6 +34,8 @@ class Device {
   std::uint64_t percent_ = 100;
   Instant free_at_;
   Instant stalled_until_;
+  Instant flush_start_;  // of the last flush of a slowed device
+  Instant flush_end_;
 };
 
 }  // namespace squall::sim

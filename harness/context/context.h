@@ -108,6 +108,12 @@ struct RunContext {
   // Of members of a group, by the poisonous record that they died of.
   std::map<std::tuple<std::string, PartitionId, std::int64_t>, int> deaths;
   ClientId next_client = 0;
+  // The last decision of a ZooKeeper leader to expire each session, by session id.
+  struct SessionExpiry {
+    Instant at{};
+    Instant leader_since{};
+  };
+  std::map<std::int64_t, SessionExpiry> session_expiries;
   // Whether the partitions had enough in-sync replicas, when these servers were up and the metadata ended there.
   struct Served {
     std::vector<bool> up;

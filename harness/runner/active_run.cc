@@ -24,7 +24,10 @@ ActiveRun::ActiveRun(const Scenario& scenario, Target& target, const RunnerOptio
                  .observe_groups = [this](NodeIndex node) { return coordinators.process_started(node); }});
 }
 
-ActiveRun::~ActiveRun() { context.target.shut_down(); }
+ActiveRun::~ActiveRun() {
+  service.reset();
+  context.target.shut_down();
+}
 
 void ActiveRun::on_event(const runtime::ProductEvent& event) {
   context.timeline.event(event);
@@ -32,6 +35,7 @@ void ActiveRun::on_event(const runtime::ProductEvent& event) {
   if (cluster) cluster->event(event);
   context.impact->event(event);
   if (ensemble) ensemble->event(event);
+  if (service) service->event(event);
   if (event.name == runtime::EventName::node_started) on_node_started(event);
   if (event.name == runtime::EventName::log_dir_failed) {
     if (ServerNode* server = context.server_at(event.node)) server->dir_failed = true;
@@ -66,6 +70,7 @@ void ActiveRun::on_leader_elected(const runtime::ProductEvent& event) {
 
 void ActiveRun::sample() {
   if (is_set_up) quiet.sample();
+  if (service && !stopped()) service->sample();
   if (is_set_up && context.plan.is_cluster()) {
     StaysAvailable& availability = context.checks.availability();
     availability.possible(context.could_serve(), context.now());

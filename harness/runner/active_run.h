@@ -16,6 +16,7 @@
 #include "harness/runner/group_watch.h"
 #include "harness/runner/run_driver.h"
 #include "harness/service/quiet_watch.h"
+#include "harness/service/service_watch.h"
 #include "log/topic_partition.h"
 
 namespace squall::scenarios {
@@ -42,7 +43,8 @@ class ActiveRun {
   std::optional<EnsembleWatch> ensemble;  // likewise for ZooKeeper servers
   std::optional<MigrationOperator> migration;
   QuietWatch quiet{context, [this] { return !faults.steps().idle() || (migration && migration->in_progress()); }};
-  std::optional<Gauges> gauges;  // from the start of the workloads
+  std::optional<ServiceWatch> service;  // from the start of the workloads to the stop of the cluster, if there is an inspector
+  std::optional<Gauges> gauges;         // from the start of the workloads
 
   PartitionMap<std::string, std::optional<PartitionId>> tracked_partitions;  // those of declared topics and of groups
   bool is_set_up = false;

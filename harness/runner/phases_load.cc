@@ -72,6 +72,7 @@ std::expected<void, LanguageError> set_up(ActiveRun& run) {
 void run_under_faults(ActiveRun& run) {
   RunContext& context = run.context;
   context.timeline.add(context.now(), EntryKind::phase, "the workloads start");
+  if (context.inspector != nullptr) run.service.emplace(context);
   run.groups.start();
   context.impact->start();
   run.gauges.emplace(context, run.groups);

@@ -63,6 +63,7 @@ void stop_cluster(ActiveRun& run) {
   RunContext& context = run.context;
   context.timeline.add(context.now(), EntryKind::phase, "all processes are stopped");
   context.quiet.close();
+  run.service.reset();
   context.target.request_stop(context.control);
   stop_servers(run, context.servers, [](const ServerNode& server) { return server.plan->is_broker; });
   if (!run.stopped()) stop_servers(run, context.servers, [](const ServerNode& server) { return !server.plan->is_broker; });

@@ -1,4 +1,9 @@
 harness_sources += files(
   'allowances.cc',
+  'error_rules.cc',
+  'exchange_watch.cc',
+  'handover_watch.cc',
   'quiet_watch.cc',
+  'response_reader.cc',
+  'stability_watch.cc',
 )

@@ -36,6 +36,7 @@ class GroupObserver;
 namespace squall::scenarios {
 
 class ClusterView;
+class ExchangeListener;
 class FaultInjector;
 class NodeInspector;
 struct Plan;
@@ -161,6 +162,8 @@ class Target {
   [[nodiscard]] virtual FaultInjector* fault_injector() { return nullptr; }
   [[nodiscard]] virtual NodeInspector* inspector() { return nullptr; }
   [[nodiscard]] virtual std::optional<HardwareCosts> hardware_costs() const { return std::nullopt; }
+  // Reports every Kafka request between two nodes from now on. Null ends the reports.
+  virtual void observe_exchanges(ExchangeListener*) {}
 };
 
 }  // namespace squall::scenarios

@@ -1,3 +1,5 @@
+#include <fmt/format.h>
+
 #include <array>
 
 #include "base/assert.h"
@@ -58,6 +60,7 @@ class ProducerClient final : public client::DeliveryListener {
     }
     payload_.resize(static_cast<std::size_t>(std::max<std::int64_t>(plan_.record_size_max, payload_bytes_min)));
     streams_.resize(partitions_.size());
+    last_acknowledged_sent_.resize(partitions_.size());
     node_.settle = [this] { report_pending(); };
   }
   ~ProducerClient() {
@@ -108,6 +111,7 @@ class ProducerClient final : public client::DeliveryListener {
       return;
     }
     if (run_.healed) node_.goes_on = true;
+    last_acknowledged_sent_[static_cast<std::size_t>(delivery.partition.value())] = record.sent;
     const Instant now = run_.now();
     const std::int64_t offset = delivery.offset.value();
     run_.impact->acknowledged(record.stream, record.sequence, record.bytes,
@@ -132,7 +136,7 @@ class ProducerClient final : public client::DeliveryListener {
  private:
   [[nodiscard]] bool effectively_idempotent() const { return plan_.idempotence && plan_.acks == "all" && plan_.in_flight <= 5; }
 
-  [[nodiscard]] client::ProducerOptions options() const {
+  [[nodiscard]] client::ProducerOptions options() {
     client::ProducerOptions options;
     options.acks = plan_.acks == "0" ? client::Acks::none : plan_.acks == "1" ? client::Acks::leader : client::Acks::all;
     options.idempotence = effectively_idempotent();
@@ -143,10 +147,22 @@ class ProducerClient final : public client::DeliveryListener {
     options.request_timeout = plan_.request_timeout;
     options.delivery_timeout = plan_.delivery_timeout;
     options.on_error = [&run = run_](const client::Error& error) { run.impact->error("producer", error); };
+    options.on_sequence_lost = [this](PartitionIndex index, const client::Error& error) { sequence_lost(index, error); };
     options.block_max = std::chrono::seconds{2};
     options.request_bytes_max =
         std::max<std::size_t>(std::size_t{1} << 20, static_cast<std::size_t>(plan_.record_size_max) * 2);
     return options;
+  }
+
+  // Only the permitted loss of the last acknowledged batch explains it.
+  void sequence_lost(PartitionIndex index, const client::Error& error) {
+    const auto at = static_cast<std::size_t>(index.value());
+    const PartitionHistory& history = run_.checks.history().partition(partitions_[at]);
+    const bool permitted = history.excused(last_acknowledged_sent_[at], INT64_MAX - 1) || run_.inspector == nullptr;
+    run_.checks.service().responses->expect(permitted, run_.now(), [&] {
+      return fmt::format("{} got {} from {} for the batch that follows its last acknowledged one, but no loss is permitted",
+                         node_.name, protocol::to_string(error.code), history.name());
+    });
   }
 
   [[nodiscard]] bool over() const { return plan_.stop && run_.now() >= run_.begun + *plan_.stop; }
@@ -235,7 +251,8 @@ class ProducerClient final : public client::DeliveryListener {
   Random random_;
   ClientId id_;
   std::vector<PartitionId> partitions_;
-  std::vector<ImpactMeter::Stream> streams_;  // opened with the first record
+  std::vector<ImpactMeter::Stream> streams_;     // opened with the first record
+  std::vector<Instant> last_acknowledged_sent_;  // by partition index
   std::vector<Outstanding> outstanding_;
   std::vector<std::uint32_t> free_;
   std::vector<protocol::RecordHeader> headers_;

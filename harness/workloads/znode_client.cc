@@ -120,6 +120,7 @@ class ZnodeClient {
       } else if (result.error().fate != Error::Fate::refused) {
         ++run_.checks.tally().client_errors;
       }
+      if (!result) reporter_->failed(result.error());
       take(std::move(result));
     });
   }

@@ -1,5 +1,7 @@
 #include "harness/workloads/znode_reporter.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 
@@ -21,8 +23,42 @@ std::optional<std::uint64_t> znode_content(ByteView data) {
 
 void ZnodeReporter::on_state(zookeeper::SessionState state) {
   if (state != zookeeper::SessionState::expired) return;
+  judge_expiry();
   checks_.ephemerals->ending(session_->id());
   checks_.watches->ended(session_->id());
+}
+
+// The leader renews a session with each write, and a new leader renews all sessions.
+void ZnodeReporter::judge_expiry() {
+  const Instant now = run_.now();
+  const ServiceChecks& service = run_.checks.service();
+  const std::int64_t id = session_->id().value();
+  service.stable->expect(!run_.quiet.covers(std::max(started_, now - session_->timeout())), now, [&] {
+    return fmt::format("ZooKeeper session {:#x} expired, but its client was running and no fault was active", id);
+  });
+  const auto decided = run_.session_expiries.find(id);
+  const bool drifts = std::ranges::count(run_.plan.faults, FaultKind::clock_drift, &FaultSpec::kind) > 0;
+  if (decided == run_.session_expiries.end() || drifts || run_.quiet.had_data_destroyed()) return;
+  const Duration silence = decided->second.at - std::max(last_write_sent_, decided->second.leader_since);
+  service.responses->expect(silence >= session_->timeout(), now, [&] {
+    return fmt::format(
+        "ZooKeeper session {:#x} expired {} after its last write or the leader's election, but its timeout is {}", id,
+        show(silence), show(session_->timeout()));
+  });
+}
+
+void ZnodeReporter::failed(const zookeeper::Error& error) {
+  using enum zookeeper::ErrorCode;
+  if (error.code == no_node || error.code == node_exists || error.code == bad_version) return;
+  const bool needs_fault = error.code == connection_loss || error.code == session_expired || error.code == session_moved;
+  // The client learns of a broken connection at the latest when its session would expire.
+  const bool explained = needs_fault && (error.fate == zookeeper::Error::Fate::not_sent || session_->is_over() ||
+                                         !run_.quiet.covers(run_.now() - session_->timeout()));
+  run_.checks.service().responses->expect(explained, run_.now(), [&] {
+    return fmt::format("a request of ZooKeeper session {:#x} failed with {}, {}", session_->id().value(),
+                       zookeeper::to_string(error.code),
+                       needs_fault ? "but no fault was active" : "which this request must never get");
+  });
 }
 
 void ZnodeReporter::on_watch(const zookeeper::WatcherEvent& event) { checks_.watches->told(session_->id(), event); }
@@ -37,6 +73,7 @@ void ZnodeReporter::answered(zookeeper::Zxid zxid, bool wrote) {
 
 void ZnodeReporter::wrote(zookeeper::Zxid zxid, ZnodeSent sent) {
   answered(zxid, true);
+  last_write_sent_ = std::max(last_write_sent_, sent.at);
   checks_.zxids->wrote(zxid, sent.before, run_.now());
 }
 

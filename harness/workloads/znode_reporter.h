@@ -13,6 +13,7 @@ namespace squall::scenarios {
 // What is known when a write is sent.
 struct ZnodeSent {
   zookeeper::Zxid before{};  // written and answered by then, by whomever
+  Instant at{};
 };
 
 class ZnodeReporter final : public zookeeper::SessionListener {
@@ -26,8 +27,11 @@ class ZnodeReporter final : public zookeeper::SessionListener {
   void on_watch(const zookeeper::WatcherEvent& event) override;
   void on_unasked(const zookeeper::WatcherEvent& event) override;
 
+  // A request failed.
+  void failed(const zookeeper::Error& error);
+
   // ---- writes that were answered ----
-  [[nodiscard]] ZnodeSent sending() const { return {checks_.zxids->answered()}; }
+  [[nodiscard]] ZnodeSent sending() const { return {checks_.zxids->answered(), run_.now()}; }
   void created(const std::string& path, const zookeeper::Stat& stat, ByteView data, ZnodeSent sent);
   void ephemeral_created(const std::string& path, zookeeper::Zxid zxid, ZnodeSent sent);
   void updated(const std::string& path, std::int32_t expected, const zookeeper::Stat& stat, ByteView data, ZnodeSent sent);
@@ -44,10 +48,13 @@ class ZnodeReporter final : public zookeeper::SessionListener {
  private:
   void answered(zookeeper::Zxid zxid, bool wrote);
   void wrote(zookeeper::Zxid zxid, ZnodeSent sent);
+  void judge_expiry();
 
   RunContext& run_;
   const ZnodeChecks& checks_;
   const zookeeper::Session* session_ = nullptr;
+  Instant started_ = run_.now();
+  Instant last_write_sent_ = started_;  // of the writes that succeeded
 };
 
 // The data of a znode: who wrote it, as the how-manieth. Nothing if nobody wrote these bytes.

@@ -36,6 +36,7 @@ HistoryChecks::HistoryChecks(AvailabilityBounds bounds, Check::Reporter reporter
              .ephemerals = list_.add<EphemeralsEndWithSessions>(),
              .watches = list_.add<WatchesTellOnce>(),
              .recovers = list_.add<EnsembleRecovers>()};
+  service_ = ServiceChecks{list_};
 }
 
 void HistoryChecks::acked(const AckedBatch& batch) {

@@ -8,6 +8,7 @@
 #include "harness/checks/history/group_checks.h"
 #include "harness/checks/history/metadata_durable.h"
 #include "harness/checks/history/metadata_linearizable.h"
+#include "harness/checks/history/service_checks.h"
 #include "harness/checks/history/stays_available.h"
 #include "harness/checks/history/tally.h"
 #include "harness/checks/history/znode_checks.h"
@@ -28,6 +29,7 @@ class HistoryChecks {
   [[nodiscard]] StaysAvailable& availability() { return *availability_; }
   [[nodiscard]] const GroupChecks& groups() { return groups_; }
   [[nodiscard]] const ZnodeChecks& znodes() const { return znodes_; }
+  [[nodiscard]] const ServiceChecks& service() const { return service_; }
   [[nodiscard]] std::span<const std::unique_ptr<Check>> history_checks() const { return list_.checks(); }
 
   // ---- observations ----
@@ -50,6 +52,7 @@ class HistoryChecks {
   StaysAvailable* availability_ = nullptr;
   GroupChecks groups_;
   ZnodeChecks znodes_;
+  ServiceChecks service_;
 };
 
 }  // namespace squall::scenarios

@@ -1,6 +1,7 @@
 harness_sources += files(
   'branching.cc',
   'disk_faults.cc',
+  'exchange_tap.cc',
   'hardware.cc',
   'link_faults.cc',
   'message_log.cc',

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "harness/targets/sim/branching.h"
+#include "harness/targets/sim/exchange_tap.h"
 #include "harness/targets/sim/simulated_faults.h"
 #include "harness/targets/sim/simulated_nodes.h"
 #include "harness/targets/target.h"
@@ -44,6 +45,7 @@ class SimulatorTarget final : public Target {
   [[nodiscard]] FaultInjector* fault_injector() override { return &faults_; }
   [[nodiscard]] NodeInspector* inspector() override { return &nodes_; }
   [[nodiscard]] std::optional<HardwareCosts> hardware_costs() const override;
+  void observe_exchanges(ExchangeListener* listener) override { tap_.set_listener(listener); }
 
  private:
   // Repeats `run` for as long as it returns only because the run branches, or might have.
@@ -53,6 +55,7 @@ class SimulatorTarget final : public Target {
   const RunOptions& options_;
   std::optional<TargetSetup> setup_;
   SimulatedNodes nodes_;
+  ExchangeTap tap_{nodes_.message_log()};
   std::unique_ptr<ClusterView> view_;
   sim::Simulation simulation_;
   SimulatedFaults faults_{simulation_, nodes_};

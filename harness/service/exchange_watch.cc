@@ -1,0 +1,251 @@
+#include "harness/service/exchange_watch.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "base/crc32c.h"
+#include "harness/impact/impact.h"
+#include "harness/service/allowances.h"
+#include "harness/targets/node_inspector.h"
+#include "protocol/api.h"
+#include "raft/metadata/metadata_image.h"
+#include "runtime/events.h"
+
+namespace squall::scenarios {
+namespace {
+
+using protocol::ApiKey;
+using protocol::ErrorCode;
+
+// Whether a key or a value of any setting contains `word`, at the start or after an operator step.
+bool settings_mention(const Plan& plan, std::string_view word) {
+  const auto in = [word](const DrawnConfig& config) {
+    return std::ranges::any_of(config,
+                               [word](const auto& one) { return one.first.contains(word) || one.second.contains(word); });
+  };
+  return in(plan.config) || in(plan.broker_config) ||
+         std::ranges::any_of(plan.topics, [&](const TopicPlan& topic) { return in(topic.config); }) ||
+         std::ranges::any_of(plan.faults, [](const FaultSpec& fault) { return !fault.step.config.empty(); });
+}
+
+bool is_group_api(ApiKey api) {
+  return (api >= ApiKey::offset_commit && api <= ApiKey::list_groups) || api == ApiKey::consumer_group_heartbeat;
+}
+
+}  // namespace
+
+ExchangeWatch::ExchangeWatch(RunContext& run)
+    : run_{run},
+      checks_{run.checks.service()},
+      committed_(run.servers.size()),
+      appended_(run.servers.size()),
+      may_compact_{settings_mention(run.plan, "compact")},
+      may_throttle_{settings_mention(run.plan, "throttled")} {}
+
+SenderKind ExchangeWatch::sender_of(const Exchange& exchange) const {
+  if (exchange.client < run_.servers.size()) return SenderKind::server;
+  return exchange.client == run_.control ? SenderKind::harness : SenderKind::workload;
+}
+
+std::string ExchangeWatch::subject(const Exchange& exchange) const {
+  return fmt::format("{} from {} to {}", protocol::to_string(exchange.api), run_.node_names[exchange.client],
+                     run_.node_names[exchange.server]);
+}
+
+void ExchangeWatch::event(const runtime::ProductEvent& event) {
+  using enum runtime::EventName;
+  if (event.node >= run_.servers.size()) return;
+  switch (event.name) {
+    case high_watermark_moved: return note_progress(committed_, event, 0);
+    case records_appended: return note_progress(appended_, event, 1);
+    case log_truncated:
+    case log_recovered:
+    case log_removed:
+      for (auto* servers : {&committed_, &appended_}) (*servers)[event.node].clear();
+      [[fallthrough]];
+    case leader_elected:
+    case topic_created:
+    case topic_deleted:
+    case partitions_added:
+    case isr_shrunk:
+    case isr_expanded: metadata_changed_ = event.at; return;
+    default: return;
+  }
+}
+
+// Both events name the partition first and an offset last. `past` is added to that offset.
+void ExchangeWatch::note_progress(std::vector<ProgressByPartition>& servers, const runtime::ProductEvent& event,
+                                  std::int64_t past) {
+  if (run_.quiet.disturbed_until() >= event.at || !run_.quiet.allowances().has_room) return;
+  const auto* partition = std::get_if<std::string_view>(&event.fields.front().value);
+  const auto* offset = std::get_if<std::int64_t>(&event.fields.back().value);
+  if (partition == nullptr || offset == nullptr) return;
+  ProgressByPartition& partitions = servers[event.node];
+  auto found = partitions.find(*partition);
+  if (found == partitions.end()) found = partitions.emplace(*partition, Progress{}).first;
+  Progress& progress = found->second;
+  if (progress.newer.at != end_of_time && event.at < progress.newer.at + run_.quiet.allowances().response) return;
+  progress.older = std::exchange(progress.newer, {.at = event.at, .end = *offset + past});
+}
+
+void ExchangeWatch::answered(const Exchange& exchange) {
+  if (is_group_api(exchange.api) || !exchange.awaited) return;
+  const auto api = static_cast<std::uint16_t>(exchange.api);
+  Route& route = routes_[std::uint64_t{exchange.client} << 40U | std::uint64_t{exchange.server} << 16U | api];
+  const ResponseSummary* summary = reader_.read(exchange);
+  if (summary != nullptr) {
+    checks_.responses->expect(summary->decoded, run_.now(), [&] { return subject(exchange) + " got a malformed response"; });
+    if (!summary->errors.empty()) judge_errors(exchange, *summary, route);
+    if (summary->producer_ids > 0) judge_producer_ids(exchange, *summary);
+    if (!summary->records.empty()) judge_fetch_wait(exchange, *summary);
+  }
+  judge_duration(exchange);
+  judge_repetition(exchange, summary, route);
+}
+
+void ExchangeWatch::abandoned(const Exchange& exchange) {
+  if (!is_group_api(exchange.api)) judge_duration(exchange);
+}
+
+bool ExchangeWatch::wants_large_response(const Exchange& exchange) const {
+  return exchange.api == ApiKey::fetch && run_.now() - exchange.first_in_line > run_.quiet.allowances().response &&
+         run_.quiet.covers(exchange.sent);
+}
+
+bool ExchangeWatch::is_explained(ErrorCause cause, ErrorCode code) const {
+  if (cause == ErrorCause::request || cause == ErrorCause::change) return true;
+  if (code == ErrorCode::invalid_record && may_compact_) return true;  // a compacted topic rejects records without a key
+  if (cause == ErrorCause::server_defect) return run_.checks.metadata().destroyed() || !run_.atlas.damaged_servers().empty();
+  if (run_.quiet.had_data_destroyed()) return true;
+  return cause == ErrorCause::disk && (run_.quiet.had_disk_errors() || run_.plan.disk_size.has_value());
+}
+
+void ExchangeWatch::judge_errors(const Exchange& exchange, const ResponseSummary& summary, Route& route) {
+  const Instant now = run_.now();
+  std::optional<ErrorCode> stale;
+  for (const ErrorCode code : summary.errors) {
+    const ErrorCause cause = cause_of(exchange.api, code, sender_of(exchange));
+    if (cause == ErrorCause::change) stale = code;
+    checks_.responses->expect(is_explained(cause, code), now, [&] {
+      return fmt::format("{} failed with {}, {}", subject(exchange), protocol::to_string(code),
+                         cause == ErrorCause::disk        ? "but no fault has made a disk fail"
+                         : cause == ErrorCause::lost_data ? "but no fault has destroyed stored data"
+                                                          : "which this request must never get");
+    });
+  }
+  const Instant stable_from = metadata_changed_ + run_.quiet.allowances().replication;
+  if (!stale || now < stable_from || !run_.quiet.covers(exchange.sent)) return;
+  if (route.stale_since < stable_from || !run_.quiet.covers(route.stale_since)) {
+    route.stale_errors = 0;
+    route.stale_since = now;
+  }
+  // A client may have many requests in flight when it first learns that its metadata is stale.
+  const bool persists = ++route.stale_errors > stale_errors_max && now > route.stale_since + run_.quiet.allowances().response;
+  checks_.bounded->expect(!persists, now, [&] {
+    return fmt::format("{} has failed {} times in {}, last with {}, with no fault and no metadata change", subject(exchange),
+                       route.stale_errors, show_rounded(now - route.stale_since), protocol::to_string(*stale));
+  });
+}
+
+void ExchangeWatch::judge_producer_ids(const Exchange& exchange, const ResponseSummary& summary) {
+  if (run_.quiet.had_data_destroyed()) return;
+  auto& given = exchange.api == ApiKey::init_producer_id ? producer_ids_ : producer_id_blocks_;
+  const std::int64_t first = summary.first_producer_id;
+  const std::int64_t end = first + summary.producer_ids;
+  const auto after = given.lower_bound(end);
+  const bool is_new = after == given.begin() || std::prev(after)->second <= first;
+  checks_.responses->expect(is_new, run_.now(), [&] {
+    return fmt::format("{} got producer id {}, which was given out before", subject(exchange),
+                       std::max(first, std::prev(after)->first));
+  });
+  given.emplace(first, end);
+}
+
+// A Fetch may wait for as long as its sender wants. The wait of a forwarded request is judged on its way to the broker.
+void ExchangeWatch::judge_duration(const Exchange& exchange) {
+  if (exchange.api == ApiKey::fetch || !run_.quiet.covers(exchange.sent)) return;
+  const Allowances& allowances = run_.quiet.allowances();
+  const bool needs_followers = exchange.api == ApiKey::produce || exchange.api == ApiKey::delete_records;
+  // Other requests may wait for a long poll of the metadata log.
+  const Duration limit = allowances.response + (needs_followers ? allowances.replication : std::chrono::seconds{1});
+  const Duration waited = run_.now() - exchange.first_in_line;
+  checks_.timely->expect(waited <= limit, run_.now(), [&] {
+    return fmt::format("{} had no response for {} with no fault active; this run's settings and hardware explain at most {}",
+                       subject(exchange), show_rounded(waited), show_rounded(limit));
+  });
+}
+
+void ExchangeWatch::judge_fetch_wait(const Exchange& exchange, const ResponseSummary& summary) {
+  const bool from_follower = sender_of(exchange) == SenderKind::server;
+  if (!wants_large_response(exchange) || (from_follower && may_throttle_) || fetch_min_bytes(exchange).value_or(2) > 1) return;
+  const ServerInspector* server = run_.inspector->server(exchange.server);
+  const auto image = server == nullptr ? nullptr : server->image();
+  if (image == nullptr) return;
+  const ProgressByPartition& partitions = (from_follower ? appended_ : committed_)[exchange.server];
+  const Instant now = run_.now();
+  for (const FetchedRecords& records : summary.records) {
+    const auto topic = image->find(records.topic);
+    const auto found =
+        topic == nullptr ? partitions.end() : partitions.find(fmt::format("{}-{}", topic->name, records.partition));
+    if (found == partitions.end()) continue;
+    for (const Mark& mark : {found->second.older, found->second.newer}) {
+      const bool was_late = mark.end > records.last_offset && mark.at < now - run_.quiet.allowances().response;
+      checks_.timely->expect(!was_late, now, [&] {
+        return fmt::format("{} waited for {} although offset {} of {}/{} was available", subject(exchange),
+                           show_rounded(now - std::max(mark.at, exchange.first_in_line)), records.last_offset, topic->name,
+                           records.partition);
+      });
+      if (was_late) return;
+    }
+  }
+}
+
+// Half of the shortest timer that paces such requests, which leaves room for jitter and for a fast clock.
+Duration ExchangeWatch::least_period(const Exchange& exchange) const {
+  Duration period = std::chrono::milliseconds{10};
+  if (sender_of(exchange) == SenderKind::server) {
+    for (const std::string_view key :
+         {"controller.quorum.retry.backoff.ms", "replica.fetch.backoff.ms", "replica.fetch.wait.max.ms",
+          "broker.heartbeat.interval.ms", "controlled.shutdown.retry.backoff.ms"}) {
+      period = std::min(period, shortest_setting(run_, key));
+    }
+    period = std::min(period, shortest_setting(run_, "controller.quorum.fetch.timeout.ms") / 4);
+  } else if (const ClientNode* client = run_.client_at(exchange.client)) {
+    const WorkloadPlan& workload = run_.plan.workloads[client->workload];
+    if (workload.kind == WorkloadKind::consume)
+      period = std::min(period, Duration{std::chrono::milliseconds{to_ms(workload.max_wait)}});
+    if (workload.kind == WorkloadKind::admin) period = std::min(period, Duration{workload.interval_ns} / 2);
+  }
+  return period / 2;
+}
+
+// A client may repeat a successful request as often as it likes, and a server forwards what clients send.
+void ExchangeWatch::judge_repetition(const Exchange& exchange, const ResponseSummary* summary, Route& route) {
+  bool fruitless = !exchange.response.empty() && exchange.api != ApiKey::envelope;
+  if (const SenderKind sender = sender_of(exchange); sender != SenderKind::server) {
+    const bool empty_fetch = summary != nullptr && exchange.api == ApiKey::fetch && summary->records.empty();
+    fruitless = sender == SenderKind::workload && summary != nullptr && (empty_fetch || !summary->errors.empty());
+  }
+  if (!fruitless) {
+    route.repeats = 0;
+    return;
+  }
+  // The session epoch makes each Fetch request differ.
+  const std::uint32_t digest = crc32c(exchange.response, exchange.api == ApiKey::fetch ? 0 : crc32c(exchange.request));
+  if (std::exchange(route.digest, digest) != digest) route.repeats = 0;
+  const Instant now = run_.now();
+  if (route.repeats++ == 0) route.repeating_since = now;
+  if (route.repeats < repeats_max) return;
+  route.repeats = 0;
+  const Duration took = now - route.repeating_since;
+  checks_.bounded->expect(took >= repeats_max * least_period(exchange), now, [&] {
+    const bool failed = summary != nullptr && !summary->errors.empty();
+    return fmt::format("{} got the same response {} times within {}{}", subject(exchange), repeats_max, show_rounded(took),
+                       failed ? fmt::format(": {}", protocol::to_string(summary->errors.front())) : "");
+  });
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,77 @@
+// Judges every Kafka request and response between any two nodes, including those that a client library retries silently:
+// its errors (responses_valid), its duration (timely_when_quiet) and its repetition (work_bounded).
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "harness/context/context.h"
+#include "harness/service/error_rules.h"
+#include "harness/service/response_reader.h"
+
+namespace squall::scenarios {
+
+class ExchangeWatch final : public ExchangeListener {
+ public:
+  // In a row, with the same request and the same response.
+  static constexpr std::int64_t repeats_max = 200;
+  // From one server to one sender, after both have had time to learn of the last metadata change.
+  static constexpr std::int64_t stale_errors_max = 12;
+
+  // The servers are configured. Needs an inspector.
+  explicit ExchangeWatch(RunContext& run);
+
+  void event(const runtime::ProductEvent& event);
+  void answered(const Exchange& exchange) override;
+  void abandoned(const Exchange& exchange) override;
+  [[nodiscard]] bool wants_large_response(const Exchange& exchange) const override;
+
+ private:
+  // The requests of one API from one node to another.
+  struct Route {
+    std::uint32_t digest = 0;  // of the last exchange
+    std::int64_t repeats = 0;
+    Instant repeating_since{};
+    std::int64_t stale_errors = 0;
+    Instant stale_since{};
+  };
+  // A replica had records below `end` at `at`.
+  struct Mark {
+    Instant at = end_of_time;
+    std::int64_t end = 0;
+  };
+  // Two marks, so that one is old enough most of the time.
+  struct Progress {
+    Mark older;
+    Mark newer;
+  };
+  using ProgressByPartition = std::map<std::string, Progress, std::less<>>;
+
+  [[nodiscard]] SenderKind sender_of(const Exchange& exchange) const;
+  [[nodiscard]] std::string subject(const Exchange& exchange) const;
+  [[nodiscard]] bool is_explained(ErrorCause cause, protocol::ErrorCode code) const;
+  void judge_errors(const Exchange& exchange, const ResponseSummary& summary, Route& route);
+  void judge_producer_ids(const Exchange& exchange, const ResponseSummary& summary);
+  void judge_duration(const Exchange& exchange);
+  void judge_fetch_wait(const Exchange& exchange, const ResponseSummary& summary);
+  void judge_repetition(const Exchange& exchange, const ResponseSummary* summary, Route& route);
+  [[nodiscard]] Duration least_period(const Exchange& exchange) const;
+  void note_progress(std::vector<ProgressByPartition>& servers, const runtime::ProductEvent& event, std::int64_t past);
+
+  RunContext& run_;
+  const ServiceChecks& checks_;
+  ResponseReader reader_;
+  std::map<std::uint64_t, Route> routes_;
+  std::map<std::int64_t, std::int64_t> producer_ids_;  // from the first id to one past the last
+  std::map<std::int64_t, std::int64_t> producer_id_blocks_;
+  std::vector<ProgressByPartition> committed_;  // by server
+  std::vector<ProgressByPartition> appended_;
+  Instant metadata_changed_{};
+  bool may_compact_;
+  bool may_throttle_;
+};
+
+}  // namespace squall::scenarios

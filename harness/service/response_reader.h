@@ -1,0 +1,46 @@
+// Decodes a captured response, and extracts what the service checks need.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "base/uuid.h"
+#include "harness/targets/exchange.h"
+#include "protocol/error_code.h"
+
+namespace squall::scenarios {
+
+struct FetchedRecords {
+  Uuid topic;
+  std::int32_t partition = 0;
+  std::int64_t last_offset = 0;  // of the first batch
+};
+
+struct ResponseSummary {
+  bool decoded = false;                     // false for a malformed response
+  std::vector<protocol::ErrorCode> errors;  // of the response, and of its topics and partitions
+  std::vector<FetchedRecords> records;
+  std::int64_t first_producer_id = 0;  // given out by InitProducerId or AllocateProducerIds
+  std::int64_t producer_ids = 0;
+};
+
+class ResponseReader {
+ public:
+  ResponseReader();
+  ~ResponseReader();
+
+  // Null if the response was not captured, or if its API is not judged. Valid until the next call.
+  [[nodiscard]] const ResponseSummary* read(const Exchange& exchange);
+
+ private:
+  struct Reused;  // the frequent responses keep their memory
+  std::unique_ptr<Reused> reused_;
+  ResponseSummary summary_;
+};
+
+// The min_bytes of a Fetch request. Empty if the captured bytes do not include it.
+[[nodiscard]] std::optional<std::int32_t> fetch_min_bytes(const Exchange& exchange);
+
+}  // namespace squall::scenarios

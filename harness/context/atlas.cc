@@ -79,6 +79,10 @@ bool Atlas::another_is_clean(PartitionId id, const PartitionView& partition, Nod
 void Atlas::excuse(PartitionId id, std::int64_t floor, std::string_view reason, Instant until) {
   if (floor != INT64_MAX) waived_[reason].insert(id);
   checks_.history().partition(id).excuse(floor, until);
+  // Other records may take the offsets from here on, so what a harmed replica kept above them no longer counts.
+  for (auto at = unclean_.lower_bound({id, no_node}); at != unclean_.end() && at->first.first == id; ++at) {
+    at->second.floor = std::min(at->second.floor, floor);
+  }
 }
 
 void Atlas::lose_metadata_with(NodeId server) {
@@ -96,7 +100,8 @@ void Atlas::lose_metadata_with(NodeId server) {
   }
 }
 
-void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean) {
+void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean,
+                  const std::function<std::int64_t()>& high_watermark) {
   const auto partition = seen(id);
   if (!partition || damaged_.contains(id)) return;
   PartitionHistory& history = checks_.history().partition(id);
@@ -104,14 +109,20 @@ void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean) {
   if (partition->replicas.size() < 2 && plan_.replication_of(history.topic()) < 2) return;
   if ((unclean || partition->recovering) && may_elect_uncleanly(history.topic())) {
     unclean_elections_.insert(id);
-    return excuse(id, 0, "an unclean leader election may lose any earlier record");
+    // What the leader knows to be committed it has, unless an earlier loss has replaced those records.
+    const std::int64_t floor = std::min({high_watermark ? high_watermark() : 0, history.end(), history.excused_from()});
+    history.excuse_deletions(0);
+    return excuse(id, floor, "an unclean leader election may lose any earlier record");
   }
   const auto harmed = unclean_.find({id, leader});
   if (harmed == unclean_.end()) return;
   const std::int64_t floor = harmed->second.floor;
+  const std::int64_t promise = harmed->second.promise;
   const bool sole = !another_is_clean(id, *partition, leader, now);
   unclean_.erase(harmed);  // what it has is what counts from now on
-  if (sole) excuse(id, floor, "the elected leader may have lost data, and no intact replica was in sync", now);
+  if (!sole) return;
+  history.excuse_deletions(promise);
+  excuse(id, floor, "the elected leader may have lost data, and no intact replica was in sync", now);
 }
 
 void Atlas::look(Instant now) {
@@ -150,7 +161,7 @@ bool Atlas::has_last_copy(Harm harm, const ServerPlan& server, Instant now) {
   return false;
 }
 
-void Atlas::struck(Harm harm, NodeId server, Instant now) {
+void Atlas::struck(Harm harm, NodeId server, Instant now, const std::function<Survivors()>& cut_power) {
   if (harm == Harm::none) return;
   const auto plan = std::ranges::find(plan_.servers, server, &ServerPlan::id);
   // Who may not vote does not wait for its disk: of what it has replayed a power cut may take the end.
@@ -161,24 +172,56 @@ void Atlas::struck(Harm harm, NodeId server, Instant now) {
     stored_harm_ = true;
     lose_metadata_with(server);
   }
+  // The server may be the only one that has the newest metadata.
+  for (PartitionId id = 0; id < checks_.history().size(); ++id) (void)seen(id);
+  const Survivors survivors = cut_power ? cut_power() : Survivors{};
   for (PartitionId id = 0; id < checks_.history().size(); ++id) {
-    const PartitionHistory& history = checks_.history().partition(id);
-    const auto partition = seen(id);
-    if (partition && std::ranges::find(partition->replicas, server) == partition->replicas.end()) continue;
-    const bool gone = harm == Harm::stored || damaged_.contains(id);
-    const std::int64_t floor = gone ? 0 : promised(history, now);
-    const auto [at, fresh] = unclean_.try_emplace({id, server}, Unclean{.floor = floor, .served = {}});
-    if (!fresh) at->second = {.floor = std::min(at->second.floor, floor), .served = {}};
-    if (partition && !damaged_.contains(id) && another_is_clean(id, *partition, server, now)) continue;
-    excuse(id, floor,
-           gone ? "the last intact replica was wiped or corrupted"
-                : "the last in-sync replica lost power; only flushed records are guaranteed");
-    if (damaged_.contains(id)) continue;
-    // Whoever of them returns first may lead, and what it has is what counts from then on.
-    const std::vector<NodeId> waited_for = partition ? partition->in_sync : std::vector<NodeId>{server};
-    for (const NodeId one : waited_for) excused_until_[one].insert(id);
-    excused_until_[server].insert(id);
+    const auto survivor = survivors.find(id);
+    harm_replica(id, server, harm, survivor == survivors.end() ? Survivor{} : survivor->second, now);
   }
+}
+
+// The survey does not cover the log start offset, which a power cut may also take back.
+bool Atlas::is_as_after_a_crash(PartitionId id, NodeId server, const Survivor& survivor) const {
+  const PartitionHistory& history = checks_.history().partition(id);
+  return survivor.intact && !damaged_.contains(id) && !unclean_.contains({id, server}) && history.deletable_below() == 0 &&
+         !plan_.has_retention(history.topic());
+}
+
+std::int64_t Atlas::kept_by_electable(PartitionId id, const PartitionView& partition, NodeId struck) const {
+  std::int64_t floor = unclean_.at({id, struck}).floor;
+  for (const std::vector<NodeId>* replicas : {&partition.in_sync, &partition.eligible}) {
+    for (const NodeId replica : *replicas) {
+      if (const auto harmed = unclean_.find({id, replica}); harmed != unclean_.end())
+        floor = std::min(floor, harmed->second.floor);
+    }
+  }
+  return floor;
+}
+
+void Atlas::harm_replica(PartitionId id, NodeId server, Harm harm, const Survivor& survivor, Instant now) {
+  PartitionHistory& history = checks_.history().partition(id);
+  const std::optional<PartitionView>& partition = last_seen_[id];
+  const auto is_in = [server](const std::vector<NodeId>& nodes) { return std::ranges::count(nodes, server) > 0; };
+  if ((partition && !is_in(partition->replicas)) || is_as_after_a_crash(id, server, survivor)) return;
+  const bool gone = harm == Harm::stored || damaged_.contains(id);
+  const std::int64_t promise = gone ? 0 : promised(history, now);
+  // Only an electable replica is known to have the committed records, and only those that clients have seen so far.
+  const bool electable = !gone && partition && (is_in(partition->in_sync) || is_in(partition->eligible));
+  const std::int64_t kept = std::max(promise, electable ? std::min(survivor.end, history.end()) : 0);
+  const auto [at, fresh] = unclean_.try_emplace({id, server}, Unclean{.floor = kept, .promise = promise, .served = {}});
+  if (!fresh)
+    at->second = {.floor = std::min(at->second.floor, kept), .promise = std::min(at->second.promise, promise), .served = {}};
+  if (partition && !damaged_.contains(id) && another_is_clean(id, *partition, server, now)) return;
+  history.excuse_deletions(promise);
+  excuse(id, electable ? std::max(promise, kept_by_electable(id, *partition, server)) : promise,
+         gone ? "the last intact replica was wiped or corrupted"
+              : "the last in-sync replica lost power; only flushed records are guaranteed");
+  if (damaged_.contains(id)) return;
+  // Whoever of them returns first may lead, and what it has is what counts from then on.
+  const std::vector<NodeId> waited_for = partition ? partition->in_sync : std::vector<NodeId>{server};
+  for (const NodeId one : waited_for) excused_until_[one].insert(id);
+  excused_until_[server].insert(id);
 }
 
 void Atlas::damaged(NodeId server) {

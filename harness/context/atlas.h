@@ -7,7 +7,8 @@
 // clean one has become an eligible leader replica, KIP-966). So the atlas looks again whenever a leader is elected.
 // Of the last one it depends on the fault what is still demanded:
 //   crash, restart, pause, …      everything: the page cache survives.
-//   power cut                     what the policy promised to have flushed:
+//   power cut                     all that the cut left on the disks of the electable replicas, and in any case what the
+//                                 policy promised to have flushed:
 //                                   flush.messages = 1   all that was acknowledged
 //                                   flush.messages = n   all but the last n - 1 of each partition
 //                                   flush.ms = t         what was acknowledged t, plus the flush scheduler's period, before
@@ -17,8 +18,9 @@
 //   wiped disk                    nothing
 // Bit rot, phantom writes, … on any replica: nothing of what is stored, but damage must be detected, not served.
 //
-// Where unclean.leader.election.enable is set, an election of a replica out of sync may cost everything from before it, and
-// what the leader of before still acknowledges until it has heard of its successor. Nothing else is excused for that setting.
+// Where unclean.leader.election.enable is set, an election of a replica out of sync may cost everything from its own high
+// watermark on, and what the leader of before still acknowledges until it has heard of its successor. Nothing else is excused
+// for that setting.
 //
 // Consumer groups keep what they are and what they have committed in partitions of the offsets topic. Those are judged like all
 // others, but no client sees their records: they are all demanded, or none.
@@ -27,6 +29,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -45,6 +48,13 @@ struct FlushPolicy {
   std::optional<Duration> interval;
 };
 
+// What a power cut left of one replica's log.
+struct Survivor {
+  std::int64_t end = 0;  // the batches below this offset are unchanged
+  bool intact = false;   // all batches are
+};
+using Survivors = std::map<PartitionId, Survivor>;
+
 class Atlas {
  public:
   Atlas(const Plan& plan, CheckSet& checks) : plan_{plan}, checks_{checks} {}
@@ -57,14 +67,16 @@ class Atlas {
   [[nodiscard]] std::int64_t promised(const PartitionHistory& partition, Instant now) const;
 
   // `leader` has been elected for the partition, and has not served as such yet. `unclean` is what the leader itself was told:
-  // in ZooKeeper mode the view does not show it.
-  void leads(PartitionId partition, NodeId leader, Instant now, bool unclean = false);
+  // in ZooKeeper mode the view does not show it. `high_watermark` gives the leader's own; without it, 0 is assumed.
+  void leads(PartitionId partition, NodeId leader, Instant now, bool unclean = false,
+             const std::function<std::int64_t()>& high_watermark = nullptr);
   // Takes note of who is in sync again. Called often.
   void look(Instant now);
   // Whether a fault of this harm would take the last clean copy of acknowledged records with it, or a majority's metadata.
   [[nodiscard]] bool has_last_copy(Harm harm, const ServerPlan& server, Instant now);
   // A server goes down now by a fault of this harm. What that may cost is excused until it is `recovered`.
-  void struck(Harm harm, NodeId server, Instant now);
+  // `cut_power`, if set, carries out the fault and returns what survived it.
+  void struck(Harm harm, NodeId server, Instant now, const std::function<Survivors()>& cut_power = nullptr);
   // A controller that lost its disk votes again, under its new one.
   void votes_again(NodeId server) { lost_controllers_.erase(server); }
   // What the server has stored is damaged, and may be found to be at any time.
@@ -92,6 +104,7 @@ class Atlas {
   using Replica = std::pair<PartitionId, NodeId>;
   struct Unclean {
     std::int64_t floor = 0;         // what it kept for certain
+    std::int64_t promise = 0;       // what the flush policy alone guarantees
     std::optional<Instant> served;  // when it served again; nothing: not yet
   };
 
@@ -100,6 +113,9 @@ class Atlas {
   [[nodiscard]] bool may_elect_uncleanly(std::string_view topic) const;
   [[nodiscard]] bool another_is_clean(PartitionId id, const PartitionView& partition, NodeId struck, Instant now) const;
   [[nodiscard]] bool flush_policy_applies(const PartitionHistory& partition, Instant at) const;
+  [[nodiscard]] bool is_as_after_a_crash(PartitionId id, NodeId server, const Survivor& survivor) const;
+  [[nodiscard]] std::int64_t kept_by_electable(PartitionId id, const PartitionView& partition, NodeId struck) const;
+  void harm_replica(PartitionId id, NodeId server, Harm harm, const Survivor& survivor, Instant now);
   void lose_metadata_with(NodeId server);
   // `reason` is a literal.
   void excuse(PartitionId id, std::int64_t floor, std::string_view reason, Instant until = end_of_time);

@@ -5,6 +5,7 @@
 
 #include "harness/context/supervisor.h"
 #include "harness/faults/fault_scheduler.h"
+#include "harness/faults/power_cut_survey.h"
 
 namespace squall::scenarios {
 namespace {
@@ -136,10 +137,16 @@ void FaultScheduler::go_down(const FaultSpec& spec, NodeIndex node, Random& rand
   ServerNode* server = run_.server_at(node);
   if (!run_.target.has_process(node)) return;
   run_.settle_clients();
+  std::optional<FaultId> power_cut;
   if (server != nullptr) {
     server->wanted = false;
     server->serving = false;
-    run_.atlas.struck(harm, server->plan->id, run_.now());
+    run_.atlas.struck(harm, server->plan->id, run_.now(), [&] {
+      if (spec.kind != FaultKind::power_cut) return Survivors{};
+      const PowerCutSurvey survey{run_, *server};
+      power_cut = injector_->kill(spec, node, random);
+      return survey.survivors();
+    });
   }
   if (EnsembleNode* one = run_.ensemble_at(node)) {
     one->wanted = false;
@@ -154,7 +161,7 @@ void FaultScheduler::go_down(const FaultSpec& spec, NodeIndex node, Random& rand
     fault.id = run_.record_effective_fault("restart", run_.node_names[node]);
     run_.target.request_stop(node);
   } else {
-    fault.id = injector_->kill(spec, node, random);
+    fault.id = power_cut ? *power_cut : injector_->kill(spec, node, random);
   }
   fault.undo = [this, node, server] {
     // A stop that is still under way ends in the supervisor's hands.

@@ -2,6 +2,7 @@
 
 #include "harness/checks/nodes/node_checks.h"
 #include "harness/impact/meter.h"
+#include "harness/targets/node_inspector.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {
@@ -64,8 +65,16 @@ void ActiveRun::on_leader_elected(const runtime::ProductEvent& event) {
   if (!partition) return;
   const std::optional<PartitionId> tracked = tracked_partitions.get(partition->topic, partition->partition);
   if (!tracked) return;
-  context.atlas.leads(*tracked, NodeId{static_cast<std::int32_t>(event.number("leader").value_or(-1))}, context.now(),
-                      event.number("unclean") == 1);
+  context.atlas.leads(
+      *tracked, NodeId{static_cast<std::int32_t>(event.number("leader").value_or(-1))}, context.now(),
+      event.number("unclean") == 1, [&]() -> std::int64_t {
+        const ServerInspector* leader = context.inspector == nullptr ? nullptr : context.inspector->server(event.node);
+        for (const ReplicaStatus& replica : leader == nullptr ? std::vector<ReplicaStatus>{} : leader->replicas()) {
+          if (replica.topic == partition->topic && replica.partition == partition->partition.value())
+            return replica.high_watermark.value();
+        }
+        return 0;
+      });
 }
 
 void ActiveRun::sample() {

@@ -7,17 +7,19 @@ namespace squall::scenarios {
 namespace {
 
 using protocol::ApiKey;
-using protocol::ErrorCode;
+using KafkaError = protocol::ErrorCode;
 
-bool is_among(ErrorCode code, std::initializer_list<ErrorCode> codes) { return std::ranges::find(codes, code) != codes.end(); }
+bool is_among(KafkaError code, std::initializer_list<KafkaError> codes) {
+  return std::ranges::find(codes, code) != codes.end();
+}
 
-bool is_routing_error(ErrorCode code) {
+bool is_routing_error(KafkaError code) {
   using enum protocol::ErrorCode;
   return is_among(code, {unknown_topic_or_partition, unknown_topic_id, inconsistent_topic_id, not_leader_or_follower,
                          leader_not_available, replica_not_available, fenced_leader_epoch, unknown_leader_epoch});
 }
 
-bool is_normal_outcome(ApiKey api, ErrorCode code) {
+bool is_normal_outcome(ApiKey api, KafkaError code) {
   using enum protocol::ErrorCode;
   switch (api) {
     // The producer judges sequence errors, because only it knows which batches were acknowledged.
@@ -41,7 +43,7 @@ bool is_normal_outcome(ApiKey api, ErrorCode code) {
   }
 }
 
-bool follows_a_change(ApiKey api, ErrorCode code) {
+bool follows_a_change(ApiKey api, KafkaError code) {
   using enum protocol::ErrorCode;
   switch (api) {
     case ApiKey::produce:
@@ -64,14 +66,14 @@ bool changes_metadata(ApiKey api) {
 
 }  // namespace
 
-ErrorCause cause_of(ApiKey api, ErrorCode code, SenderKind sender) {
-  if (code == ErrorCode::kafka_storage_error) return ErrorCause::disk;
-  if (code == ErrorCode::unknown_server_error) return ErrorCause::server_defect;
-  if (code == ErrorCode::corrupt_message) return api == ApiKey::produce ? ErrorCause::server_defect : ErrorCause::lost_data;
+ErrorCause cause_of(ApiKey api, KafkaError code, SenderKind sender) {
+  if (code == KafkaError::kafka_storage_error) return ErrorCause::disk;
+  if (code == KafkaError::unknown_server_error) return ErrorCause::server_defect;
+  if (code == KafkaError::corrupt_message) return api == ApiKey::produce ? ErrorCause::server_defect : ErrorCause::lost_data;
   // Lost metadata restarts the producer ids and may change the cluster id.
-  if (code == ErrorCode::invalid_producer_epoch || code == ErrorCode::inconsistent_cluster_id) return ErrorCause::lost_data;
+  if (code == KafkaError::invalid_producer_epoch || code == KafkaError::inconsistent_cluster_id) return ErrorCause::lost_data;
   if (is_normal_outcome(api, code)) return ErrorCause::request;
-  if (sender == SenderKind::server) return code == ErrorCode::invalid_request ? ErrorCause::lost_data : ErrorCause::change;
+  if (sender == SenderKind::server) return code == KafkaError::invalid_request ? ErrorCause::lost_data : ErrorCause::change;
   if (follows_a_change(api, code)) return ErrorCause::change;
   return sender == SenderKind::harness && changes_metadata(api) ? ErrorCause::request : ErrorCause::server_defect;
 }

@@ -18,7 +18,7 @@ namespace squall::scenarios {
 namespace {
 
 using protocol::ApiKey;
-using protocol::ErrorCode;
+using KafkaError = protocol::ErrorCode;
 
 // Whether a key or a value of any setting contains `word`, at the start or after an operator step.
 bool settings_mention(const Plan& plan, std::string_view word) {
@@ -115,9 +115,9 @@ bool ExchangeWatch::wants_large_response(const Exchange& exchange) const {
          run_.quiet.covers(exchange.sent);
 }
 
-bool ExchangeWatch::is_explained(ErrorCause cause, ErrorCode code) const {
+bool ExchangeWatch::is_explained(ErrorCause cause, KafkaError code) const {
   if (cause == ErrorCause::request || cause == ErrorCause::change) return true;
-  if (code == ErrorCode::invalid_record && may_compact_) return true;  // a compacted topic rejects records without a key
+  if (code == KafkaError::invalid_record && may_compact_) return true;  // a compacted topic rejects records without a key
   if (cause == ErrorCause::server_defect) return run_.checks.metadata().destroyed() || !run_.atlas.damaged_servers().empty();
   if (run_.quiet.had_data_destroyed()) return true;
   return cause == ErrorCause::disk && (run_.quiet.had_disk_errors() || run_.plan.disk_size.has_value());
@@ -125,8 +125,8 @@ bool ExchangeWatch::is_explained(ErrorCause cause, ErrorCode code) const {
 
 void ExchangeWatch::judge_errors(const Exchange& exchange, const ResponseSummary& summary, Route& route) {
   const Instant now = run_.now();
-  std::optional<ErrorCode> stale;
-  for (const ErrorCode code : summary.errors) {
+  std::optional<KafkaError> stale;
+  for (const KafkaError code : summary.errors) {
     const ErrorCause cause = cause_of(exchange.api, code, sender_of(exchange));
     if (cause == ErrorCause::change) stale = code;
     checks_.responses->expect(is_explained(cause, code), now, [&] {

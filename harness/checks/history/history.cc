@@ -46,7 +46,8 @@ std::int64_t PartitionHistory::acknowledged_until(Instant at) const {
 
 void PartitionHistory::excuse(std::int64_t floor, Instant until) {
   floor_ = std::min(floor_, floor);
-  excused_until_ = std::max(excused_until_, until);
+  std::erase_if(excuses_, [&](const Excuse& one) { return one.floor >= floor && one.until <= until; });
+  excuses_.push_back({floor, until});
   ++generation_;
   excuse_order();
   const auto from = static_cast<std::size_t>(floor);
@@ -60,8 +61,8 @@ void PartitionHistory::excuse(std::int64_t floor, Instant until) {
 }
 
 void PartitionHistory::end_excuse(Instant now) {
-  if (excused_until_ != end_of_time) return;
-  excused_until_ = now;
+  if (std::ranges::count(excuses_, end_of_time, &Excuse::until) == 0) return;
+  for (Excuse& one : excuses_) one.until = std::min(one.until, now);
   excuse_order();
 }
 

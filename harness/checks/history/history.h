@@ -92,7 +92,7 @@ class PartitionHistory {
   }
   // Whether a read that was asked for at `begun` must not show `offset` any more.
   [[nodiscard]] bool deleted(Instant begun, std::int64_t offset) const {
-    return offset < deleted_below_ && begun > deleted_at_ && deleted_below_ <= floor_;
+    return offset < deleted_below_ && begun > deleted_at_ && deleted_below_ <= std::min(floor_, deletion_floor_);
   }
 
   // ---- what a fault may have cost ----
@@ -100,7 +100,13 @@ class PartitionHistory {
   void excuse(std::int64_t floor, Instant until);
   // The fault is over at `now`: what is asked for from now on is held to account again.
   void end_excuse(Instant now);
-  [[nodiscard]] bool excused(Instant begun, std::int64_t offset) const { return begun < excused_until_ && offset >= floor_; }
+  // Each excuse covers only its own records and its own time.
+  [[nodiscard]] bool excused(Instant begun, std::int64_t offset) const {
+    return offset >= floor_ &&
+           std::ranges::any_of(excuses_, [&](const Excuse& one) { return begun < one.until && offset >= one.floor; });
+  }
+  // A DeleteRecords that reached above `floor` may be undone, even if the records there survive.
+  void excuse_deletions(std::int64_t floor) { deletion_floor_ = std::min(deletion_floor_, floor); }
   // The lowest offset that a fault was ever excused for.
   [[nodiscard]] std::int64_t excused_from() const { return floor_; }
   // With its records a partition may have lost what it knew of their producers. A broker takes any first sequence of a producer
@@ -120,6 +126,10 @@ class PartitionHistory {
     std::vector<std::int64_t> sent_ms;  // by sequence: its timestamp
     std::uint64_t unordered_below = 0;  // sent before the last excuse was over
     bool idempotent = false;
+  };
+  struct Excuse {
+    std::int64_t floor = 0;
+    Instant until{};
   };
   // Made at the first call.
   Sender& sender(ClientId client);
@@ -143,7 +153,8 @@ class PartitionHistory {
   std::int64_t deleted_below_ = 0;
   Instant deleted_at_{};
   std::int64_t floor_ = INT64_MAX;  // the lowest that was ever excused
-  Instant excused_until_{};
+  std::int64_t deletion_floor_ = INT64_MAX;
+  std::vector<Excuse> excuses_;
   std::uint32_t generation_ = 0;
   std::uint64_t excused_records_ = 0;
 };

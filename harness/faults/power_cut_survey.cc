@@ -1,0 +1,44 @@
+#include "harness/faults/power_cut_survey.h"
+
+#include <algorithm>
+
+#include "harness/targets/node_inspector.h"
+
+namespace squall::scenarios {
+namespace {
+
+// Reading the files costs real time.
+constexpr std::size_t surveyed_partitions_max = 256;
+constexpr std::int64_t surveyed_records_max = 100'000;
+
+}  // namespace
+
+PowerCutSurvey::PowerCutSurvey(RunContext& run, const ServerNode& server) : run_{run}, node_{server.node} {
+  const ServerInspector* process = run.inspect(server);
+  History& history = run.checks.history();
+  if (process == nullptr || history.size() > surveyed_partitions_max) return;
+  for (ReplicaStatus& replica : process->replicas()) {
+    const bool is_tracked = history.find(replica.topic, replica.partition) != nullptr;
+    if (!is_tracked || replica.log_end.value() - replica.log_start.value() > surveyed_records_max) continue;
+    std::vector<StoredBatch> batches = run.inspector->stored_batches(node_, replica.path);
+    replicas_.push_back({history.partition_id(replica.topic, replica.partition), std::move(replica.path), std::move(batches)});
+  }
+}
+
+Survivors PowerCutSurvey::survivors() const {
+  Survivors survivors;
+  for (const Replica& replica : replicas_) {
+    survivors[replica.partition] = compare_logs(replica.batches, run_.inspector->stored_batches(node_, replica.path));
+  }
+  return survivors;
+}
+
+Survivor compare_logs(const std::vector<StoredBatch>& before, const std::vector<StoredBatch>& after) {
+  if (before.empty()) return {.end = 0, .intact = after.empty()};
+  // A deleted segment may be back.
+  const auto first = std::ranges::find(after, before.front());
+  const auto kept = std::mismatch(before.begin(), before.end(), first, after.end()).first;
+  return {.end = kept == before.begin() ? 0 : std::prev(kept)->end.value(), .intact = before == after};
+}
+
+}  // namespace squall::scenarios

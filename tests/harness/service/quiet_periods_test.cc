@@ -1,0 +1,81 @@
+#include "harness/context/quiet_periods.h"
+
+#include <gtest/gtest.h>
+
+namespace squall::scenarios {
+namespace {
+
+using std::chrono::seconds;
+
+struct QuietPeriodsTest : testing::Test {
+  QuietPeriodsTest() {
+    quiet.set_allowances({.has_room = true, .response = seconds{1}, .settle = seconds{5}, .aftermath_max = seconds{60}});
+    pass(0, 2);
+  }
+  static Instant at(int second) { return Instant{seconds{second}}; }
+  void pass(int from, int to, bool healthy = true, bool drained = true) {
+    for (int second = from; second <= to; ++second) quiet.sample(at(second), healthy, drained);
+  }
+
+  QuietPeriods quiet;
+};
+
+TEST_F(QuietPeriodsTest, StartsSoonAfterTheClusterIsHealthy) {
+  EXPECT_EQ(quiet.since(), at(2));
+  EXPECT_TRUE(quiet.covers(at(2)));
+  EXPECT_FALSE(quiet.covers(at(1)));
+}
+
+TEST_F(QuietPeriodsTest, ResumesOnceTheClusterHasSettledAfterAFault) {
+  quiet.fault(FaultKind::crash, at(3), seconds{4});
+  EXPECT_EQ(quiet.interrupted_at(), at(3));
+  pass(3, 9, false);
+  pass(10, 14);
+  EXPECT_FALSE(quiet.since());
+  pass(15, 15);
+  EXPECT_EQ(quiet.since(), at(15));
+  EXPECT_EQ(quiet.undelayed_from(), Instant{}) << "a crash delays no live process";
+}
+
+TEST_F(QuietPeriodsTest, WaitsForRetransmissionsAfterAPartition) {
+  quiet.fault(FaultKind::partition, at(3), seconds{4});
+  pass(3, 30);
+  EXPECT_EQ(quiet.since(), at(8 + 5 + 4 + 1));
+}
+
+TEST_F(QuietPeriodsTest, ResumesAfterEveryTimeoutEvenIfTheClusterNeverLooksHealthy) {
+  quiet.fault(FaultKind::crash, at(3), seconds{4});
+  pass(3, 100, false);
+  EXPECT_EQ(quiet.since(), at(67));
+}
+
+TEST_F(QuietPeriodsTest, DoesNotResumeWhileAnOldRequestIsInFlight) {
+  quiet.fault(FaultKind::crash, at(3), seconds{4});
+  pass(3, 100, true, false);
+  EXPECT_FALSE(quiet.since());
+}
+
+TEST_F(QuietPeriodsTest, FaultWithoutADurationLastsUntilTheHeal) {
+  quiet.fault(FaultKind::disk_eio, at(3), Duration{});
+  pass(3, 200);
+  EXPECT_FALSE(quiet.since());
+  EXPECT_TRUE(quiet.had_disk_errors());
+  quiet.healed(at(200));
+  pass(201, 230);
+  EXPECT_TRUE(quiet.since());
+}
+
+TEST_F(QuietPeriodsTest, NeverResumesAfterCorruption) {
+  quiet.fault(FaultKind::bit_rot, at(3), Duration{});
+  quiet.healed(at(4));
+  pass(5, 200);
+  EXPECT_FALSE(quiet.since());
+}
+
+TEST_F(QuietPeriodsTest, UnreportedDisturbanceEndsItAtOnce) {
+  quiet.set_probe([] { return true; });
+  EXPECT_FALSE(quiet.covers(at(2)));
+}
+
+}  // namespace
+}  // namespace squall::scenarios

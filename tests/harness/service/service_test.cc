@@ -1,0 +1,269 @@
+// Each test runs a correct cluster until it is quiet, and then shows one symptom to the checks.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <array>
+#include <memory>
+#include <string>
+
+#include "broker/config/config.h"
+#include "harness/faults/power_cut_survey.h"
+#include "harness/plan/server_config.h"
+#include "harness/runner/phases.h"
+#include "harness/targets/sim/simulator_target.h"
+#include "harness/workloads/znode_reporter.h"
+#include "protocol/api.h"
+#include "protocol/messages/allocate_producer_ids.h"
+#include "protocol/messages/fetch.h"
+#include "protocol/messages/produce.h"
+#include "protocol/record_batch_builder.h"
+#include "protocol/writer.h"
+#include "raft/metadata/metadata_image.h"
+#include "runtime/events.h"
+
+namespace squall::scenarios {
+namespace {
+
+using protocol::ApiKey;
+using std::chrono::milliseconds;
+using testing::HasSubstr;
+
+struct Setting {
+  std::string config = "broker.session.timeout.ms = 1000";
+  std::string rate = "'20/s'";
+  std::string faults{};
+};
+
+Scenario service_scenario(const Setting& setting) {
+  const std::string text = "title = 't'\n[cluster]\nbrokers = 3\ncontrollers = 1\nconfig = { " + setting.config +
+                           ", broker.heartbeat.interval.ms = 200, replica.fetch.wait.max.ms = 100, "
+                           "replica.fetch.backoff.ms = 100 }\n[[topic]]\nname = 'orders'\nreplication = 3\n"
+                           "[[workload]]\nproduce = 'orders'\nrate = " +
+                           setting.rate + "\n" + setting.faults + "\n[run]\nduration = '1s'\n";
+  auto scenario = parse_scenario(text, "t.toml", "t");
+  EXPECT_TRUE(scenario.has_value()) << (scenario ? "" : scenario.error().to_string());
+  return scenario.value_or(Scenario{});
+}
+
+struct CalmRun {
+  explicit CalmRun(const Setting& setting = {}) : scenario{service_scenario(setting)} {
+    EXPECT_TRUE(set_up(run).has_value());
+    run_under_faults(run);
+  }
+  void pass(Duration time) { run.driver.run_until("test", context.now() + time, nullptr); }
+  [[nodiscard]] std::string findings() const {
+    std::string text;
+    for (const Finding& finding : context.checks.findings()) text += std::string{finding.check} + ": " + finding.what + "\n";
+    return text;
+  }
+  // The checks see these settings, while the running servers keep theirs.
+  void pretend(const Setting& setting) {
+    const Scenario other = service_scenario(setting);
+    const auto configs = configure_servers(other, make_plan(other, 1));
+    for (ServerNode& server : context.servers)
+      server.config = std::make_shared<const broker::BrokerConfig>((*configs)[server.node]);
+  }
+  [[nodiscard]] runtime::ProductEvent event(runtime::EventName name, std::span<const runtime::EventField> fields = {}) const {
+    return {.at = context.now(), .node = 0, .node_name = "broker-1", .name = name, .fields = fields};
+  }
+
+  Scenario scenario;
+  RunOptions options;
+  SimulatorTarget target{options};
+  ActiveRun run{scenario, target, options};
+  RunContext& context = run.context;
+};
+
+struct ServiceTest : testing::Test, CalmRun {
+  // broker-1 sends `response` to the producer's node.
+  template <class Response>
+  void respond(const Response& response, Duration waited = {}) {
+    const auto api = static_cast<ApiKey>(Response::api_key);
+    const std::array<std::uint8_t, 16> request{};  // as a Fetch: no client id and min_bytes 0
+    ByteBuffer bytes;
+    {
+      protocol::Writer writer{bytes};
+      writer.unsigned_varint(0);
+      EXPECT_TRUE(encode(writer, Response::version_max, response).has_value());
+    }
+    watch.answered({.client = context.clients.front()->node,
+                    .server = 0,
+                    .api = api,
+                    .version = Response::version_max,
+                    .sent = context.now() - waited,
+                    .first_in_line = context.now() - waited,
+                    .request = request,
+                    .response = bytes});
+  }
+  void fail_produce(protocol::ErrorCode code, Duration waited = {}) {
+    protocol::ProduceResponse response;
+    response.responses.emplace_back().partition_responses.emplace_back().error_code = static_cast<std::int16_t>(code);
+    respond(response, waited);
+  }
+
+  ExchangeWatch watch{context};
+};
+
+TEST_F(ServiceTest, CorrectClusterIsQuietAndPasses) {
+  pass(std::chrono::seconds{1});
+  EXPECT_TRUE(context.quiet.since());
+  EXPECT_EQ(findings(), "");
+  for (const std::string_view name : {"responses_valid", "timely_when_quiet", "stable_when_quiet", "work_bounded"}) {
+    EXPECT_GT(context.checks.named(name).compared(), 0U) << name;
+  }
+}
+
+TEST_F(ServiceTest, UnknownServerErrorIsAViolationEvenDuringAFault) {
+  context.quiet.fault(FaultKind::partition, context.now(), std::chrono::seconds{1});
+  fail_produce(protocol::ErrorCode::not_leader_or_follower);
+  EXPECT_EQ(findings(), "");
+  fail_produce(protocol::ErrorCode::unknown_server_error);
+  EXPECT_THAT(findings(), HasSubstr("responses_valid: Produce from client-1 to broker-1 failed with UNKNOWN_SERVER_ERROR"));
+}
+
+TEST_F(ServiceTest, StorageErrorNeedsADiskFault) {
+  fail_produce(protocol::ErrorCode::kafka_storage_error);
+  run.service->event(event(runtime::EventName::log_dir_failed));
+  EXPECT_EQ(context.checks.named("responses_valid").violations(), 2U);
+  context.quiet.fault(FaultKind::disk_full, context.now(), std::chrono::seconds{1});
+  fail_produce(protocol::ErrorCode::kafka_storage_error);
+  run.service->event(event(runtime::EventName::log_dir_failed));
+  EXPECT_EQ(context.checks.named("responses_valid").violations(), 2U);
+}
+
+TEST_F(ServiceTest, ProducerIdBlocksMustNotOverlap) {
+  respond(protocol::AllocateProducerIdsResponse{.producer_id_start = 1'000, .producer_id_len = 1'000});
+  respond(protocol::AllocateProducerIdsResponse{.producer_id_start = 0, .producer_id_len = 1'000});
+  EXPECT_EQ(findings(), "");
+  respond(protocol::AllocateProducerIdsResponse{.producer_id_start = 1'999, .producer_id_len = 1'000});
+  EXPECT_THAT(findings(), HasSubstr("got producer id 1999, which was given out before"));
+}
+
+TEST_F(ServiceTest, SlowResponseNeedsAFault) {
+  pass(std::chrono::seconds{2});
+  fail_produce(protocol::ErrorCode::none, milliseconds{100});
+  fail_produce(protocol::ErrorCode::none, std::chrono::seconds{10});  // sent before the quiet period
+  EXPECT_EQ(findings(), "");
+  fail_produce(protocol::ErrorCode::none, std::chrono::seconds{2});
+  EXPECT_THAT(findings(), HasSubstr("timely_when_quiet: Produce from client-1 to broker-1 had no response for 2s"));
+}
+
+TEST_F(ServiceTest, FetchMustNotWaitWhileRecordsAreAvailable) {
+  protocol::RecordBatchBuilder builder;
+  builder.start({});
+  builder.append(0, std::nullopt, std::nullopt);
+  const ByteView batch = builder.finish();
+  protocol::FetchResponse response;
+  response.responses.emplace_back().topic_id = context.newest_image()->find("orders")->id;
+  response.responses.front().partitions.emplace_back().records = protocol::Records::of(batch);
+  const std::array<runtime::EventField, 2> fields{{{"partition", std::string_view{"orders-0"}}, {"offset", std::int64_t{1}}}};
+  pass(milliseconds{500});
+  watch.event(event(runtime::EventName::high_watermark_moved, fields));
+  respond(response, milliseconds{500});
+  EXPECT_EQ(findings(), "") << "the record has only just been committed";
+  pass(milliseconds{500});
+  respond(response, milliseconds{500});
+  EXPECT_THAT(findings(), HasSubstr("although offset 0 of orders/0 was available"));
+}
+
+TEST_F(ServiceTest, RetryWithoutBackoffIsAViolationEvenDuringAFault) {
+  context.quiet.fault(FaultKind::partition, context.now(), std::chrono::seconds{1});
+  for (std::int64_t sent = 1; sent < ExchangeWatch::repeats_max; ++sent) fail_produce(protocol::ErrorCode::fenced_leader_epoch);
+  EXPECT_EQ(findings(), "");
+  fail_produce(protocol::ErrorCode::fenced_leader_epoch);
+  EXPECT_THAT(findings(), HasSubstr("work_bounded: Produce from client-1 to broker-1 got the same response 200 times"));
+}
+
+TEST_F(ServiceTest, StaleMetadataErrorsMustEnd) {
+  for (std::int64_t sent = 0; sent < ExchangeWatch::stale_errors_max; ++sent) {
+    fail_produce(protocol::ErrorCode::not_leader_or_follower);
+    pass(milliseconds{100});
+  }
+  EXPECT_EQ(findings(), "");
+  fail_produce(protocol::ErrorCode::not_leader_or_follower);
+  EXPECT_THAT(findings(), HasSubstr("has failed 13 times"));
+}
+
+TEST_F(ServiceTest, FailoversNeedAFault) {
+  using enum runtime::EventName;
+  for (const auto name : {isr_shrunk, quorum_role_changed, zab_role_changed, log_truncated}) run.service->event(event(name));
+  EXPECT_EQ(context.checks.named("stable_when_quiet").violations(), 4U);
+  context.quiet.fault(FaultKind::reset, context.now(), Duration{});
+  run.service->event(event(isr_shrunk));
+  EXPECT_EQ(context.checks.named("stable_when_quiet").violations(), 4U);
+}
+
+TEST_F(ServiceTest, ServerMustNotExitByItself) {
+  target.request_stop(0);
+  pass(std::chrono::seconds{1});
+  EXPECT_THAT(findings(), HasSubstr("stable_when_quiet: broker-"));
+}
+
+TEST(ServiceRun, IdleClusterMustNotKeepWritingMetadata) {
+  CalmRun calm{{.config = "metadata.max.idle.interval.ms = 5, controller.quorum.append.linger.ms = 0"}};
+  EXPECT_EQ(calm.findings(), "");
+  calm.pretend({});
+  calm.pass(std::chrono::seconds{3});
+  EXPECT_THAT(calm.findings(), HasSubstr("work_bounded: the cluster wrote"));
+}
+
+TEST(ServiceRun, HeavyLoadOrTightTimeoutsLeaveNoQuietPeriod) {
+  EXPECT_FALSE(CalmRun{{.config = "broker.session.timeout.ms = 250"}}.context.quiet.since());
+  EXPECT_FALSE(CalmRun{{.rate = "'100000/s'\nrecords = 10"}}.context.quiet.since());
+}
+
+TEST(ServiceRun, DeadBrokerMustBeFenced) {
+  const std::string crash = "[[fault]]\nat = '1500ms'\ncrash = { node = 'broker.1', for = '1h' }";
+  CalmRun correct{{.faults = crash}};
+  correct.pass(std::chrono::seconds{4});
+  EXPECT_EQ(correct.findings(), "");
+  EXPECT_GT(correct.context.checks.named("leaders_handed_over").compared(), 0U);
+  CalmRun late{{.config = "broker.session.timeout.ms = 60000", .faults = crash}};
+  late.pretend({});
+  late.pass(std::chrono::seconds{4});
+  EXPECT_THAT(late.findings(), HasSubstr("leaders_handed_over: broker-1 has had no process for"));
+}
+
+TEST(ServiceRun, ControlledShutdownMustMoveThePartitions) {
+  const std::string restart = "[[fault]]\nat = '1500ms'\nrestart = { node = 'leader(orders/0)', for = '1h' }";
+  CalmRun correct{{.faults = restart}};
+  correct.pass(std::chrono::seconds{2});
+  EXPECT_EQ(correct.findings(), "");
+  EXPECT_GT(correct.context.checks.named("leaders_handed_over").compared(), 0U);
+  CalmRun abrupt{{.config = "controlled.shutdown.enable = false", .faults = restart}};
+  abrupt.pretend({});
+  abrupt.pass(std::chrono::seconds{2});
+  EXPECT_THAT(abrupt.findings(), HasSubstr("but is still the leader of orders/0"));
+}
+
+TEST_F(ServiceTest, ZooKeeperSessionMustNotExpireBeforeItsTimeout) {
+  context.control_world().spawn("test", [this] {
+    ZnodeReporter reporter{context};
+    const zookeeper::Session session{context.control_world(), {.servers = {{"nowhere", 2181}}}};
+    reporter.follow(session);
+    reporter.failed({.code = zookeeper::ErrorCode::no_node});
+    reporter.failed({.code = zookeeper::ErrorCode::runtime_inconsistency});
+    context.session_expiries[session.id().value()] = {.at = context.now(), .leader_since = {}};
+    reporter.on_state(zookeeper::SessionState::expired);
+  });
+  pass(milliseconds{100});
+  EXPECT_EQ(context.checks.named("responses_valid").violations(), 2U);
+  EXPECT_THAT(findings(), HasSubstr("failed with RuntimeInconsistency"));
+  EXPECT_THAT(findings(), HasSubstr("but its timeout is 18s"));
+  EXPECT_THAT(findings(), HasSubstr("stable_when_quiet: ZooKeeper session"));
+}
+
+TEST(PowerCutSurveyTest, KeepsTheUnchangedPrefix) {
+  const auto batch = [](std::int64_t base, std::uint64_t digest = 1) {
+    return StoredBatch{Offset{base}, Offset{base + 2}, digest};
+  };
+  const std::vector before{batch(2), batch(4), batch(6)};
+  EXPECT_TRUE(compare_logs(before, before).intact);
+  EXPECT_EQ(compare_logs(before, {batch(2), batch(4, 9), batch(6)}).end, 4) << "a torn batch ends it";
+  EXPECT_EQ(compare_logs(before, {batch(0), batch(2), batch(4)}).end, 6) << "a deleted segment is back";
+  EXPECT_EQ(compare_logs(before, {batch(4), batch(6)}).end, 0);
+  EXPECT_FALSE(compare_logs(before, {batch(2), batch(4)}).intact);
+}
+
+}  // namespace
+}  // namespace squall::scenarios

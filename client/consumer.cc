@@ -205,6 +205,7 @@ void Consumer::Core::drain(const PartitionPointer& pointer) {
                        .leader_epoch = batch.partition_leader_epoch(),
                        .producer_id = batch.producer_id(),
                        .sequence = sequence,
+                       .fetch_sent = partition.fetch_sent,
                        .record = record});
     partition.position = record.offset + 1;
     partition.position_epoch = batch.partition_leader_epoch();
@@ -296,6 +297,7 @@ Result<Offset> Consumer::seek_to(const TopicPartition& partition, OffsetSpec whe
   return core_->seek_to(partition, where, deadline);
 }
 Result<std::span<const ConsumedRecord>> Consumer::poll(Instant deadline) { return core_->poll(deadline); }
+void Consumer::stamp_fetches_by(std::function<Instant()> clock) { core_->stamp_fetches_by(std::move(clock)); }
 const TopicPartition* Consumer::failed_partition() const { return core_->failed_partition(); }
 void Consumer::wake() { core_->wake_poll(); }
 void Consumer::pause(std::span<const TopicPartition> partitions, bool paused) { core_->pause(partitions, paused); }

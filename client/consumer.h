@@ -64,6 +64,7 @@ struct ConsumedRecord {
   LeaderEpoch leader_epoch = no_epoch;   // of the batch
   ProducerId producer_id = no_producer;  // of the batch
   std::int32_t sequence = -1;            // of the record; -1 without a producer id
+  Instant fetch_sent{};                  // when its Fetch request was sent, by the clock of `stamp_fetches_by`
   protocol::RecordView record;
 };
 
@@ -91,6 +92,8 @@ class Consumer {
   // closed. `failed_partition` tells which partition; the others go on at the next poll. Whatever may pass is tried again.
   [[nodiscard]] Result<std::span<const ConsumedRecord>> poll(Instant deadline);
   [[nodiscard]] const TopicPartition* failed_partition() const;
+  // Sets the clock for `ConsumedRecord::fetch_sent`, for an observer whose clock is not the node's. `clock` must not wait.
+  void stamp_fetches_by(std::function<Instant()> clock);
   // A poll that waits now, or else the next one that would, returns without waiting on.
   void wake();
   // A paused partition keeps its position and hands out nothing. One that is not assigned is left alone; one that is assigned

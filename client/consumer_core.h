@@ -59,6 +59,7 @@ class Consumer::Core {
     std::uint64_t responses = 0;
     // What has been fetched and not been polled.
     std::shared_ptr<ResponseBody> body;
+    Instant fetch_sent{};
     ByteView rest;
     std::vector<protocol::FetchResponse::AbortedTransaction> aborted;  // by first offset, descending
     std::vector<std::int64_t> aborted_producers;
@@ -78,6 +79,7 @@ class Consumer::Core {
 
   [[nodiscard]] const Partition* find(const TopicPartition& partition) const;
   [[nodiscard]] const TopicPartition* failed_partition() const { return failed_ ? &*failed_ : nullptr; }
+  void stamp_fetches_by(std::function<Instant()> clock) { fetch_clock_ = std::move(clock); }
   [[nodiscard]] Cluster& cluster() { return cluster_; }
 
  private:
@@ -86,6 +88,7 @@ class Consumer::Core {
     std::uint64_t generation = 0;
     Uuid topic_id;
     LeaderEpoch leader_epoch = no_epoch;
+    Instant sent{};
   };
   struct Fetcher {
     Fetcher(runtime::World& world, NodeId its_node, bool sessions) : node{its_node}, work{world}, session{sessions} {}
@@ -137,6 +140,7 @@ class Consumer::Core {
 
   runtime::World& world_;
   ConsumerOptions options_;
+  std::function<Instant()> fetch_clock_ = [this] { return world_.now(); };
   Random random_;
   Cluster cluster_;
   protocol::Compressor compressor_;

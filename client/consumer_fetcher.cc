@@ -232,6 +232,7 @@ std::shared_ptr<ResponseBody> Consumer::Core::free_body(Fetcher& fetcher) {
 std::int16_t Consumer::Core::gather(Fetcher& fetcher) {
   std::int16_t version_max = protocol::FetchRequest::version_max_stable;
   fetcher.targets.clear();
+  const Instant sent = fetch_clock_();
   const Instant now = world_.now();
   for (const PartitionPointer& partition : fetcher.led) {
     if (!partition->fetchable(now)) continue;
@@ -245,7 +246,8 @@ std::int16_t Consumer::Core::gather(Fetcher& fetcher) {
     fetcher.asked.push_back({.partition = partition,
                              .generation = partition->generation,
                              .topic_id = topic->id,
-                             .leader_epoch = partition->leader_epoch});
+                             .leader_epoch = partition->leader_epoch,
+                             .sent = sent});
   }
   return version_max;
 }
@@ -374,6 +376,7 @@ void Consumer::Core::take_partition(const Asked& asked, const std::shared_ptr<Re
   if (data.log_start_offset >= 0) partition.news.log_start = Offset{data.log_start_offset};
   if (data.records.bytes.empty()) return;
   partition.body = body;
+  partition.fetch_sent = asked.sent;
   partition.rest = data.records.bytes;
   partition.aborted_producers.clear();
   partition.aborted.clear();

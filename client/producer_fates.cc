@@ -118,7 +118,9 @@ bool Producer::Core::take_sequence_error(Batch& batch, ErrorCode code) {
         reached<"client: a batch is refused behind one that failed">();
         return true;
       }
-      if (batch.follows_acknowledged && queue.is_next_after_acknowledged(batch)) {
+      // After a restart a broker remembers only the last batch of a producer, so it may reject the retry of an earlier one.
+      if (batch.follows_acknowledged && queue.is_next_after_acknowledged(batch) &&
+          (batch.attempts == 0 || batch.order + 1 == queue.next_order)) {
         options_.on_sequence_lost(queue.index, refused_with(code, "Produce"));
       }
       queue.needs_reset = true;

@@ -30,7 +30,8 @@ bool never_drops_packets(FaultKind kind) {
 
 bool fails_disk_requests(FaultKind kind) {
   using enum FaultKind;
-  return kind == disk_full || kind == disk_capacity || (fault_info(kind).harm != Harm::none && !only_stops_a_process(kind));
+  return kind == disk_full || kind == disk_capacity || kind == fd_limit ||
+         (fault_info(kind).harm != Harm::none && !only_stops_a_process(kind));
 }
 
 }  // namespace

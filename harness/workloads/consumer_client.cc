@@ -104,6 +104,7 @@ class ConsumerClient {
     } else if (error.failure == client::Failure::corrupt) {
       // The damage was noticed, as it must be. It stays where it is: go on behind it.
       ++run_.checks.tally().corruption_detected;
+      reader_.met_corruption(partition);
       move(partition, false);
     } else {
       world_.sleep_until(world_.now() + std::chrono::milliseconds{100});

@@ -114,6 +114,7 @@ std::optional<Offset> sweep_one(RunContext& run, runtime::World& world, client::
     }
     if (polled.error().failure == client::Failure::corrupt) {
       if (!std::exchange(met_corruption, true)) ++run.checks.tally().corruption_detected;
+      reader.met_corruption(partition);
       // The records after a corrupt batch are not lost. Unless a fault permits it, the checks report the skipped ones.
       if (!consumer.seek(partition, *consumer.position(partition) + 1)) break;
       reader.moved(partition);

@@ -63,7 +63,6 @@ class GroupClient final : public client::RebalanceListener {
   void on_assigned(std::int32_t generation, std::span<const client::TopicPartition> partitions) override {
     emit_assigned(world_, group_.name, generation, partitions);
     for (const client::TopicPartition& one : partitions) reader_->watch(one, id(one));
-    placed_ = run_.now();
     if (consumer_->assignment().empty() || !stopped_since_) return;
     const Duration stopped = run_.now() - *std::exchange(stopped_since_, std::nullopt);
     node_.stopped += stopped;
@@ -308,7 +307,7 @@ class GroupClient final : public client::RebalanceListener {
   // False: the process has died of a record, without a word to the group.
   [[nodiscard]] bool work(std::span<const client::ConsumedRecord> records) {
     if (records.empty()) return true;
-    reader_->observe(records, placed_);
+    reader_->observe(records);
     const auto deadly = std::ranges::find_if(records, [this](const client::ConsumedRecord& one) { return kills(one); });
     reader_->set_busy(true);
     process(records.first(static_cast<std::size_t>(deadly - records.begin())));
@@ -391,7 +390,6 @@ class GroupClient final : public client::RebalanceListener {
   std::string member_id_;  // as the coordinator knows it
   std::uint32_t stays_ = 0;
   std::optional<Instant> stopped_since_;
-  Instant placed_{};  // nothing that is handed out was asked for before
   std::optional<client::GroupConsumer> consumer_;
   std::optional<Reader> reader_;
 };

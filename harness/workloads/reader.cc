@@ -1,5 +1,7 @@
 #include "harness/workloads/reader.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "harness/impact/meter.h"
@@ -7,7 +9,8 @@
 namespace squall::scenarios {
 
 Reader::Reader(RunContext& run, client::Consumer& consumer, const ClientNode* node)
-    : run_{run}, consumer_{consumer}, sweep_{node == nullptr}, last_poll_{run.now()}, poll_before_{run.now()} {
+    : run_{run}, consumer_{consumer}, sweep_{node == nullptr} {
+  consumer.stamp_fetches_by([&run] { return run.now(); });
   if (sweep_) return;
   meter_ = &run.impact->consumer(run.plan.workloads[node->workload]);
   member_ = &meter_->member(node->name);
@@ -48,24 +51,28 @@ void Reader::thrown_out(const client::TopicPartition& partition) {
 
 std::uint64_t Reader::seen(const client::TopicPartition& partition) const { return watched_.at(partition).seen; }
 
-void Reader::observe(std::span<const client::ConsumedRecord> records) {
-  const Instant begun = poll_before_;
-  poll_before_ = last_poll_;
-  last_poll_ = run_.now();
-  observe(records, begun);
+// A leader that truncates below its high watermark may overwrite records that it is still sending.
+void Reader::met_corruption(const client::TopicPartition& partition) {
+  const Watched& watched = watched_.at(partition);
+  const PartitionHistory& history = run_.checks.history().partition(watched.id);
+  const bool explained = run_.quiet.had_data_destroyed() || run_.quiet.had_disk_errors() ||
+                         (!sweep_ && history.excused(watched.session.begun, INT64_MAX - 1));
+  run_.checks.service().responses->expect(explained, run_.now(), [&] {
+    return fmt::format("a consumer received a corrupt batch of {}, but no fault has corrupted a disk", history.name());
+  });
 }
 
-void Reader::observe(std::span<const client::ConsumedRecord> records, Instant begun) {
+void Reader::observe(std::span<const client::ConsumedRecord> records) {
   while (!records.empty()) {
     const client::TopicPartition* partition = records.front().partition;
     const auto end = std::ranges::find_if(records, [&](const auto& one) { return one.partition != partition; });
     const auto length = static_cast<std::size_t>(end - records.begin());
-    observe_run(records.first(length), begun);
+    observe_run(records.first(length));
     records = records.subspan(length);
   }
 }
 
-void Reader::observe_run(std::span<const client::ConsumedRecord> records, Instant begun) {
+void Reader::observe_run(std::span<const client::ConsumedRecord> records) {
   const client::TopicPartition& partition = *records.front().partition;
   Watched& watched = watched_.at(partition);
   batch_.clear();
@@ -85,7 +92,7 @@ void Reader::observe_run(std::span<const client::ConsumedRecord> records, Instan
   run_.checks.read({.partition = watched.id,
                     .records = batch_,
                     .session = &watched.session,
-                    .begun = begun,
+                    .begun = records.front().fetch_sent,
                     .at = run_.now(),
                     .high_watermark = news.high_watermark ? news.high_watermark->value() : -1,
                     .log_start = news.log_start ? news.log_start->value() : -1,

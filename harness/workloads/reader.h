@@ -28,8 +28,8 @@ class Reader {
   void thrown_out(const client::TopicPartition& partition);
   // One result of `poll`.
   void observe(std::span<const client::ConsumedRecord> records);
-  // Likewise, of a consumer that hands out what it fetched in several polls: asked for at `begun` or later.
-  void observe(std::span<const client::ConsumedRecord> records, Instant begun);
+  // The consumer found a corrupt batch in the partition.
+  void met_corruption(const client::TopicPartition& partition);
 
   // Records of the partition that were observed.
   [[nodiscard]] std::uint64_t seen(const client::TopicPartition& partition) const;
@@ -43,7 +43,7 @@ class Reader {
     ReadSession session;
     std::uint64_t seen = 0;
   };
-  void observe_run(std::span<const client::ConsumedRecord> records, Instant begun);
+  void observe_run(std::span<const client::ConsumedRecord> records);
 
   RunContext& run_;
   client::Consumer& consumer_;
@@ -52,9 +52,6 @@ class Reader {
   ConsumerMeter::Member* member_ = nullptr;
   std::map<client::TopicPartition, Watched> watched_;
   std::vector<ObservedRecord> batch_;
-  // What a poll returns was asked for after the last poll but one had returned.
-  Instant last_poll_;
-  Instant poll_before_;
 };
 
 }  // namespace squall::scenarios

@@ -202,6 +202,29 @@ TEST_F(AtlasTest, AnUncleanElectionOfATopicThatForbidsItIsNotExcused) {
   EXPECT_TRUE(demanded());
 }
 
+TEST_F(AtlasTest, PowerCutWaivesOnlyWhatAnElectableReplicaLost) {
+  for (const auto& [broker, end] : {std::pair{1, 8}, std::pair{2, 6}, std::pair{3, 9}}) {
+    atlas.struck(Harm::unsynced, NodeId{broker}, at_second(2), [&, kept = end] { return Survivors{{id, {.end = kept}}}; });
+  }
+  EXPECT_EQ(checks.history().partition(id).excused_from(), 6);
+}
+
+TEST_F(AtlasTest, PowerCutThatDropsNothingWaivesNothing) {
+  for (const std::int32_t broker : {1, 2, 3}) {
+    atlas.struck(Harm::unsynced, NodeId{broker}, at_second(2), [&] { return Survivors{{id, {.end = 10, .intact = true}}}; });
+  }
+  EXPECT_FALSE(excused(3));
+}
+
+TEST_F(AtlasTest, LaterWaiverDoesNotReachDownToAnEarlierOne) {
+  PartitionHistory& partition = checks.history().partition(id);
+  partition.excuse(2, at_second(3));
+  partition.excuse(8, at_second(9));
+  EXPECT_TRUE(partition.excused(at_second(2), 5));
+  EXPECT_FALSE(partition.excused(at_second(4), 5));
+  EXPECT_TRUE(partition.excused(at_second(4), 8));
+}
+
 struct UncleanAtlasTest : AtlasTest {
   UncleanAtlasTest() : AtlasTest{"config = { \"unclean.leader.election.enable\" = true }\n"} {}
 };
@@ -210,6 +233,11 @@ TEST_F(UncleanAtlasTest, EverythingIsDemandedUntilAReplicaOutOfSyncLeads) {
   EXPECT_FALSE(excused(10));
   atlas.leads(id, NodeId{2}, at_second(20));
   EXPECT_TRUE(demanded()) << "it was in sync";
+}
+
+TEST_F(UncleanAtlasTest, UncleanLeaderMustKeepWhatIsBelowItsHighWatermark) {
+  atlas.leads(id, NodeId{2}, at_second(20), true, [] { return 7; });
+  EXPECT_EQ(checks.history().partition(id).excused_from(), 7);
 }
 
 TEST_F(UncleanAtlasTest, AnUncleanElectionIsExcusedUntilTheLeaderOfBeforeKnowsOfIt) {

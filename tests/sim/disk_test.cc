@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/device.h"
 #include "tests/sim/fixture.h"
 
 namespace squall::sim {
@@ -281,6 +282,16 @@ TEST_F(DiskTest, ASlowOrLimitedDiskTakesLonger) {
     node->disk().limit(5, 0);
     EXPECT_GE(sync_time(), 400ms);
   });
+}
+
+TEST(DeviceTest, SlowDeviceRunsOneFlushAtATime) {
+  Device device{{.iops = 1'000'000'000, .write_bytes_per_second = 1, .sync_latency = 1ms}};
+  device.set_slowness(10'000);
+  const auto done_ms = [&](Duration at) { return to_ms(device.flush(Instant{at}).time_since_epoch()); };
+  EXPECT_EQ(done_ms(0ms), 100);
+  EXPECT_EQ(done_ms(10ms), 200);
+  EXPECT_EQ(done_ms(90ms), 200) << "it shares the flush that is waiting";
+  EXPECT_EQ(done_ms(110ms), 300);
 }
 
 TEST_F(DiskTest, ErrorsHitTheirRangeAndPathOnly) {

@@ -208,12 +208,13 @@ TEST(ServiceRun, IdleClusterMustNotKeepWritingMetadata) {
 }
 
 TEST(ServiceRun, HeavyLoadOrTightTimeoutsLeaveNoQuietPeriod) {
-  EXPECT_FALSE(CalmRun{{.config = "broker.session.timeout.ms = 250"}}.context.quiet.since());
+  EXPECT_FALSE(CalmRun{{.config = "broker.session.timeout.ms = 1000, controller.quorum.request.timeout.ms = 100"}}
+                   .context.quiet.since());
   EXPECT_FALSE(CalmRun{{.rate = "'100000/s'\nrecords = 10"}}.context.quiet.since());
 }
 
 TEST(ServiceRun, DeadBrokerMustBeFenced) {
-  const std::string crash = "[[fault]]\nat = '1500ms'\ncrash = { node = 'broker.1', for = '1h' }";
+  const std::string crash = "[[fault]]\nat = '900ms'\ncrash = { node = 'broker.1', for = '1h' }";
   CalmRun correct{{.faults = crash}};
   correct.pass(std::chrono::seconds{4});
   EXPECT_EQ(correct.findings(), "");
@@ -225,7 +226,7 @@ TEST(ServiceRun, DeadBrokerMustBeFenced) {
 }
 
 TEST(ServiceRun, ControlledShutdownMustMoveThePartitions) {
-  const std::string restart = "[[fault]]\nat = '1500ms'\nrestart = { node = 'leader(orders/0)', for = '1h' }";
+  const std::string restart = "[[fault]]\nat = '900ms'\nrestart = { node = 'leader(orders/0)', for = '1h' }";
   CalmRun correct{{.faults = restart}};
   correct.pass(std::chrono::seconds{2});
   EXPECT_EQ(correct.findings(), "");
@@ -251,6 +252,18 @@ TEST_F(ServiceTest, ZooKeeperSessionMustNotExpireBeforeItsTimeout) {
   EXPECT_THAT(findings(), HasSubstr("failed with RuntimeInconsistency"));
   EXPECT_THAT(findings(), HasSubstr("but its timeout is 18s"));
   EXPECT_THAT(findings(), HasSubstr("stable_when_quiet: ZooKeeper session"));
+}
+
+// The power cuts bypass the fault scheduler, so no loss is permitted.
+TEST(ServiceRun, LostProducerSequenceIsAViolation) {
+  const FaultSpec cut = service_scenario({.faults = "[[fault]]\npower_cut = { kept = 0, torn = 0 }"}).faults.front();
+  CalmRun flushed{{.config = "log.flush.interval.messages = 15, broker.session.timeout.ms = 1000"}};
+  Random random = flushed.target.fork_random("test");
+  flushed.context.checks.on_first_finding(nullptr);
+  for (NodeIndex broker = 0; broker < 3; ++broker) (void)flushed.target.fault_injector()->kill(cut, broker, random);
+  for (NodeIndex broker = 0; broker < 3; ++broker) flushed.target.restart(broker);
+  flushed.pass(std::chrono::seconds{8});
+  EXPECT_THAT(flushed.findings(), HasSubstr("client-1 got OUT_OF_ORDER_SEQUENCE_NUMBER from orders/0"));
 }
 
 TEST(PowerCutSurveyTest, KeepsTheUnchangedPrefix) {

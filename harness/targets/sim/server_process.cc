@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "broker/broker.h"
@@ -140,7 +141,10 @@ class ServerProcess {
   void serve() {
     ProcessListener& listener = setup_.processes;
     main_ = world_.current_fiber();
-    node_.set_stop_handler([this] {
+    // A process that exits by itself may be gone before the handler runs.
+    const auto serving = std::make_shared<bool>();
+    node_.set_stop_handler([this, alive = std::weak_ptr{serving}] {
+      if (alive.expired()) return;
       stop_requested_ = true;
       broker_.stop();
       stopped_ = true;

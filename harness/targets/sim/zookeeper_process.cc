@@ -1,5 +1,7 @@
 #include "harness/targets/sim/zookeeper_process.h"
 
+#include <memory>
+
 #include "base/assert.h"
 #include "harness/plan/ensemble_config.h"
 #include "zookeeper/node.h"
@@ -24,7 +26,10 @@ class ZooKeeperProcess final : public ZooKeeperInspector {
 
   void serve(sim::Node& node, ProcessListener& listener) {
     main_ = world_.current_fiber();
-    node.set_stop_handler([this] {
+    // A process that exits by itself may be gone before the handler runs.
+    const auto serving = std::make_shared<bool>();
+    node.set_stop_handler([this, alive = std::weak_ptr{serving}] {
+      if (alive.expired()) return;
       stop_requested_ = true;
       zookeeper_.stop();
       stopped_ = true;

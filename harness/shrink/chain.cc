@@ -131,6 +131,7 @@ class EventChainBuilder {
       if (!subject_.partition.empty() && event.partition != subject_.partition) continue;
       if (std::erase(named, event.number("offset")) > 0) {
         add(index, Relevance::essential);
+        last_of_generation.erase(event.number("generation"));
       } else {
         last_of_generation[event.number("generation")] = index;
       }

@@ -107,7 +107,7 @@ bool has(const Scenario& scenario, FaultKind kind) { return std::ranges::count(s
 TEST(Shrink, LeavesOnlyWhatTheFailureNeeds) {
   const Scenario scenario = read_scenario(std::string{large});
   Pretended trials{[](const Scenario& one) {
-    return has(one, FaultKind::disk_stall) && std::ranges::count(one.workloads, "orders", &WorkloadSpec::topic) > 0;
+    return has(one, FaultKind::disk_stall) && std::ranges::count(one.workloads, WorkloadKind::consume, &WorkloadSpec::kind) > 0;
   }};
   const Shrunk shrunk = shrink(scenario, Pretended::failure_of(scenario, 5), trials, nullptr);
   EXPECT_TRUE(shrunk.complete);
@@ -299,7 +299,8 @@ brokers = 3
 at = "3s"
 crash = { node = "controller.3" }
 )toml");
-  Pretended trials{[](const Scenario& one) { return one.cluster.brokers == 3 && has(one, FaultKind::crash); }};
+  Pretended trials{
+      [](const Scenario& one) { return one.cluster.brokers == 3 && one.cluster.ensemble > 0 && has(one, FaultKind::crash); }};
   const Shrunk shrunk = shrink(scenario, Pretended::failure_of(scenario, 5), trials, nullptr);
   ASSERT_EQ(shrunk.scenario.faults.size(), 1U);
   EXPECT_EQ(shrunk.scenario.faults[0].node->to_string(), "controller.3");

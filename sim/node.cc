@@ -101,6 +101,7 @@ void Node::launch() {
     } catch (const runtime::FiberCancelled&) {
       if (world.dead()) throw;
     }
+    stop_handler_ = nullptr;  // it may refer to the function's stack
     world.wait_full(simulation_.now() + exit_grace);
     process_returned(world);
   });
@@ -125,7 +126,10 @@ void Node::request_stop() {
   if (state_ != NodeState::running) return;
   if (std::exchange(stopping_, stop_handler_ || stopping_)) return;
   if (stop_handler_) {
-    world().spawn("stop", std::exchange(stop_handler_, nullptr));
+    // The main function may return before this fiber runs.
+    world().spawn("stop", [this] {
+      if (auto handler = std::exchange(stop_handler_, nullptr)) handler();
+    });
   } else {
     world().cancel(main_);
   }

@@ -42,6 +42,7 @@ struct Draft {
   std::int64_t racks = 0;
   bool combined = false;
   bool dynamic_voters = false;
+  bool voters_join = false;  // by themselves; set by the quorum
   // Some checks apply only while the cluster is healthy and its timeouts leave room. A calm scenario has such settings, and
   // few faults that are far apart.
   bool calm = false;

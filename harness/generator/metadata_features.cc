@@ -45,7 +45,8 @@ void add_quorum(Draft& draft, const Choices& choices) {
     add_snapshot_settings(draft, choices.in("snapshot"));
   if (draft.dynamic_voters) {
     draft.cluster.word("voters", "dynamic").number("initial_voters", choices.between("initial voters", 2, draft.controllers));
-    if (choices.percent("auto join", 20)) config.flag("controller.quorum.auto.join.enable", true);
+    draft.voters_join = choices.percent("auto join", 20);
+    if (draft.voters_join) config.flag("controller.quorum.auto.join.enable", true);
   }
 
   const auto weight = [&](std::int64_t base) { return draft.weight(Focus::metadata, base); };

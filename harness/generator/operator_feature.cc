@@ -27,6 +27,7 @@ class StepWriter {
 void add_voter_changes(Draft& draft, const Choices& choices) {
   StepWriter steps{draft, choices};
   for (const std::string_view action : {"add_voter", "remove_voter"}) {
+    if (draft.voters_join && action == "remove_voter") continue;  // it would join again at once
     const std::string_view node = choices.in(action).one_of("node", {"any.controller", "any.controller", "controller.active"});
     if (Table* step = steps.maybe(action, 80, Table{}.word("node", action == "add_voter" ? "any.controller" : node))) {
       step->time("every", draft.timer(choices.in(action), "every", 50, 400));

@@ -191,12 +191,12 @@ class AdminClient {
       if (declared == run_.plan.topics.end()) return;
       width_ = declared->partitions;
     }
-    run_.checks.metadata().uncertain(plan_.topic);
+    run_.checks.metadata().widening(plan_.topic, width_ + 1);
     const auto outcome = admin_.create_partitions(plan_.topic, width_ + 1, deadline());
     // Refused: an earlier request without an answer had done it.
     if (outcome && (outcome->done() || outcome->code == protocol::ErrorCode::invalid_partitions)) ++width_;
     if (!outcome || !outcome->done()) return failed();
-    run_.checks.metadata().created(plan_.topic, width_);
+    run_.checks.metadata().widened(plan_.topic, width_);
     succeeded();
   }
 

@@ -44,7 +44,9 @@ bool create_topic(RunContext& run, client::Admin& admin, const TopicPlan& topic,
     if (is_final(outcome.code)) refused = true;
     return false;
   }
-  run.checks.metadata().created(topic.name, topic.partitions);
+  // After the heal, an existing topic may have been widened.
+  outcome.done() ? run.checks.metadata().created(topic.name, topic.partitions)
+                 : run.checks.metadata().widened(topic.name, topic.partitions);
   return true;
 }
 

@@ -201,6 +201,19 @@ TEST(Node, AStopRequestRunsTheHandlerOrCancelsTheMainFiber) {
   EXPECT_EQ(node.state(), NodeState::off);
 }
 
+TEST(Node, AStopHandlerDoesNotRunAfterTheMainFunctionHasReturned) {
+  Simulation simulation{quiet()};
+  Node& node = simulation.add_node({.name = "a"});
+  bool handled = false;
+  node.start("main", [&](runtime::World&) {
+    node.set_stop_handler([&] { handled = true; });
+    node.request_stop();
+  });
+  simulation.run_until(at(5s));
+  EXPECT_FALSE(handled);
+  EXPECT_EQ(node.state(), NodeState::off);
+}
+
 TEST(Node, LocksAreReleasedByACrash) {
   Simulation simulation{quiet()};
   Node& node = simulation.add_node({.name = "a"});

@@ -4,6 +4,12 @@
 
 namespace squall::scenarios {
 
+bool MetadataDurable::may_have(const std::string& topic, const Known& known, std::int32_t partitions) const {
+  const auto widest = widest_.find(topic);
+  return partitions == known.partitions ||
+         (widest != widest_.end() && known.partitions < partitions && partitions <= widest->second);
+}
+
 void MetadataDurable::listed(const std::string& topic, std::optional<std::int32_t> partitions, Instant at) {
   Known& known = topics_[topic];
   if (!destroyed_ && known.certain) {
@@ -12,7 +18,7 @@ void MetadataDurable::listed(const std::string& topic, std::optional<std::int32_
       violated(at, fmt::format("topic {} was created and acknowledged, but is not listed", topic));
     } else if (!known.exists && partitions) {
       violated(at, fmt::format("topic {} was deleted and acknowledged, but is listed", topic));
-    } else if (known.exists && *partitions != known.partitions) {
+    } else if (known.exists && !may_have(topic, known, *partitions)) {
       violated(at, fmt::format("topic {} has {} partitions by the last acknowledged change, but {} are listed", topic,
                                known.partitions, *partitions));
     }
@@ -43,7 +49,7 @@ void MetadataDurable::replayed(std::string_view node, const NodeView& view, Inst
     if (known.exists != has.has_value()) {
       violated(at, fmt::format("topic {} was {} and acknowledged, but on {} it is {}", topic,
                                known.exists ? "created" : "deleted", node, has ? "present" : "missing"));
-    } else if (known.exists && *has != known.partitions) {
+    } else if (known.exists && !may_have(topic, known, *has)) {
       violated(at, fmt::format("topic {} has {} partitions by the last acknowledged change, but {} has replayed {}", topic,
                                known.partitions, node, *has));
     }

@@ -1,6 +1,7 @@
 // Topics: what was created stays, what was deleted stays gone, partitions are never fewer, whatever happens in between.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -19,6 +20,11 @@ class MetadataDurable final : public Check {
   void uncertain(const std::string& topic) { topics_[topic].certain = false; }
   // Acknowledged changes.
   void created(const std::string& topic, std::int32_t partitions) { topics_[topic] = {true, true, partitions}; }
+  // A topic that is never deleted gets more partitions. Requests may overlap, and apply long after they have timed out.
+  void widening(const std::string& topic, std::int32_t partitions) { widest_[topic] = std::max(widest_[topic], partitions); }
+  void widened(const std::string& topic, std::int32_t partitions) {
+    created(topic, std::max(topics_[topic].partitions, partitions));
+  }
   void deleted(const std::string& topic) { known_gone(topic); }
   // A listing that was asked for after all of the above said this. What it says holds from now on.
   void listed(const std::string& topic, std::optional<std::int32_t> partitions, Instant at);
@@ -50,7 +56,9 @@ class MetadataDurable final : public Check {
     bool exists = false;
     std::int32_t partitions = 0;
   };
+  [[nodiscard]] bool may_have(const std::string& topic, const Known& known, std::int32_t partitions) const;
   std::map<std::string, Known> topics_;
+  std::map<std::string, std::int32_t> widest_;                          // the most partitions that were requested
   std::map<std::pair<std::string, std::string>, std::string> configs_;  // by topic and key: acknowledged, and not changed since
   bool destroyed_ = false;
 };

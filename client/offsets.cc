@@ -31,8 +31,10 @@ Result<FoundOffset> find_offset(Cluster& cluster, const TopicPartition& partitio
   if (!response) return std::unexpected{response.error()};
   if (const ErrorCode code = code_of(*response); code != ErrorCode::none) return std::unexpected{refused_with(code)};
   const auto& found = response->topics[0].partitions[0];
-  return FoundOffset{
-      .offset = Offset{found.offset}, .timestamp_ms = found.timestamp, .leader_epoch = LeaderEpoch{found.leader_epoch}};
+  return FoundOffset{.offset = Offset{found.offset},
+                     .timestamp_ms = found.timestamp,
+                     .leader_epoch = LeaderEpoch{found.leader_epoch},
+                     .responder_epoch = LeaderEpoch{asked.current_leader_epoch}};
 }
 
 }  // namespace squall::client

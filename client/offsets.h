@@ -29,6 +29,7 @@ struct FoundOffset {
   Offset offset = no_offset;       // no_offset: no record is that young
   std::int64_t timestamp_ms = -1;  // of the record, where one was looked for
   LeaderEpoch leader_epoch = no_epoch;
+  LeaderEpoch responder_epoch = no_epoch;  // the epoch in which the responding broker leads; it may have been deposed
 };
 
 // May wait. Asks the leader, again while the failure may pass, until the deadline.

@@ -30,6 +30,12 @@ Image image_of(const RunContext& run, const ServerNode& server) {
   return process != nullptr && run.target.has_process(server.node) ? process->image() : nullptr;
 }
 
+void note_leader(History& history, const runtime::ProductEvent& event) {
+  const auto name = log::parse_directory_name(event.text("partition").value_or(""));
+  if (!name || epoch(event) == LeaderEpoch{0} || history.find(name->topic, name->partition.value()) == nullptr) return;
+  history.partition(history.partition_id(name->topic, name->partition.value())).note_leader(event.at, epoch(event).value());
+}
+
 class ImageView final : public MetadataDurable::NodeView {
  public:
   explicit ImageView(const raft::MetadataImage& image) : image_{image} {}
@@ -62,6 +68,7 @@ void ClusterWatch::event(const runtime::ProductEvent& event) {
     case EventName::log_removed: return high_watermarks(event).removed(event.node, event.text("partition").value_or(""));
     case EventName::log_truncated: return log_truncated(event);
     case EventName::leader_elected:
+      note_leader(run_.checks.history(), event);
       if (metadata_destroyed()) return;
       return checks_.one_leader->partition_leader(event.text("partition").value_or(""), event.text("topic_id").value_or(""),
                                                   epoch(event), leader(event), event.at);

@@ -311,6 +311,7 @@ class AdminClient {
     if (!after) return failed();
     lookup.offset = found->offset.value();
     lookup.timestamp_ms = found->timestamp_ms;
+    lookup.leader_epoch = found->responder_epoch.value();
     lookup.start_before = before->offset.value();
     lookup.start_after = after->offset.value();
     lookup.at = run_.now();

@@ -144,6 +144,23 @@ INSTANTIATE_TEST_SUITE_P(
                     LookupRow{"AnotherTimestampThanItsOwn", 20, 1, 25, 0, 0, "with timestamp 25, but record 1 of client 1"}),
     [](const auto& row) { return std::string{row.param.name}; });
 
+// The leader of epoch 0 acknowledged timestamp 10 at second 1. Its successor has led since second 2, and acknowledged 20.
+TEST_F(ChecksTest, DeposedLeaderMayOnlyMissWhatItsSuccessorAcknowledged) {
+  for (const std::int64_t timestamp_ms : {10, 20}) static_cast<void>(history().next_sequence(0, timestamp_ms));
+  ack(0, 1, 0, 1);
+  history().note_leader(at(2), 1);
+  ack(1, 1, 1, 3);
+  const auto finds_nothing = [&](std::int64_t wanted_ms, std::int32_t epoch) {
+    checks.looked_up({.partition = partition, .wanted_ms = wanted_ms, .begun = at(4), .at = at(4), .leader_epoch = epoch});
+  };
+  finds_nothing(20, 0);
+  EXPECT_THAT(broken(), IsEmpty());
+  finds_nothing(10, 0);
+  EXPECT_THAT(broken(), ElementsAre("offsets_for_times"));
+  finds_nothing(20, 1);
+  EXPECT_THAT(broken(), ElementsAre("offsets_for_times", "offsets_for_times"));
+}
+
 TEST_F(ChecksTest, AnAcknowledgedRecordThatTheSweepDoesNotMeetIsLost) {
   send(2);
   ack(0, 2, 0);

@@ -80,7 +80,8 @@ struct TimeLookup {
   std::uint32_t generation = 0;   // of the partition's history when it was asked
   Instant begun{};
   Instant at{};
-  bool create_time = true;  // the topic keeps the producer's timestamps
+  bool create_time = true;                // the topic keeps the producer's timestamps
+  std::int32_t leader_epoch = INT32_MAX;  // of the broker that responded
 };
 
 // A consumer whose position was outside the log, and where the log began when it looked.

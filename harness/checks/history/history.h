@@ -80,6 +80,14 @@ class PartitionHistory {
   // One past the last offset that had been acknowledged at `at`.
   [[nodiscard]] std::int64_t acknowledged_until(Instant at) const;
 
+  // A broker began to lead in `epoch`.
+  void note_leader(Instant at, std::int32_t epoch) { leaders_.emplace_back(at, epoch); }
+  // When a broker first led in an epoch after `epoch`; `end_of_time` if none has.
+  [[nodiscard]] Instant superseded_at(std::int32_t epoch) const {
+    const auto later = std::ranges::find_if(leaders_, [epoch](const auto& one) { return one.second > epoch; });
+    return later == leaders_.end() ? end_of_time : later->first;
+  }
+
   // ---- what may have been deleted on purpose ----
   // Records below may be gone. Retention by time or size: anything may.
   void allow_deletion_below(std::int64_t offset) { deletable_below_ = offset > deletable_below_ ? offset : deletable_below_; }
@@ -149,6 +157,7 @@ class PartitionHistory {
   mutable std::size_t found_ = 0;                                   // among the senders: who was asked for last
   std::vector<Slot> slots_;                                         // by offset
   std::vector<std::pair<Instant, std::int64_t>> acknowledgements_;  // both ascending
+  std::vector<std::pair<Instant, std::int32_t>> leaders_;           // by time
   std::int64_t deletable_below_ = 0;
   std::int64_t deleted_below_ = 0;
   Instant deleted_at_{};

@@ -9,6 +9,10 @@ namespace {
 
 // Compared with every record that had been acknowledged when the look-up was asked. A record that lay there all the while must
 // not be passed over; the record that is answered must have the timestamp that was answered, and not lie below the log start.
+//
+// Kafka's leaders hold no lease: a deposed leader responds from its own log until it learns of its successor. Its "no offset"
+// therefore covers only the records that were acknowledged before the successor began to lead. An offset that it does return
+// is below its high watermark, and is checked in full.
 class OffsetsForTimes final : public Check {
  public:
   OffsetsForTimes()
@@ -44,7 +48,8 @@ class OffsetsForTimes final : public Check {
   }
 
   void nothing_earlier(const PartitionHistory& partition, const TimeLookup& lookup) {
-    const std::int64_t acknowledged = partition.acknowledged_until(lookup.begun);
+    const Instant deposed = lookup.offset < 0 ? partition.superseded_at(lookup.leader_epoch) : end_of_time;
+    const std::int64_t acknowledged = partition.acknowledged_until(std::min(lookup.begun, deposed));
     const std::int64_t end = lookup.offset < 0 ? acknowledged : std::min(lookup.offset, acknowledged);
     for (std::int64_t offset = lookup.start_after; offset < end; ++offset) {
       const Slot* slot = partition.slot(offset);

@@ -9,7 +9,8 @@
 
 namespace squall::broker {
 
-Broker::Broker(runtime::World& world, BrokerConfig config) : node_{BrokerNode::create(world, std::move(config))} {}
+Broker::Broker(runtime::World& world, BrokerConfig config, NodeObserver* observer)
+    : node_{BrokerNode::create(world, std::move(config), observer)} {}
 
 Broker::~Broker() = default;
 
@@ -47,6 +48,10 @@ std::vector<Broker::ReplicaStanding> Broker::replicas() const {
                    .path = log.path()});
   }
   return all;
+}
+
+const Partition* Broker::partition(std::string_view topic, std::int32_t index) const {
+  return node_->partitions().is_loaded() ? node_->partitions().table().find(topic, index).get() : nullptr;
 }
 
 std::shared_ptr<const raft::MetadataImage> Broker::image() const {

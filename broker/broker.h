@@ -33,10 +33,13 @@ namespace squall::broker {
 class ApiTable;
 class BrokerNode;
 class GroupObserver;
+class NodeObserver;
+class Partition;
 
 class Broker {
  public:
-  Broker(runtime::World& world, BrokerConfig config);
+  // `observer` is optional, and outlives all fibers of the broker.
+  Broker(runtime::World& world, BrokerConfig config, NodeObserver* observer = nullptr);
   // The broker has been stopped, has never been started, or its node has died.
   ~Broker();
   Broker(const Broker&) = delete;
@@ -72,6 +75,8 @@ class Broker {
     std::string path;  // of its log's files
   };
   [[nodiscard]] std::vector<ReplicaStanding> replicas() const;
+  // Null if the broker has no such replica, or has not loaded its replicas. Do not keep the pointer across a wait.
+  [[nodiscard]] const Partition* partition(std::string_view topic, std::int32_t index) const;
   // The newest published image; null before the node takes part in the quorum.
   [[nodiscard]] std::shared_ptr<const raft::MetadataImage> image() const;
 

@@ -15,15 +15,16 @@ namespace squall::broker {
 
 // ---- composition ----
 
-std::shared_ptr<BrokerNode> BrokerNode::create(runtime::World& world, BrokerConfig config) {
-  auto node = std::make_shared<BrokerNode>(world, std::move(config));
+std::shared_ptr<BrokerNode> BrokerNode::create(runtime::World& world, BrokerConfig config, NodeObserver* observer) {
+  auto node = std::make_shared<BrokerNode>(world, std::move(config), observer);
   node->status_.set_owner(node);
   return node;
 }
 
-BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config)
+BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config, NodeObserver* observer)
     : world_{world},
       config_{std::move(config)},
+      observer_{observer},
       metrics_{world.metrics()},
       status_{world, [this] { control_->on_node_failed(); }},
       applied_{config_},
@@ -38,7 +39,7 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config)
       lookup_{partitions_, *control_},
       fetch_{world, config_, lookup_},
       replication_{world, config_, applied_, fetch_, *control_},
-      producer_ids_{world, config_.node_id, *control_},
+      producer_ids_{world, config_.node_id, *control_, observer},
       groups_{world, config_, status_, applied_, *control_, compressor_},
       forwarded_{world, metrics_, *control_, forwardable_apis_} {
   build_api_tables();
@@ -47,7 +48,9 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config)
 // Partitions point to the replica manager, so they go first.
 BrokerNode::~BrokerNode() { partitions_ = {}; }
 
-ControlPlaneSetup BrokerNode::control_setup() { return {world_, config_, status_, identity_, storage_, partitions_, *this}; }
+ControlPlaneSetup BrokerNode::control_setup() {
+  return {world_, config_, status_, identity_, storage_, partitions_, *this, observer_};
+}
 
 QuorumMember::MakeExtension BrokerNode::migration_factory() {
   if (!config_.boolean("zookeeper.metadata.migration.enable")) return {};
@@ -155,7 +158,7 @@ void BrokerNode::on_dir_failed(const std::string& dir) {
 void BrokerNode::load_partitions(UnassignedLogs unassigned) {
   const std::lock_guard turn{metadata_turn_};
   applied_.set_image(control_->image());
-  partitions_.set_loaded(replication_.load(storage_.logs(), unassigned));
+  partitions_.set_loaded(replication_.load(storage_.logs(), unassigned, observer_));
   groups_.follow(applied_.image(), partitions_.table());
 }
 

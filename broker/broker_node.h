@@ -26,9 +26,9 @@ class ZooKeeperPlane;
 class BrokerNode final : private ControlPlaneHost {
  public:
   // Shared, because every fiber of the node keeps it alive.
-  [[nodiscard]] static std::shared_ptr<BrokerNode> create(runtime::World& world, BrokerConfig config);
+  [[nodiscard]] static std::shared_ptr<BrokerNode> create(runtime::World& world, BrokerConfig config, NodeObserver* observer);
   // Use `create`. Does no I/O and starts no fiber.
-  BrokerNode(runtime::World& world, BrokerConfig config);
+  BrokerNode(runtime::World& world, BrokerConfig config, NodeObserver* observer);
   ~BrokerNode();
   BrokerNode(const BrokerNode&) = delete;
   BrokerNode& operator=(const BrokerNode&) = delete;
@@ -71,6 +71,7 @@ class BrokerNode final : private ControlPlaneHost {
 
   runtime::World& world_;
   BrokerConfig config_;
+  NodeObserver* observer_;  // may be null
   BrokerMetrics metrics_;
   NodeStatus status_;
   NodeIdentity identity_;

@@ -13,6 +13,7 @@ subdir('checks/history')
 subdir('checks/nodes')
 subdir('checks/groups')
 subdir('checks')
+subdir('invariants')
 subdir('targets')
 subdir('context')
 subdir('inspection')
@@ -23,12 +24,12 @@ subdir('runner')
 subdir('targets/sim')
 harness_cold_lib = static_library('squall_harness_cold', harness_cold_sources, override_options: cold_options,
   implicit_include_directories: false, include_directories: root,
-  dependencies: [base, runtime, protocol, log, raft, broker, client, zookeeper, sim, tomlplusplus, xxhash])
+  dependencies: [base, runtime, protocol, log, raft, raft_shell, broker, client, zookeeper, sim, tomlplusplus, xxhash])
 harness_lib = static_library('squall_harness', harness_sources,
   implicit_include_directories: false, include_directories: root,
-  dependencies: [base, runtime, protocol, log, raft, broker, client, zookeeper, sim, tomlplusplus, xxhash])
+  dependencies: [base, runtime, protocol, log, raft, raft_shell, broker, client, zookeeper, sim, tomlplusplus, xxhash])
 harness = declare_dependency(link_with: [harness_lib, harness_cold_lib], include_directories: root,
-  dependencies: [base, runtime, protocol, log, raft, broker, client, zookeeper, sim, tomlplusplus])
+  dependencies: [base, runtime, protocol, log, raft, raft_shell, broker, client, zookeeper, sim, tomlplusplus])
 
 subdir('generator')
 

@@ -68,6 +68,8 @@ class NameTree {
   // The unsynced names meet their fates; afterwards the files that are reachable by name are the disk's.
   Fates power_cut(Random& random, const PowerCut& weights);
   void wipe();
+  // Whether every power cut leaves the directory entries along `path` as they are now, present or absent.
+  [[nodiscard]] bool is_durable(std::string_view path) const;
   // Every file, in the order of names.
   void for_each_file(const std::function<void(const std::string& path, Inode&)>& visit) const;
   [[nodiscard]] std::size_t unsynced_changes() const { return changes_.size(); }

@@ -64,6 +64,10 @@ class FileImage {
   // The mark behind the last change that is at least as old as `before`.
   [[nodiscard]] std::uint64_t mark_before(Instant before) const;
   [[nodiscard]] std::size_t unsynced_changes() const { return unsettled_->changes.size(); }
+  // The length of the prefix that every power cut keeps as reads show it now. Costs O(unsynced changes).
+  [[nodiscard]] std::uint64_t durable_size() const;
+  // Whether no write or truncation waits for a sync.
+  [[nodiscard]] bool is_synced() const;
   Fates power_cut(Random& random, const PowerCut& weights);
 
   // ---- residency, for the page cache ----

@@ -212,6 +212,7 @@ Result<void> NodeWorld::rename(const std::string& from, const std::string& to) {
   return on_names(from, Disk::Access::change, [&](Disk& disk) -> Result<void> {
     if (&disk != &node_.disk(to)) return std::unexpected{failed(Crossing::rename, IoError::invalid_argument)};
     if (disk.refuses_name(from)) return std::unexpected{failed(Crossing::rename, IoError::io_failure)};
+    if (const RenameObserver& observer = node_.simulation().rename_observer()) observer(node_, from, to);
     disk.name_removed();
     return names_changed(Crossing::rename, from + '\n' + to, disk.names().rename(from, to));
   });

@@ -39,6 +39,7 @@ using ControlFunction = std::move_only_function<void()>;
 
 // The disk calls that change what is stored. `create` is an open that may create the file, or a new directory.
 enum class DiskCall : std::uint8_t { write, sync, rename, truncate, remove, create };
+using RenameObserver = std::function<void(Node&, const std::string& from, const std::string& to)>;
 using DiskCallObserver = std::function<void(Node&, DiskCall, std::string_view path)>;
 
 class Simulation {
@@ -79,6 +80,9 @@ class Simulation {
 
   // ---- what happened ----
   void on_event(EventObserver observer) { trace_.observe(std::move(observer)); }
+  // Called just before a rename takes effect.
+  void on_rename(RenameObserver observer) { rename_observer_ = std::move(observer); }
+  [[nodiscard]] const RenameObserver& rename_observer() const { return rename_observer_; }
   // At most one. It is called on the fiber's stack before the call has any effect, and must not wait.
   void on_disk_call(DiskCallObserver observer) { disk_call_observer_ = std::move(observer); }
   [[nodiscard]] const DiskCallObserver& disk_call_observer() const { return disk_call_observer_; }
@@ -112,6 +116,7 @@ class Simulation {
   Trace trace_;
   Ledger ledger_;
   DiskCallObserver disk_call_observer_;
+  RenameObserver rename_observer_;
   Scheduler scheduler_;
   std::unique_ptr<Network> network_;
   std::vector<std::unique_ptr<Node>> nodes_;

@@ -7,6 +7,7 @@
 #include "runtime/deadline.h"
 #include "runtime/events.h"
 #include "zookeeper/node_state.h"
+#include "zookeeper/observer.h"
 #include "zookeeper/wire/frame.h"
 
 namespace squall::zookeeper {
@@ -42,6 +43,8 @@ void NodeState::step(const ServerEvent& event) {
 
 void NodeState::note(const Seen& before) {
   if (const Seen now = look(); now != before) {
+    const bool leads = now.serves && server->zab().leader() == config.id;
+    if (observer != nullptr && leads) observer->leading(now.epoch, server->tree().applied());
     world.emit(runtime::EventName::zab_role_changed, {{"role", now.role},
                                                       {"epoch", std::int64_t{now.epoch.value()}},
                                                       {"leader", server->zab().leader().value()},
@@ -49,6 +52,7 @@ void NodeState::note(const Seen& before) {
   }
   for (const AppliedTransaction& applied : std::exchange(pending.applied, {})) {
     ++applied_since_snapshot;
+    if (observer != nullptr) observer->applied(applied.zxid, *applied.payload);
     world.emit(runtime::EventName::transaction_applied,
                {{"zxid", applied.zxid.value()}, {"crc", std::int64_t{crc32c(*applied.payload)}}});
   }
@@ -184,6 +188,7 @@ bool NodeState::carry_out_disk(std::vector<DiskOperation>& operations) {
       continue;
     }
     if (!succeeded(store->append(std::exchange(entries, {}))) || !carry_out_one(operation)) return false;
+    if (observer != nullptr && !std::holds_alternative<StoreEpochs>(operation)) observer->log_replaced();
   }
   if (!succeeded(store->append(entries))) return false;
   if (!flush) return true;
@@ -208,6 +213,7 @@ bool NodeState::carry_out_one(const DiskOperation& operation) {
 void NodeState::send(const MessageTo& message, const ServerEffects& effects) {
   const auto link = links.find(message.link);
   if (link == links.end()) return;
+  if (observer != nullptr) observer->sending(message.message);
   ByteBuffer frame;
   append_frame(frame, LinkFrame{message.message});
   link->second->out.add(frame);

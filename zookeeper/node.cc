@@ -31,7 +31,10 @@ NodeState::NodeState(runtime::World& its_world, NodeConfig its_config)
       over{its_world},
       gate{its_world} {}
 
-Node::Node(runtime::World& world, NodeConfig config) : state_{std::make_shared<NodeState>(world, std::move(config))} {}
+Node::Node(runtime::World& world, NodeConfig config, Observer* observer)
+    : state_{std::make_shared<NodeState>(world, std::move(config))} {
+  state_->observer = observer;
+}
 
 Node::~Node() = default;
 

@@ -27,11 +27,13 @@
 
 namespace squall::zookeeper {
 
+class Observer;
 struct NodeState;
 
 class Node {
  public:
-  Node(runtime::World& world, NodeConfig config);
+  // `observer` is optional, and outlives all fibers of the node.
+  Node(runtime::World& world, NodeConfig config, Observer* observer = nullptr);
   // The node has been stopped, has never been started, or its virtual machine has died.
   ~Node();
   Node(const Node&) = delete;

@@ -107,6 +107,7 @@ struct NodeState : std::enable_shared_from_this<NodeState> {
 
   runtime::World& world;
   NodeConfig config;
+  Observer* observer = nullptr;  // optional
   std::unique_ptr<Store> store;
   std::unique_ptr<Server> server;
   ServerEffects pending;  // of steps that the driver has not taken up

@@ -9,6 +9,7 @@
 #include "broker/config/listener_kind.h"
 #include "broker/control/control_plane.h"
 #include "broker/node/node_identity.h"
+#include "broker/node/node_observer.h"
 #include "broker/node/node_status.h"
 #include "broker/node/standing.h"
 #include "broker/partition/local_partitions.h"
@@ -43,6 +44,7 @@ struct ControlPlaneSetup {
   const NodeStorage& storage;
   const LocalPartitions& partitions;
   ControlPlaneHost& host;
+  NodeObserver* observer = nullptr;  // optional
 };
 
 class ManagedControlPlane : public ControlPlane {

@@ -4,6 +4,7 @@
 
 #include "base/reached.h"
 #include "broker/control/control_plane.h"
+#include "broker/node/node_observer.h"
 #include "protocol/messages/allocate_producer_ids.h"
 #include "runtime/deadline.h"
 
@@ -30,6 +31,7 @@ std::expected<ProducerId, ErrorCode> ProducerIds::next() {
     if (block->producer_id_len <= 0) return std::unexpected(ErrorCode::unknown_server_error);  // 2^63 ids are used up
     next_ = block->producer_id_start;
     left_ = block->producer_id_len;
+    if (observer_ != nullptr) observer_->producer_ids_received(next_, left_);
   }
   --left_;
   return ProducerId{next_++};

@@ -12,11 +12,12 @@
 namespace squall::broker {
 
 class ControlPlane;
+class NodeObserver;
 
 class ProducerIds {
  public:
-  ProducerIds(runtime::World& world, NodeId self, ControlPlane& control)
-      : world_{world}, self_{self}, control_{control}, turn_{world} {}
+  ProducerIds(runtime::World& world, NodeId self, ControlPlane& control, NodeObserver* observer = nullptr)
+      : world_{world}, self_{self}, control_{control}, observer_{observer}, turn_{world} {}
 
   // May wait: for a new block, if this one is used up.
   [[nodiscard]] std::expected<ProducerId, protocol::ErrorCode> next();
@@ -25,6 +26,7 @@ class ProducerIds {
   runtime::World& world_;
   NodeId self_;
   ControlPlane& control_;
+  NodeObserver* observer_;  // may be null
   runtime::Mutex turn_;
   std::int64_t next_ = 0;
   std::int64_t left_ = 0;

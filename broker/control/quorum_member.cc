@@ -62,6 +62,7 @@ raft::VoterSet static_voters(const ControlPlaneSetup& state) {
 raft::QuorumNodeOptions quorum_options(const ControlPlaneSetup& state) {
   const BrokerConfig& config = state.config;
   raft::QuorumNodeOptions options;
+  if (state.observer != nullptr) options.observer = &state.observer->metadata();
   options.cluster_id = state.identity.cluster_id;
   options.listener = config.controller_listener_name;
   raft::QuorumConfig& quorum = options.quorum;

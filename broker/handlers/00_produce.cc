@@ -25,6 +25,7 @@ struct Waiting {
   PartitionAnswer* answer = nullptr;
   std::uint64_t leadership = 0;  // in which it was appended
   Offset end;                    // acks=all: the high watermark must reach it
+  LeaderEpoch epoch;             // of the append
 };
 
 struct SequenceGap {
@@ -146,8 +147,9 @@ void append_one(ProduceCall& call, std::string_view topic, Uuid topic_id, const 
   if (call.request.acks != -1) return;
   if (const auto outcome = partition->outcome(leadership, appended->end_offset())) {
     if (*outcome != ErrorCode::none) refuse(answer, *outcome, {});
+    if (*outcome == ErrorCode::none) partition->acknowledge(epoch, appended->end_offset());
   } else {
-    call.waiting.push_back({partition, &answer, leadership, appended->end_offset()});
+    call.waiting.push_back({partition, &answer, leadership, appended->end_offset(), epoch});
   }
 }
 
@@ -166,6 +168,7 @@ void wait_for_replication(ProduceCall& call) {
     }
     if (!outcome) outcome = one.partition->outcome(one.leadership, one.end).value_or(ErrorCode::request_timed_out);
     if (*outcome != ErrorCode::none) refuse(*one.answer, *outcome, {});
+    if (*outcome == ErrorCode::none) one.partition->acknowledge(one.epoch, one.end);
   }
 }
 

@@ -19,6 +19,7 @@ Partition::Partition(runtime::World& world, log::TopicPartition name, Uuid topic
       topic_id_{topic_id},
       log_{std::move(log)},
       host_{setup.host},
+      observer_{setup.observer},
       core_{setup.self, setup.replication},
       self_{setup.self},
       min_in_sync_{setup.replication.min_in_sync},
@@ -32,6 +33,7 @@ void Partition::fail() {
 }
 
 void Partition::remove() {
+  if (observer_ != nullptr) observer_->removing(*this);
   removed_ = true;
   leads_ = alone_ = false;
   if (host_ != nullptr) host_->role_ends(*this);
@@ -103,6 +105,7 @@ void Partition::take_over(const PartitionRegistration& registration, const Broke
   if (led && core_.leader() == nullptr) ++leaderships_ended_;
   role = effects.role;
   if (effects.begin_epoch && !begin_epoch(*effects.begin_epoch)) return;
+  if (observer_ != nullptr) observer_->role_applied(*this);
   if (led && core_.leader() != nullptr) tell_isr(in_sync);
   carry_out(effects.leader);
   if (!changing_) {

@@ -23,6 +23,7 @@
 #include "base/uuid.h"
 #include "broker/config/topic_config.h"
 #include "broker/node/fetch_watch.h"
+#include "broker/node/node_observer.h"
 #include "broker/partition/core/partition_core.h"
 #include "log/log.h"
 #include "protocol/error_code.h"
@@ -50,7 +51,8 @@ class PartitionHost {
 struct PartitionSetup {
   NodeId self = no_node;
   ReplicationConfig replication;
-  PartitionHost* host = nullptr;  // null: nobody to ask; outlives the partition
+  PartitionHost* host = nullptr;     // null: nobody to ask; outlives the partition
+  NodeObserver* observer = nullptr;  // optional; outlives the partition
 };
 
 using Brokers = std::shared_ptr<const BrokerDirectory>;
@@ -86,6 +88,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   [[nodiscard]] std::int32_t compression_level() const { return compression_level_; }
   [[nodiscard]] bool recompresses() const { return compression_ != TopicCompression::producer; }
   void configure(const TopicConfig& config);
+  // min.insync.replicas, as the topic has it now.
+  [[nodiscard]] std::int32_t min_in_sync() const { return min_in_sync_; }
   // KIP-73: this replica is listed for throttling.
   [[nodiscard]] bool throttled_as_leader() const { return throttled_as_leader_; }
   [[nodiscard]] bool throttled_as_follower() const { return throttled_as_follower_; }
@@ -113,6 +117,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // which librdkafka takes for "not persisted": it puts the records into other batches than before, and if the next leader has
   // them after all, they are a gap to it, and the producer has ended (docs/internals/replication.md).
   [[nodiscard]] std::optional<protocol::ErrorCode> outcome(std::uint64_t leadership, Offset end) const;
+  // The client gets a successful response to an append of acks=all that was made in `epoch`.
+  void acknowledge(LeaderEpoch epoch, Offset end) const {
+    if (observer_ != nullptr) observer_->acknowledging(*this, epoch, end);
+  }
   // DeleteRecords here; the replicas follow. May wait.
   std::expected<void, protocol::ErrorCode> delete_records_before(Offset offset);
   // The lowest log start of all live replicas.
@@ -166,6 +174,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   Uuid topic_id_;
   std::shared_ptr<log::Log> log_;
   PartitionHost* host_;
+  NodeObserver* observer_;
   PartitionCore core_;
   // The small ones together: a cluster may have a million partitions.
   NodeId self_;

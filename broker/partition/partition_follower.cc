@@ -51,6 +51,7 @@ std::optional<FetchTag> Partition::carry_out(FollowerEffects effects, MutableByt
     if (effects.high_watermark) (void)log_->update_high_watermark(*effects.high_watermark);
     if (effects.log_start) (void)log_->advance_log_start(*effects.log_start);
     if (effects.high_watermark || effects.log_start) watchers_.notify();
+    if (observer_ != nullptr && !effects.order) observer_->fetch_applied(*this);
     if (!effects.order) return effects.find_leader_ends;
     const LogOrder order = *effects.order;
     effects = obey(order, records);
@@ -59,6 +60,7 @@ std::optional<FetchTag> Partition::carry_out(FollowerEffects effects, MutableByt
 
 FollowerEffects Partition::obey(const LogOrder& order, MutableBytes records) {
   std::expected<void, log::LogError> done;
+  if (observer_ != nullptr && order.kind != LogOrderKind::append) observer_->truncating(*this, order.offset);
   switch (order.kind) {
     case LogOrderKind::append: done = append_fetched(records, order.tag.leader_epoch); break;
     case LogOrderKind::truncate: done = done_or_error(log_->truncate_to(order.offset)); break;

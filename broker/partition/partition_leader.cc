@@ -34,6 +34,7 @@ void Partition::log_moved() {
     const Offset before = log_->high_watermark();
     const Offset after = log_->update_high_watermark(log_->policy_end_offset());
     if (after > before) watchers_.notify();
+    if (observer_ != nullptr && after > before) observer_->high_watermark_advanced(*this);
     return;
   }
   carry_out(core_.leader()->step(world_.now(), LocalLogMoved{leader_epoch(), local_log()}));
@@ -43,6 +44,7 @@ void Partition::log_moved() {
 void Partition::carry_out(const LeaderEffects& effects) {
   if (effects.high_watermark) {
     (void)log_->update_high_watermark(*effects.high_watermark);
+    if (observer_ != nullptr) observer_->high_watermark_advanced(*this);
     watchers_.notify();
     if (core_.leader()->owes_high_watermarks()) {
       replica_watchers_.notify();

@@ -80,9 +80,11 @@ client::Result<protocol::AlterPartitionResponse> ReplicationService::send(const 
   return std::move(*answer);
 }
 
-std::unique_ptr<PartitionTable> ReplicationService::load(log::LogManager& logs, UnassignedLogs unassigned) {
+std::unique_ptr<PartitionTable> ReplicationService::load(log::LogManager& logs, UnassignedLogs unassigned,
+                                                         NodeObserver* observer) {
   manager_ = std::make_shared<ReplicaManager>(world_, manager_options());
-  const PartitionSetup setup{.self = config_.node_id, .replication = replication_of(config_), .host = manager_.get()};
+  const PartitionSetup setup{
+      .self = config_.node_id, .replication = replication_of(config_), .host = manager_.get(), .observer = observer};
   auto partitions = std::make_unique<PartitionTable>(world_, logs, setup,
                                                      [this](std::string_view topic) { return metadata_.topic_config(topic); });
   update_throttles();

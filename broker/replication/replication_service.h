@@ -19,7 +19,7 @@ class ReplicationService final : private AlterPartitionSender {
                      ControlPlane& control);
 
   // May wait. Opens the replicas of the applied image, and gives them their roles.
-  [[nodiscard]] std::unique_ptr<PartitionTable> load(log::LogManager& logs, UnassignedLogs unassigned);
+  [[nodiscard]] std::unique_ptr<PartitionTable> load(log::LogManager& logs, UnassignedLogs unassigned, NodeObserver* observer);
   // Takes the throttle rates from the applied image.
   void update_throttles();
   // Both do nothing before `load`. `stop` may wait.

@@ -37,6 +37,7 @@ ErrorCode ZnodePlane::admit(const Request& request) {
   if (is_news && connection_ && connected_to_.value() != request.controller_id) connection_->close();
   controller_epoch_ = zookeeper::ControllerEpoch{request.controller_epoch};
   led_by_quorum_ = request.is_kraft_controller;
+  if (setup_.observer != nullptr) setup_.observer->control_request_accepted(request.controller_epoch, request.broker_epoch);
   return ErrorCode::none;
 }
 

@@ -2,6 +2,7 @@
 
 #include "harness/checks/nodes/node_checks.h"
 #include "harness/impact/meter.h"
+#include "harness/inspection/invariant_scope.h"
 #include "harness/targets/node_inspector.h"
 #include "runtime/events.h"
 
@@ -15,6 +16,7 @@ ActiveRun::ActiveRun(const Scenario& scenario, Target& target, const RunnerOptio
   context.impact = std::make_shared<ImpactMeter>(context);
   if (context.inspector != nullptr && context.plan.has_brokers()) cluster.emplace(context);
   if (context.inspector != nullptr && context.plan.ensemble > 0) ensemble.emplace(context);
+  if (context.inspector != nullptr) start_invariant_checks(context);
   if (context.plan.migration) migration.emplace(context);
   context.checks.on_first_finding([this] { driver.stop(); });
   target.attach({.scenario = scenario,

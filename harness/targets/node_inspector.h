@@ -21,6 +21,9 @@ struct MetadataImage;
 
 namespace squall::scenarios {
 
+struct InvariantChecks;
+struct InvariantScope;
+
 // A server's own view of the metadata quorum and of its metadata log.
 struct QuorumStatus {
   LeaderEpoch epoch = no_epoch;
@@ -82,6 +85,9 @@ class ZooKeeperInspector {
 class NodeInspector {
  public:
   virtual ~NodeInspector() = default;
+
+  // Checks the nodes' decisions from now on. Called once, before the first node is added. `checks` outlives the run.
+  virtual void check_invariants(const InvariantChecks& checks, const InvariantScope& scope) = 0;
 
   // Null while the node has no such process. Do not keep the pointer across a wait.
   [[nodiscard]] virtual const ServerInspector* server(NodeIndex node) const = 0;

@@ -10,6 +10,7 @@
 #include "raft/quorum/quorum.h"
 #include "raft/shell/controller_requests.h"
 #include "raft/shell/log_follower.h"
+#include "raft/shell/metadata_observer.h"
 #include "runtime/condition.h"
 #include "runtime/cost.h"
 #include "runtime/events.h"
@@ -29,6 +30,18 @@ IfDamaged if_damaged(const Records& records) {
            std::holds_alternative<protocol::RegisterControllerRecord>(record);
   };
   return std::ranges::all_of(records, is_told_again) ? IfDamaged::redo : IfDamaged::refuse;
+}
+
+template <class Request, class Response>
+void report_decision(MetadataObserver& observer, const MetadataImage& image, const Request& request,
+                     const Decision<Response>& decision, Instant now) {
+  if constexpr (std::is_same_v<Request, protocol::AlterPartitionRequest>) {
+    observer.decided(image, request, decision.records);
+  } else if constexpr (std::is_same_v<Request, protocol::BrokerHeartbeatRequest>) {
+    observer.decided(image, request, decision.response, now);
+  } else if constexpr (std::is_same_v<Request, protocol::BrokerRegistrationRequest>) {
+    if (decision.response.error_code == 0) observer.registered(NodeId{request.broker_id}, now);
+  }
 }
 
 }  // namespace
@@ -229,6 +242,7 @@ void ControllerNode::State::activate() {
   last_active = *active;
   settled_epoch = *active;
   settled_end = high_watermark;
+  if (MetadataObserver* observer = quorum.observer()) observer->activating(*core.image(), high_watermark, world.now());
   const Records first = core.become_active(*active, world.now());
   world.emit(runtime::EventName::controller_elected, {{"epoch", std::int64_t{active->value()}}});
   if (first.empty()) {
@@ -277,6 +291,7 @@ void ControllerNode::State::tick() {
   while (leads() && !quorum.disk_is_full() && core.next_deadline() <= world.now() && hears_until <= world.now()) {
     pass_control_records();
     const Records records = core.tick(world.now());
+    if (MetadataObserver* observer = quorum.observer()) observer->ran_periodic_task(*core.image(), records, world.now());
     if (!records.empty()) {
       const ErrorCode logged = log_records(records, false, if_damaged(records));
       if (logged == ErrorCode::not_controller) return;
@@ -335,6 +350,8 @@ std::expected<typename Request::Response, ErrorCode> ControllerNode::submit(cons
   const LeaderEpoch epoch = *state->active;
   state->pass_control_records();
   auto decision = state->core.submit(request, now);
+  MetadataObserver* const observer = state->quorum.observer();
+  if (observer != nullptr) report_decision(*observer, *state->core.image(), request, decision, now);
   Offset end{0};
   if constexpr (std::is_same_v<Request, protocol::UpdateFeaturesRequest>) {
     if (const auto level = state->core.take_kraft_version()) {
@@ -353,10 +370,12 @@ std::expected<typename Request::Response, ErrorCode> ControllerNode::submit(cons
     const ErrorCode logged = state->log_records(decision.records, decision.atomic, if_damaged(decision.records));
     if (logged != ErrorCode::none) return std::unexpected(logged);
   }
+  const Offset log_end = state->quorum.core().log().end();
   end = std::max(end, state->core.image()->end_offset);
   if (!decision.records.empty()) state->world.charge(runtime::Cost::metadata_record, decision.records.size());
   const ErrorCode outcome = state->await_commit(epoch, end, deadline);
   if (outcome != ErrorCode::none) return std::unexpected(outcome);
+  if (observer != nullptr) observer->responding(epoch, log_end);
   if (end_offset != nullptr) *end_offset = end;
   return std::move(decision.response);
 }

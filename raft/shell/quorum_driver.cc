@@ -8,6 +8,7 @@
 #include "protocol/record_batch.h"
 #include "raft/quorum/control_records.h"
 #include "raft/shell/metadata_log.h"
+#include "raft/shell/metadata_observer.h"
 #include "runtime/deadline.h"
 #include "runtime/events.h"
 
@@ -70,6 +71,7 @@ bool QuorumNode::State::has_work() const {
 void QuorumNode::State::start_core() {
   const Seen before = look();
   core.start(world.now(), pending);
+  if (options.observer != nullptr) options.observer->quorum_started(core, world.now());
   started = true;
   committed = core.high_watermark();
   note(before);
@@ -78,8 +80,10 @@ void QuorumNode::State::start_core() {
 void QuorumNode::State::step(const Event& event) {
   if (ended()) return;
   const Seen before = look();
-  core.step(world.now(), event, pending);
+  const Instant now = world.now();
+  core.step(now, event, pending);
   if (pending.fatal) return fail(*pending.fatal);
+  if (options.observer != nullptr) options.observer->quorum_stepped(core, event, now);
   note(before);
 }
 
@@ -408,12 +412,14 @@ void QuorumNode::State::send(OutboundRequest request) {
   if (ended() || !core.requests().in_flight(request.id)) return;
   const auto endpoint = endpoint_of(request.to);
   if (!endpoint) return step(RequestFailed{request.id});
+  if (options.observer != nullptr) options.observer->sending(request);
   peer(request.to).send(std::move(request), *endpoint);
 }
 
 void QuorumNode::State::answer(OutboundResponse response) {
   const auto asker = askers.find(response.token);
   if (ended() || asker == askers.end()) return;  // nobody waits any more
+  if (options.observer != nullptr) options.observer->sending(response);
   asker->second->answer = std::move(response.body);
   asker->second->told.notify_all();
 }

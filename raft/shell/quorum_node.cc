@@ -140,6 +140,7 @@ Offset QuorumNode::committed() const { return state_->committed; }
 bool QuorumNode::failed() const { return state_->failed; }
 bool QuorumNode::disk_is_full() const { return state_->disk_full; }
 MetadataLog& QuorumNode::log() { return state_->log; }
+MetadataObserver* QuorumNode::observer() const { return state_->options.observer; }
 
 std::optional<QuorumNode::LeaderAddress> QuorumNode::leader() const {
   const Quorum& core = state_->core;

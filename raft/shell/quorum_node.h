@@ -24,6 +24,7 @@
 namespace squall::raft {
 
 class MetadataLog;
+class MetadataObserver;
 class Quorum;
 struct LogCleaned;
 struct SnapshotCreated;
@@ -36,6 +37,7 @@ struct QuorumNodeOptions {
   std::vector<runtime::Endpoint> bootstrap_servers;  // of the ids -2, -3, ... of QuorumConfig::bootstrap_servers
   std::function<void(std::string reason)> on_failure;
   std::size_t fetch_bytes_max = std::size_t{8} << 20;  // of one Fetch, as in Kafka's KafkaRaftClient
+  MetadataObserver* observer = nullptr;                // optional; outlives the node
 };
 
 // The core's answer, with the bytes that go with it.
@@ -87,6 +89,7 @@ class QuorumNode {
   // The disk of the log is full: nothing is logged, sent or answered until it has room again. Then all of it is.
   [[nodiscard]] bool disk_is_full() const;
   [[nodiscard]] MetadataLog& log();
+  [[nodiscard]] MetadataObserver* observer() const;
   // The leader and where it listens; nothing while it is not known. `self` is true if it is this node.
   struct LeaderAddress {
     NodeId id = no_node;

@@ -85,6 +85,8 @@ TEST(Runner, AQuietRunHoldsAndComparesWithEveryRecordCheck) {
                                         "watches_tell_once",
                                         "trees_equal",
                                         "one_zab_leader_an_epoch",
+                                        "stale_controller_rejected",
+                                        "zab_commit_durable",
                                         "ensemble_recovers"};
   for (const CheckResult& check : result.checks) {
     if (check.name.starts_with("group_")) continue;  // see group_run_test.cc

@@ -2,6 +2,7 @@ harness_sources += files(
   'committed_never_truncated.cc',
   'high_watermark_monotonic.cc',
   'identity_kept.cc',
+  'invariant_checks.cc',
   'leader_completeness.cc',
   'log_matching.cc',
   'migration_ends.cc',

@@ -8,6 +8,7 @@
 #include "harness/checks/nodes/coordinator_checks.h"
 #include "harness/checks/nodes/high_watermark_monotonic.h"
 #include "harness/checks/nodes/identity_kept.h"
+#include "harness/checks/nodes/invariant_checks.h"
 #include "harness/checks/nodes/leader_completeness.h"
 #include "harness/checks/nodes/log_matching.h"
 #include "harness/checks/nodes/migration_ends.h"
@@ -39,6 +40,7 @@ struct NodeChecks {
   TreesEqual* trees = list.add<TreesEqual>();
   OneZabLeaderAnEpoch* one_zab_leader = list.add<OneZabLeaderAnEpoch>();
   CoordinatorChecks coordinator{list};
+  InvariantChecks invariants{list};
 
   void forget_metadata() const {
     one_leader->forget_all();

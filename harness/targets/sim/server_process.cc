@@ -8,6 +8,7 @@
 
 #include "broker/broker.h"
 #include "broker/storage/format.h"
+#include "harness/invariants/server_observer.h"
 #include "harness/plan/node_config.h"
 #include "raft/metadata/metadata_image.h"
 #include "raft/quorum/voter_set.h"
@@ -130,11 +131,15 @@ class ServerProcess {
         node_{node},
         world_{world},
         launch_{setup.processes.launching(node.index())},
-        broker_{world, *launch_.config} {
+        broker_{world, *launch_.config, server.observer} {
     server_.inspector = &inspector_;
     if (setup.observe_groups) broker_.observe_groups(setup.observe_groups(node.index()));
+    if (server_.observer != nullptr) server_.observer->process_started(broker_);
   }
-  ~ServerProcess() { server_.inspector = nullptr; }
+  ~ServerProcess() {
+    server_.inspector = nullptr;
+    if (server_.observer != nullptr) server_.observer->process_ended();
+  }
   ServerProcess(const ServerProcess&) = delete;
   ServerProcess& operator=(const ServerProcess&) = delete;
 

@@ -7,10 +7,13 @@
 
 namespace squall::scenarios {
 
+class ServerObserver;
+
 // The state of a broker or controller node that outlives its processes.
 struct SimulatedServer {
   const ServerPlan* plan = nullptr;
   const ServerInspector* inspector = nullptr;  // set while its process runs
+  ServerObserver* observer = nullptr;          // null if invariants are not checked
   bool formatted = false;
   bool ever_formatted = false;  // a controller that is formatted again is not an initial voter
 };

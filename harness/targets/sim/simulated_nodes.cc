@@ -1,5 +1,7 @@
 #include "harness/targets/sim/simulated_nodes.h"
 
+#include <functional>
+
 #include "harness/plan/ensemble_config.h"
 #include "harness/plan/node_config.h"
 #include "harness/targets/sim/hardware.h"
@@ -34,8 +36,16 @@ NodeIndex SimulatedNodes::add(sim::Simulation& simulation, const TargetSetup& se
   sim::Node& added = simulation.add_node(machine_options(setup, spec));
   nodes_.push_back(
       {.machine = &added, .role = spec.role, .server = {.plan = spec.server}, .zookeeper = {.id = spec.zookeeper_id}});
+  if (invariants_ && added.index() == 0) simulation.on_rename(std::bind_front(&ClusterInvariants::renaming, invariants_.get()));
+  if (invariants_ && spec.role == NodeRole::server)
+    nodes_.back().server.observer = &invariants_->add_server(added, spec.server->id);
+  if (invariants_ && spec.role == NodeRole::zookeeper) nodes_.back().zookeeper.observer = &invariants_->add_zookeeper(added);
   if (spec.zookeeper_id == 1) messages_.leave_out_from(added.index());
   return added.index();
+}
+
+void SimulatedNodes::check_invariants(const InvariantChecks& checks, const InvariantScope& scope) {
+  invariants_ = std::make_unique<ClusterInvariants>(checks, scope);
 }
 
 std::unique_ptr<ClusterView> SimulatedNodes::make_view(const TargetSetup& setup) const {

@@ -3,6 +3,7 @@
 
 #include <deque>
 
+#include "harness/invariants/cluster_invariants.h"
 #include "harness/targets/node_inspector.h"
 #include "harness/targets/sim/message_log.h"
 #include "harness/targets/sim/server_process.h"
@@ -32,6 +33,12 @@ class SimulatedNodes final : public NodeInspector {
   [[nodiscard]] MessageLog& message_log() { return messages_; }
   [[nodiscard]] std::unique_ptr<ClusterView> make_view(const TargetSetup& setup) const;
 
+  // Passes a server's event to the invariant checks.
+  void event(const runtime::ProductEvent& event) {
+    if (invariants_) invariants_->event(event);
+  }
+
+  void check_invariants(const InvariantChecks& checks, const InvariantScope& scope) override;
   [[nodiscard]] const ServerInspector* server(NodeIndex node) const override { return nodes_[node].server.inspector; }
   [[nodiscard]] const ZooKeeperInspector* zookeeper_server(NodeIndex node) const override {
     return nodes_[node].zookeeper.inspector;
@@ -42,7 +49,8 @@ class SimulatedNodes final : public NodeInspector {
   [[nodiscard]] std::vector<OpenRequest> open_requests() const override { return messages_.open_requests(); }
 
  private:
-  std::deque<SimulatedNode> nodes_;  // running processes refer to the elements
+  std::unique_ptr<ClusterInvariants> invariants_;  // null if they are not checked
+  std::deque<SimulatedNode> nodes_;                // running processes refer to the elements
   MessageLog messages_;
 };
 

@@ -20,7 +20,10 @@ void SimulatorTarget::attach(TargetSetup setup) {
       [this](const ReachedPoint& probe) { faults_.probe_hit(probe.name()); });
   simulation_.network().observe_traffic(&tap_);
   simulation_.ledger().tell_files_apart(kind_of_file);
-  simulation_.on_event(setup_->on_event);
+  simulation_.on_event([this](const runtime::ProductEvent& event) {
+    nodes_.event(event);
+    setup_->on_event(event);
+  });
   if (options_.ready) options_.ready(simulation_);
 }
 

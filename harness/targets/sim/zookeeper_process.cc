@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "base/assert.h"
+#include "harness/invariants/zab_observer.h"
 #include "harness/plan/ensemble_config.h"
 #include "zookeeper/node.h"
 
@@ -17,7 +18,8 @@ ZooKeeperStatus::Role zookeeper_role(zookeeper::Node::Role role) {
 class ZooKeeperProcess final : public ZooKeeperInspector {
  public:
   ZooKeeperProcess(SimulatedZooKeeper& server, runtime::World& world, const zookeeper::NodeConfig& config)
-      : server_{server}, world_{world}, zookeeper_{world, config} {
+      : server_{server}, world_{world}, zookeeper_{world, config, server.observer} {
+    if (server_.observer != nullptr) server_.observer->process_started(config.data_dir);
     server_.inspector = this;
   }
   ~ZooKeeperProcess() override { server_.inspector = nullptr; }

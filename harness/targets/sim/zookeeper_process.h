@@ -9,9 +9,12 @@
 
 namespace squall::scenarios {
 
+class ZabObserver;
+
 struct SimulatedZooKeeper {
   std::int64_t id = 0;                            // 0: the node is not a ZooKeeper server
   const ZooKeeperInspector* inspector = nullptr;  // set while its process runs
+  ZabObserver* observer = nullptr;                // null if invariants are not checked
 };
 
 // Runs in the node's main fiber. Returns after a controlled shutdown, a failed start or a fatal error.

@@ -1,0 +1,42 @@
+// Receives a node's decisions, so that a test can check invariants when they are made.
+// A node has no observer in production. No method may wait or change the node.
+#pragma once
+
+#include <cstdint>
+
+#include "base/types.h"
+
+namespace squall::raft {
+class MetadataObserver;
+}
+
+namespace squall::broker {
+
+class Partition;
+
+class NodeObserver {
+ public:
+  [[nodiscard]] virtual raft::MetadataObserver& metadata() = 0;
+
+  // ---- replicas ----
+  // The partition has applied new metadata, and has not acted on it yet.
+  virtual void role_applied(const Partition& partition) = 0;
+  virtual void removing(const Partition& partition) = 0;
+  // On the leader.
+  virtual void high_watermark_advanced(const Partition& partition) = 0;
+  // The leader acknowledges an acks=all append that it made in `epoch` and that ends at `end`.
+  virtual void acknowledging(const Partition& partition, LeaderEpoch epoch, Offset end) = 0;
+  // On a follower.
+  virtual void truncating(const Partition& partition, Offset end) = 0;
+  virtual void fetch_applied(const Partition& partition) = 0;
+
+  // ---- the control plane ----
+  virtual void producer_ids_received(std::int64_t first, std::int64_t count) = 0;
+  // In ZooKeeper mode: the broker accepts a request from a controller. `broker_epoch` is -1 if the request has none.
+  virtual void control_request_accepted(std::int32_t controller_epoch, std::int64_t broker_epoch) = 0;
+
+ protected:
+  ~NodeObserver() = default;
+};
+
+}  // namespace squall::broker

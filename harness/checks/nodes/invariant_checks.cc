@@ -1,0 +1,38 @@
+#include "harness/checks/nodes/invariant_checks.h"
+
+namespace squall::scenarios {
+
+InvariantChecks::InvariantChecks(CheckList& list)
+    : quorum_commit{list.add<Invariant>("quorum_commit_durable",
+                                        "Committed metadata is durable on a majority of the current voters.")},
+      votes{list.add<Invariant>("votes_valid",
+                                "A voter grants one vote per epoch, durably, and only to a candidate with an up-to-date log.")},
+      quorum_leader{list.add<Invariant>(
+          "quorum_leader_valid", "A quorum leader is elected once by a majority of the voters, and resigns without one.")},
+      metadata_state{
+          list.add<Invariant>("metadata_state_committed",
+                              "Controller responses, metadata images and snapshots hold exactly the committed metadata.")},
+      controller_decisions{list.add<Invariant>(
+          "controller_decisions_valid",
+          "The controller rejects requests with stale epochs, and fences a broker when its session expires.")},
+      partition_changes{list.add<Invariant>("partition_changes_valid",
+                                            "Every committed change of a leader, ISR or ELR follows the election rules.")},
+      ids{list.add<Invariant>("ids_unique", "Producer ids and broker epochs are never reused.")},
+      isr{list.add<Invariant>("isr_has_committed", "The leader and every ISR and ELR member have all committed records.")},
+      divergence{list.add<Invariant>(
+          "logs_never_diverge", "A follower appends only to a prefix of its leader's log, and truncates only what diverges.")},
+      durability{list.add<Invariant>("durability_claims_true",
+                                     "Recovery points, checkpoints and clean-shutdown markers claim only what is durable.")},
+      stale_controller{list.add<Invariant>("stale_controller_rejected",
+                                           "In ZooKeeper mode, nothing from a stale controller or broker epoch takes effect.")},
+      zab_commit{list.add<Invariant>("zab_commit_durable",
+                                     "A committed ZooKeeper transaction is durable on a majority of the ensemble.")} {}
+
+void InvariantChecks::set_clock(const std::function<Instant()>& clock) const {
+  for (Invariant* check : {quorum_commit, votes, quorum_leader, metadata_state, controller_decisions, partition_changes, ids,
+                           isr, divergence, durability, stale_controller, zab_commit}) {
+    check->set_clock(clock);
+  }
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,64 @@
+// The checks that compare each decision of a node with the real and durable state of the cluster.
+// harness/invariants/ evaluates them; docs/internals/invariants.md lists the invariants of each.
+#pragma once
+
+#include <fmt/format.h>
+
+#include <functional>
+#include <utility>
+
+#include "harness/checks/history/check_list.h"
+
+namespace squall::scenarios {
+
+class Invariant final : public Check {
+ public:
+  using Check::Check;
+
+  void set_clock(std::function<Instant()> clock) { clock_ = std::move(clock); }
+
+  void pass() { count(); }
+  // Reports a violation unless `holds`, and returns `holds`. The message is formatted only for a violation.
+  template <class... Arguments>
+  bool require(bool holds, fmt::format_string<const Arguments&...> message, const Arguments&... arguments) {
+    count();
+    if (!holds) report(message, fmt::make_format_args(arguments...));
+    return holds;
+  }
+
+ private:
+  void report(fmt::string_view message, fmt::format_args arguments) {
+    violated(clock_ ? clock_() : Instant{}, fmt::vformat(message, arguments));
+  }
+
+  std::function<Instant()> clock_;
+};
+
+struct InvariantChecks {
+  explicit InvariantChecks(CheckList& list);
+  void set_clock(const std::function<Instant()>& clock) const;
+
+  Invariant* quorum_commit;
+  Invariant* votes;
+  Invariant* quorum_leader;
+  Invariant* metadata_state;
+  Invariant* controller_decisions;
+  Invariant* partition_changes;
+  Invariant* ids;
+  Invariant* isr;
+  Invariant* divergence;
+  Invariant* durability;
+  Invariant* stale_controller;
+  Invariant* zab_commit;
+};
+
+// The faults of a run that weaken the invariants.
+struct InvariantScope {
+  // Whether a fault corrupted a disk or destroyed the metadata. No invariant holds after that.
+  std::function<bool()> suspended = [] { return false; };
+  // Whether a fault wiped a disk. A node may then lack data and promises that were durable.
+  std::function<bool()> disk_wiped = [] { return false; };
+  bool migrates = false;  // from ZooKeeper mode to KRaft
+};
+
+}  // namespace squall::scenarios

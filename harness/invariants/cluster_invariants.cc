@@ -1,0 +1,35 @@
+#include "harness/invariants/cluster_invariants.h"
+
+#include "harness/invariants/server_observer.h"
+#include "harness/invariants/zab_observer.h"
+#include "runtime/events.h"
+
+namespace squall::scenarios {
+
+ClusterInvariants::ClusterInvariants(const InvariantChecks& checks, const InvariantScope& scope)
+    : cluster_{std::make_unique<ClusterState>(checks, scope)}, ensemble_{std::make_unique<EnsembleState>()} {}
+
+ClusterInvariants::~ClusterInvariants() = default;
+
+ServerObserver& ClusterInvariants::add_server(sim::Node& machine, NodeId id) {
+  servers_.resize(machine.index());
+  return *servers_.emplace_back(std::make_unique<ServerObserver>(*cluster_, machine, id));
+}
+
+ZabObserver& ClusterInvariants::add_zookeeper(sim::Node& machine) {
+  return *zookeepers_.emplace_back(std::make_unique<ZabObserver>(*cluster_, *ensemble_, machine));
+}
+
+void ClusterInvariants::event(const runtime::ProductEvent& event) {
+  if (event.node < servers_.size() && servers_[event.node] != nullptr) servers_[event.node]->event(event);
+  if (event.name != runtime::EventName::node_started) return;
+  for (const auto& server : zookeepers_) {
+    if (server->node() == event.node) server->recovered();
+  }
+}
+
+void ClusterInvariants::renaming(sim::Node& machine, const std::string& from, const std::string& to) const {
+  if (cluster_->is_checked()) StorageClaims{cluster_->checks, machine.name()}.renaming(machine.disk(from), from, to);
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,46 @@
+// Checks the invariants of a simulated cluster at each decision of a node: see docs/internals/invariants.md.
+// It owns one observer per server. The observers outlive the servers' processes.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/types.h"
+#include "runtime/product_event.h"
+
+namespace squall::sim {
+class Node;
+}
+
+namespace squall::scenarios {
+
+class ClusterState;
+class ServerObserver;
+class ZabObserver;
+struct EnsembleState;
+struct InvariantChecks;
+struct InvariantScope;
+
+class ClusterInvariants {
+ public:
+  ClusterInvariants(const InvariantChecks& checks, const InvariantScope& scope);
+  ~ClusterInvariants();
+  ClusterInvariants(const ClusterInvariants&) = delete;
+  ClusterInvariants& operator=(const ClusterInvariants&) = delete;
+
+  // A broker or controller.
+  ServerObserver& add_server(sim::Node& machine, NodeId id);
+  ZabObserver& add_zookeeper(sim::Node& machine);
+  void event(const runtime::ProductEvent& event);
+  // A process on `machine` is about to rename a file or directory.
+  void renaming(sim::Node& machine, const std::string& from, const std::string& to) const;
+
+ private:
+  std::unique_ptr<ClusterState> cluster_;
+  std::unique_ptr<EnsembleState> ensemble_;
+  std::vector<std::unique_ptr<ServerObserver>> servers_;  // by node index; null for other nodes
+  std::vector<std::unique_ptr<ZabObserver>> zookeepers_;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,48 @@
+// The facts about the whole cluster that the observers of all nodes share.
+#pragma once
+
+#include <map>
+#include <string_view>
+
+#include "harness/invariants/committed_metadata.h"
+#include "harness/invariants/committed_znodes.h"
+#include "harness/invariants/partition_monitor.h"
+#include "harness/invariants/quorum_monitor.h"
+
+namespace squall::scenarios {
+
+class ClusterState {
+ public:
+  ClusterState(const InvariantChecks& the_checks, InvariantScope the_scope);
+  ClusterState(const ClusterState&) = delete;
+  ClusterState& operator=(const ClusterState&) = delete;
+
+  [[nodiscard]] bool is_checked() const { return !has_lost_track_ && !scope.suspended(); }
+  // The committed metadata is no longer known, so nothing is checked from now on.
+  void lose_track() { has_lost_track_ = true; }
+
+  // Only a partition that has had records or an unclean election has a monitor. Null for the others.
+  [[nodiscard]] PartitionMonitor* find(raft::PartitionKey key);
+  [[nodiscard]] PartitionMonitor& monitor(raft::PartitionKey key, std::string_view topic);
+  // Updates the rules that the monitors refer to.
+  void update_rules();
+
+  void producer_ids_received(NodeId broker, std::int64_t first, std::int64_t count);
+
+  const InvariantChecks& checks;
+  const InvariantScope scope;
+  UncleanElections unclean;
+  ElectionMonitor elections{checks, scope};
+  CommittedMetadata metadata;
+  CommittedZnodes znodes;
+
+ private:
+  void partition_committed(raft::PartitionKey key, std::string_view topic, const raft::PartitionImage& state, bool is_unclean);
+
+  ReplicationRules rules_;
+  std::map<raft::PartitionKey, PartitionMonitor> partitions_;
+  std::map<std::int64_t, std::int64_t> producer_ids_;  // the end of each block, by its first id
+  bool has_lost_track_ = false;
+};
+
+}  // namespace squall::scenarios

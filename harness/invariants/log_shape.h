@@ -1,0 +1,59 @@
+// The offsets and leader epochs of the records in a log. Two logs that have the same epoch at an offset are equal up to that
+// offset (KIP-101), so a prefix of a log is identified by its end and its last epoch.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+#include "raft/quorum/types.h"
+
+namespace squall::scenarios {
+
+using LogPrefix = raft::OffsetAndEpoch;
+
+struct BatchHeader {
+  Offset base;
+  Offset end;
+  LeaderEpoch epoch;
+  std::uint32_t crc = 0;
+};
+
+struct LogShape {
+  struct Run {
+    LeaderEpoch epoch;
+    Offset base;
+  };
+
+  Offset start{0};  // earlier records were deleted on purpose
+  Offset end{0};
+  std::vector<Run> runs{};  // ascending; the first may begin below `start`
+
+  // `no_epoch` if the record before `offset` is unknown.
+  [[nodiscard]] LeaderEpoch epoch_before(Offset offset) const {
+    if (offset > end) return no_epoch;
+    for (auto run = runs.rbegin(); run != runs.rend(); ++run) {
+      if (run->base < offset) return run->epoch;
+    }
+    return no_epoch;
+  }
+  [[nodiscard]] LogPrefix prefix(Offset offset) const { return {offset > start ? epoch_before(offset) : no_epoch, offset}; }
+  [[nodiscard]] LogPrefix whole() const { return prefix(end); }
+  // A log counts as having what it deleted on purpose.
+  [[nodiscard]] bool has(LogPrefix wanted) const {
+    if (wanted.offset > end) return false;
+    return wanted.offset <= start || wanted.epoch == no_epoch || epoch_before(wanted.offset) == wanted.epoch;
+  }
+
+  void append(const BatchHeader& batch) {
+    if (runs.empty() || runs.back().epoch != batch.epoch) runs.push_back({batch.epoch, batch.base});
+    end = batch.end;
+  }
+  void truncate(Offset offset) {
+    end = std::min(end, offset);
+    start = std::min(start, end);
+    while (!runs.empty() && runs.back().base >= end) runs.pop_back();
+  }
+};
+
+}  // namespace squall::scenarios

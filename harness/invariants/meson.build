@@ -1,0 +1,15 @@
+harness_sources += files(
+  'cluster_invariants.cc',
+  'cluster_state.cc',
+  'committed_metadata.cc',
+  'committed_znodes.cc',
+  'controller_monitor.cc',
+  'partition_change_rules.cc',
+  'partition_monitor.cc',
+  'quorum_monitor.cc',
+  'quorum_observer.cc',
+  'server_observer.cc',
+  'storage_claims.cc',
+  'stored_log.cc',
+  'zab_observer.cc',
+)

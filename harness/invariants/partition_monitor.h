@@ -1,0 +1,113 @@
+// The replication invariants of one partition (KIP-101, KIP-279, KIP-497, KIP-966).
+//
+// The monitor knows the log of each replica as it is on disk, and the ISR and ELR as the controller has committed them.
+// The log of a replica that is down stays as it was when the process ended.
+//
+// Kafka permits the loss of committed records in two cases: after an unclean election, and, without ELR, when the last ISR
+// member loses unflushed data. The monitor then starts again from the new leader's log, and ignores earlier leaders.
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "harness/checks/nodes/invariant_checks.h"
+#include "harness/invariants/log_shape.h"
+#include "raft/metadata/metadata_image.h"
+
+namespace squall::scenarios {
+
+// The guarantees that depend on the metadata mode.
+struct ReplicationRules {
+  bool checks_broker_epochs = false;       // a fetch of an earlier incarnation does not count for the ISR (KIP-903)
+  bool excludes_unclean_restarts = false;  // a broker that may have lost data leaves the ISR and the ELR (KIP-966)
+  bool has_exact_partition_epochs = true;  // false during a migration, when two controllers number the changes
+  bool disk_wiped = false;
+};
+
+// What a leader believes when it makes a decision.
+struct LeaderView {
+  NodeId node;
+  LeaderEpoch epoch;
+  std::int32_t partition_epoch = 0;
+  std::span<const NodeId> in_sync;
+  std::size_t min_in_sync = 1;  // at most the number of replicas
+};
+
+class PartitionMonitor {
+ public:
+  // `rules` outlives the monitor.
+  PartitionMonitor(const InvariantChecks& checks, const ReplicationRules& rules, std::string name)
+      : checks_{checks}, rules_{rules}, name_{std::move(name)} {}
+
+  // ---- the controller ----
+  // The controller has committed `state`, with an unclean election if `unclean`.
+  void committed(const raft::PartitionImage& state, bool unclean);
+  [[nodiscard]] bool has_eligible_replicas() const { return !state_.eligible_leader_replicas().empty(); }
+  // The leader commits under a lower min.insync.replicas than the controller has, so the ELR guarantees nothing.
+  void stop_tracking_commits();
+
+  // ---- logs ----
+  // The reference is valid until a method is called for a new replica.
+  [[nodiscard]] const LogShape& log(NodeId node) { return replica(node).log; }
+  // A process has opened the replica.
+  void loaded(NodeId node, LogShape log);
+  void removed(NodeId node);
+  void flushed(NodeId node, Offset end);
+  void log_start_moved(NodeId node, Offset start);
+  void leader_appended(NodeId node, LeaderEpoch epoch, const BatchHeader& batch);
+  void follower_appended(NodeId node, const BatchHeader& batch);
+  // The follower of the leader of `epoch` is about to truncate its log.
+  void truncating(NodeId node, LeaderEpoch epoch, Offset end);
+  void truncated(NodeId node, LogShape log);
+
+  // ---- decisions ----
+  void leads(const LeaderView& leader, Offset high_watermark);
+  void follows(NodeId node, LeaderEpoch epoch, Offset high_watermark);
+  void high_watermark_advanced(const LeaderView& leader, Offset high_watermark);
+  // The leader acknowledges an acks=all append that it made in `epoch`.
+  void acknowledging(const LeaderView& leader, Offset high_watermark, LeaderEpoch epoch, Offset end);
+
+ private:
+  struct Replica {
+    NodeId node;
+    LogShape log{};
+    std::vector<LogShape> lost{};  // its logs before the restarts that shortened them
+    Offset flushed{0};
+    LeaderEpoch leads = no_epoch;
+
+    [[nodiscard]] bool once_had(LogPrefix prefix) const;
+  };
+  // The batches that the leader of an epoch appended.
+  struct EpochHistory {
+    struct Batch {
+      Offset base;
+      std::uint32_t crc = 0;
+    };
+    LeaderEpoch epoch;
+    LeaderEpoch previous;  // of the record before the first batch
+    std::vector<Batch> batches{};
+  };
+
+  Replica& replica(NodeId node);
+  [[nodiscard]] const Replica* leader_of(LeaderEpoch epoch) const;
+  [[nodiscard]] EpochHistory* history_of(LeaderEpoch epoch);
+  void require_prefix(NodeId node, std::string_view role, LogPrefix prefix, bool may_have_lost_it);
+  void check_view(const LeaderView& leader) const;
+  void check_min_in_sync(const LeaderView& leader, Offset end) const;
+  void restart_from(LeaderEpoch epoch);
+
+  const InvariantChecks& checks_;
+  const ReplicationRules& rules_;
+  std::string name_;
+  raft::PartitionImage state_;  // has no replicas until the controller has committed something
+  std::vector<Replica> replicas_;
+  std::vector<EpochHistory> epochs_;
+  LogPrefix committed_{no_epoch, Offset{0}};
+  LeaderEpoch committed_in_ = no_epoch;  // the epoch of the leader that committed it
+  LeaderEpoch tracked_from_{0};          // the commits of earlier leaders may be lost
+  Offset high_watermark_max_{0};         // on any leader
+  Offset log_start_max_{0};              // on any replica
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,83 @@
+// The election and commit invariants of the KRaft quorum (KIP-595, KIP-853, KIP-996), from the messages that nodes really sent.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "harness/checks/nodes/invariant_checks.h"
+#include "harness/invariants/log_shape.h"
+#include "raft/quorum/messages.h"
+
+namespace squall::scenarios {
+
+// The votes of all nodes, across restarts.
+class ElectionMonitor {
+ public:
+  // `scope` outlives the monitor.
+  ElectionMonitor(const InvariantChecks& checks, const InvariantScope& scope) : checks_{checks}, scope_{scope} {}
+
+  // `voter` sends a vote for `candidate`; a candidate's request is its vote for itself. `stored` is its durable quorum state.
+  void voted(const raft::ReplicaKey& voter, LeaderEpoch epoch, NodeId candidate,
+             const std::optional<raft::ElectionState>& stored);
+  // `voter` grants `request`. Before the request arrived, it had acknowledged `acknowledged` to a leader.
+  void granted(const raft::ReplicaKey& voter, const raft::VoteRequest& request, LogPrefix acknowledged);
+  // `node` has raised its epoch to `epoch` to run for election.
+  void became_candidate(const raft::ReplicaKey& node, LeaderEpoch epoch, const raft::VoterSet& voters);
+  void elected(const raft::ReplicaKey& node, LeaderEpoch epoch, const raft::VoterSet& voters);
+  // Another node may have seen `node` lead `epoch`.
+  void announced(NodeId node, LeaderEpoch epoch) { announced_.emplace(epoch, node); }
+
+ private:
+  using Grants = std::map<std::pair<LeaderEpoch, NodeId>, std::set<raft::ReplicaKey>>;  // by epoch and candidate
+
+  const InvariantChecks& checks_;
+  const InvariantScope& scope_;
+  std::map<std::pair<LeaderEpoch, raft::ReplicaKey>, NodeId> cast_;
+  Grants votes_;
+  Grants pre_votes_;
+  std::set<std::pair<LeaderEpoch, NodeId>> announced_;
+};
+
+// One term of one leader. Times are on the leader's own clock.
+class LeadershipMonitor {
+ public:
+  LeadershipMonitor(const InvariantChecks& checks, raft::ReplicaKey leader, LeaderEpoch epoch, Duration fetch_timeout,
+                    Instant now)
+      : checks_{checks},
+        leader_{leader},
+        epoch_{epoch},
+        check_quorum_timeout_{fetch_timeout * 3 / 2},
+        since_{now},
+        last_step_{now} {}
+
+  [[nodiscard]] LeaderEpoch epoch() const { return epoch_; }
+  // `replica` fetched in this epoch. It acknowledged the leader's log below `acknowledged`, or `no_offset`.
+  void fetched(const raft::ReplicaKey& replica, Offset acknowledged, Instant now);
+  // The high watermark has moved to the end of `prefix`. `leader_has_it` says whether that is durable on the leader's disk.
+  void committed(LogPrefix prefix, const raft::VoterSet& voters, bool leader_has_it);
+  // The leader has appended a change of the voters. `previous` is the offset of the change before, or `no_offset`.
+  void voters_changed(Offset previous, Instant now);
+  // The node is still the leader after a step.
+  void still_leads(const raft::VoterSet& voters, Instant now);
+
+ private:
+  struct Follower {
+    raft::ReplicaKey key;
+    Offset acknowledged = no_offset;
+    Instant last_fetch{};
+  };
+
+  const InvariantChecks& checks_;
+  raft::ReplicaKey leader_;
+  LeaderEpoch epoch_;
+  Duration check_quorum_timeout_;
+  Instant since_;  // the election, or the last event that may restart the check-quorum timer
+  Instant last_step_;
+  Offset high_watermark_ = no_offset;
+  std::vector<Follower> followers_;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,328 @@
+#include "harness/invariants/quorum_observer.h"
+
+#include <algorithm>
+
+#include "raft/quorum/quorum.h"
+#include "raft/quorum/quorum_state.h"
+#include "raft/shell/snapshot_file.h"
+#include "runtime/events.h"
+
+namespace squall::scenarios {
+
+// A fiber of a process that has just died may still run until its next wait.
+bool QuorumObserver::is_checked() const {
+  return process_ && process_->is_started && machine_.state() == sim::NodeState::running && cluster_.is_checked();
+}
+
+void QuorumObserver::process_started(std::string log_path, Duration session_timeout) {
+  sim::Disk& disk = machine_.disk(log_path);
+  process_.emplace(Process{.files = StoredLog{disk, std::move(log_path)}, .session_timeout = session_timeout});
+}
+
+// ---- the quorum's steps ----
+
+void QuorumObserver::quorum_started(const raft::Quorum& quorum, Instant now) {
+  if (!process_) return;
+  Process& process = *process_;
+  process.is_started = true;
+  if (!is_checked()) return;
+  process.self = quorum.config().local;
+  process.may_vote = quorum.config().may_vote;
+  // A sole voter has elected itself by now, and has not written its first record yet.
+  const Offset end = quorum.epoch_start().value_or(quorum.log().end());
+  process.log = process.files.load(quorum.log().start(), end);
+  claims_.flushed(process.files, end, "its recovery");
+  claims_.opened(process.files);
+  if (cluster_.scope.disk_wiped()) {
+    epoch_sent_ = LeaderEpoch{0};
+    acknowledged_ = {};
+  }
+  cluster_.checks.votes->require(quorum.epoch() >= epoch_sent_, "{} restarted in epoch {}, but had sent epoch {} before",
+                                 machine_.name(), quorum.epoch(), epoch_sent_);
+  const LogPrefix last{quorum.log().epoch_before(end), end};
+  cluster_.checks.quorum_commit->require(
+      last >= acknowledged_,
+      "{} restarted with a metadata log that ends at {} in epoch {}, but had acknowledged {} in epoch {}", machine_.name(),
+      last.offset, last.epoch, acknowledged_.offset, acknowledged_.epoch);
+  check_log_start();
+  if (quorum.is_leader()) check_election(quorum, now);
+  remember(quorum);
+}
+
+void QuorumObserver::quorum_stepped(const raft::Quorum& quorum, const raft::Event& event, Instant now) {
+  if (!is_checked()) return;
+  Process& process = *process_;
+  if (const auto* request = std::get_if<raft::RequestReceived>(&event)) received(quorum, *request, now);
+  if (const auto* created = std::get_if<raft::SnapshotCreated>(&event)) check_snapshot(created->snapshot.id);
+  if (quorum.epoch() > process.epoch && (quorum.is_leader() || std::holds_alternative<raft::Candidate>(quorum.role()))) {
+    cluster_.elections.became_candidate(process.self, quorum.epoch(), quorum.voters());
+  }
+  if (process.leadership) check_leadership(quorum, now);
+  if (!process.leadership && quorum.is_leader()) check_election(quorum, now);
+  if (quorum.high_watermark() > process.high_watermark && cluster_.is_checked()) {
+    const Offset end = quorum.high_watermark();
+    const LogPrefix claimed{quorum.log().epoch_before(end), end};
+    const bool holds = cluster_.metadata.log().has(claimed);
+    if (!holds && cluster_.scope.disk_wiped()) return cluster_.lose_track();
+    cluster_.checks.quorum_commit->require(holds,
+                                           "{} has the metadata high watermark {} in epoch {}, which no leader committed",
+                                           machine_.name(), end, claimed.epoch);
+  }
+  if (quorum.log().end() < process.last.offset) check_truncation(quorum);
+  remember(quorum);
+}
+
+void QuorumObserver::remember(const raft::Quorum& quorum) {
+  Process& process = *process_;
+  process.epoch = quorum.epoch();
+  process.high_watermark = quorum.high_watermark();
+  process.last = quorum.log().last();
+  const auto& voters = quorum.voter_history().sets.last();
+  if (process.voters != voters.value) process.voters = voters.value;
+  process.voters_offset = voters.offset;
+  acknowledged_ = std::min(acknowledged_, process.last);  // a leader may order a truncation
+}
+
+void QuorumObserver::received(const raft::Quorum& quorum, const raft::RequestReceived& request, Instant now) {
+  Process& process = *process_;
+  if (const auto* vote = std::get_if<raft::VoteRequest>(&request.body)) {
+    const auto* follower = std::get_if<raft::Follower>(&quorum.role());
+    process.votes[request.token] = {*vote, acknowledged_, quorum.is_leader() || (follower != nullptr && follower->has_fetched)};
+  }
+  if (!process.leadership) return;
+  const LeaderEpoch epoch = process.leadership->epoch();
+  if (const auto* fetch = std::get_if<raft::FetchRequest>(&request.body); fetch != nullptr && fetch->epoch == epoch) {
+    process.leadership->fetched(fetch->replica, process.log.has(fetch->position) ? fetch->position.offset : no_offset, now);
+  }
+  if (const auto* fetch = std::get_if<raft::FetchSnapshotRequest>(&request.body); fetch != nullptr && fetch->epoch == epoch) {
+    process.leadership->fetched(fetch->replica, no_offset, now);
+  }
+}
+
+// The node was the leader before this step.
+void QuorumObserver::check_leadership(const raft::Quorum& quorum, Instant now) {
+  Process& process = *process_;
+  LeadershipMonitor& leadership = *process.leadership;
+  const auto& voters = quorum.voter_history().sets.last();
+  if (voters.value != process.voters && !same_voters(*voters.value, *process.voters)) {
+    leadership.voters_changed(process.voters_offset, now);
+  }
+  if (quorum.high_watermark() > process.high_watermark) commit(quorum);
+  if (!quorum.is_leader() || quorum.epoch() != leadership.epoch()) return process.leadership.reset();
+  leadership.still_leads(quorum.voters(), now);
+  cluster_.checks.quorum_leader->require(quorum.is_voter() || voters.offset >= quorum.high_watermark(),
+                                         "{} still leads the quorum, although its removal from the voters is committed",
+                                         machine_.name());
+}
+
+// The voters according to the node's log on disk. Null if they are static, or come from the bootstrap snapshot.
+raft::VoterSetPtr QuorumObserver::stored_voters() const {
+  const std::vector<Offset>& batches = process_->files.control_batches();
+  for (auto base = batches.rbegin(); base != batches.rend(); ++base) {
+    if (auto voters = voters_in(process_->files.batch_at(*base))) return voters;
+  }
+  return cluster_.metadata.voters_at(process_->log.start);
+}
+
+void QuorumObserver::check_election(const raft::Quorum& quorum, Instant now) {
+  Process& process = *process_;
+  const Offset start = *quorum.epoch_start();
+  const bool is_written = process.log.end == start && process.log.has({quorum.log().epoch_before(start), start});
+  const raft::VoterSetPtr stored = is_written ? stored_voters() : nullptr;
+  Invariant& check = *cluster_.checks.quorum_leader;
+  check.require(stored == nullptr || same_voters(*stored, quorum.voters()),
+                "{} leads the quorum with the voters {}, but its log has others", machine_.name(), quorum.voters().to_string());
+  cluster_.elections.elected(process.self, quorum.epoch(), quorum.voters());
+  process.leadership.emplace(cluster_.checks, process.self, quorum.epoch(), quorum.config().fetch_timeout, now);
+  const LogPrefix committed = cluster_.metadata.log().whole();
+  if (!is_written || committed.epoch >= quorum.epoch()) return;
+  const bool is_complete = process.log.has(committed);
+  if (!is_complete && cluster_.scope.disk_wiped()) return cluster_.lose_track();
+  check.require(is_complete, "{} leads the quorum in epoch {} without the metadata that is committed up to {} in epoch {}",
+                machine_.name(), quorum.epoch(), committed.offset, committed.epoch);
+}
+
+void QuorumObserver::commit(const raft::Quorum& quorum) {
+  Process& process = *process_;
+  CommittedMetadata& metadata = cluster_.metadata;
+  const LogPrefix prefix = process.log.prefix(quorum.high_watermark());
+  process.leadership->committed(prefix, quorum.voters(), process.files.is_durable(prefix.offset));
+  cluster_.elections.announced(process.self.id, process.leadership->epoch());
+  if (quorum.log().flushed_end() >= prefix.offset) acknowledged_ = std::max(acknowledged_, prefix);
+  if (prefix.offset <= metadata.log().end) return;
+  if (!process.log.has(metadata.log().whole())) {
+    cluster_.checks.quorum_commit->require(cluster_.scope.disk_wiped(), "{} committed metadata that replaces committed records",
+                                           machine_.name());
+    return cluster_.lose_track();
+  }
+  while (metadata.log().end < prefix.offset) {
+    if (!metadata.commit(process.files.batch_at(metadata.log().end))) return cluster_.lose_track();
+  }
+  cluster_.update_rules();
+}
+
+// A follower of a deposed leader may remove records that a later leader commits.
+void QuorumObserver::check_truncation(const raft::Quorum& quorum) const {
+  const LogShape& committed = cluster_.metadata.log();
+  if (quorum.epoch() < committed.whole().epoch || process_->log.whole() != process_->last || cluster_.scope.disk_wiped())
+    return;
+  const LogPrefix first_removed = process_->log.prefix(quorum.log().end() + 1);
+  cluster_.checks.quorum_commit->require(first_removed.epoch == no_epoch || !committed.has(first_removed),
+                                         "{} truncates its metadata log to {}, but it is committed up to {}", machine_.name(),
+                                         quorum.log().end(), committed.end);
+}
+
+// ---- messages ----
+
+std::optional<raft::ElectionState> QuorumObserver::durable_election_state() const {
+  const StoredLog& files = process_->files;
+  const auto text = durable_content(files.disk(), fmt::format("{}/{}", files.path(), raft::quorum_state_name));
+  if (!text) return std::nullopt;
+  const auto parsed = raft::parse_quorum_state(*text);
+  if (!parsed) return std::nullopt;
+  return parsed->election;
+}
+
+void QuorumObserver::sent_epoch(LeaderEpoch epoch) {
+  Process& process = *process_;
+  if (epoch <= process.durable_epoch) return;
+  const auto stored = durable_election_state();
+  process.durable_epoch = stored ? stored->epoch : no_epoch;
+  cluster_.checks.votes->require(process.durable_epoch >= epoch, "{} sent epoch {} before that epoch was durable",
+                                 machine_.name(), epoch);
+  epoch_sent_ = std::max(epoch_sent_, epoch);
+}
+
+void QuorumObserver::claims_log(LogPrefix prefix, std::string_view message) {
+  Process& process = *process_;
+  const bool durable = process.log.has(prefix) && process.files.is_durable(prefix.offset);
+  cluster_.checks.quorum_commit->require(
+      durable, "{} sent a {} for a metadata log that ends at {} in epoch {}, but its log is durable only up to {}",
+      machine_.name(), message, prefix.offset, prefix.epoch, process.files.durable_end());
+}
+
+void QuorumObserver::sending(const raft::OutboundRequest& request) {
+  if (!is_checked() || !process_->may_vote) return;
+  const raft::ReplicaKey self = process_->self;
+  if (const auto* fetch = std::get_if<raft::FetchRequest>(&request.body)) {
+    sent_epoch(fetch->epoch);
+    claims_log(fetch->position, "Fetch");
+    acknowledged_ = fetch->position;
+  } else if (const auto* vote = std::get_if<raft::VoteRequest>(&request.body)) {
+    sent_epoch(vote->epoch);
+    claims_log(vote->last, "Vote request");
+    if (!vote->pre_vote) cluster_.elections.voted(self, vote->epoch, self.id, durable_election_state());
+  } else if (const auto* begin = std::get_if<raft::BeginQuorumEpochRequest>(&request.body)) {
+    sent_epoch(begin->epoch);
+    cluster_.elections.announced(self.id, begin->epoch);
+  }
+}
+
+void QuorumObserver::sending(const raft::OutboundResponse& response) {
+  if (!is_checked()) return;
+  const auto* vote = std::get_if<raft::VoteResponse>(&response.body);
+  if (vote == nullptr) return;
+  sent_epoch(vote->current.epoch);
+  const auto pending = process_->votes.extract(response.token);
+  if (pending.empty() || !vote->granted) return;
+  const auto& [request, acknowledged, has_leader] = pending.mapped();
+  cluster_.checks.votes->require(!has_leader && request.epoch == vote->current.epoch,
+                                 "{} granted a vote or pre-vote for epoch {}, although it has a live leader or is in epoch {}",
+                                 machine_.name(), request.epoch, vote->current.epoch);
+  cluster_.elections.granted(process_->self, request, acknowledged);
+  if (!request.pre_vote)
+    cluster_.elections.voted(process_->self, request.epoch, request.candidate.id, durable_election_state());
+}
+
+// ---- the log, its snapshots and the loader ----
+
+void QuorumObserver::event(const runtime::ProductEvent& event) {
+  using runtime::EventName;
+  if (!is_checked()) return;
+  Process& process = *process_;
+  const auto offset = [&](std::string_view field) { return Offset{event.number(field).value_or(-1)}; };
+  const auto epoch = [&] { return LeaderEpoch{static_cast<std::int32_t>(event.number("epoch").value_or(-1))}; };
+  switch (event.name) {
+    case EventName::records_appended:
+      for (const BatchHeader& batch : process.files.extend(offset("last") + 1)) process.log.append(batch);
+      return;
+    case EventName::log_flushed: return claims_.flushed(process.files, offset("offset"), "its recovery point");
+    case EventName::log_truncated:
+      claims_.truncated(process.files, offset("offset"));
+      process.log = process.files.load(std::min(process.log.start, offset("offset")), offset("offset"));
+      return check_log_start();
+    case EventName::log_start_moved: process.log.start = offset("offset"); return check_log_start();
+    case EventName::metadata_loaded: return check_replay(process.replayed, {epoch(), offset("offset")});
+    case EventName::metadata_replayed: return check_replay(offset("base"), {epoch(), offset("end")});
+    default: return;
+  }
+}
+
+void QuorumObserver::check_replay(Offset base, LogPrefix end) {
+  Invariant& check = *cluster_.checks.metadata_state;
+  check.require(base == process_->replayed && end.offset >= base, "{} replayed the metadata from {} to {}, but had reached {}",
+                machine_.name(), base, end.offset, process_->replayed);
+  check.require(cluster_.metadata.log().has(end), "{} replayed the metadata up to {} in epoch {}, which is not committed",
+                machine_.name(), end.offset, end.epoch);
+  process_->replayed = end.offset;
+}
+
+void QuorumObserver::check_snapshot(LogPrefix id) const {
+  const StoredLog& files = process_->files;
+  const auto content = durable_content(files.disk(), fmt::format("{}/{}", files.path(), raft::snapshot_file_name(id)));
+  if (cluster_.checks.durability->require(content.has_value(), "{} uses its snapshot at offset {}, which is not durable",
+                                          machine_.name(), id.offset)) {
+    cluster_.metadata.compare_snapshot(machine_.name(), id, as_bytes(*content));
+  }
+}
+
+void QuorumObserver::check_log_start() const {
+  const StoredLog& files = process_->files;
+  const Offset start = process_->log.start;
+  if (start == Offset{0}) return;
+  const auto covers = [&](const std::string& name) {
+    auto id = raft::parse_snapshot_file_name(name);
+    if (!id) id = raft::parse_snapshot_file_name(name, raft::install_suffix);
+    return id && id->offset >= start && is_durable_file(files.disk(), fmt::format("{}/{}", files.path(), name));
+  };
+  cluster_.checks.durability->require(std::ranges::any_of(entries_of(files.disk(), files.path()), covers),
+                                      "the metadata log of {} starts at {}, but no durable snapshot reaches that offset",
+                                      machine_.name(), start);
+}
+
+// ---- the controller ----
+
+void QuorumObserver::activating(const raft::MetadataImage& image, Offset high_watermark, Instant now) {
+  if (!is_checked()) return;
+  cluster_.metadata.compare(machine_.name(), "the state of the new active controller", image, high_watermark);
+  process_->controller.emplace(cluster_.checks, process_->self.id, process_->session_timeout, now);
+}
+
+void QuorumObserver::decided(const raft::MetadataImage& image, const protocol::AlterPartitionRequest& request,
+                             const raft::Records& records) {
+  if (is_checked() && process_->controller) process_->controller->decided(image, request, records);
+}
+
+void QuorumObserver::decided(const raft::MetadataImage& image, const protocol::BrokerHeartbeatRequest& request,
+                             const protocol::BrokerHeartbeatResponse& response, Instant now) {
+  if (is_checked() && process_->controller) process_->controller->decided(image, request, response, now);
+}
+
+void QuorumObserver::registered(NodeId broker, Instant now) {
+  if (is_checked() && process_->controller) process_->controller->contacted_by(broker, now);
+}
+
+void QuorumObserver::ran_periodic_task(const raft::MetadataImage& image, const raft::Records& records, Instant now) {
+  if (is_checked() && process_->controller) process_->controller->ran_periodic_task(image, records, now);
+}
+
+void QuorumObserver::responding(LeaderEpoch epoch, Offset end) {
+  if (!is_checked()) return;
+  const LogShape& committed = cluster_.metadata.log();
+  cluster_.checks.metadata_state->require(
+      committed.has({epoch, end}),
+      "{} responded in epoch {} with a decision that needs the log up to {}, but only {} is committed", machine_.name(), epoch,
+      end, committed.end);
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,285 @@
+#include "harness/invariants/server_observer.h"
+
+#include <algorithm>
+
+#include "broker/broker.h"
+#include "broker/partition/partition.h"
+#include "raft/metadata/metadata_topic.h"
+#include "runtime/events.h"
+
+namespace squall::scenarios {
+namespace {
+
+raft::PartitionKey partition_key_of(const broker::Partition& partition) {
+  return {partition.topic_id(), partition.name().partition.value()};
+}
+
+// The partition must have the leader's role.
+LeaderView leader_view_of(NodeId node, const broker::Partition& partition) {
+  const broker::LeaderState& leader = *partition.core().leader();
+  return {.node = node,
+          .epoch = partition.leader_epoch(),
+          .partition_epoch = leader.partition_epoch().value(),
+          .in_sync = leader.in_sync(),
+          .min_in_sync =
+              std::min(static_cast<std::size_t>(partition.min_in_sync()), partition.core().registration().replicas.size())};
+}
+
+}  // namespace
+
+// A fiber of a process that has just died may still run until its next wait.
+bool ServerObserver::is_checked() const {
+  return broker_ != nullptr && machine_.state() == sim::NodeState::running && cluster_.is_checked();
+}
+
+void ServerObserver::process_started(const broker::Broker& broker) {
+  broker_ = &broker;
+  const broker::BrokerConfig& config = broker.config();
+  if (config.text(unclean_election_key) == "true") cluster_.unclean.by_default = true;
+  quorum_.process_started(broker.metadata_log_path(), config.milliseconds("broker.session.timeout.ms"));
+  has_failed_directory_ = false;
+  controller_epoch_ = -1;
+  previous_broker_epoch_ = cluster_.znodes.broker_epoch(id_);
+}
+
+void ServerObserver::process_ended() {
+  broker_ = nullptr;
+  quorum_.process_ended();
+  by_name_.clear();
+  tracked_.clear();
+}
+
+// ---- logs ----
+
+ServerObserver::Replica* ServerObserver::find(const broker::Partition& partition) {
+  const auto found = tracked_.find(&partition);
+  return found == tracked_.end() || !is_checked() || !partition.online() ? nullptr : &found->second;
+}
+
+ServerObserver::Replica& ServerObserver::track(const broker::Partition& partition, Offset end) {
+  const log::Log& log = partition.log();
+  PartitionMonitor& monitor = cluster_.monitor(partition_key_of(partition), partition.name().topic);
+  Replica& replica = tracked_
+                         .emplace(&partition, Replica{.partition = partition,
+                                                      .monitor = monitor,
+                                                      .files = StoredLog{machine_.disk(log.path()), log.path()},
+                                                      .flush_messages = log.config().flush_messages})
+                         .first->second;
+  by_name_[log::directory_name(partition.name())] = &replica;
+  cluster_.update_rules();
+  monitor.loaded(id_, replica.files.load(std::min(log.log_start_offset(), end), end));
+  claims_.opened(replica.files);
+  return replica;
+}
+
+void ServerObserver::event(const runtime::ProductEvent& event) {
+  using runtime::EventName;
+  switch (event.name) {
+    case EventName::records_appended:
+    case EventName::log_flushed:
+    case EventName::log_truncated:
+    case EventName::log_start_moved: return log_event(event);
+    case EventName::metadata_loaded:
+    case EventName::metadata_replayed: return quorum_.event(event);
+    case EventName::controller_elected:
+      // After the rollback of a migration, the controller continues from a delayed copy of the metadata.
+      if (is_checked() && broker_->config().uses_znodes() && cluster_.metadata.image().topics.size() > 0) cluster_.lose_track();
+      return;
+    case EventName::log_dir_failed: has_failed_directory_ = true; return;
+    case EventName::log_removed:
+      if (!is_checked() || has_failed_directory_) return;
+      for (const std::string& path : broker_->config().log_dirs) {
+        claims_.removed(machine_.disk(path), fmt::format("{}/{}", path, event.text("partition").value_or("")));
+      }
+      return;
+    case EventName::node_stopped:
+      // A marker that this process found in a failed directory is not its claim.
+      if (!is_checked() || has_failed_directory_) return;
+      for (const std::string& path : broker_->config().log_dirs) claims_.stopped(machine_.disk(path), path);
+      return;
+    default: return;
+  }
+}
+
+// Each of these events has the log's name as its first field and an offset as its second.
+void ServerObserver::log_event(const runtime::ProductEvent& event) {
+  using runtime::EventName;
+  const auto name = std::get<std::string_view>(event.fields[0].value);
+  if (name == raft::metadata_log_name) return quorum_.event(event);
+  if (!is_checked()) return;
+  const Offset offset{std::get<std::int64_t>(event.fields[1].value)};
+  const auto found = by_name_.find(name);
+  Replica* replica = found == by_name_.end() ? nullptr : found->second;
+  if (replica == nullptr) {
+    const auto parsed = log::parse_directory_name(name);
+    const broker::Partition* partition = parsed ? broker_->partition(parsed->topic, parsed->partition.value()) : nullptr;
+    if (partition == nullptr || !partition->online()) return;
+    replica = &track(*partition, offset);
+    if (partition->core().leader() != nullptr) replica->monitor.leads(leader_view_of(id_, *partition), Offset{0});
+  }
+  if (event.name == EventName::records_appended) {
+    appended(*replica, Offset{std::get<std::int64_t>(event.fields[2].value)} + 1);
+  } else if (event.name == EventName::log_start_moved) {
+    replica->monitor.log_start_moved(id_, offset);
+  } else if (event.name == EventName::log_truncated) {
+    replica->is_truncating = false;
+    claims_.truncated(replica->files, offset);
+    replica->monitor.truncated(id_, replica->files.load(replica->partition.log().log_start_offset(), offset));
+    check_epoch_cache(*replica);
+  } else if (!replica->is_truncating) {
+    claims_.flushed(replica->files, offset, "its recovery point");
+    replica->monitor.flushed(id_, offset);
+  }
+}
+
+void ServerObserver::appended(Replica& replica, Offset end) {
+  const broker::Partition& partition = replica.partition;
+  PartitionMonitor& monitor = replica.monitor;
+  if (replica.flush_messages != partition.log().config().flush_messages) replica.flush_messages = log::unlimited;
+  const std::size_t runs = monitor.log(id_).runs.size();
+  for (const BatchHeader& batch : replica.files.extend(end)) {
+    if (partition.core().leader() != nullptr) {
+      monitor.leader_appended(id_, partition.leader_epoch(), batch);
+    } else {
+      monitor.follower_appended(id_, batch);
+    }
+  }
+  const LogShape& log = monitor.log(id_);
+  cluster_.checks.divergence->require(log.end == end,
+                                      "{} appended to {} up to {}, but its files have consecutive batches up to {}",
+                                      machine_.name(), replica.files.path(), end, log.end);
+  if (log.runs.size() == runs) return;
+  claims_.epoch_written(replica.files, log.runs.back().epoch);
+  check_epoch_cache(replica);
+}
+
+void ServerObserver::check_epoch_cache(Replica& replica) {
+  const log::Log& cache = replica.partition.log();
+  const LogShape& log = replica.monitor.log(id_);
+  const Offset start = std::max(log.start, cache.log_start_offset());
+  for (std::size_t i = 0; i < log.runs.size(); ++i) {
+    const Offset first = std::max(log.runs[i].base, start);
+    const Offset last = (i + 1 < log.runs.size() ? log.runs[i + 1].base : log.end) - 1;
+    if (first > last) continue;
+    const LeaderEpoch epoch = log.runs[i].epoch;
+    cluster_.checks.divergence->require(
+        cache.epoch_at(first) == epoch && cache.epoch_at(last) == epoch,
+        "{} has records of epoch {} from {} to {} in {}, but its leader-epoch cache has the epochs {} and {} there",
+        machine_.name(), epoch, first, last, replica.files.path(), cache.epoch_at(first), cache.epoch_at(last));
+  }
+}
+
+// A broker publishes an image after its replicas have applied it.
+void ServerObserver::check_metadata(Replica& replica) {
+  const broker::PartitionEpoch epoch = replica.partition.core().partition_epoch();
+  Invariant& check = *cluster_.checks.metadata_state;
+  check.require(epoch >= replica.partition_epoch, "the partition epoch of {} on {} went back from {} to {}",
+                replica.files.path(), machine_.name(), replica.partition_epoch, epoch);
+  replica.partition_epoch = epoch;
+  const auto image = broker_->image();
+  const log::TopicPartition& name = replica.partition.name();
+  if (image == nullptr || image->end_offset == replica.image_end) return;
+  replica.image_end = image->end_offset;
+  const raft::PartitionImage* published = image->find(partition_key_of(replica.partition));
+  if (published == nullptr || broker_->partition(name.topic, name.partition.value()) != &replica.partition) return;
+  check.require(epoch.value() >= published->partition_epoch,
+                "{} acts on partition epoch {} of {}, but its metadata image has partition epoch {}", machine_.name(), epoch,
+                replica.files.path(), published->partition_epoch);
+}
+
+// The replica vouches for the records below `end`.
+void ServerObserver::check_flush_policy(Replica& replica, Offset end) {
+  if (replica.flush_messages != replica.partition.log().config().flush_messages) replica.flush_messages = log::unlimited;
+  if (replica.flush_messages > end.value() || replica.is_truncating) return;
+  claims_.flushed(replica.files, end - (replica.flush_messages - 1), "flush.messages");
+}
+
+// ---- decisions ----
+
+void ServerObserver::role_applied(const broker::Partition& partition) {
+  if (!is_checked() || !partition.online()) return;
+  const log::Log& log = partition.log();
+  Replica* replica = find(partition);
+  if (replica == nullptr) {
+    if (log.log_end_offset() == Offset{0} && cluster_.find(partition_key_of(partition)) == nullptr) return;
+    replica = &track(partition, log.log_end_offset());
+    const Offset stored = replica->monitor.log(id_).end;
+    cluster_.checks.durability->require(stored == log.log_end_offset(),
+                                        "{} recovered {} up to {}, but its files have consecutive batches up to {}",
+                                        machine_.name(), log.path(), log.log_end_offset(), stored);
+    claims_.flushed(replica->files, log.recovery_point(), "its recovery point");
+    replica->monitor.flushed(id_, log.recovery_point());
+  }
+  check_epoch_cache(*replica);
+  check_metadata(*replica);
+  if (partition.core().leader() != nullptr) {
+    replica->monitor.leads(leader_view_of(id_, partition), log.high_watermark());
+  } else {
+    replica->monitor.follows(id_, partition.leader_epoch(), log.high_watermark());
+  }
+}
+
+void ServerObserver::removing(const broker::Partition& partition) {
+  const auto found = tracked_.find(&partition);
+  if (found == tracked_.end()) return;
+  found->second.monitor.removed(id_);
+  by_name_.erase(log::directory_name(partition.name()));
+  tracked_.erase(found);
+}
+
+void ServerObserver::high_watermark_advanced(const broker::Partition& partition) {
+  Replica* replica = find(partition);
+  if (replica == nullptr) return;
+  check_metadata(*replica);
+  const LeaderView leader = leader_view_of(id_, partition);
+  if (replica->monitor.has_eligible_replicas()) {
+    // The leader may not have applied an increase of min.insync.replicas yet.
+    const std::size_t wanted = cluster_.metadata.min_in_sync(partition.name().topic).value_or(0);
+    if (static_cast<std::size_t>(partition.min_in_sync()) < wanted) replica->monitor.stop_tracking_commits();
+  }
+  replica->monitor.high_watermark_advanced(leader, partition.high_watermark());
+  check_flush_policy(*replica, partition.high_watermark());
+}
+
+void ServerObserver::acknowledging(const broker::Partition& partition, LeaderEpoch epoch, Offset end) {
+  Replica* replica = find(partition);
+  if (replica == nullptr) return;
+  if (cluster_.checks.isr->require(partition.core().leader() != nullptr,
+                                   "{} acknowledges an append to {}, which it does not lead", machine_.name(),
+                                   replica->files.path())) {
+    replica->monitor.acknowledging(leader_view_of(id_, partition), partition.high_watermark(), epoch, end);
+  }
+}
+
+void ServerObserver::truncating(const broker::Partition& partition, Offset end) {
+  Replica* replica = find(partition);
+  if (replica == nullptr) return;
+  replica->is_truncating = end != partition.log().log_end_offset();
+  replica->monitor.truncating(id_, partition.leader_epoch(), end);
+}
+
+// The next fetch acknowledges the whole log.
+void ServerObserver::fetch_applied(const broker::Partition& partition) {
+  Replica* replica = find(partition);
+  if (replica == nullptr || partition.core().follower() == nullptr) return;
+  replica->monitor.follows(id_, partition.leader_epoch(), partition.high_watermark());
+  check_metadata(*replica);
+  if (partition.position()) check_flush_policy(*replica, partition.log().log_end_offset());
+}
+
+void ServerObserver::producer_ids_received(std::int64_t first, std::int64_t count) {
+  if (is_checked()) cluster_.producer_ids_received(id_, first, count);
+}
+
+void ServerObserver::control_request_accepted(std::int32_t controller_epoch, std::int64_t broker_epoch) {
+  if (!is_checked()) return;
+  Invariant& check = *cluster_.checks.stale_controller;
+  check.require(controller_epoch >= controller_epoch_, "{} accepted a request of controller epoch {} after one of epoch {}",
+                machine_.name(), controller_epoch, controller_epoch_);
+  check.require(broker_epoch == -1 || broker_epoch > previous_broker_epoch_,
+                "{} accepted a request for broker epoch {}, which belongs to an earlier incarnation", machine_.name(),
+                broker_epoch);
+  controller_epoch_ = std::max(controller_epoch_, controller_epoch);
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,85 @@
+// Observes one broker or controller. It reads the node's logs from its disks, and passes each decision to the monitors.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+
+#include "broker/node/node_observer.h"
+#include "broker/partition/core/types.h"
+#include "harness/invariants/quorum_observer.h"
+
+namespace squall::broker {
+class Broker;
+}
+
+namespace squall::scenarios {
+
+class ServerObserver final : public broker::NodeObserver {
+ public:
+  ServerObserver(ClusterState& cluster, sim::Node& machine, NodeId id)
+      : cluster_{cluster}, machine_{machine}, id_{id}, quorum_{cluster, machine} {}
+  virtual ~ServerObserver() = default;
+  ServerObserver(const ServerObserver&) = delete;
+  ServerObserver& operator=(const ServerObserver&) = delete;
+
+  // `broker` stays valid until `process_ended`.
+  void process_started(const broker::Broker& broker);
+  void process_ended();
+  void event(const runtime::ProductEvent& event);
+
+  [[nodiscard]] raft::MetadataObserver& metadata() override { return quorum_; }
+  void role_applied(const broker::Partition& partition) override;
+  void removing(const broker::Partition& partition) override;
+  void high_watermark_advanced(const broker::Partition& partition) override;
+  void acknowledging(const broker::Partition& partition, LeaderEpoch epoch, Offset end) override;
+  void truncating(const broker::Partition& partition, Offset end) override;
+  void fetch_applied(const broker::Partition& partition) override;
+  void producer_ids_received(std::int64_t first, std::int64_t count) override;
+  void control_request_accepted(std::int32_t controller_epoch, std::int64_t broker_epoch) override;
+
+ private:
+  // A replica that the running process has open. An empty one is tracked only once its partition has a monitor.
+  struct Replica {
+    const broker::Partition& partition;
+    PartitionMonitor& monitor;
+    StoredLog files;
+    std::int64_t flush_messages;  // unlimited once it has changed, because earlier appends followed another policy
+    bool is_truncating = false;
+    broker::PartitionEpoch partition_epoch = broker::no_partition_epoch;  // the highest that it has had
+    Offset image_end = no_offset;                                         // of the last image that it was compared with
+  };
+  struct NameHash {
+    using is_transparent = void;
+    std::size_t operator()(std::string_view name) const {
+      return std::hash<std::string_view>{}(name);  // allowed: only for look-ups
+    }
+  };
+
+  [[nodiscard]] bool is_checked() const;
+  // Null if the replica is not tracked or offline.
+  [[nodiscard]] Replica* find(const broker::Partition& partition);
+  Replica& track(const broker::Partition& partition, Offset end);
+  void log_event(const runtime::ProductEvent& event);
+  void appended(Replica& replica, Offset end);
+  void check_epoch_cache(Replica& replica);
+  void check_metadata(Replica& replica);
+  void check_flush_policy(Replica& replica, Offset end);
+
+  ClusterState& cluster_;
+  sim::Node& machine_;
+  NodeId id_;
+  QuorumObserver quorum_;
+  StorageClaims claims_{cluster_.checks, machine_.name()};
+  const broker::Broker* broker_ = nullptr;  // null while there is no process
+  bool has_failed_directory_ = false;
+  // Neither map is iterated.
+  std::unordered_map<const broker::Partition*, Replica> tracked_;
+  std::unordered_map<std::string, Replica*, NameHash, std::equal_to<>> by_name_;
+  // In ZooKeeper mode.
+  std::int32_t controller_epoch_ = -1;      // the highest that this process has accepted
+  std::int64_t previous_broker_epoch_ = 0;  // of the last registration before this process started
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,81 @@
+#include "harness/invariants/storage_claims.h"
+
+#include "log/checkpoint_text.h"
+#include "log/files.h"
+#include "log/log_dir.h"
+#include "log/meta_properties.h"
+
+namespace squall::scenarios {
+
+void StorageClaims::flushed(StoredLog& log, Offset end, std::string_view claim) const {
+  const bool durable = log.is_durable(end);
+  check_.require(durable, "{} has {} durable up to {}, but {} requires {}", node_, log.path(), log.durable_end(), claim, end);
+}
+
+void StorageClaims::relies_on(sim::Disk& disk, const std::string& path, std::string_view moment) const {
+  const sim::InodeRef file = disk.names().find(path);
+  check_.require(file == nullptr || file->image.size() == 0 || is_durable_file(disk, path), "{} {}, but {} is not durable",
+                 node_, moment, path);
+}
+
+void StorageClaims::renaming(sim::Disk& disk, const std::string& from, const std::string& to) const {
+  const sim::InodeRef file = disk.names().find(from);
+  if (file == nullptr || file->is_directory || to.ends_with(log::deleted_suffix)) return;
+  check_.require(file->image.durable_size() == file->image.size(), "{} renamed {} to {} before its content was durable", node_,
+                 from, to);
+}
+
+void StorageClaims::removed(sim::Disk& disk, const std::string& path) const {
+  check_.require(disk.names().is_durable(path), "{} removed {}, but a power cut could bring it back", node_, path);
+}
+
+void StorageClaims::epoch_written(const StoredLog& log, LeaderEpoch epoch) const {
+  relies_on(log.disk(), fmt::format("{}/{}", log.path(), log::partition_metadata_name), "appended a record");
+  relies_on(log.disk(), fmt::format("{}/{}", log::parent_of(log.path()), log::meta_properties_name), "appended a record");
+  const auto text = durable_content(log.disk(), fmt::format("{}/{}", log.path(), log::epoch_checkpoint_name));
+  check_.require(text && text->contains(fmt::format("\n{} ", epoch)),
+                 "{} appended a record of epoch {} to {} before that epoch was durable in the checkpoint", node_, epoch,
+                 log.path());
+}
+
+void StorageClaims::truncated(const StoredLog& log, Offset end) const {
+  check_.require(log.are_removals_durable(), "{} truncated {} to {}, but a power cut could undo that", node_, log.path(), end);
+  const std::string directory = log::parent_of(log.path());
+  const auto partition = log::parse_directory_name(std::string_view{log.path()}.substr(directory.size() + 1));
+  const auto bytes = log.disk().peek(fmt::format("{}/{}", directory, log::recovery_point_checkpoint_name));
+  if (!partition || !bytes) return;
+  const std::string key = fmt::format("\n{} {} ", partition->topic, partition->partition);
+  std::string_view text = as_text(*bytes);
+  const std::size_t line = text.find(key);
+  if (line == std::string_view::npos) return;
+  text.remove_prefix(line + key.size());
+  const Offset point{log::parse_number<std::int64_t>(text.substr(0, text.find('\n'))).value_or(0)};
+  check_.require(point <= end, "{} truncated {} to {}, but its checkpoint still has the recovery point {}", node_, log.path(),
+                 end, point);
+}
+
+void StorageClaims::opened(const StoredLog& log) const {
+  const std::string marker = fmt::format("{}/{}", log::parent_of(log.path()), log::clean_shutdown_name);
+  const sim::NameTree& names = log.disk().names();
+  check_.require(names.find(marker) == nullptr && names.is_durable(marker),
+                 "{} uses {}, but a power cut could leave the clean-shutdown marker in place", node_, log.path());
+}
+
+// The next start trusts these files without reading them. A producer snapshot has a checksum, and older ones are not needed.
+void StorageClaims::stopped(sim::Disk& disk, const std::string& path) const {
+  constexpr std::string_view moment = "wrote a clean-shutdown marker";
+  if (disk.names().find(fmt::format("{}/{}", path, log::clean_shutdown_name)) == nullptr) return;
+  for (const std::string& directory : entries_of(disk, path)) {
+    if (!log::parse_directory_name(directory)) continue;
+    std::string snapshot;
+    for (const std::string& name : entries_of(disk, fmt::format("{}/{}", path, directory))) {
+      const std::string file = fmt::format("{}/{}/{}", path, directory, name);
+      if (name.ends_with(".snapshot")) snapshot = file;
+      if (name.ends_with(".log") || name.ends_with("index") || name == log::epoch_checkpoint_name)
+        relies_on(disk, file, moment);
+    }
+    if (!snapshot.empty()) relies_on(disk, snapshot, moment);
+  }
+}
+
+}  // namespace squall::scenarios

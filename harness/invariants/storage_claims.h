@@ -1,0 +1,40 @@
+// Compares what a node claims about its logs with what its disk would keep in a power cut.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "harness/checks/nodes/invariant_checks.h"
+#include "harness/invariants/stored_log.h"
+
+namespace squall::scenarios {
+
+class StorageClaims {
+ public:
+  // `node` outlives this object.
+  StorageClaims(const InvariantChecks& checks, std::string_view node) : check_{*checks.durability}, node_{node} {}
+
+  // The node treats the records below `end` as durable. `claim` says why, as in "its recovery point".
+  void flushed(StoredLog& log, Offset end, std::string_view claim) const;
+  // The first batch of `epoch` was appended.
+  void epoch_written(const StoredLog& log, LeaderEpoch epoch) const;
+  // The log was truncated to `end`, so later records will not be the ones that were flushed.
+  // `log` has not been loaded again since.
+  void truncated(const StoredLog& log, Offset end) const;
+  // The node may write to the log from now on.
+  void opened(const StoredLog& log) const;
+  // The log in the directory `path` was removed.
+  void removed(sim::Disk& disk, const std::string& path) const;
+  // A file or directory is about to be renamed.
+  void renaming(sim::Disk& disk, const std::string& from, const std::string& to) const;
+  // The node relies on the file `path`, if that exists. `moment` says when, as in "started".
+  void relies_on(sim::Disk& disk, const std::string& path, std::string_view moment) const;
+  // The process has stopped using the log directory `path`.
+  void stopped(sim::Disk& disk, const std::string& path) const;
+
+ private:
+  Invariant& check_;
+  std::string_view node_;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,74 @@
+// Reads files from a simulated disk and tells what a power cut would keep of them. It takes no virtual time, and uses none of
+// the server's indexes or offsets.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "harness/invariants/log_shape.h"
+#include "sim/disk.h"
+
+namespace squall::scenarios {
+
+// The content of a file; nothing if it does not exist, or if a power cut could remove or change it.
+[[nodiscard]] std::optional<std::string> durable_content(sim::Disk& disk, const std::string& path);
+// Whether the file exists, and every power cut keeps it as it is.
+[[nodiscard]] bool is_durable_file(sim::Disk& disk, const std::string& path);
+// The sorted entries of a directory; none if it does not exist.
+[[nodiscard]] std::vector<std::string> entries_of(sim::Disk& disk, const std::string& path);
+
+// The segment files of one log. Each batch header is read once.
+class StoredLog {
+ public:
+  StoredLog(sim::Disk& disk, std::string path) : disk_{&disk}, path_{std::move(path)} {}
+
+  [[nodiscard]] sim::Disk& disk() const { return *disk_; }
+  [[nodiscard]] const std::string& path() const { return path_; }
+
+  // Reads the log again, from the segment that holds `start` up to `end`.
+  LogShape load(Offset start, Offset end);
+  // Reads on up to `end`, and returns the new batches. The result is valid until the next call.
+  std::span<const BatchHeader> extend(Offset end);
+  // Whether every power cut keeps all records below `end`, except those of deleted segments.
+  [[nodiscard]] bool is_durable(Offset end);
+  // The end of the durable records that the last call of `is_durable` found.
+  [[nodiscard]] Offset durable_end() const { return durable_ == 0 ? first_ : batches_[durable_ - 1].end; }
+  // Whether no power cut could bring back a batch that was read and has been truncated or deleted since.
+  [[nodiscard]] bool are_removals_durable() const;
+  // The bytes of the batch that holds `offset`; empty if there is none.
+  [[nodiscard]] ByteBuffer batch_at(Offset offset) const;
+  // The base offsets of the control batches, ascending.
+  [[nodiscard]] const std::vector<Offset>& control_batches() const { return control_batches_; }
+
+ private:
+  struct Segment {
+    Offset base;
+    std::weak_ptr<sim::Inode> file;  // weak, so that a deleted file leaves the page cache
+    bool has_durable_name = false;
+  };
+  struct Batch {
+    Offset end;
+    std::uint32_t segment = 0;
+    std::uint32_t end_position = 0;
+  };
+
+  [[nodiscard]] Offset end() const { return batches_.empty() ? first_ : batches_.back().end; }
+  [[nodiscard]] std::string path_of(Offset base) const;
+  [[nodiscard]] std::uint32_t position_of(std::size_t batch, std::size_t segment) const;
+  bool read_next_batch();
+  [[nodiscard]] std::uint64_t durable_bytes(Segment& segment) const;
+
+  sim::Disk* disk_;
+  std::string path_;
+  Offset first_{0};  // the base of the first segment that is read
+  std::vector<Segment> segments_;
+  std::vector<Batch> batches_;
+  std::size_t durable_ = 0;  // the number of batches that are known to be durable
+  std::vector<Offset> control_batches_;
+  std::vector<BatchHeader> appended_;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,184 @@
+#include "harness/invariants/storage_claims.h"
+#include "harness/invariants/zab_observer.h"
+#include "protocol/record_batch.h"
+#include "sim/simulation.h"
+#include "tests/harness/invariants/fixture.h"
+#include "zookeeper/store/log_records.h"
+
+namespace squall::scenarios {
+namespace {
+
+class StorageInvariants : public InvariantTest {
+ protected:
+  static constexpr std::string_view segment = "/data/orders-0/00000000000000000000.log";
+
+  StorageInvariants() { disk.names().make_durable_path("/data/orders-0"); }
+
+  // Appends to the file, without a sync.
+  sim::FileImage& append(std::string_view path, ByteView bytes) {
+    sim::FileImage& file = (*disk.names().create_file(path))->image;
+    file.write(bytes, file.size(), Instant{});
+    return file;
+  }
+  // A batch header for one record.
+  sim::FileImage& append_batch(std::int64_t offset) {
+    ByteBuffer header(protocol::batch_header_bytes);
+    store_be(header.data(), offset);
+    store_be(header.data() + 8, static_cast<std::int32_t>(protocol::batch_header_bytes - protocol::batch_overhead_bytes));
+    header[16] = protocol::current_magic;
+    return append(segment, header);
+  }
+  static void sync(sim::FileImage& file) { file.commit(file.mark()); }
+  void sync_names() { disk.names().commit(disk.names().mark()); }
+
+  sim::Simulation simulation{sim::SimulationOptions{.seed = 1}};
+  sim::Node& machine = simulation.add_node({.name = "node-1"});
+  sim::Disk& disk = machine.disk();
+  StoredLog log{disk, "/data/orders-0"};
+  StorageClaims claims{checks, "node-1"};
+};
+
+TEST_F(StorageInvariants, FailedSyncLosesBytesUntilTheyAreWrittenAgain) {
+  sync(append("/file", as_bytes("aa")));
+  sim::FileImage& file = append("/file", as_bytes("bb"));
+  file.touch(0, 4);
+  file.lose(file.mark());
+  sync(append("/file", as_bytes("cc")));
+  EXPECT_EQ(file.durable_size(), 2U);
+  file.write(as_bytes("aabbcc"), 0, Instant{});
+  EXPECT_EQ(file.durable_size(), 2U) << "the rewrite puts no durable byte at risk, and secures none before its sync";
+  sync(file);
+  EXPECT_EQ(file.durable_size(), 6U);
+}
+
+TEST_F(StorageInvariants, RecoveryPointNeedsDurableBytesAndADurableName) {
+  sync(append_batch(0));
+  EXPECT_EQ(log.load(Offset{0}, Offset{1}).end, Offset{1});
+  claims.flushed(log, Offset{1}, "its recovery point");
+  expect_violation("durability_claims_true", "durable up to 0");
+  sync_names();
+  claims.flushed(log, Offset{1}, "its recovery point");
+  expect_none();
+  append_batch(1);
+  EXPECT_EQ(log.extend(Offset{2}).size(), 1U);
+  claims.flushed(log, Offset{2}, "its recovery point");
+  expect_violation("durability_claims_true", "durable up to 1, but its recovery point requires 2");
+}
+
+TEST_F(StorageInvariants, EpochIsDurableBeforeItsFirstRecord) {
+  sync(append("/data/orders-0/leader-epoch-checkpoint", as_bytes("0\n1\n3 0\n")));
+  claims.epoch_written(log, LeaderEpoch{3});
+  expect_violation("durability_claims_true", "a record of epoch 3");
+  sync_names();
+  claims.epoch_written(log, LeaderEpoch{3});
+  expect_none();
+}
+
+TEST_F(StorageInvariants, TruncationLowersTheCheckpointedRecoveryPoint) {
+  append("/data/recovery-point-offset-checkpoint", as_bytes("0\n1\norders 0 10\n"));
+  claims.truncated(log, Offset{10});
+  expect_none();
+  claims.truncated(log, Offset{9});
+  expect_violation("durability_claims_true", "still has the recovery point 10");
+}
+
+TEST_F(StorageInvariants, TruncationIsDurable) {
+  append_batch(0);
+  sim::FileImage& file = append_batch(1);
+  sync(file);
+  EXPECT_EQ(log.load(Offset{0}, Offset{2}).end, Offset{2});
+  file.truncate(protocol::batch_header_bytes, Instant{});
+  claims.truncated(log, Offset{1});
+  expect_violation("durability_claims_true", "a power cut could undo that");
+  sync(file);
+  claims.truncated(log, Offset{1});
+  expect_none();
+}
+
+TEST_F(StorageInvariants, FileIsDurableBeforeItIsRenamed) {
+  sim::FileImage& file = append("/data/state.tmp", as_bytes("new"));
+  claims.renaming(disk, "/data/state.tmp", "/data/state");
+  expect_violation("durability_claims_true", "before its content was durable");
+  sync(file);
+  claims.renaming(disk, "/data/state.tmp", "/data/state");
+  expect_none();
+}
+
+TEST_F(StorageInvariants, CleanShutdownMarkerNeedsDurableLogs) {
+  sim::FileImage& file = append_batch(0);
+  sync_names();
+  claims.stopped(disk, "/data");
+  expect_none();
+  append("/data/.kafka_cleanshutdown", as_bytes("{}"));
+  claims.stopped(disk, "/data");
+  expect_violation("durability_claims_true", "wrote a clean-shutdown marker");
+  sync(file);
+  claims.stopped(disk, "/data");
+  expect_none();
+}
+
+TEST_F(StorageInvariants, CleanShutdownMarkerIsDurablyGoneBeforeALogIsUsed) {
+  append("/data/.kafka_cleanshutdown", as_bytes("{}"));
+  sync_names();
+  ASSERT_TRUE(disk.names().remove("/data/.kafka_cleanshutdown"));
+  claims.opened(log);
+  expect_violation("durability_claims_true", "could leave the clean-shutdown marker");
+  sync_names();
+  claims.opened(log);
+  expect_none();
+}
+
+// Server 1 of an ensemble of two has written transaction 1 of epoch 1, and has not synced it.
+class ZabInvariants : public StorageInvariants {
+ protected:
+  static constexpr zookeeper::Epoch epoch{1};
+  static constexpr zookeeper::Zxid zxid = zookeeper::zxid_in(epoch, 1);
+  static constexpr std::string_view transactions = "/data/log.0000000000000000";
+
+  ZabInvariants() {
+    for (sim::Node* node : {&machine, &other_machine}) node->start("idle", [](runtime::World&) {});
+    server.process_started("/data");
+    other.process_started("/data");
+    sync(append("/data/epochs", as_bytes("accepted=1\ncurrent=1\n")));
+    ByteBuffer bytes;
+    zookeeper::append_log_head(bytes, 0);
+    zookeeper::append_log_record(bytes, {zxid, std::make_shared<const ByteBuffer>(5)}, 0, 0);
+    append(transactions, bytes);
+    sync_names();
+  }
+
+  sim::Node& other_machine = simulation.add_node({.name = "node-2"});
+  ClusterState cluster{checks, {}};
+  EnsembleState ensemble;
+  ZabObserver server{cluster, ensemble, machine};
+  ZabObserver other{cluster, ensemble, other_machine};
+};
+
+TEST_F(ZabInvariants, AcknowledgementNeedsADurableLog) {
+  server.sending(zookeeper::Ack{zxid});
+  expect_violation("zab_commit_durable", "acknowledged zxid 0x100000001");
+  sync(disk.names().find(transactions)->image);
+  server.sending(zookeeper::Ack{zxid});
+  expect_none();
+}
+
+TEST_F(ZabInvariants, CommitNeedsAMajority) {
+  sync(disk.names().find(transactions)->image);
+  server.applied(zxid, {});
+  expect_violation("zab_commit_durable", "durable on 1 of 2");
+}
+
+TEST_F(ZabInvariants, EpochIsDurableBeforeItIsProposed) {
+  server.sending(zookeeper::LeaderInfo{epoch});
+  expect_none();
+  server.sending(zookeeper::LeaderInfo{epoch + 1});
+  expect_violation("zab_commit_durable", "proposed epoch 2");
+}
+
+TEST_F(ZabInvariants, LeaderNeedsAMajorityInItsEpoch) {
+  server.leading(epoch, zookeeper::Zxid{});
+  expect_violation("zab_commit_durable", "1 of 2 servers have stored that epoch");
+}
+
+}  // namespace
+}  // namespace squall::scenarios

@@ -15,7 +15,8 @@
 //   EIO              reads or writes in a range, or one in so many, fail. A failed read of one range fails that request; a
 //                    failed write takes the log directory offline. So does a name that cannot be made, moved or removed, as
 //                    where the file system has gone read-only.
-//   ENOSPC           writes beyond the capacity fail (perhaps after a part). Nothing acknowledged may be lost.
+//   ENOSPC           writes beyond the capacity fail (perhaps after a part), and so does mkdir. Nothing acknowledged may
+//                    be lost.
 //   failed sync      the sync fails and what it should have made durable is lost at the next power cut although reads show it
 //                    and later syncs succeed: the directory must be treated as failed.
 //   power cut        each unsynced write is kept, dropped or torn at sectors, each unsynced name kept or dropped. Recovery must
@@ -114,6 +115,8 @@ class Disk {
   void wait_for_metadata(NodeWorld& world, const std::string& path, Access access);
   // Whether an EIO is due for what makes, moves or removes `path`.
   [[nodiscard]] bool refuses_name(const std::string& path) { return should_fail(DiskOperation::name, path, 0, UINT64_MAX); }
+  // Whether the disk is too full for the block that a new directory needs.
+  [[nodiscard]] bool lacks_space_for_directory(const std::string& path);
   // A removed file's bytes are free again once nothing holds it.
   void name_removed() { recount_due_ = true; }
 

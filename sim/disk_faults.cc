@@ -82,6 +82,14 @@ std::uint64_t Disk::capacity_bytes() const {
   return node_.simulation().now() < full_until_ ? std::min(full_at_, capacity_bytes_) : capacity_bytes_;
 }
 
+bool Disk::lacks_space_for_directory(const std::string& path) {
+  const std::uint64_t capacity = capacity_bytes();
+  if (used_bytes_ < capacity || used_bytes() < capacity) return false;  // the first is an upper bound, and cheap
+  if (names_.find(path)) return false;                                  // mkdir reports that it exists
+  hit(capacity_fault_, path);
+  return true;
+}
+
 FaultId Disk::fail_next_syncs(std::uint32_t count) {
   failing_syncs_ = count;
   sync_fault_ = inject("failed-sync");

@@ -202,6 +202,9 @@ Result<void> NodeWorld::create_dir(const std::string& path) {
   if (!is_path(path)) return std::unexpected{IoError::invalid_argument};
   return on_names(path, Disk::Access::change, [&](Disk& disk) -> Result<void> {
     if (disk.refuses_name(path)) return std::unexpected{failed(Crossing::create_dir, IoError::io_failure)};
+    if (disk.lacks_space_for_directory(path)) {
+      return std::unexpected{failed(Crossing::create_dir, IoError::no_space)};
+    }
     return names_changed(Crossing::create_dir, path, disk.names().create_dir(path));
   });
 }

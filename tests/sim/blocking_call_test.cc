@@ -187,6 +187,18 @@ TEST_F(BlockingCallTest, TruncateCanFailWithEio) {
   run();
 }
 
+TEST_F(BlockingCallTest, FullDiskHasNoSpaceForANewDirectory) {
+  start([&](runtime::World& world) {
+    EXPECT_TRUE(world.create_dir("/data1/old"));
+    node->disk("/data1").fill(1s);
+    EXPECT_EQ(world.create_dir("/data1/new").error(), IoError::no_space);
+    EXPECT_EQ(world.create_dir("/data1/old").error(), IoError::already_exists);
+    world.sleep_until(at(1s));
+    EXPECT_TRUE(world.create_dir("/data1/new"));
+  });
+  run();
+}
+
 TEST_F(BlockingCallTest, InterruptAtADiskCallComesBeforeItsEffect) {
   std::vector<DiskCall> calls;
   simulation.on_disk_call([&](Node& caller, DiskCall call, std::string_view) {

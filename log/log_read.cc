@@ -40,12 +40,12 @@ std::expected<std::optional<Place>, LogError> place_of(LogState& log, Offset off
 std::expected<std::uint64_t, LogError> end_position(LogState& log, const std::shared_ptr<Segment>& segment, Offset bound) {
   // Offset and size are taken together, without a wait between: an append moves both (KAFKA-9835).
   const std::uint64_t size = segment->size();
-  if (bound >= log.log_end) return size;
+  if (bound >= log.log_end && !log.truncating) return size;
   const auto next = segment_after(log, *segment);
   if (next != nullptr && bound >= next->base_offset()) return size;
   const auto found = segment->locate(bound);
   if (!found) return log.failed(found.error(), "read");
-  return *found ? (*found)->position : size;
+  return *found ? (*found)->position : std::min(size, segment->size());  // it may have been truncated meanwhile
 }
 
 // `bytes` from `first` on without the batch that they would cut in two, as far as its boundaries are known: nobody can use a

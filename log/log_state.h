@@ -60,6 +60,7 @@ struct LogState {
   bool quarantined = false;           // see `quarantine`; nothing is deleted
   bool lacks_files = false;           // nothing was ever written to it: see `make_files`
   bool tail_dirty = false;            // a write was cut short by cancellation: bytes may lie beyond the active segment's end
+  bool truncating = false;            // `log_end` is lowered, but the segments may still hold batches above it
   bool names_dirty = true;            // file names were made that sync_dir has not covered
   bool epochs_dirty = false;          // the checkpoint file lags the memory
   std::uint64_t truncations = 0;      // a flush that was begun before one must not move the recovery point

@@ -43,6 +43,7 @@ std::expected<void, LogError> rebuild_producers(LogState& log) {
 // above is not flushed, whatever an old checkpoint says.
 std::expected<void, LogError> lower_ends(LogState& log, Offset end) {
   ++log.truncations;
+  log.truncating = true;
   log.log_end = end;
   log.high_watermark = std::min(log.high_watermark, end);
   log.log_start = std::min(log.log_start, end);
@@ -107,7 +108,7 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
   if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "truncate");
   if (auto cut = segment->truncate_to(position, end); !cut) return log.failed(cut.error(), "truncate");
   log.not_in_use(segment);
-  log.tail_dirty = false;
+  log.tail_dirty = log.truncating = false;
   if (auto rebuilt = rebuild_producers(log); !rebuilt) return std::unexpected(rebuilt.error());
   log.check_invariants();
   tell_truncated(log, end, before);
@@ -121,6 +122,7 @@ std::expected<void, LogError> Log::truncate_fully_and_start_at(Offset offset) {
   if (auto made = log.make_files(); !made) return made;
   const Bounds before{log};
   ++log.truncations;
+  log.truncating = true;
   // At once: a flush that goes on or begins meanwhile must not claim what lies above.
   for (Offset* end : {&log.log_start, &log.high_watermark, &log.policy_end, &log.log_end}) *end = std::min(*end, offset);
   // Nothing is kept: names that a power cut brings back or forgets in the midst of this are no damaged log.
@@ -146,6 +148,7 @@ std::expected<void, LogError> Log::truncate_fully_and_start_at(Offset offset) {
     if (auto deleted = log.delete_segments(0, old); !deleted) return deleted;
   }
   log.log_start = log.log_end = log.high_watermark = log.policy_end = offset;
+  log.truncating = false;
   if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "truncate");
   if (auto written = log.dir->checkpoint_log_starts(); !written) return written;
   log.producers.reset({}, offset, to_ms(log.world.wall_now()));

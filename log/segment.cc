@@ -173,10 +173,10 @@ SegmentResult<std::optional<BatchInfo>> Segment::find(Offset offset) {
   BatchInfo info;
   while (true) {
     const auto more = scanner.next(info);
+    if (shape != shape_) return find(offset);  // truncated during the read: the result, or its error, means nothing
     if (!more) return std::unexpected(more.error());
     if (!*more) return std::nullopt;
-    if (shape == shape_)
-      known_.change().built.offsets.learn(info.position, info.bytes);  // else another batch may begin there by now
+    known_.change().built.offsets.learn(info.position, info.bytes);
     if (info.last_offset >= offset) return info;
   }
 }

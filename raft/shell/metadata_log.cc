@@ -204,6 +204,7 @@ MetadataLogResult<std::vector<CommittedBatch>> MetadataLog::read_records(Offset 
   while (cursor.next(batch)) {
     if (batch.last_offset() < from) continue;
     if (const auto valid = batch.validate(); !valid) return broken(to_string(valid.error()));
+    SQUALL_ASSERT(batch.next_offset() <= end, "only committed batches are replayed");
     CommittedBatch& out = batches.emplace_back(CommittedBatch{.base = std::max(batch.base_offset(), from),
                                                               .end = batch.next_offset(),
                                                               .epoch = batch.partition_leader_epoch(),

@@ -1,5 +1,7 @@
 #include <gtest/gtest.h>
 
+#include <utility>
+
 #include "base/random.h"
 #include "log/checkpoint_text.h"
 #include "tests/log/log_fixture.h"
@@ -40,6 +42,52 @@ TEST_F(TruncateTest, AnEpochThatWroteNothingGoesWithATruncationToTheLogEnd) {
     EXPECT_EQ(log.latest_epoch(), LeaderEpoch{1});
   });
   with_log([&](Log& log) { EXPECT_EQ(log.latest_epoch(), LeaderEpoch{1}); });
+}
+
+// The log end is lowered several disk calls before the segments are truncated.
+TEST_F(TruncateTest, ReadsDuringATruncationStayBelowTheLogEnd) {
+  with_log([&](Log& log) {
+    for (const bool fully : {false, true}) {
+      const Offset start = log.log_end_offset();
+      for (int i = 0; i < 10; ++i) ASSERT_TRUE(append(log, {.records = 1}));
+      ASSERT_TRUE(log.flush());
+      const Offset end = start + (log.log_end_offset() - start) / 2;
+      bool reading = false;
+      int reads = 0;
+      world_->fault = [&](std::string_view call, const std::string&) -> std::optional<runtime::IoError> {
+        if (call == "pread" || log.log_end_offset() != end || std::exchange(reading, true)) return std::nullopt;
+        const auto read = log.read(end - 1, {.max_bytes = 1 << 20, .upper_bound = end, .min_one_message = true});
+        if (read && read->range.bytes > 0) {
+          ++reads;
+          EXPECT_EQ(read->range.bytes, make_batch({.records = 1}).size()) << "before " << call;
+        }
+        reading = false;
+        return std::nullopt;
+      };
+      EXPECT_TRUE(fully ? log.truncate_fully_and_start_at(end).has_value() : log.truncate_to(end).has_value());
+      world_->fault = nullptr;
+      EXPECT_GT(reads, 0);
+    }
+  });
+}
+
+TEST_F(TruncateTest, ReadThatScansWhileItsSegmentIsTruncatedReportsNoCorruption) {
+  config_.index_interval_bytes = 1 << 20;
+  with_log([&](Log& log) {
+    for (int i = 0; i < 200; ++i) ASSERT_TRUE(append(log, {.records = 1}));
+    bool truncated = false;
+    world_->fault = [&](std::string_view call, const std::string&) -> std::optional<runtime::IoError> {
+      if (call == "pread" && !std::exchange(truncated, true)) {
+        EXPECT_EQ(log.truncate_to(Offset{20}), Offset{20});
+      }
+      return std::nullopt;
+    };
+    const auto read = log.read(Offset{100}, {.max_bytes = 1 << 20, .upper_bound = Offset{200}, .min_one_message = true});
+    world_->fault = nullptr;
+    ASSERT_TRUE(truncated);
+    ASSERT_FALSE(read);
+    EXPECT_EQ(read.error(), LogError::offset_out_of_range);
+  });
 }
 
 TEST_F(TruncateTest, TheProducersAreWhatTheyWere) {

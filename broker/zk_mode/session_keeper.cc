@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/reached.h"
 #include "broker/config/quorum_addresses.h"
 #include "runtime/deadline.h"
 #include "runtime/events.h"
@@ -74,7 +75,12 @@ void SessionKeeper::tell_missing() {
 
 SessionKeeper::SessionRef SessionKeeper::connected(Instant deadline) {
   const auto is_connected = [this] { return session_->state() == zookeeper::SessionState::connected; };
-  (void)wait_until(deadline, [&] { return stopped_ || is_connected(); });
+  // A session can expire before `run` starts, while the broker looks up its cluster id.
+  const auto needs_renewal = [this] { return !stopped_ && !kept_open_ && session_->is_over(); };
+  while (wait_until(deadline, [&] { return stopped_ || is_connected() || needs_renewal(); }) && needs_renewal()) {
+    reached<"znode controller: a session expires before the broker registers">();
+    session_ = std::make_shared<zookeeper::Session>(world_, options_.session, this);
+  }
   return !stopped_ && is_connected() ? session_ : nullptr;
 }
 
@@ -117,6 +123,7 @@ void SessionKeeper::register_broker(NodeId id, zookeeper::BrokerRegistration reg
 void SessionKeeper::keep_open() {
   auto life = options_.life();
   if (life == nullptr) return;
+  kept_open_ = true;
   world_.spawn("session-keeper", [this, life = std::move(life)] { run(); });
 }
 

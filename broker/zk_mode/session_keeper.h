@@ -86,6 +86,7 @@ class SessionKeeper final : public zookeeper::SessionListener {
   Options options_;
   runtime::News news_;
   bool stopped_ = false;
+  bool kept_open_ = false;  // `run` replaces expired sessions
   NodeId id_ = no_node;
   zookeeper::BrokerRegistration registration_;
   zookeeper::Zxid broker_epoch_{-1};

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/reached.h"
 #include "broker/zk_mode/control_sender.h"
 #include "broker/zk_mode/metadata_updates.h"
 #include "client/connection.h"
@@ -39,6 +40,22 @@ TEST(ZookeeperMode, ABrokerAloneServesAndKeepsWhatItHasOverARestart) {
   cluster.produce("orders", 5);
   EXPECT_EQ(cluster.committed("orders"), 25);
   EXPECT_THAT(cluster.wrongs, IsEmpty());
+}
+
+TEST(ZookeeperMode, BrokerStartsThoughItsSessionExpiresAtAnyMomentOfStartUp) {
+  for (Duration delay = 0us; delay < 2ms; delay += 50us) {
+    ZnodeCluster cluster{1, 1};
+    cluster.wait_until_started();
+    sim::Node& broker = cluster.node("b0");
+    broker.crash();
+    broker.restart();
+    cluster.simulation.run_for(delay);
+    broker.pause(40s);
+    cluster.simulation.run_for(40s);
+    cluster.wait_until_started();
+    EXPECT_THAT(cluster.wrongs, IsEmpty()) << delay.count();
+  }
+  EXPECT_GT(NamedPoint<"znode controller: a session expires before the broker registers">::point.times(), 0U);
 }
 
 TEST(ZookeeperMode, AnotherBrokerTakesOverFromAControllerThatDies) {

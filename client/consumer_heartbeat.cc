@@ -13,6 +13,7 @@ using protocol::ErrorCode;
 namespace {
 
 constexpr std::int16_t members_name_themselves_from = 1;  // KIP-1082
+constexpr std::int16_t regexes_from = 1;
 constexpr Duration missing_topic_wait = std::chrono::seconds{1};
 
 // Partitions of a topic that is not there any more are held by nobody.
@@ -26,6 +27,19 @@ std::vector<ConsumerGroupHeartbeatRequest::TopicPartitions> by_id(const Cluster&
     topics.back().partitions.push_back(one.partition.value());
   }
   return topics;
+}
+
+// Matches exactly these names. The dot is the only special character that a topic name can contain.
+std::string regex_of(const std::vector<std::string>& topics) {
+  std::string regex;
+  for (const std::string& topic : topics) {
+    if (!regex.empty()) regex += '|';
+    for (const char letter : topic) {
+      if (letter == '.') regex += '\\';
+      regex += letter;
+    }
+  }
+  return regex;
 }
 
 }  // namespace
@@ -50,7 +64,9 @@ Result<GroupAnswer> GroupChannel::consumer_heartbeat(const GroupRequest& request
   if (version && *version < members_name_themselves_from && message.member_epoch == 0) message.member_id.clear();
   if (request.states_all) {
     message.rebalance_timeout_ms = static_cast<std::int32_t>(to_ms(options_.rebalance_timeout));
-    message.subscribed_topic_names = options_.topics;
+    const bool by_regex = options_.subscribes_by_regex && version && *version >= regexes_from;
+    message.subscribed_topic_names = by_regex ? std::vector<std::string>{} : options_.topics;
+    if (by_regex) message.subscribed_topic_regex = regex_of(options_.topics);
     message.server_assignor = options_.server_assignor;
     message.topic_partitions = by_id(cluster_, request.owned);
   }

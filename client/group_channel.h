@@ -31,6 +31,7 @@ struct GroupChannelOptions {
   std::optional<std::string> instance_id;
   std::vector<Assignor> assignors;               // the preferred one first
   std::optional<std::string> server_assignor{};  // of the consumer protocol; nothing: the coordinator chooses
+  bool subscribes_by_regex = false;
   std::vector<std::string> topics;
   Duration session_timeout{};
   Duration rebalance_timeout{};

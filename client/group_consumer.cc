@@ -24,6 +24,7 @@ GroupChannelOptions channel_options(const GroupConsumerOptions& options) {
           .instance_id = options.instance_id,
           .assignors = options.assignors,
           .server_assignor = options.remote_assignor,
+          .subscribes_by_regex = options.subscribes_by_regex,
           .topics = {},
           .session_timeout = options.session_timeout,
           .rebalance_timeout = options.max_poll_interval,

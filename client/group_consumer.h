@@ -33,7 +33,8 @@ struct GroupConsumerOptions {
   GroupProtocol protocol = GroupProtocol::classic;
   std::optional<std::string> remote_assignor;  // group.remote.assignor; of the consumer protocol, as the next are
   std::vector<Assignor> assignors{
-      Assignor::range};  // of the classic one: partition.assignment.strategy; cooperative if all are
+      Assignor::range};              // of the classic one: partition.assignment.strategy; cooperative if all are
+  bool subscribes_by_regex = false;  // of the consumer protocol: the coordinator resolves a pattern of the topics
   Duration session_timeout = std::chrono::seconds{45};    // session.timeout.ms
   Duration heartbeat_interval = std::chrono::seconds{3};  // heartbeat.interval.ms
   Duration max_poll_interval = std::chrono::minutes{5};   // max.poll.interval.ms, and the rebalance timeout

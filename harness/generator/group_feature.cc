@@ -68,6 +68,7 @@ Table sample_members(Draft& draft, const std::string& topic, std::string_view pr
     members.time("session_timeout", session).time("heartbeat_interval", session * choices.between("heartbeat", 10, 30) / 100);
   }
   if (choices.percent("static", 40)) members.flag("instance_ids", true);
+  if (protocol == "consumer" && choices.percent("regex", 30)) members.flag("regex", true);
   members.time("max_poll_interval", member_timeout(draft, choices, "poll interval", 200, 1200));
   members.time("request_timeout", draft.timer(choices, "request timeout", 100, 500));
   members.time("metadata_max_age", draft.timer(choices, "metadata age", 100, 600));

@@ -92,6 +92,7 @@ constexpr auto member_key_help = std::to_array<KeyInfo>({
      "eager: range (the default, and the fallback if members disagree), roundrobin or sticky. KIP-848: uniform (the default) "
      "or range"},
     {"instance_ids", "false", "static membership (KIP-345)"},
+    {"regex", "false", "KIP-848 members subscribe by a regular expression that matches the topic; other protocols ignore it"},
     {"session_timeout", R"("45s")", "session.timeout.ms; KIP-848 uses the brokers' setting instead"},
     {"heartbeat_interval", R"("3s")", "heartbeat.interval.ms; KIP-848 uses the brokers' setting instead"},
     {"max_poll_interval", R"("5m")", "max.poll.interval.ms"},

@@ -20,6 +20,7 @@ constexpr std::array<std::string_view, 2> commits{"auto", "manual"};
 constexpr auto group_keys = std::to_array<std::string_view>({"protocol",
                                                              "assignor",
                                                              "instance_ids",
+                                                             "regex",
                                                              "commit",
                                                              "commit_interval",
                                                              "session_timeout",
@@ -103,6 +104,7 @@ void parse_group(Section& section, WorkloadSpec& into) {
   constexpr std::int64_t second = 1'000'000'000;
   parse_protocol(section, into);
   section.read("instance_ids", Unit::word, into.instance_ids, {}, truths);
+  section.read("regex", Unit::word, into.regex, {}, truths);
   section.read("commit", Unit::word, into.commit, {}, commits);
   section.read("commit_interval", Unit::duration, into.commit_interval, {1'000'000, INT64_MAX});
   section.read("session_timeout", Unit::duration, into.session_timeout, {second, INT64_MAX});

@@ -150,6 +150,7 @@ struct WorkloadSpec {
   Value protocol = Value::word("eager");
   Value assignor = Value::word("");           // the one that a member likes best; none: its protocol's default
   Value instance_ids = Value::word("false");  // static members (KIP-345)
+  Value regex = Value::word("false");         // KIP-848 members subscribe by regular expression
   Value commit = Value::word("auto");         // or after each poll
   Value commit_interval = Value::fixed(5'000'000'000, Unit::duration);
   Value session_timeout = Value::fixed(45'000'000'000, Unit::duration);

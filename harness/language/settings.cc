@@ -12,7 +12,7 @@ constexpr auto consume = WorkloadKind::consume;
 constexpr auto admin = WorkloadKind::admin;
 constexpr auto znodes = WorkloadKind::znodes;
 
-constexpr std::array<WorkloadSetting, 46> settings{{
+constexpr std::array<WorkloadSetting, 47> settings{{
     {"clients", &WorkloadSpec::clients, produce, true},
     {"start", &WorkloadSpec::start, produce, true},
     {"request_timeout", &WorkloadSpec::request_timeout, produce, true},
@@ -37,6 +37,7 @@ constexpr std::array<WorkloadSetting, 46> settings{{
     {"protocol", &WorkloadSpec::protocol, consume},
     {"assignor", &WorkloadSpec::assignor, consume},
     {"instance_ids", &WorkloadSpec::instance_ids, consume},
+    {"regex", &WorkloadSpec::regex, consume},
     {"commit", &WorkloadSpec::commit, consume},
     {"commit_interval", &WorkloadSpec::commit_interval, consume},
     {"session_timeout", &WorkloadSpec::session_timeout, consume},

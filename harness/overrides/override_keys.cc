@@ -54,6 +54,7 @@ bool suits_consumer(const OverrideTarget& target) {
   constexpr auto member_keys = std::to_array<std::string_view>({"protocol",
                                                                 "assignor",
                                                                 "instance_ids",
+                                                                "regex",
                                                                 "commit",
                                                                 "commit_interval",
                                                                 "session_timeout",

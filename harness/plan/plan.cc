@@ -39,6 +39,7 @@ GroupPlan plan_group(const WorkloadSpec& spec) {
           .protocol = spec.protocol.to_string(),
           .assignor = spec.assignor.to_string(),
           .static_members = spec.instance_ids.to_string() == "true",
+          .by_regex = spec.regex.to_string() == "true",
           .auto_commit = spec.commit.to_string() == "auto",
           .commit_interval = Duration{spec.commit_interval.least()},
           .session_timeout = Duration{spec.session_timeout.least()},

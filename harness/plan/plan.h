@@ -47,6 +47,7 @@ struct GroupPlan {
   std::string protocol;  // eager, cooperative, consumer
   std::string assignor;  // empty: the protocol's default
   bool static_members = false;
+  bool by_regex = false;
   bool auto_commit = true;
   Duration commit_interval{};
   Duration session_timeout{};  // of the consumer protocol this and the next are the brokers'

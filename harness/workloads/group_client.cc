@@ -296,6 +296,7 @@ class GroupClient final : public client::RebalanceListener {
     if (group_.protocol == "eager" && liked != client::Assignor::range) options.assignors.push_back(client::Assignor::range);
     if (group_.protocol == "consumer") options.protocol = client::GroupProtocol::consumer;
     if (!group_.assignor.empty()) options.remote_assignor = group_.assignor;
+    options.subscribes_by_regex = group_.by_regex;
     options.session_timeout = group_.session_timeout;
     options.heartbeat_interval = group_.heartbeat_interval;
     options.max_poll_interval = group_.max_poll_interval;

@@ -73,6 +73,12 @@ TEST_P(GroupRun, MembersShareTheWorkAndEveryCheckComparesSomething) {
   }
 }
 
+TEST(GroupRunByRegex, TheCoordinatorResolvesTheSubscription) {
+  const RunResult result = run_members(consumer, "regex = true\nassignor = \"range\"\n");
+  EXPECT_EQ(result.verdict, Verdict::held) << (result.findings.empty() ? "" : result.findings[0].what);
+  EXPECT_GT(result.tally.records_read, 600U);
+}
+
 TEST_P(GroupRun, MisbehavingMembersCostRebalancesButBreakNothing) {
   const RunResult calm = run_members(GetParam());
   const RunResult result =

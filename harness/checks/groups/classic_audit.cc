@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "harness/checks/groups/conversion.h"
 #include "protocol/framing.h"
 #include "protocol/messages/consumer_protocol.h"
 
@@ -27,15 +28,21 @@ void expect_waiting_requests_answered(const AuditStep& step, const std::string& 
   step.expect(step.checks.answered, join_failed && sync_failed, "does not fail the obsolete JoinGroup or SyncGroup of {}", id);
 }
 
-void check_join_response(const AuditStep& step, const std::string& id, const protocol::JoinGroupResponse& response) {
+void check_join_response(const AuditStep& step, const ClassicModel& model, const std::string& id,
+                         const protocol::JoinGroupResponse& response) {
   const broker::ClassicGroup& group = step.state.classic;
   const bool is_current = group.state != ClassicState::preparing_rebalance && response.generation_id == group.generation &&
                           response.member_id == id && response.protocol_name == group.protocol;
   step.expect(step.checks.rebalances, is_current, "returns generation {} to {}, but is {} in generation {}",
               response.generation_id, id, broker::to_string(group.state), group.generation);
   const bool leads = response.leader == id;
-  const bool lists_members = response.members.size() == (leads ? group.members.size() : 0) &&
-                             std::ranges::none_of(response.members, [](const auto& one) { return one.metadata.empty(); });
+  const auto is_listed = [&](const auto& known, const auto& listed) {
+    const auto& protocols = known.second.protocols;
+    const auto selected = std::ranges::find(protocols, group.protocol.value_or(""), &broker::ClassicProtocol::name);
+    return known.first == listed.member_id && known.second.instance == listed.group_instance_id &&
+           selected != protocols.end() && selected->metadata == listed.metadata;
+  };
+  const bool lists_members = leads ? std::ranges::equal(model.members, response.members, is_listed) : response.members.empty();
   const bool must_assign = group.leader == id && group.state == ClassicState::completing_rebalance;
   step.expect(step.checks.rebalances, lists_members && must_assign == (leads && !response.skip_assignment),
               "returns the wrong role or member list to {} in generation {}", id, group.generation);
@@ -307,7 +314,7 @@ void ClassicAudit::follow_responses(const AuditStep& step) {
       member.join.reset();
       step.expect(step.checks.errors, joined->error_code == 0 || step.record_may_not_fit(),
                   "fails the JoinGroup of its member {} with error {}", id, joined->error_code);
-      if (joined->error_code == 0) check_join_response(step, id, *joined);
+      if (joined->error_code == 0) check_join_response(step, model_, id, *joined);
     }
     const auto* const synced = member.sync ? step.response<protocol::SyncGroupResponse>(*member.sync) : nullptr;
     if (synced == nullptr) continue;
@@ -409,6 +416,10 @@ void ClassicAudit::check_upgrade(const AuditStep& step) const {
     step.expect(step.checks.membership,
                 replaced ? logged == nullptr : logged != nullptr && logged->metadata.instance_id == member.instance,
                 "does not carry {} over correctly when it changes its protocol", id);
+    if (logged == nullptr) continue;
+    check_conversion(step, id, *logged, member.assignment, member.session_timeout, member.rebalance_timeout);
+    step.expect(step.checks.rebalances, logged->epoch == model_.generation, "upgrades {} from generation {} to epoch {}", id,
+                model_.generation, logged->epoch);
   }
 }
 

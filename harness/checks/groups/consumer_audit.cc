@@ -1,10 +1,28 @@
 // The members, epochs and deadlines of a KIP-848 group.
 #include "harness/checks/groups/consumer_audit.h"
 
+#include "harness/checks/groups/conversion.h"
 #include "protocol/framing.h"
 #include "protocol/messages/consumer_protocol.h"
 
 namespace squall::scenarios {
+namespace {
+
+void check_classic_metadata(const AuditStep& step, const std::string& id, const LoggedMember& member) {
+  const auto& request = *step.request<protocol::JoinGroupRequest>();
+  const auto& metadata = member.metadata;
+  protocol::Reader reader{request.protocols.front().metadata};
+  protocol::ConsumerProtocolSubscription subscription;
+  const bool is_recorded = protocol::decode_versioned(reader, subscription) &&
+                           subscription.topics == metadata.subscribed_topic_names && !metadata.subscribed_topic_regex &&
+                           metadata.instance_id == request.group_instance_id && member.is_classic() &&
+                           metadata.classic_member_metadata->session_timeout_ms == request.session_timeout_ms &&
+                           metadata.classic_member_metadata->supported_protocols.size() == request.protocols.size() &&
+                           (request.rebalance_timeout_ms < 0 || metadata.rebalance_timeout_ms == request.rebalance_timeout_ms);
+  step.expect(step.checks.matches_log, is_recorded, "does not record the subscription and settings of {}", id);
+}
+
+}  // namespace
 
 void ConsumerAudit::adopt(const AuditStep& step) {
   *this = {};
@@ -182,6 +200,7 @@ void ConsumerAudit::follow_caller(const AuditStep& step, const Caller& caller) {
   if (const auto* const joined = step.response<protocol::JoinGroupResponse>(step.call().request)) {
     step.expect(step.checks.matches_log, joined->generation_id == member.epoch,
                 "returns generation {} to {}, whose epoch is {}", joined->generation_id, caller.id, member.epoch);
+    check_classic_metadata(step, caller.id, member);
     timers.join_ends = end_of_time;
     timers.sync_ends = step.now() + timers.rebalance_timeout;
   } else {
@@ -222,7 +241,12 @@ void ConsumerAudit::check_downgrade(const AuditStep& step) const {
   const auto& remaining = step.state.classic.members;
   for (const auto& [id, before] : step.change.members_before) {
     if (!before) continue;
-    if (!remaining.contains(id)) check_removal(step, id, *before);
+    if (const auto kept = remaining.find(id); kept != remaining.end()) {
+      check_conversion(step, id, *before, kept->second.assignment, kept->second.session_timeout,
+                       kept->second.rebalance_timeout);
+    } else {
+      check_removal(step, id, *before);
+    }
     step.expect(step.checks.membership,
                 !remaining.contains(id) || (before->is_classic() && !step.leaves(id, before->metadata.instance_id)),
                 "keeps {} when it downgrades", id);

@@ -72,16 +72,4 @@ class ConsumerAudit {
   bool topics_may_have_changed_ = true;
 };
 
-// The partitions of existing topics in a list by topic name, as in the classic consumer protocol.
-template <class Topic>
-[[nodiscard]] AssignedPartitions assigned_partitions(const broker::GroupTopics& known, const std::vector<Topic>& topics) {
-  AssignedPartitions all;
-  for (const Topic& topic : topics) {
-    const auto found = known.find(topic.topic);
-    if (!found) continue;
-    for (const std::int32_t index : topic.partitions) all.emplace(found->id, index);
-  }
-  return all;
-}
-
 }  // namespace squall::scenarios

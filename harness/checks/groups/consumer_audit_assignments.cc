@@ -3,8 +3,7 @@
 #include <limits>
 
 #include "harness/checks/groups/consumer_audit.h"
-#include "protocol/framing.h"
-#include "protocol/messages/consumer_protocol.h"
+#include "harness/checks/groups/conversion.h"
 
 namespace squall::scenarios {
 namespace {
@@ -18,6 +17,29 @@ bool same_partitions(const AssignedPartitions& logged, const broker::PartitionSe
 // A member that does not report its partitions may own any of them.
 bool may_own_any(const std::optional<AssignedPartitions>& reported, const AssignedPartitions& partitions) {
   return std::ranges::any_of(partitions, [&](const auto& one) { return !reported || reported->contains(one); });
+}
+
+void check_regexes(const AuditStep& step, const std::set<std::string>& used) {
+  const bool are_resolved = std::ranges::equal(used, step.log.regexes, [&](const std::string& regex, const auto& logged) {
+    const auto matching = step.step.at.topics->matching(regex);
+    return regex == logged.first && matching && std::ranges::equal(*matching, logged.second);
+  });
+  step.expect(step.checks.assignments, are_resolved, "has not resolved its members' regular expressions to the current topics");
+}
+
+// The range assignor balances each topic by itself.
+void check_ranges(const AuditStep& step) {
+  std::map<std::string, std::set<std::ptrdiff_t>> counts;
+  for (const auto& [id, member] : step.log.members) {
+    for (const std::string& name : step.log.topics_of(member)) {
+      const auto topic = step.step.at.topics->find(name);
+      if (topic)
+        counts[name].insert(std::ranges::count(step.log.target_of(id), topic->id, &AssignedPartitions::value_type::first));
+    }
+  }
+  for (const auto& [name, sizes] : counts) {
+    step.expect(step.checks.assignments, *sizes.rbegin() <= *sizes.begin() + 1, "has unbalanced ranges of topic {}", name);
+  }
 }
 
 }  // namespace
@@ -56,12 +78,16 @@ void ConsumerAudit::check_targets(const AuditStep& step, const TopicSizes& topic
   std::size_t fewest = std::numeric_limits<std::size_t>::max();
   std::size_t most = 0;
   bool must_balance = true;  // the uniform assignor, with equal subscriptions
+  bool all_want_ranges = true;
+  std::set<std::string> regexes;
   for (const auto& [id, member] : step.log.members) {
     std::set<Uuid> subscribed;
     for (const std::string& name : step.log.topics_of(member)) {
       if (const auto topic = step.step.at.topics->find(name)) subscribed.insert(topic->id);
     }
     const AssignedPartitions& target = step.log.target_of(id);
+    if (member.metadata.subscribed_topic_regex) regexes.insert(*member.metadata.subscribed_topic_regex);
+    all_want_ranges = all_want_ranges && member.metadata.server_assignor == "range";
     const bool is_subscribed = std::ranges::all_of(target, [&](const auto& one) {
       return subscribed.contains(one.first) && one.second >= 0 && one.second < topics.at(one.first);
     });
@@ -71,6 +97,8 @@ void ConsumerAudit::check_targets(const AuditStep& step, const TopicSizes& topic
     most = std::max(most, target.size());
     must_balance = must_balance && subscribed.size() == topics.size() && member.metadata.server_assignor != "range";
   }
+  check_regexes(step, regexes);
+  if (all_want_ranges && step.change.targets) check_ranges(step);
   std::size_t partitions = 0;
   for (const auto& [topic, count] : topics) partitions += static_cast<std::size_t>(count);
   std::ranges::sort(all);
@@ -131,6 +159,7 @@ void ConsumerAudit::check_heartbeat_response(const AuditStep& step, const Caller
   const bool is_recorded =
       !member.is_classic() && (!request.instance_id || request.instance_id == metadata.instance_id) &&
       (!request.subscribed_topic_names || *request.subscribed_topic_names == metadata.subscribed_topic_names) &&
+      (!request.subscribed_topic_regex || *request.subscribed_topic_regex == metadata.subscribed_topic_regex.value_or("")) &&
       (!request.server_assignor || request.server_assignor == metadata.server_assignor) &&
       (request.rebalance_timeout_ms < 0 || request.rebalance_timeout_ms == metadata.rebalance_timeout_ms);
   step.expect(step.checks.matches_log, is_recorded, "does not record the subscription and settings of {}", caller.id);
@@ -150,13 +179,7 @@ void ConsumerAudit::check_sync_response(const AuditStep& step, const std::string
   const auto* const response = step.response<protocol::SyncGroupResponse>(step.call().request);
   const LoggedMember* const member = step.log.find(id);
   if (response == nullptr || member == nullptr) return;
-  const broker::GroupTopics& topics = *step.step.at.topics;
-  AssignedPartitions expected = member->assigned;
-  std::erase_if(expected, [&](const auto& one) { return !topics.name_of(one.first); });
-  protocol::Reader reader{response->assignment};
-  protocol::ConsumerProtocolAssignment assignment;
-  const bool matches =
-      protocol::decode_versioned(reader, assignment) && assigned_partitions(topics, assignment.assigned_partitions) == expected;
+  const bool matches = encodes_assignment(*step.step.at.topics, response->assignment, *member);
   step.expect(step.checks.matches_log, matches, "returns another assignment to {} than it has stored", id);
 }
 

@@ -35,6 +35,25 @@ bool reports_logged_state(const broker::GroupAnswer& answer, const ClassicModel&
   return log.classic || !log.offsets.empty();
 }
 
+// Operators and fault triggers rely on these server events.
+void check_group_events(const AuditStep& step, std::int32_t generation_before) {
+  const bool is_consumer_group = step.log.is_consumer_group();
+  const std::int32_t generation = is_consumer_group ? step.log.epoch.value_or(0) : step.state.classic.generation;
+  for (const broker::GroupNews& event : step.step.effects.news) {
+    if (event.group != step.group_id) continue;
+    const bool is_stable = is_consumer_group
+                               ? std::ranges::all_of(step.log.members,
+                                                     [&](const auto& one) {
+                                                       return one.second.epoch == generation &&
+                                                              one.second.assigned == step.log.target_of(one.first);
+                                                     })
+                               : step.state.classic.state == broker::ClassicState::stable;
+    const bool is_correct = event.stable ? is_stable && event.generation == generation : event.generation == generation_before;
+    step.expect(step.checks.rebalances, is_correct, "reports a wrong {} event for generation {}",
+                event.stable ? "group-stable" : "group-rebalancing", event.generation);
+  }
+}
+
 bool is_fencing_error(protocol::ErrorCode error) {
   using enum protocol::ErrorCode;
   return error == unknown_member_id || error == illegal_generation || error == fenced_member_epoch ||
@@ -143,6 +162,7 @@ void CoordinatorAudit::audit_group(const AuditStep& step, Group& group) {
   const bool is_consumer_group = group.log.is_consumer_group();
   const bool was_consumer_group = std::exchange(group.is_consumer_group, is_consumer_group);
   const bool is_join = step.request<protocol::JoinGroupRequest>() != nullptr;
+  const std::int32_t generation_before = was_consumer_group ? group.consumer.epoch() : group.classic.model().generation;
   if (std::holds_alternative<broker::GroupStep::Loaded>(step.step.input)) {
     is_consumer_group ? group.consumer.adopt(step) : group.classic.adopt(step);
   } else if (is_consumer_group == was_consumer_group) {
@@ -159,6 +179,7 @@ void CoordinatorAudit::audit_group(const AuditStep& step, Group& group) {
     is_join ? group.classic.follow(step) : group.classic.adopt(step);
     group.consumer = {};
   }
+  if (!std::holds_alternative<broker::GroupStep::Loaded>(step.step.input)) check_group_events(step, generation_before);
   audit_offsets(step);
   audit_admin_request(step, group.classic.model());
   if (group.change.group_tombstone && !group.log.has_group_record()) {

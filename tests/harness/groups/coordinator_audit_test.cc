@@ -272,6 +272,17 @@ TEST_F(Audited, AnEpochNeedsACause) {
   expect_violation("group_rebalances_valid", "nothing has changed");
 }
 
+TEST_F(Audited, ARegexMustFollowNewTopics) {
+  protocol::ConsumerGroupHeartbeatRequest request = consumer_heartbeat("a", 0);
+  request.subscribed_topic_regex = "bills.*";
+  send(request);
+  EXPECT_THAT(violations, IsEmpty());
+  topics.add("bills-2", 1);
+  audit->topics_changed();
+  send(consumer_heartbeat("a", 1));
+  expect_violation("group_assignments_valid", "regular expressions");
+}
+
 TEST_F(Audited, ATargetMustCoverNewPartitions) {
   send(consumer_heartbeat("a", 0));
   topics.topics.at("orders").partitions = 5;

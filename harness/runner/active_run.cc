@@ -47,6 +47,7 @@ void ActiveRun::on_event(const runtime::ProductEvent& event) {
   if (options.on_state && under_faults) {
     if (const auto state = states_.at(event)) options.on_state(*state, context.now() - context.begun);
   }
+  if (event.name == runtime::EventName::log_start_moved || event.name == runtime::EventName::log_truncated) on_log_cut(event);
   faults.event(event);
   if (options.on_event) options.on_event(event);
   if (options.break_on && event.name == *options.break_on && ++break_events_ == options.break_count) {
@@ -77,6 +78,17 @@ void ActiveRun::on_leader_elected(const runtime::ProductEvent& event) {
         }
         return 0;
       });
+}
+
+void ActiveRun::on_log_cut(const runtime::ProductEvent& event) {
+  const auto partition = log::parse_directory_name(event.text("partition").value_or(""));
+  const auto tracked = partition ? tracked_partitions.get(partition->topic, partition->partition) : std::nullopt;
+  if (!tracked) return;
+  PartitionHistory& history = context.checks.history().partition(*tracked);
+  const std::int64_t offset = event.number("offset").value_or(0);
+  if (event.name == runtime::EventName::log_truncated) return history.note_truncation(offset);
+  // Only a deletion that the scenario permits may explain anything.
+  history.note_log_start(context.plan.has_retention(partition->topic) ? offset : std::min(offset, history.deletable_below()));
 }
 
 void ActiveRun::sample() {

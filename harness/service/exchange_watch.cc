@@ -97,7 +97,8 @@ void ExchangeWatch::answered(const Exchange& exchange) {
   Route& route = routes_[std::uint64_t{exchange.client} << 40U | std::uint64_t{exchange.server} << 16U | api];
   const ResponseSummary* summary = reader_.read(exchange);
   if (summary != nullptr) {
-    checks_.responses->expect(summary->decoded, run_.now(), [&] { return subject(exchange) + " got a malformed response"; });
+    checks_.responses->expect(summary->defect.empty() || run_.quiet.had_data_destroyed(), run_.now(),
+                              [&] { return fmt::format("{} got a response with {}", subject(exchange), summary->defect); });
     if (!summary->errors.empty()) judge_errors(exchange, *summary, route);
     if (summary->producer_ids > 0) judge_producer_ids(exchange, *summary);
     if (!summary->records.empty()) judge_fetch_wait(exchange, *summary);

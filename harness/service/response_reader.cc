@@ -1,5 +1,7 @@
 #include "harness/service/response_reader.h"
 
+#include <algorithm>
+
 #include "protocol/api.h"
 #include "protocol/messages/allocate_producer_ids.h"
 #include "protocol/messages/alter_partition.h"
@@ -60,9 +62,49 @@ void collect_errors(const Part& part, std::vector<protocol::ErrorCode>& errors) 
 template <class Response>
 void collect_details(const Response&, ResponseSummary&) {}
 
+// KIP-951: a client takes the hint only if its epoch is newer than the one that it knows.
+template <class Partition>
+void check_leader_hint(const Partition& partition, ResponseSummary& summary) {
+  if (partition.current_leader.leader_id >= 0 && partition.current_leader.leader_epoch < 0) {
+    summary.defect = "a leader hint that has no epoch";
+  }
+}
+
+void collect_details(const protocol::ProduceResponse& response, ResponseSummary& summary) {
+  for (const auto& topic : response.responses) {
+    for (const auto& partition : topic.partition_responses) {
+      check_leader_hint(partition, summary);
+      if (partition.error_code == 0 && partition.base_offset < 0) summary.defect = "neither an error nor an offset";
+    }
+  }
+}
+
+void collect_details(const protocol::MetadataResponse& response, ResponseSummary& summary) {
+  for (const auto& topic : response.topics) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.leader_id < 0) continue;
+      if (partition.leader_epoch < 0) summary.defect = "a leader that has no epoch";
+      if (std::ranges::count(partition.isr_nodes, partition.leader_id) != 1) summary.defect = "a leader that is not in its ISR";
+    }
+  }
+}
+
+void collect_details(const protocol::OffsetForLeaderEpochResponse& response, ResponseSummary& summary) {
+  for (const auto& topic : response.topics) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.end_offset >= 0 && partition.leader_epoch < 0) summary.defect = "an end offset that has no epoch";
+    }
+  }
+}
+
 void collect_details(const protocol::FetchResponse& response, ResponseSummary& summary) {
   for (const auto& topic : response.responses) {
     for (const auto& partition : topic.partitions) {
+      check_leader_hint(partition, summary);
+      if (partition.diverging_epoch.end_offset >= 0 && partition.diverging_epoch.epoch < 0)
+        summary.defect = "a diverging offset that has no epoch";
+      if (partition.last_stable_offset > partition.high_watermark)
+        summary.defect = "a last stable offset above the high watermark";
       protocol::BatchCursor cursor{partition.records.bytes};
       if (protocol::RecordBatchView batch; cursor.next(batch)) {
         summary.records.push_back({topic.topic_id, partition.partition_index, batch.next_offset().value() - 1});
@@ -88,8 +130,8 @@ const ResponseSummary* summarise(const Exchange& exchange, Response& response, R
   summary.producer_ids = 0;
   protocol::Reader reader{exchange.response};
   if (protocol::response_header_version(exchange.api, exchange.version) > 0) reader.skip_tagged_fields();
-  summary.decoded = decode(reader, exchange.version, response).has_value();
-  if (!summary.decoded) return &summary;
+  summary.defect = decode(reader, exchange.version, response).has_value() ? "" : "bytes that cannot be decoded";
+  if (!summary.defect.empty()) return &summary;
   collect_errors(response, summary.errors);
   collect_details(response, summary);
   return &summary;

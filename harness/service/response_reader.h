@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "base/uuid.h"
@@ -19,7 +20,7 @@ struct FetchedRecords {
 };
 
 struct ResponseSummary {
-  bool decoded = false;                     // false for a malformed response
+  std::string_view defect;                  // completes "a response with ..."; empty if it is well formed
   std::vector<protocol::ErrorCode> errors;  // of the response, and of its topics and partitions
   std::vector<FetchedRecords> records;
   std::int64_t first_producer_id = 0;  // given out by InitProducerId or AllocateProducerIds

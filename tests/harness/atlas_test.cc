@@ -225,6 +225,15 @@ TEST_F(AtlasTest, LaterWaiverDoesNotReachDownToAnEarlierOne) {
   EXPECT_TRUE(partition.excused(at_second(4), 8));
 }
 
+TEST_F(AtlasTest, OnlyALogThatRestartsAtALogStartForgetsItsProducers) {
+  PartitionHistory& partition = checks.history().partition(id);
+  partition.note_log_start(4);
+  partition.note_truncation(6);
+  EXPECT_EQ(partition.producers_unknown_below(), 0);
+  partition.note_truncation(4);
+  EXPECT_EQ(partition.producers_unknown_below(), 4);
+}
+
 struct UncleanAtlasTest : AtlasTest {
   UncleanAtlasTest() : AtlasTest{"config = { \"unclean.leader.election.enable\" = true }\n"} {}
 };

@@ -66,6 +66,12 @@ void PartitionHistory::end_excuse(Instant now) {
   excuse_order();
 }
 
+void PartitionHistory::note_truncation(std::int64_t end) {
+  if (end > highest_log_start_ || end <= producers_unknown_below_) return;
+  producers_unknown_below_ = end;
+  excuse_order();
+}
+
 void PartitionHistory::excuse_order() {
   for (Sender& one : senders_) one.unordered_below = one.seen_at.size();
 }

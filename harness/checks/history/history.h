@@ -92,6 +92,13 @@ class PartitionHistory {
   // Records below may be gone. Retention by time or size: anything may.
   void allow_deletion_below(std::int64_t offset) { deletable_below_ = offset > deletable_below_ ? offset : deletable_below_; }
   [[nodiscard]] std::int64_t deletable_below() const { return deletable_below_; }
+  // Some replica has moved its log start. A later leader may have a lower one.
+  void note_log_start(std::int64_t offset) { highest_log_start_ = std::max(highest_log_start_, offset); }
+  [[nodiscard]] std::int64_t highest_log_start() const { return highest_log_start_; }
+  // A follower's log now ends at `end`. At or below a leader's log start, it has started again there without producer state.
+  void note_truncation(std::int64_t end);
+  // A replica may not know the producers of the records below this offset.
+  [[nodiscard]] std::int64_t producers_unknown_below() const { return producers_unknown_below_; }
   // DeleteRecords was acknowledged at `at`: what lies below is gone for good, unless a fault may cost it (an excuse).
   void note_deleted_below(Instant at, std::int64_t offset) {
     if (offset <= deleted_below_) return;
@@ -159,6 +166,8 @@ class PartitionHistory {
   std::vector<std::pair<Instant, std::int64_t>> acknowledgements_;  // both ascending
   std::vector<std::pair<Instant, std::int32_t>> leaders_;           // by time
   std::int64_t deletable_below_ = 0;
+  std::int64_t highest_log_start_ = 0;
+  std::int64_t producers_unknown_below_ = 0;
   std::int64_t deleted_below_ = 0;
   Instant deleted_at_{};
   std::int64_t floor_ = INT64_MAX;  // the lowest that was ever excused

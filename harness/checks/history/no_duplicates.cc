@@ -15,7 +15,7 @@ class NoDuplicates final : public Check {
       if (record.state != TagState::intact || record.foreign || !partition.is_idempotent(record.tag.client)) continue;
       const std::int64_t seen = partition.seen_at(record.tag.client, record.tag.sequence);
       count();
-      if (seen < 0 || seen == record.offset) continue;
+      if (seen < partition.producers_unknown_below() || seen == record.offset) continue;
       violated(batch.at, fmt::format("{} is also at offset {}, though its producer is idempotent",
                                      describe(partition, record.tag.client, record.tag.sequence, record.offset), seen));
       return;

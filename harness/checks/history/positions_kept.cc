@@ -21,7 +21,10 @@ class PositionsKept final : public Check {
     count();
     // A fault that is excused may have cost what it had read, also while the answer was on its way; deletion moves the start
     // past it.
-    if (partition.excused(consumer.begun, consumer.position - 1) || consumer.log_start > consumer.position) return;
+    if (partition.excused(consumer.begun, consumer.position - 1) ||
+        std::max(consumer.log_start, partition.highest_log_start()) > consumer.position) {
+      return;
+    }
     violated(consumer.at, fmt::format("a consumer of {} had read up to offset {}, which then was out of range; the log "
                                       "starts at {}",
                                       partition.name(), consumer.position, consumer.log_start));

@@ -121,6 +121,13 @@ TEST_F(ServiceTest, UnknownServerErrorIsAViolationEvenDuringAFault) {
   EXPECT_THAT(findings(), HasSubstr("responses_valid: Produce from client-1 to broker-1 failed with UNKNOWN_SERVER_ERROR"));
 }
 
+TEST_F(ServiceTest, LeaderHintNeedsItsEpoch) {
+  protocol::ProduceResponse response;
+  response.responses.emplace_back().partition_responses.emplace_back().current_leader.leader_id = 2;
+  respond(response);
+  EXPECT_THAT(findings(), HasSubstr("got a response with a leader hint that has no epoch"));
+}
+
 TEST_F(ServiceTest, StorageErrorNeedsADiskFault) {
   fail_produce(protocol::ErrorCode::kafka_storage_error);
   run.service->event(event(runtime::EventName::log_dir_failed));
@@ -256,7 +263,8 @@ TEST_F(ServiceTest, ZooKeeperSessionMustNotExpireBeforeItsTimeout) {
 
 // The power cuts bypass the fault scheduler, so no loss is permitted.
 TEST(ServiceRun, LostProducerSequenceIsAViolation) {
-  const FaultSpec cut = service_scenario({.faults = "[[fault]]\npower_cut = { kept = 0, torn = 0 }"}).faults.front();
+  const FaultSpec cut =
+      service_scenario({.faults = "[[fault]]\nat = '500ms'\npower_cut = { kept = 0, torn = 0 }"}).faults.front();
   CalmRun flushed{{.config = "log.flush.interval.messages = 15, broker.session.timeout.ms = 1000"}};
   Random random = flushed.target.fork_random("test");
   flushed.context.checks.on_first_finding(nullptr);

@@ -211,13 +211,14 @@ void PartitionMonitor::high_watermark_advanced(const LeaderView& leader, Offset 
 }
 
 void PartitionMonitor::acknowledging(const LeaderView& leader, Offset high_watermark, LeaderEpoch epoch, Offset end) {
-  const LeaderEpoch stored = replica(leader.node).log.prefix(end).epoch;
+  const LogShape& log = replica(leader.node).log;
   checks_.isr->require(
-      end <= high_watermark && stored <= epoch,
-      "broker {} acknowledges {} up to {} in epoch {} with acks=all, but its high watermark is {} and the last "
-      "of these records is of epoch {}",
-      leader.node, name_, end, epoch, high_watermark, stored);
-  check_min_in_sync(leader, end);
+      end <= log.end && log.prefix(end).epoch <= epoch,
+      "broker {} acknowledges {} up to {} with acks=all, but no longer has the records that it appended in epoch {}",
+      leader.node, name_, end, epoch);
+  if (end <= high_watermark) return check_min_in_sync(leader, end);
+  // A leader that is storing a new epoch has not moved its log's high watermark yet.
+  high_watermark_advanced(leader, end);
 }
 
 }  // namespace squall::scenarios

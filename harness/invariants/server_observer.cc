@@ -4,6 +4,7 @@
 
 #include "broker/broker.h"
 #include "broker/partition/partition.h"
+#include "log/files.h"
 #include "raft/metadata/metadata_topic.h"
 #include "runtime/events.h"
 
@@ -37,7 +38,7 @@ void ServerObserver::process_started(const broker::Broker& broker) {
   const broker::BrokerConfig& config = broker.config();
   if (config.text(unclean_election_key) == "true") cluster_.unclean.by_default = true;
   quorum_.process_started(broker.metadata_log_path(), config.milliseconds("broker.session.timeout.ms"));
-  has_failed_directory_ = false;
+  failed_directories_.clear();
   controller_epoch_ = -1;
   previous_broker_epoch_ = cluster_.znodes.broker_epoch(id_);
 }
@@ -51,9 +52,15 @@ void ServerObserver::process_ended() {
 
 // ---- logs ----
 
+// A partition whose directory failed during recovery has a half-loaded log, and goes offline only when that is first used.
+bool ServerObserver::is_online(const broker::Partition& partition) const {
+  const auto holds_it = [&](const std::string& directory) { return log::parent_of(partition.log().path()) == directory; };
+  return partition.online() && std::ranges::none_of(failed_directories_, holds_it);
+}
+
 ServerObserver::Replica* ServerObserver::find(const broker::Partition& partition) {
   const auto found = tracked_.find(&partition);
-  return found == tracked_.end() || !is_checked() || !partition.online() ? nullptr : &found->second;
+  return found == tracked_.end() || !is_checked() || !is_online(partition) ? nullptr : &found->second;
 }
 
 ServerObserver::Replica& ServerObserver::track(const broker::Partition& partition, Offset end) {
@@ -85,16 +92,16 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
       // After the rollback of a migration, the controller continues from a delayed copy of the metadata.
       if (is_checked() && broker_->config().uses_znodes() && cluster_.metadata.image().topics.size() > 0) cluster_.lose_track();
       return;
-    case EventName::log_dir_failed: has_failed_directory_ = true; return;
+    case EventName::log_dir_failed: failed_directories_.emplace_back(event.text("dir").value_or("")); return;
     case EventName::log_removed:
-      if (!is_checked() || has_failed_directory_) return;
+      if (!is_checked() || !failed_directories_.empty()) return;
       for (const std::string& path : broker_->config().log_dirs) {
         claims_.removed(machine_.disk(path), fmt::format("{}/{}", path, event.text("partition").value_or("")));
       }
       return;
     case EventName::node_stopped:
       // A marker that this process found in a failed directory is not its claim.
-      if (!is_checked() || has_failed_directory_) return;
+      if (!is_checked() || !failed_directories_.empty()) return;
       for (const std::string& path : broker_->config().log_dirs) claims_.stopped(machine_.disk(path), path);
       return;
     default: return;
@@ -113,7 +120,7 @@ void ServerObserver::log_event(const runtime::ProductEvent& event) {
   if (replica == nullptr) {
     const auto parsed = log::parse_directory_name(name);
     const broker::Partition* partition = parsed ? broker_->partition(parsed->topic, parsed->partition.value()) : nullptr;
-    if (partition == nullptr || !partition->online()) return;
+    if (partition == nullptr || !is_online(*partition)) return;
     replica = &track(*partition, offset);
     if (partition->core().leader() != nullptr) replica->monitor.leads(leader_view_of(id_, *partition), Offset{0});
   }
@@ -197,7 +204,7 @@ void ServerObserver::check_flush_policy(Replica& replica, Offset end) {
 // ---- decisions ----
 
 void ServerObserver::role_applied(const broker::Partition& partition) {
-  if (!is_checked() || !partition.online()) return;
+  if (!is_checked() || !is_online(partition)) return;
   const log::Log& log = partition.log();
   Replica* replica = find(partition);
   if (replica == nullptr) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <vector>
 
 #include "broker/node/node_observer.h"
 #include "broker/partition/core/types.h"
@@ -58,6 +59,7 @@ class ServerObserver final : public broker::NodeObserver {
   };
 
   [[nodiscard]] bool is_checked() const;
+  [[nodiscard]] bool is_online(const broker::Partition& partition) const;
   // Null if the replica is not tracked or offline.
   [[nodiscard]] Replica* find(const broker::Partition& partition);
   Replica& track(const broker::Partition& partition, Offset end);
@@ -73,7 +75,7 @@ class ServerObserver final : public broker::NodeObserver {
   QuorumObserver quorum_;
   StorageClaims claims_{cluster_.checks, machine_.name()};
   const broker::Broker* broker_ = nullptr;  // null while there is no process
-  bool has_failed_directory_ = false;
+  std::vector<std::string> failed_directories_;
   // Neither map is iterated.
   std::unordered_map<const broker::Partition*, Replica> tracked_;
   std::unordered_map<std::string, Replica*, NameHash, std::equal_to<>> by_name_;

@@ -61,20 +61,30 @@ void StorageClaims::opened(const StoredLog& log) const {
                  "{} uses {}, but a power cut could leave the clean-shutdown marker in place", node_, log.path());
 }
 
-// The next start trusts these files without reading them. A producer snapshot has a checksum, and older ones are not needed.
+// The next start trusts the segments without reading them, and goes on from the last indexes and the last producer snapshot.
+// Older indexes and snapshots are only hints, which an earlier process may have left unsynced.
 void StorageClaims::stopped(sim::Disk& disk, const std::string& path) const {
   constexpr std::string_view moment = "wrote a clean-shutdown marker";
   if (disk.names().find(fmt::format("{}/{}", path, log::clean_shutdown_name)) == nullptr) return;
   for (const std::string& directory : entries_of(disk, path)) {
     if (!log::parse_directory_name(directory)) continue;
+    const std::vector<std::string> names = entries_of(disk, fmt::format("{}/{}", path, directory));
+    const auto check = [&](const std::string& name) {
+      relies_on(disk, fmt::format("{}/{}/{}", path, directory, name), moment);
+    };
+    std::optional<Offset> last;
     std::string snapshot;
-    for (const std::string& name : entries_of(disk, fmt::format("{}/{}", path, directory))) {
-      const std::string file = fmt::format("{}/{}/{}", path, directory, name);
-      if (name.ends_with(".snapshot")) snapshot = file;
-      if (name.ends_with(".log") || name.ends_with("index") || name == log::epoch_checkpoint_name)
-        relies_on(disk, file, moment);
+    for (const std::string& name : names) {
+      if (name.ends_with(".snapshot")) snapshot = name;
+      const auto parsed = log::parse_segment_file_name(name);
+      if (!parsed || parsed->suffix != ".log") continue;
+      last = parsed->base;
+      check(name);
     }
-    if (!snapshot.empty()) relies_on(disk, snapshot, moment);
+    if (!last) continue;
+    for (const std::string_view suffix : {".index", ".timeindex"}) check(log::segment_file_name(*last, suffix));
+    check(std::string{log::epoch_checkpoint_name});
+    if (!snapshot.empty()) check(snapshot);
   }
 }
 

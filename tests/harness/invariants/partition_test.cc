@@ -72,11 +72,19 @@ TEST_F(PartitionInvariants, LeaderMustNotActOnAnUncommittedIsr) {
   expect_violation("isr_has_committed", "with an ISR of 2");
 }
 
-TEST_F(PartitionInvariants, AcknowledgementNeedsTheHighWatermark) {
-  monitor.acknowledging(view(), Offset{1}, LeaderEpoch{0}, Offset{1});
-  expect_none();
+TEST_F(PartitionInvariants, AcknowledgementNeedsEveryIsrMember) {
+  monitor.follower_appended(two, batch(0, 0));
   monitor.acknowledging(view(), Offset{0}, LeaderEpoch{0}, Offset{1});
-  expect_violation("isr_has_committed", "acknowledges orders-0 up to 1");
+  expect_violation("isr_has_committed", "broker 3 is in the ISR");
+  monitor.follower_appended(three, batch(0, 0));
+  monitor.acknowledging(view(), Offset{0}, LeaderEpoch{0}, Offset{1});
+  expect_none();
+}
+
+TEST_F(PartitionInvariants, AcknowledgementNeedsTheAppendedRecords) {
+  monitor.truncated(one, {});
+  monitor.acknowledging(view(), Offset{1}, LeaderEpoch{0}, Offset{1});
+  expect_violation("isr_has_committed", "no longer has the records");
 }
 
 TEST_F(PartitionInvariants, JoiningReplicaNeedsAllCommittedRecords) {

@@ -251,7 +251,10 @@ void QuorumObserver::event(const runtime::ProductEvent& event) {
       claims_.truncated(process.files, offset("offset"));
       process.log = process.files.load(std::min(process.log.start, offset("offset")), offset("offset"));
       return check_log_start();
-    case EventName::log_start_moved: process.log.start = offset("offset"); return check_log_start();
+    case EventName::log_start_moved:
+      process.log.start = offset("offset");
+      process.files.start_at(process.log.start);
+      return check_log_start();
     case EventName::metadata_loaded: return check_replay(process.replayed, {epoch(), offset("offset")});
     case EventName::metadata_replayed: return check_replay(offset("base"), {epoch(), offset("end")});
     default: return;

@@ -127,6 +127,7 @@ void ServerObserver::log_event(const runtime::ProductEvent& event) {
   if (event.name == EventName::records_appended) {
     appended(*replica, Offset{std::get<std::int64_t>(event.fields[2].value)} + 1);
   } else if (event.name == EventName::log_start_moved) {
+    replica->files.start_at(offset);
     replica->monitor.log_start_moved(id_, offset);
   } else if (event.name == EventName::log_truncated) {
     replica->is_truncating = false;

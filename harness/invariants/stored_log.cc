@@ -42,6 +42,7 @@ LogShape StoredLog::load(Offset start, Offset end) {
   LogShape shape{.start = std::max(start, first_), .end = first_};
   for (const BatchHeader& batch : extend(end)) shape.append(batch);
   appended_ = {};
+  start_at(start);
   return shape;
 }
 
@@ -87,6 +88,10 @@ std::uint64_t StoredLog::durable_bytes(Segment& segment) const {
   if (disk_->names().find(path) != file) return UINT64_MAX;  // retention has deleted it
   segment.has_durable_name = segment.has_durable_name || disk_->names().is_durable(path);
   return segment.has_durable_name ? durable : 0;
+}
+
+void StoredLog::start_at(Offset start) {
+  while (durable_ < batches_.size() && batches_[durable_].end <= start) ++durable_;
 }
 
 bool StoredLog::is_durable(Offset until) {

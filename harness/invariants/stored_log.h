@@ -32,7 +32,9 @@ class StoredLog {
   LogShape load(Offset start, Offset end);
   // Reads on up to `end`, and returns the new batches. The result is valid until the next call.
   std::span<const BatchHeader> extend(Offset end);
-  // Whether every power cut keeps all records below `end`, except those of deleted segments.
+  // The records below `start` are deleted on purpose, so they need not be durable. Their files may still exist.
+  void start_at(Offset start);
+  // Whether every power cut keeps all records below `end`, except deleted ones.
   [[nodiscard]] bool is_durable(Offset end);
   // The end of the durable records that the last call of `is_durable` found.
   [[nodiscard]] Offset durable_end() const { return durable_ == 0 ? first_ : batches_[durable_ - 1].end; }

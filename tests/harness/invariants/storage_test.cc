@@ -65,6 +65,14 @@ TEST_F(StorageInvariants, RecoveryPointNeedsDurableBytesAndADurableName) {
   expect_violation("durability_claims_true", "durable up to 1, but its recovery point requires 2");
 }
 
+TEST_F(StorageInvariants, DeletedRecordsNeedNotBeDurable) {
+  append_batch(0);
+  EXPECT_EQ(log.load(Offset{0}, Offset{1}).end, Offset{1});
+  log.start_at(Offset{1});
+  claims.flushed(log, Offset{1}, "its recovery point");
+  expect_none();
+}
+
 TEST_F(StorageInvariants, EpochIsDurableBeforeItsFirstRecord) {
   sync(append("/data/orders-0/leader-epoch-checkpoint", as_bytes("0\n1\n3 0\n")));
   claims.epoch_written(log, LeaderEpoch{3});

@@ -100,6 +100,16 @@ void sample_storage(Draft& draft, Topic& topic, const Choices& choices) {
   }
 }
 
+// Any legal name. Long ones are rare.
+std::string sample_topic_name(const Choices& choices) {
+  constexpr std::string_view letters = "azAZ09._-mM5";  // the ends of each legal range, and one from its middle
+  std::string name = "t";
+  for (std::int64_t left = choices.scaled("length", 1, 40); left > 0; --left) {
+    name += letters[static_cast<std::size_t>(choices.between(std::to_string(left), 0, std::ssize(letters) - 1))];
+  }
+  return name;
+}
+
 Topic sample_topic(Draft& draft, std::string name, const Choices& choices) {
   Topic topic{std::move(name)};
   topic.partitions = draft.focus == Focus::groups ? choices.between("partitions", 2, 6) : choices.scaled("partitions", 1, 4);
@@ -127,7 +137,7 @@ void add_topics(Draft& draft, const Choices& choices) {
   if (!draft.has_brokers()) return;
   draft.topics.push_back(sample_topic(draft, "orders", choices.in("orders")));
   if (choices.percent("second topic", draft.focus == Focus::groups ? 40 : 15)) {
-    draft.topics.push_back(sample_topic(draft, "payments", choices.in("payments")));
+    draft.topics.push_back(sample_topic(draft, sample_topic_name(choices.in("name")), choices.in("payments")));
   }
   const auto weight = [&](std::int64_t base) { return draft.weight(Focus::storage, base); };
   draft.transitions.push_back({{"log-recovered"}, weight(3)});
@@ -150,8 +160,12 @@ void add_replication(Draft& draft, const Choices& choices) {
   if (draft.calm) {
     draft.config.millis("replica.fetch.wait.max.ms", draft.share(12)).millis("replica.fetch.backoff.ms", draft.share(6));
   }
-  if (choices.percent("min bytes", 10))
+  if (choices.percent("min bytes", 10)) {
+    // With lower limits than this, every fetch would wait, and followers would fall behind.
     draft.config.number("replica.fetch.min.bytes", choices.scaled("min bytes value", 1, 4096));
+    for (const char* limit : {"replica.fetch.max.bytes", "replica.fetch.response.max.bytes", "fetch.max.bytes"})
+      draft.config.number(limit, 1 << 16);
+  }
   if (draft.racks > 0 && choices.percent("follower reads", 70)) {
     draft.config.word("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector");
   }

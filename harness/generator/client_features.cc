@@ -86,7 +86,8 @@ void add_consumers(Draft& draft, const Choices& choices) {
   consumer.word("consume", "orders").time("max_wait", draft.timer(choices, "max wait", 20, 70));
   if (choices.percent("from the end", 10)) consumer.word("from", "latest");
   if (choices.percent("small fetches", 35)) consumer.number("max_bytes", choices.scaled("max bytes", 1, 4096));
-  if (choices.percent("waits", 10)) consumer.number("min_bytes", choices.scaled("min bytes", 1, 2048));
+  if (choices.percent("waits", 10))
+    consumer.number("min_bytes", choices.scaled("min bytes", 1, 1024)).number("max_bytes", 1 << 16);
   if (choices.percent("thinks", 25)) consumer.time("think", draft.timer(choices, "think", 2, 30));
   if (choices.percent("rewinds", 25)) consumer.word("rewind", std::to_string(choices.scaled("rewind", 1, 5)) + "%");
   if (draft.racks > 0) consumer.word("rack", "rack-" + std::to_string(choices.between("rack", 1, draft.racks)));

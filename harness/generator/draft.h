@@ -40,6 +40,7 @@ struct Draft {
   std::int64_t controllers = 0;
   std::int64_t ensemble = 0;
   std::int64_t racks = 0;
+  std::int64_t disks = 1;  // of each broker
   bool combined = false;
   bool dynamic_voters = false;
   bool voters_join = false;  // by themselves; set by the quorum
@@ -61,6 +62,7 @@ struct Draft {
   std::vector<Topic> topics;
   std::vector<Table> workloads;
   std::vector<Table> faults;
+  bool has_groups = false;
 
   // What features register for the faults.
   std::vector<Weighted<std::string>> servers;  // selectors

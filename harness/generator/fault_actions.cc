@@ -22,10 +22,14 @@ std::int64_t with_brokers(const Draft& draft) {
   return draft.has_brokers() ? weight : 0;
 }
 
-// Corruption in a cluster is left out: replicas are not repaired from their peers.
+// Corruption is limited to a single node without groups: replicas are not repaired from their peers, and a coordinator cannot
+// load a corrupt log.
 std::int64_t corruption_weight(const Draft& draft) {
-  return draft.mode == Mode::single_node && draft.focus == Focus::storage ? 1 : 0;
+  return draft.mode == Mode::single_node && draft.focus == Focus::storage && !draft.has_groups ? 2 : 0;
 }
+
+// With several disks, a broker outlives the failure of one.
+std::int64_t disk_error_weight(const Draft& draft) { return draft.disks > 1 ? 20 : by_focus<Focus::storage, 10, 4>(draft); }
 
 // A controller that loses its disk forgets its votes, which Raft does not tolerate.
 std::int64_t wipe_weight(const Draft& draft) { return draft.brokers > 1 && !draft.combined ? 2 : 0; }
@@ -203,7 +207,7 @@ constexpr auto actions = std::to_array<Action>({
     {"disk_stall", always<12>, on_server_for},
     {"disk_slow", always<4>, slowed_by_factor},
     {"disk_limit", always<1>, disk_limit_parameters},
-    {"disk_eio", by_focus<Focus::storage, 10, 5>, disk_error_parameters},
+    {"disk_eio", disk_error_weight, disk_error_parameters},
     {"disk_fail_sync", by_focus<Focus::storage, 14, 5>, failed_sync_parameters},
     {"disk_full", by_focus<Focus::storage, 6, 2>, on_server_for},
     {"bit_rot", corruption_weight, on_server},

@@ -48,7 +48,22 @@ class FaultSchedule {
       add("slow-clients", "latency",
           Table{}.word("from", "all.clients").word("to", "all.servers").time("add", latency).time("jitter", latency));
     }
-    if (choices.percent("slow disks", 20)) {
+    if (draft_.mode != Mode::single_node && choices.percent("laggard", draft_.focus == Focus::znodes ? 45 : 12)) {
+      Table laggard;
+      laggard.word("from", "all.servers")
+          .word("to", draft_.focus == Focus::znodes && draft_.ensemble > 1 ? "zookeeper.follower" : "any.server")
+          .flag("one_way", true);
+      add("laggard", "latency", laggard.time("add", draft_.timer(choices, "lag", 10, 40)));
+    }
+    // Frequent small delays reorder fibers and disk calls without making timeouts expire.
+    for (const std::string_view action : {"fiber_delay", "disk_delay"}) {
+      const Choices own = choices.in(action);
+      if (!own.percent("present", 22)) continue;
+      Table delays;
+      delays.word("node", "all.servers").time("max", draft_.timer(own, "max", 1, 25));
+      add(action, action, delays.word("rate", std::to_string(own.scaled("rate", 3, action == "disk_delay" ? 60 : 20)) + "%"));
+    }
+    if (choices.percent("slow disks", 15)) {
       const std::string_view some = choices.one_of("slow nodes", {"all.servers", "any.server"});
       add("slow-disks", "disk_slow", Table{}.word("node", some).number("factor", choices.scaled("disk factor", 3, 30)));
     }

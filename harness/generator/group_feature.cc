@@ -109,10 +109,12 @@ void add_groups(Draft& draft, const Choices& choices) {
     draft.clients.push_back({"clients(" + name + ")", draft.weight(Focus::groups, 1)});
   }
 
+  draft.has_groups = true;
   const auto weight = [&](std::int64_t base) { return draft.weight(Focus::groups, base); };
   draft.servers.push_back({"coordinator(billing)", weight(8)});
   draft.transitions.push_back({{"group-rebalancing"}, weight(6)});
   draft.transitions.push_back({{"group-stable"}, weight(4)});
+  draft.transitions.push_back({{"leader-elected", Table{}.word("partition", "__consumer_offsets-0"), 2}, weight(3)});
   draft.transitions.push_back({{"coordinator-loaded", {}, 2}, weight(2)});
   draft.transitions.push_back({{"coordinator-unloaded", {}, 1}, weight(1)});
   draft.transitions.push_back({{"records-consumed", {}, 20}, weight(1)});

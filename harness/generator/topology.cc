@@ -71,7 +71,8 @@ void sample_hardware(Draft& draft, const Choices& choices) {
       "hardware", choices.weighted<std::string_view>(
                       "hardware", {{"nvme-10g", 3}, {"squall", 3}, {"cloud-ssd", 3}, {"laptop", 3}, {"hdd-1g", slow_disks}}));
   if (!draft.has_brokers()) return;
-  if (choices.percent("disks", 25)) draft.cluster.number("disks", choices.between("disk count", 2, 3));
+  if (choices.percent("disks", 30)) draft.disks = choices.between("disk count", 2, 3);
+  if (draft.disks > 1) draft.cluster.number("disks", draft.disks);
   if (choices.percent("small cache", 15)) draft.cluster.number("page_cache", choices.scaled("page_cache", 64 << 10, 4 << 20));
   if (choices.percent("skew", 15)) draft.cluster.word("clock_skew", "uniform(-20s, 20s)");
   if (draft.brokers > 1 && choices.percent("racks", 20)) draft.racks = choices.between("rack count", 2, 3);

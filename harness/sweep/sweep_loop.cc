@@ -262,7 +262,8 @@ class Sweep {
                                         .generated = settings_.generated,
                                         .inconclusive = results_.skipped(),
                                         .states = counts_.states(),
-                                        .cpu = children_.cpu_time()};
+                                        .cpu = children_.cpu_time(),
+                                        .aborted = source_failed_};
     FindingsCollector collector{results_, settings_, arguments_};
     const reports::SweepFindings& findings = collector.findings();
     const reports::SweepTextOptions options{.varied = !arguments_.vary.empty(),

@@ -45,13 +45,16 @@ struct SweepOutcome {
   std::uint64_t inconclusive = 0;  // generated runs that did too little; they are not among `runs`
   std::uint64_t states = 0;        // distinct abstract cluster states of the runs that were not known
   std::chrono::duration<double> cpu{};
+  bool aborted = false;  // the generator failed
 
   [[nodiscard]] std::vector<const RunRow*> broken() const;
   [[nodiscard]] bool reached_enough() const { return reached.share() >= reach_wanted; }
   [[nodiscard]] std::string coverage_shortfall() const;
   [[nodiscard]] bool mostly_conclusive() const { return inconclusive <= runs.size(); }
   // There were runs, all held, and they came about enough.
-  [[nodiscard]] bool good() const { return !runs.empty() && broken().empty() && reached_enough() && mostly_conclusive(); }
+  [[nodiscard]] bool good() const {
+    return !runs.empty() && broken().empty() && reached_enough() && mostly_conclusive() && !aborted;
+  }
 };
 
 // The impact, failure groups and replay commands of a finished sweep, shared by its text, JSON and JUnit output.

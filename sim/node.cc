@@ -102,7 +102,12 @@ void Node::launch() {
       if (world.dead()) throw;
     }
     stop_handler_ = nullptr;  // it may refer to the function's stack
-    world.wait_full(simulation_.now() + exit_grace);
+    // A fiber that a fault holds back has not had its chance to end.
+    for (bool delayed = true; delayed;) {
+      delayed = holds_fibers_;
+      world.wait_full(simulation_.now() + exit_grace);
+      delayed = (delayed || holds_fibers_) && simulation_.scheduler().fibers_of(world) > 1;
+    }
     process_returned(world);
   });
 }

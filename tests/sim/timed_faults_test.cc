@@ -74,6 +74,17 @@ TEST_F(TimedFaultTest, HealReleasesADelayedFiberAndACrashDropsIt) {
   EXPECT_EQ(runs, 1);
 }
 
+TEST_F(TimedFaultTest, FiberThatIsOnlyDelayedAtExitIsNoLeak) {
+  client->start("main", [&](runtime::World& world) {
+    client->inject(TimedFaultKind::fiber_delay, {.duration = 1s, .per_million = 200'000, .delay_max = 1h});
+    for (int fiber = 0; fiber < 40; ++fiber) world.spawn("ends", [] {});
+    world.spawn("leaked", [&world] { world.sleep_until(at(1h)); });
+  });
+  simulation.run_for(2s);
+  EXPECT_EQ(client->state(), NodeState::off);
+  EXPECT_EQ(client->leaks().fibers, 1U);
+}
+
 TEST_F(TimedFaultTest, ParkReturnsSpuriouslyWhileFibersAreDelayed) {
   client->inject(TimedFaultKind::fiber_delay, {.duration = 1s, .delay_max = 1ms});
   client->start("main", [&](runtime::World& world) {

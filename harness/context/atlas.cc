@@ -215,8 +215,9 @@ void Atlas::harm_replica(PartitionId id, NodeId server, Harm harm, const Survivo
   if (partition && !damaged_.contains(id) && another_is_clean(id, *partition, server, now)) return;
   history.excuse_deletions(promise);
   excuse(id, electable ? std::max(promise, kept_by_electable(id, *partition, server)) : promise,
-         gone ? "the last intact replica was wiped or corrupted"
-              : "the last in-sync replica lost power; only flushed records are guaranteed");
+         gone           ? "the last intact replica was wiped or corrupted"
+         : sync_failed_ ? "the last in-sync replica lost power or failed a sync; only flushed records are guaranteed"
+                        : "the last in-sync replica lost power; only flushed records are guaranteed");
   if (damaged_.contains(id)) return;
   // Whoever of them returns first may lead, and what it has is what counts from then on.
   const std::vector<NodeId> waited_for = partition ? partition->in_sync : std::vector<NodeId>{server};

@@ -68,8 +68,20 @@ std::expected<void, LanguageError> Supervisor::add_ensemble() {
   return {};
 }
 
+// A failed sync marks its pages clean, so the page cache may have dropped them by the time that log recovery reads them. That
+// is the next start, or a later one if the directory failed again.
+void Supervisor::permit_loss_by_failed_syncs(ServerNode& server) {
+  std::uint64_t failed = 0;
+  for (const FaultId fault : server.sync_faults) failed += run_.target.fault_statistics().entries()[fault - 1].effects;
+  const bool failed_since_last_start = std::exchange(server.failed_syncs, failed) < failed;
+  if (!failed_since_last_start && !(failed > 0 && server.dir_failed)) return;
+  run_.settle_clients();
+  run_.atlas.struck(Harm::unsynced, server.plan->id, run_.now());
+}
+
 ServerLaunch Supervisor::launching(NodeIndex node) {
   ServerNode& server = run_.servers[node];
+  permit_loss_by_failed_syncs(server);
   server.runs_in = server.mode;
   server.dir_failed = false;
   return {server.config, run_.cluster_id};

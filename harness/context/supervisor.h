@@ -29,6 +29,7 @@ class Supervisor final : public ProcessListener {
   void add_clients();
   [[nodiscard]] std::expected<void, LanguageError> add_ensemble();
   void restart_if_wanted(NodeIndex node);
+  void permit_loss_by_failed_syncs(ServerNode& server);
   void remove_corrupt_metadata(ServerNode& server);
 
   RunContext& run_;

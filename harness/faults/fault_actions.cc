@@ -114,7 +114,7 @@ void FaultScheduler::inject_on_node(const FaultSpec& spec, NodeIndex node, Rando
 
 // Process, clock and disk faults. The atlas learns which guarantees they waive.
 void FaultScheduler::degrade_node(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into) {
-  const ServerNode* server = run_.server_at(node);
+  ServerNode* server = run_.server_at(node);
   if (is_disk_fault(spec.kind)) {
     if (run_.client_at(node) != nullptr) return;
     run_.settle_clients();
@@ -128,6 +128,7 @@ void FaultScheduler::degrade_node(const FaultSpec& spec, NodeIndex node, Random&
   const bool fails_syncs =
       spec.kind == FaultKind::disk_eio || spec.kind == FaultKind::disk_fail_sync || spec.kind == FaultKind::fd_limit;
   if (fails_syncs && server != nullptr) run_.atlas.sync_failed(server->plan->id);
+  if (fault->fails_syncs && server != nullptr) server->sync_faults.push_back(fault->id);
   add_injected(std::move(*fault), into);
 }
 

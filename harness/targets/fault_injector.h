@@ -21,6 +21,7 @@ struct AppliedFault {
   FaultId id = 0;
   std::string description{};     // for the timeline
   std::function<void()> undo{};  // if set, the scheduler calls it after `lasts`, unless the heal came first
+  bool fails_syncs = false;      // each of its effects is a failed sync, whose data the page cache may then drop
 };
 
 // Samples a numeric parameter of a fault. A negative sample becomes 0.

@@ -74,6 +74,7 @@ AppliedFault fail_disk(const StruckDisk& struck) {
   AppliedFault strike{};
   if (struck.spec.kind == FaultKind::disk_fail_sync) {
     const std::uint64_t syncs = struck.drawn("syncs");
+    strike.fails_syncs = true;
     strike.id = struck.disk.fail_next_syncs(static_cast<std::uint32_t>(syncs));
     strike.description = fmt::format("{} fails its next {} syncs", struck.name, syncs);
   } else {
@@ -84,6 +85,7 @@ AppliedFault fail_disk(const StruckDisk& struck) {
                      : op == "truncate" ? sim::DiskOperation::truncate
                      : op == "name"     ? sim::DiskOperation::name
                                         : sim::DiskOperation::write;
+    strike.fails_syncs = rule.operation == sim::DiskOperation::sync;
     rule.path_prefix = struck.disk.mount();
     rule.one_in = static_cast<std::uint32_t>(std::max<std::uint64_t>(1, struck.drawn("one_in")));
     rule.times = static_cast<std::uint32_t>(struck.drawn("times"));

@@ -149,6 +149,40 @@ TEST(Triggers, FileKindsAreThoseOfTheFaultStatistics) {
   EXPECT_THAT(kinds, testing::ElementsAreArray(file_kind_words));
 }
 
+TEST(FailedSync, PermitsLosingUnflushedRecordsThatLeaveThePageCache) {
+  const auto scenario = parse_scenario(R"toml(title = "failed sync"
+[cluster]
+config = { "metadata.max.idle.interval.ms" = 0 }
+[[topic]]
+name = "orders"
+config = { "flush.messages" = 60 }
+[[workload]]
+produce = "orders"
+rate = "40/s"
+[[fault]]
+at = "1s"
+disk_fail_sync = {}
+[[fault]]
+every = "50ms"
+drop_cache = {}
+[expect]
+read_min = 0
+[run]
+duration = "4s"
+)toml",
+                                       "x.toml", "x");
+  ASSERT_TRUE(scenario) << scenario.error().to_string();
+  RunOptions options;
+  std::int64_t bytes_cut = 0;
+  options.on_event = [&](const runtime::ProductEvent& event) {
+    if (event.name == EventName::log_recovered && event.text("partition") == "orders-0")
+      bytes_cut += *event.number("bytes_cut");
+  };
+  const RunResult result = run_scenario(*scenario, options).value();
+  for (const Finding& finding : result.findings) ADD_FAILURE() << finding.check << ": " << finding.what;
+  EXPECT_GT(bytes_cut, 0);
+}
+
 class TimedFaultInSwarm : public testing::TestWithParam<std::string_view> {};
 
 // The resets make nodes connect again, which look-up and descriptor faults need.

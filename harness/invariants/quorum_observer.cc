@@ -54,6 +54,9 @@ void QuorumObserver::quorum_stepped(const raft::Quorum& quorum, const raft::Even
   Process& process = *process_;
   if (const auto* request = std::get_if<raft::RequestReceived>(&event)) received(quorum, *request, now);
   if (const auto* created = std::get_if<raft::SnapshotCreated>(&event)) check_snapshot(created->snapshot.id);
+  if (const auto* ready = std::get_if<raft::SnapshotReady>(&event); ready != nullptr && ready->id == quorum.log().last()) {
+    process.is_installing = true;
+  }
   if (quorum.epoch() > process.epoch && (quorum.is_leader() || std::holds_alternative<raft::Candidate>(quorum.role()))) {
     cluster_.elections.became_candidate(process.self, quorum.epoch(), quorum.voters());
   }
@@ -246,8 +249,11 @@ void QuorumObserver::event(const runtime::ProductEvent& event) {
     case EventName::records_appended:
       for (const BatchHeader& batch : process.files.extend(offset("last") + 1)) process.log.append(batch);
       return;
-    case EventName::log_flushed: return claims_.flushed(process.files, offset("offset"), "its recovery point");
+    case EventName::log_flushed:
+      if (!process.is_installing) claims_.flushed(process.files, offset("offset"), "its recovery point");
+      return;
     case EventName::log_truncated:
+      process.is_installing = false;
       claims_.truncated(process.files, offset("offset"));
       process.log = process.files.load(std::min(process.log.start, offset("offset")), offset("offset"));
       return check_log_start();

@@ -51,6 +51,7 @@ class QuorumObserver final : public raft::MetadataObserver {
     raft::ReplicaKey self{};
     bool is_started = false;
     bool may_vote = false;
+    bool is_installing = false;  // a snapshot is replacing the log, whose files are in flux
     // The quorum's state after its last step.
     LeaderEpoch epoch{0};
     Offset high_watermark = no_offset;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/consumer_protocol.h"
+#include "protocol/messages/describe_groups.h"
 #include "protocol/messages/find_coordinator.h"
 #include "protocol/messages/heartbeat.h"
 #include "protocol/messages/join_group.h"
@@ -40,6 +41,20 @@ std::vector<MemberSubscription> subscriptions_of(Assignor assignor, const std::v
     one.instance_id = member.instance_id;
   }
   return subscriptions;
+}
+
+// The partition counts for which the group's assignment was made. Topics may have grown while its static leader was away.
+PartitionCounts assigned_counts(PartitionCounts current, const protocol::DescribeGroupsResponse& described) {
+  if (described.groups.size() != 1 || described.groups.front().group_state != "Stable") return current;
+  for (auto& [topic, count] : current) count = 0;
+  for (const auto& member : described.groups.front().members) {
+    const auto partitions = read_assignment(member.member_assignment).value_or(std::vector<TopicPartition>{});
+    for (const TopicPartition& one : partitions) {
+      const auto count = current.find(one.topic);
+      if (count != current.end()) count->second = std::max(count->second, one.partition.value() + 1);
+    }
+  }
+  return current;
 }
 
 }  // namespace
@@ -164,14 +179,17 @@ Result<GroupAnswer> GroupChannel::join(const GroupRequest& request, Connection& 
                               .metadata = std::move(member.metadata)});
   }
   if (!response->skip_assignment) return answer;
-  // KIP-814: a static leader is back, and what it has assigned stands. It goes on to watch the topics of the group; if it is a
-  // new process it knows only how they are now.
+  // KIP-814: a static leader is back, and the group's assignment stands. It goes on to watch the topics of the group.
   const std::vector<JoinedMember> members = std::exchange(answer.members, {});
   const auto assignor = assignor_named(answer.protocol);
-  if (!assignor || !assigned_.empty()) return answer;
+  if (!assignor) return answer;
   auto partitions = count_partitions(subscriptions_of(*assignor, members), deadline);
   if (!partitions) return std::unexpected{partitions.error()};
-  assigned_ = std::move(*partitions);
+  protocol::DescribeGroupsRequest describe;
+  describe.groups = {options_.group};
+  const auto described = connection.call(describe, runtime::deadline_in(cluster_.world(), options_.request_timeout));
+  if (!described) return std::unexpected{described.error()};
+  assigned_ = assigned_counts(std::move(*partitions), *described);
   return answer;
 }
 

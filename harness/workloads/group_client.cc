@@ -186,6 +186,7 @@ class GroupClient final : public client::RebalanceListener {
       const auto polled = consumer_->poll(world_.now() + member_polls_for);
       if (abandoned_) return leave();
       if (!polled) {
+        lacked_assignor_ = lacked_assignor_ || polled.error().code == protocol::ErrorCode::inconsistent_group_protocol;
         recover(polled.error());
         if (consumer_->membership().member_id.empty() && polled.error().failure == client::Failure::refused) break;
         continue;
@@ -294,6 +295,12 @@ class GroupClient final : public client::RebalanceListener {
     options.assignors = {group_.protocol == "cooperative" ? client::Assignor::cooperative_sticky : liked};
     // Members that like different ones have this in common.
     if (group_.protocol == "eager" && liked != client::Assignor::range) options.assignors.push_back(client::Assignor::range);
+    if (group_.protocol == "eager" && lacked_assignor_) {
+      for (const std::string_view name : {"roundrobin", "sticky"}) {
+        const client::Assignor other = *client::assignor_named(name);
+        if (other != liked) options.assignors.push_back(other);
+      }
+    }
     if (group_.protocol == "consumer") options.protocol = client::GroupProtocol::consumer;
     if (!group_.assignor.empty()) options.remote_assignor = group_.assignor;
     options.subscribes_by_regex = group_.by_regex;
@@ -383,6 +390,9 @@ class GroupClient final : public client::RebalanceListener {
   Instant next_misbehaviour_{};
   bool abandoned_ = false;  // the member has crashed: it sends no more membership requests, and ends after its poll
   bool is_subscribed_ = true;
+  // After a failover the coordinator knows only the selected assignor of the other members, as in Kafka. A member that is
+  // rejected for lacking it restarts with all assignors.
+  bool lacked_assignor_ = false;
   client::Membership given_as_;  // at the last assignment of this stay
   client::Membership ended_as_;  // and of an earlier stay
   Commit last_commit_;

@@ -73,6 +73,22 @@ TEST_P(GroupRun, MembersShareTheWorkAndEveryCheckComparesSomething) {
   }
 }
 
+TEST(GroupRunWithStaticLeader, PartitionsAddedWhileTheLeaderWasAwayAreAssigned) {
+  const RunResult result = run_members(classic, R"toml(instance_ids = true
+stay = "2s"
+away = "4s"
+metadata_max_age = "1s"
+[[workload]]
+admin = "orders"
+operations = ["widen-topic"]
+rate = "2/s"
+start = "3s"
+stop = "5s"
+)toml");
+  EXPECT_EQ(result.verdict, Verdict::held) << (result.findings.empty() ? "" : result.findings[0].what);
+  EXPECT_GE(result.groups.at(0).generations, 2U);
+}
+
 TEST(GroupRunByRegex, TheCoordinatorResolvesTheSubscription) {
   const RunResult result = run_members(consumer, "regex = true\nassignor = \"range\"\n");
   EXPECT_EQ(result.verdict, Verdict::held) << (result.findings.empty() ? "" : result.findings[0].what);

@@ -38,7 +38,9 @@ void ConsumerAudit::adopt(const AuditStep& step) {
   std::optional<Caller> caller = caller_of(step);
   if (!caller) return;
   caller->before = step.log.find(caller->id);
-  check_targets(step, subscribed_topics(step));
+  topics_ = subscribed_topics(step);
+  topics_may_have_changed_ = false;
+  check_targets(step, *topics_);
   check_heartbeat_response(step, *caller, true);
   renew(step, caller->id, *caller->before).connection = step.call().connection;
 }

@@ -34,6 +34,7 @@ void GroupShard::begin_load() {
 
 // Skips record types from later versions.
 void GroupShard::replay(const protocol::RecordBatchView& batch, const protocol::RecordView& record) {
+  SQUALL_ASSERT(!has_finished_loading(), "no request is admitted while the log is replayed");
   if (observer_) observer_->replayed(record);
   if (batch.is_control() || !record.key) return;
   const auto key = protocol::decode_group_key(*record.key);

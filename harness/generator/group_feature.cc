@@ -18,7 +18,13 @@ void sample_coordinator(Draft& draft, const Choices& choices) {
   config.millis("group.consumer.heartbeat.interval.ms", session * choices.between("heartbeat", 10, 30) / 100);
   if (choices.percent("small segments", 30))
     config.number("offsets.topic.segment.bytes", choices.scaled("segment", 8192, 65'536));
-  if (draft.duration > std::chrono::minutes{1} || choices.percent("short retention", 30)) {
+  // The shortest retention is a minute, which is longer than most runs. Jumps of the wall clock let offsets age.
+  const bool offsets_age = !draft.calm && choices.percent("offsets age", 20);
+  if (offsets_age) {
+    const Table jump = Table{}.word("node", "coordinator(billing)").time("by", std::chrono::seconds{61});
+    draft.faults.push_back(Table{}.word("name", "offsets-age").time("every", draft.duration / 5).table("clock_jump", jump));
+  }
+  if (offsets_age || draft.duration > std::chrono::minutes{1} || choices.percent("short retention", 30)) {
     config.number("offsets.retention.minutes", 1);
   }
   config.millis("offsets.retention.check.interval.ms", draft.timer(choices, "expiry check", 10, 200));

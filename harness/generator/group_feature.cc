@@ -1,5 +1,6 @@
 // Consumer groups: the coordinators' settings, and members of both protocols.
 #include <algorithm>
+#include <utility>
 
 #include "harness/generator/features.h"
 
@@ -66,16 +67,20 @@ void sample_misbehaviour(const Draft& draft, Table& members, const Choices& choi
 Table sample_members(Draft& draft, const std::string& topic, std::string_view protocol, const Choices& choices) {
   Table members;
   members.word("consume", topic).word("group", "billing").word("protocol", protocol);
-  members.number("clients", choices.one_of("clients", {1, 2, 2, 3, 3}));
   if (protocol == "eager") members.word("assignor", choices.one_of("assignor", {"range", "roundrobin", "sticky"}));
   if (protocol == "consumer") members.word("assignor", choices.one_of("assignor", {"uniform", "range"}));
+  const bool is_static = choices.percent("static", 40);
+  Duration poll_interval = member_timeout(draft, choices, "poll interval", 200, 1200);
   if (protocol != "consumer") {
-    const Duration session = member_timeout(draft, choices, "session", 100, 400);
-    members.time("session_timeout", session).time("heartbeat_interval", session * choices.between("heartbeat", 10, 30) / 100);
+    Duration session = member_timeout(draft, choices, "session", 100, 400);
+    // Static members can miss a whole rebalance if their session outlasts its timeout.
+    if (is_static && session < poll_interval && choices.percent("long session", 40)) std::swap(session, poll_interval);
+    members.time("session_timeout", session)
+        .time("heartbeat_interval", std::min(session, poll_interval) * choices.between("heartbeat", 10, 30) / 100);
   }
-  if (choices.percent("static", 40)) members.flag("instance_ids", true);
+  if (is_static) members.flag("instance_ids", true);
   if (protocol == "consumer" && choices.percent("regex", 30)) members.flag("regex", true);
-  members.time("max_poll_interval", member_timeout(draft, choices, "poll interval", 200, 1200));
+  members.time("max_poll_interval", poll_interval);
   members.time("request_timeout", draft.timer(choices, "request timeout", 100, 500));
   members.time("metadata_max_age", draft.timer(choices, "metadata age", 100, 600));
   sample_processing(draft, members, choices);
@@ -99,12 +104,15 @@ void add_groups(Draft& draft, const Choices& choices) {
   const bool on_kraft = draft.ensemble == 0;
   const std::int64_t consumer_percent = on_kraft ? choices.one_of("protocols", {0, 0, 0, 100, 100, 50}) : 0;
   const std::int64_t workloads = choices.one_of("workloads", {1, 2, 2});
+  std::int64_t all_clients = 0;
   for (std::int64_t number = 1; number <= workloads; ++number) {
     const Choices own = choices.in(std::to_string(number));
     const std::string name = "members " + std::to_string(number);
     const std::string& topic = (number == 1 ? draft.topics.front() : draft.topics.back()).name;
     Table members = sample_members(draft, topic, own.percent("KIP-848", consumer_percent) ? "consumer" : classic, own);
-    members.word("name", name);
+    const std::int64_t clients = own.one_of("clients", {1, 2, 2, 3, 3});
+    members.word("name", name).number("clients", clients);
+    all_clients += clients;
     if (number > 1 && own.percent("starts late", 35)) {
       members.time("start", draft.duration * own.between("start", 5, 45) / 100);
     }
@@ -113,6 +121,11 @@ void add_groups(Draft& draft, const Choices& choices) {
     draft.workloads.push_back(std::move(members));
     draft.clients.push_back({"client(" + name + ")", draft.weight(Focus::groups, 4)});
     draft.clients.push_back({"clients(" + name + ")", draft.weight(Focus::groups, 1)});
+  }
+
+  // All clients fit, but the group is full while it still has the earlier member of one of them.
+  if (!draft.calm && choices.percent("size limit", 15)) {
+    draft.config.number("group.max.size", all_clients).number("group.consumer.max.size", all_clients);
   }
 
   draft.has_groups = true;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/admin.h"
+#include "harness/targets/node_inspector.h"
 #include "harness/workloads/workloads.h"
 #include "protocol/error_code.h"
 
@@ -228,6 +229,20 @@ class AdminClient {
     return candidates[random_.below(candidates.size())];
   }
 
+  // As in Kafka, DeleteRecords does not wait for a fenced replica, which may later serve the deleted records.
+  [[nodiscard]] bool has_replica_before(const PartitionHistory& history, Offset start) const {
+    const auto partition = run_.view().partition(history.topic(), history.partition());
+    if (run_.inspector == nullptr || (partition && partition->replicas.size() == 1)) return false;
+    return !partition || std::ranges::any_of(run_.servers, [&](const ServerNode& server) {
+      if (std::ranges::count(partition->replicas, server.plan->id) == 0) return false;
+      const ServerInspector* process = run_.inspect(server);
+      return process == nullptr || std::ranges::none_of(process->replicas(), [&](const ReplicaStatus& replica) {
+               return replica.topic == history.topic() && replica.partition == history.partition() &&
+                      replica.log_start >= start;
+             });
+    });
+  }
+
   void delete_records() {
     const auto chosen = declared_partition();
     if (!chosen) return;
@@ -238,9 +253,11 @@ class AdminClient {
         low + 1 + static_cast<std::int64_t>(random_.below(static_cast<std::uint64_t>(history.end() - low)));
     history.allow_deletion_below(before);
     const client::TopicPartition partition{history.topic(), PartitionIndex{history.partition()}};
+    const Instant sent = run_.now();
     const auto start = admin_.delete_records(partition, Offset{before}, deadline());
     if (start) {
-      history.note_deleted_below(run_.now(), start->value());
+      if (run_.quiet.covers(sent) || !has_replica_before(history, *start))
+        history.note_deleted_below(run_.now(), start->value());
       succeeded();
     } else {
       failed();

@@ -265,7 +265,8 @@ TEST_F(ServiceTest, ZooKeeperSessionMustNotExpireBeforeItsTimeout) {
 TEST(ServiceRun, LostProducerSequenceIsAViolation) {
   const FaultSpec cut =
       service_scenario({.faults = "[[fault]]\nat = '500ms'\npower_cut = { kept = 0, torn = 0 }"}).faults.front();
-  CalmRun flushed{{.config = "log.flush.interval.messages = 15, broker.session.timeout.ms = 1000"}};
+  CalmRun flushed{
+      {.config = "log.flush.interval.messages = 15, broker.session.timeout.ms = 1000", .rate = "'20/s'\nin_flight = 1"}};
   Random random = flushed.target.fork_random("test");
   flushed.context.checks.on_first_finding(nullptr);
   for (NodeIndex broker = 0; broker < 3; ++broker) (void)flushed.target.fault_injector()->kill(cut, broker, random);

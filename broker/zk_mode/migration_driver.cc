@@ -86,6 +86,9 @@ void MigrationDriver::stop(Duration grace) {
     published(loader_.image(), {});
     (void)news_.wait_until(std::min(deadline, runtime::deadline_in(world_, between_images)), is_done);
   }
+  if (leads_ && is_done() && loader_.image()->end_offset >= controller_.core().committed_image()->end_offset) {
+    world_.emit(runtime::EventName::controller_phase, {{"phase", std::string_view{"drained"}}});
+  }
   stopped_ = true;
   link_.stop();
   news_.tell();

@@ -36,7 +36,12 @@ void MigrationOperator::start() {
 }
 
 void MigrationOperator::event(const runtime::ProductEvent& event) {
+  const ServerNode* const server = run_.server_at(event.node);
+  if (event.name == runtime::EventName::controller_elected && server != nullptr && server->plan->is_controller) {
+    undrained_ = server;
+  }
   if (event.name != runtime::EventName::controller_phase) return;
+  if (event.text("phase") == "drained" && server == undrained_) undrained_ = nullptr;
   if (event.text("phase") == "claimed") run_.znodes_decide = false;
   if (event.text("phase") == "mirrored") mirrored_ = true;
 }
@@ -62,10 +67,25 @@ void MigrationOperator::go_back() {
     if (has_joined) static_cast<void>(restart_in(server, MetadataMode::migrating));
   }
   stop_controllers();
+  while (!run_.znodes_decide && undrained_ != nullptr) {
+    resume_mirroring();
+    stop_controllers();
+  }
   begin("/controller and /migration are deleted");
   remove_znodes(run_, run_.control_world(), {"/controller", "/migration"});
   run_.znodes_decide = true;
   static_cast<void>(restart_all_in(MetadataMode::znodes, false));
+}
+
+void MigrationOperator::resume_mirroring() {
+  begin("the controllers start again, because ZooKeeper may lack their last changes");
+  mirrored_ = false;
+  for (ServerNode& server : run_.servers) {
+    if (!server.plan->is_controller) continue;
+    server.absent = false;
+    start_again(run_, server.node);
+  }
+  static_cast<void>(wait_until([this] { return mirrored_; }));
 }
 
 void MigrationOperator::stop_controllers() {

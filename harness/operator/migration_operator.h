@@ -36,11 +36,13 @@ class MigrationOperator {
   [[nodiscard]] bool restart_all_in(MetadataMode mode, bool controllers);
   [[nodiscard]] bool is_in_sync(const ServerNode& server) const;
   void stop_controllers();
+  void resume_mirroring();
 
   RunContext& run_;
   MigrationPlan plan_;
   std::string step_ = "not started";
-  bool mirrored_ = false;  // the quorum has taken over, and the znodes say what its log says
+  bool mirrored_ = false;                  // the quorum has taken over, and the znodes say what its log says
+  const ServerNode* undrained_ = nullptr;  // the last active controller, until it reports that ZooKeeper has all its changes
   bool turned_back_ = false;
   bool ended_ = false;
 };

@@ -190,12 +190,16 @@ class EventChainBuilder {
 
   // Phases such as the heal or a step of a migration, and processes that gave up.
   void add_timeline() {
+    bool healed = false;
     for (const TimelineEntry& entry : result_.timeline) {
       if (entry.at <= begun_ || std::ranges::count(faults_, entry.at, &InjectedFault::at) > 0) continue;
       const bool gave_up = entry.text.starts_with("fatal error") || entry.text.starts_with("failed to start");
       if (entry.kind == EntryKind::phase) {
-        const bool heals = entry.text == "all faults are healed" && !faults_.empty();
-        steps_.push_back({{entry.at, "phase", {}, entry.text}, heals ? Relevance::important : Relevance::context, 0});
+        // Before the heal, a phase is a step of a migration.
+        const bool heals = entry.text == "all faults are healed";
+        const bool matters = heals ? !faults_.empty() : !healed && subject_.kind == ChainSubject::Kind::quorum;
+        healed = healed || heals;
+        steps_.push_back({{entry.at, "phase", {}, entry.text}, matters ? Relevance::important : Relevance::context, 0});
       } else if (entry.kind == EntryKind::event && gave_up && subject_.nodes.contains(entry.node)) {
         steps_.push_back({{entry.at, "node", entry.node, "reports: " + entry.text}, Relevance::important, 0});
       }

@@ -21,11 +21,10 @@ SubjectKind kind_by_keywords(std::string text, const Plan& plan) {
   const auto has = [&](std::initializer_list<std::string_view> words) {
     return std::ranges::any_of(words, [&](std::string_view word) { return text.contains(word); });
   };
-  if (has({"zookeeper/controller/", "zk_mode/"})) return SubjectKind::quorum;
+  if (has({"zookeeper/controller/", "zk_mode/", "migration"})) return SubjectKind::quorum;
   if (plan.ensemble > 0 && has({"zookeeper", "znode", "ensemble", "zxid", "zab"})) return SubjectKind::ensemble;
   if (has({"group", "coordinator"})) return SubjectKind::group;
-  if (has({"quorum", "metadata", "raft/", "voter", "controller", "migration", "fenced", "registered"}))
-    return SubjectKind::quorum;
+  if (has({"quorum", "metadata", "raft/", "voter", "controller", "fenced", "registered"})) return SubjectKind::quorum;
   return SubjectKind::cluster;
 }
 
@@ -106,8 +105,9 @@ Relevance relevance_to_quorum(const ChainEvent& event, const ChainSubject& subje
 
 Relevance relevance_to_ensemble(const ChainEvent& event, const ChainSubject& subject) {
   if (!event.node.starts_with("zookeeper-")) return Relevance::none;
-  const bool follows = event.name == runtime::EventName::zab_role_changed && event.text("role") != "leading";
-  return follows && !subject.named_nodes.contains(event.node) ? Relevance::context : Relevance::important;
+  const bool leads = event.text("role") == "leading" && event.number("serves") == 1;
+  const bool is_minor = event.name == runtime::EventName::zab_role_changed && !leads;
+  return is_minor && !subject.named_nodes.contains(event.node) ? Relevance::context : Relevance::important;
 }
 
 bool is_process_event(runtime::EventName name) {

@@ -90,6 +90,7 @@ std::string placeholder_text(std::string_view key, const ChainEvent& event, std:
   if (key == "error" && event.name == EventName::client_retried) {
     return std::string{protocol::to_string(static_cast<protocol::ErrorCode>(event.number(key)))};
   }
+  if (key == "session") return fmt::format("{:#x}", event.number(key));
   if (key == "members") return counted(event.number(key), "member");
   if (key != "records") return std::string{event.text(key)};
   const bool appended = event.name == EventName::records_appended;

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "harness/language/print.h"
 #include "harness/plan/freeze.h"
@@ -22,7 +23,9 @@ constexpr double quick_confidence = 0.75;
 constexpr double final_confidence = 0.95;
 constexpr double search_budget = 0.88;  // the rest is for tidy_steps()
 constexpr double rare_rate = 0.25;
-constexpr std::size_t changes_between_samples = 6;
+// The reproduction rate is measured only when the search stalls, because a failing run may be expensive.
+constexpr std::size_t passes_before_sample = 6;
+constexpr std::size_t changes_between_samples = 4;
 
 // What the search knows at one time. A copy is a checkpoint.
 struct SearchState {
@@ -36,6 +39,7 @@ struct TrialRecord {
   std::map<std::string, std::size_t> attempts;  // by digest, of the candidates made from the current scenario
   std::uint64_t chunks = 0;
   std::uint64_t retries = 0;
+  std::size_t passes_in_a_row = 0;
 };
 
 struct StepOffer {
@@ -75,8 +79,6 @@ class Search {
     reduce(exact_steps(), final_confidence, search_budget);
     if (!may_miss_a_bound(scenario().expect, failure().check)) recovery_ = classify_recovery(scenario(), failure(), trials_);
     if (recovery_ == Recovery::stuck) attempt({"no faults", [](Scenario& one) { one.faults.clear(); }});
-    sample_rate();
-    if (state_.rate.after(Disturbance::timing) < rare_rate) try_to_reproduce_more_often();
     reduce(shrink_steps(), quick_confidence, search_budget);
     try_with_pinned_faults();
     do {
@@ -101,6 +103,7 @@ class Search {
     left_behind_.insert(scenario().digest);
     state_.shrunk = {std::move(smaller), std::move(its_failure)};
     record_.attempts.clear();
+    record_.passes_in_a_row = 0;
   }
 
   bool adopt_first_to_fail(std::vector<Trial> trials) {
@@ -150,6 +153,10 @@ class Search {
       if (adopt_first_to_fail(std::move(trials))) return true;
     }
     return false;
+  }
+
+  [[nodiscard]] bool sample_is_due() const {
+    return !tidying_ && record_.passes_in_a_row >= passes_before_sample && changes_since_sample_ >= changes_between_samples;
   }
 
   // Retries the current scenario, more often if the failure is rare. Moves to a retry that fails sooner or after fewer faults.
@@ -246,7 +253,7 @@ class Search {
   // Adds trials in the order of their expected gain, each on the assumption that those before it pass.
   void propose(std::span<const StepOffer> offers, double confidence, std::vector<Trial>& trials,
                std::vector<Proposal>& proposals) {
-    while (trials.size() < trials_.batch_size()) {
+    while (trials.size() < trials_.batch_size() && !sample_is_due()) {
       const Random random{++record_.chunks};
       Proposal best;
       double best_gain = 0;
@@ -263,6 +270,7 @@ class Search {
       std::optional<Trial> trial = trial_of(*best.offer, best.chunk, record_);
       record_.necessity.passed(step, best.offer->edits, best.chunk, trial ? state_.rate.after(step.disturbance) : 1);
       if (!trial) continue;
+      record_.passes_in_a_row += step.disturbance == Disturbance::none ? 0 : 1;
       best.if_passed = record_;
       trials.push_back(std::move(*trial));
       proposals.push_back(std::move(best));
@@ -271,6 +279,11 @@ class Search {
 
   // Returns false if no edit is left to try.
   bool try_next_chunks(std::span<const Step> steps, double confidence, bool& changed) {
+    if (sample_is_due()) {
+      sample_rate();
+      const bool is_rare = state_.rate.after(Disturbance::timing) < rare_rate;
+      if (is_rare && !std::exchange(tried_to_reproduce_more_often_, true)) try_to_reproduce_more_often();
+    }
     const std::vector<StepOffer> offers = offers_of(steps);
     std::vector<Trial> trials;
     std::vector<Proposal> proposals;
@@ -290,7 +303,7 @@ class Search {
     changed = true;
     if (step.disturbance == Disturbance::none) return true;
     attempt(drop_unused(scenario(), failure(), false));
-    if (!tidying_ && ++changes_since_sample_ >= changes_between_samples) sample_rate();
+    ++changes_since_sample_;
     return true;
   }
 
@@ -307,7 +320,8 @@ class Search {
   SearchState state_;
   TrialRecord record_;
   std::set<std::string> left_behind_;  // digests: two steps that undo each other would go on for ever
-  std::size_t changes_since_sample_ = 0;
+  std::size_t changes_since_sample_ = changes_between_samples;
+  bool tried_to_reproduce_more_often_ = false;
   Recovery recovery_ = Recovery::irrelevant;  // of the original failure
   bool tidying_ = false;
 };

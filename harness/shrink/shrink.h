@@ -1,8 +1,8 @@
 // The smallest scenario that still fails the same check, as far as it is found in the time that there is.
 //
-// The search first makes the edits that leave the failing run as it is, and measures how often the failure reproduces
-// (retry.h). Then it always tries the chunk of edits with the highest expected gain (necessity.h), until every edit that is
-// left probably removes the failure. Apart from the time limit, the result does not depend on the number of cores.
+// The search first makes the edits that leave the failing run as it is. When it stalls, it measures how often the failure
+// reproduces (retry.h). It always tries the chunk of edits with the highest expected gain (necessity.h), until every edit that
+// is left probably removes the failure. Apart from the time limit, the result does not depend on the number of cores.
 #pragma once
 
 #include <cstddef>

@@ -16,7 +16,7 @@ enum class Recovery : std::uint8_t {
   stuck,       // it only comes later then
 };
 
-// Costs one run if `failure` came after the heal.
+// Costs one run if `failure` came within two minutes after the heal.
 [[nodiscard]] Recovery classify_recovery(const Scenario& scenario, const Failure& failure, Trials& trials);
 
 // Whether `scenario` has faults and fails in the same way without them. Costs one run.

@@ -67,7 +67,7 @@ class EventChainBuilder {
   }
 
   Chain build() && {
-    if (subject_.kind == ChainSubject::Kind::partition) add_history_of_record();
+    if (subject_.kind == ChainSubject::Kind::partition) add_history_of_records();
     if (subject_.kind == ChainSubject::Kind::group) add_commits();
     add_events();
     add_journal();
@@ -89,9 +89,8 @@ class EventChainBuilder {
     if (relevance == Relevance::essential) key_times_.push_back(events_[index].at);
   }
 
-  // The offset that the violation names, or else the first one that a replica lost after it was acknowledged.
-  [[nodiscard]] std::optional<std::int64_t> affected_offset() const {
-    if (const auto named = offsets_in(violation_.what); !named.empty()) return named.front();
+  // The first offset that a replica lost after it was acknowledged, at the last such loss.
+  [[nodiscard]] std::optional<std::int64_t> lost_offset() const {
     std::optional<std::int64_t> lost;
     std::int64_t acknowledged_end = 0;
     for (const ChainEvent& event : events_) {
@@ -99,26 +98,37 @@ class EventChainBuilder {
       if (event.name == EventName::records_acknowledged) acknowledged_end = end_offset_of(event);
       const std::int64_t log_end = event.name == EventName::log_truncated    ? event.number("offset")
                                    : event.name == EventName::leader_elected ? event.number("log_end")
+                                   : event.name == EventName::log_recovered  ? event.number("end")
                                                                              : -1;
       if (log_end >= 0 && log_end < acknowledged_end) lost = log_end;
     }
     return lost;
   }
 
-  // Each append and acknowledgement of the affected offset, and its first commit and read.
-  void add_history_of_record() {
-    constexpr std::size_t each_max = 5;
-    const std::optional<std::int64_t> offset = affected_offset();
-    if (!offset) return;
+  // Follows the first two offsets that the violation names, such as both copies of a duplicate, or else a lost one.
+  void add_history_of_records() {
+    std::vector<std::int64_t> offsets = offsets_in(violation_.what);
+    offsets.resize(std::min<std::size_t>(offsets.size(), 2));
+    if (const auto lost = lost_offset(); lost && offsets.empty()) offsets.push_back(*lost);
+    std::set<std::size_t> history;
+    for (const std::int64_t offset : offsets) history.merge(history_of(offset));
+    for (const std::size_t index : history) add(index, Relevance::essential);
+  }
+
+  // The appends and acknowledgements of an offset, and its first commit and read.
+  [[nodiscard]] std::set<std::size_t> history_of(std::int64_t offset) const {
+    constexpr std::size_t each_max = 4;
+    std::set<std::size_t> history;
     std::map<EventName, std::size_t> seen;
     for (std::size_t index = 0; index < events_.size(); ++index) {
       const ChainEvent& event = events_[index];
-      if (!is_record_event(event.name) || event.partition != subject_.partition || end_offset_of(event) <= *offset) continue;
+      if (!is_record_event(event.name) || event.partition != subject_.partition || end_offset_of(event) <= offset) continue;
       const std::int64_t first = event.number(event.name == EventName::records_appended ? "first" : "offset");
-      if (event.name != EventName::high_watermark_moved && (first > *offset || first < 0)) continue;
+      if (event.name != EventName::high_watermark_moved && (first > offset || first < 0)) continue;
       const bool only_first = event.name == EventName::high_watermark_moved || event.name == EventName::records_consumed;
-      if (++seen[event.name] <= (only_first ? 1 : each_max)) add(index, Relevance::essential);
+      if (++seen[event.name] <= (only_first ? 1 : each_max)) history.insert(index);
     }
+    return history;
   }
 
   // The last commit of each generation, and the first commit of each offset that the violation names.

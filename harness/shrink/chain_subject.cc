@@ -28,15 +28,21 @@ SubjectKind kind_by_keywords(std::string text, const Plan& plan) {
   return SubjectKind::cluster;
 }
 
+std::string storage_of_group(std::string_view group, const Plan& plan) {
+  return fmt::format("{}/{}", offsets_topic, plan.offsets_partition_of(group));
+}
+
 void find_named_things(std::string_view message, const ChainEvents& events, ChainSubject& subject) {
   for (const ChainEvent& event : events.all()) {
-    if (is_record_event(event.name)) continue;
-    const std::string_view group = event.text("group");
-    const std::string_view topic = event.text("topic");
-    if (names_word(message, event.node)) subject.named_nodes.insert(event.node);
     if (subject.partition.empty() && event.partition != metadata_partition && names_word(message, event.partition)) {
       subject.partition = event.partition;
     }
+    if (is_record_event(event.name)) continue;
+    const std::string_view group = event.text("group");
+    const std::string_view topic = event.text("topic");
+    std::string with_space = event.node;  // "broker 2"
+    std::ranges::replace(with_space, '-', ' ');
+    if (names_word(message, event.node) || names_word(message, with_space)) subject.named_nodes.insert(event.node);
     if (subject.kind == SubjectKind::group) continue;
     if (!group.empty() &&
         (message.contains(fmt::format("\"{}\"", group)) || names_word(message, fmt::format("group {}", group)))) {
@@ -139,6 +145,15 @@ ChainSubject find_subject(std::string_view message, std::string_view hints, cons
   find_named_things(message, events, subject);
   if (subject.kind == SubjectKind::cluster) subject.kind = kind_by_keywords(std::string{message}, plan);
   if (subject.kind == SubjectKind::cluster) subject.kind = kind_by_keywords(std::string{hints}, plan);
+  // A group check may name only the partition that stores the group.
+  if (subject.kind == SubjectKind::partition && subject.partition.starts_with(offsets_topic) && hints.contains("group")) {
+    for (const WorkloadPlan& workload : plan.workloads) {
+      if (!workload.group || storage_of_group(workload.group->name, plan) != subject.partition) continue;
+      subject.kind = SubjectKind::group;
+      subject.name = workload.group->name;
+      subject.partition.clear();
+    }
+  }
   if (subject.kind == SubjectKind::group && subject.name.empty()) {
     for (const ChainEvent& event : events.all()) {
       if (!event.text("group").empty()) subject.name = event.text("group");  // the one that was active last
@@ -149,7 +164,7 @@ ChainSubject find_subject(std::string_view message, std::string_view hints, cons
     case SubjectKind::partition: subject.title = subject.storage = subject.partition; break;
     case SubjectKind::group:
       subject.title = fmt::format("group \"{}\"", subject.name);
-      subject.storage = fmt::format("{}/{}", offsets_topic, plan.offsets_partition_of(subject.name));
+      subject.storage = storage_of_group(subject.name, plan);
       break;
     case SubjectKind::topic: subject.title = "topic " + subject.name; break;
     case SubjectKind::quorum: subject.title = plan.controller_count() > 0 ? "quorum" : "controller"; break;

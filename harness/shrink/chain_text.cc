@@ -73,6 +73,8 @@ EventWording refined_wording(const ChainEvent& event, EventWording wording) {
     wording.text = "recovers its log{:of} up to offset {end}, and discards {bytes_cut} bytes after it";
   } else if (event.name == EventName::group_rebalancing && event.text("reason") == "session-expired") {
     wording = {event.name, "eviction", "evicts a member that timed out, and starts a rebalance in generation {generation}"};
+  } else if (event.name == EventName::client_retried && event.number("error") == 0) {
+    wording.text = "gets no response, and sends a batch{:for} again";
   } else if (event.name == EventName::partitions_revoked && event.number("lost") == 1) {
     wording = {event.name, "eviction", "finds that it has lost {partitions}"};
   } else if (event.name == EventName::quorum_role_changed && event.text("role") == "follower") {

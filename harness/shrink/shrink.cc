@@ -22,6 +22,7 @@ namespace {
 constexpr double quick_confidence = 0.75;
 constexpr double final_confidence = 0.95;
 constexpr double search_budget = 0.88;  // the rest is for tidy_steps()
+constexpr double sample_budget = 0.7;   // a later sample could not pay for itself
 constexpr double rare_rate = 0.25;
 // The reproduction rate is measured only when the search stalls, because a failing run may be expensive.
 constexpr std::size_t passes_before_sample = 6;
@@ -156,7 +157,8 @@ class Search {
   }
 
   [[nodiscard]] bool sample_is_due() const {
-    return !tidying_ && record_.passes_in_a_row >= passes_before_sample && changes_since_sample_ >= changes_between_samples;
+    if (tidying_ || trials_.spent() >= sample_budget) return false;
+    return record_.passes_in_a_row >= passes_before_sample && changes_since_sample_ >= changes_between_samples;
   }
 
   // Retries the current scenario, more often if the failure is rare. Moves to a retry that fails sooner or after fewer faults.

@@ -71,6 +71,14 @@ TEST(EventChain, FollowsALostRecordAndLeavesOutOtherPartitionsRecordsAndNodes) {
                                    testing::StartsWith("a_new_check fails: record 3")));
 }
 
+TEST(EventChain, FollowsBothCopiesOfADuplicate) {
+  MadeUpRun run{"record 3 of client 1 (offset 5 of orders/0) is also at offset 3"};
+  for (const std::int64_t offset : {3, 4, 5}) {
+    run.event("broker-1", records_appended, {{"partition", "orders-0"sv}, {"first", offset}, {"last", offset}});
+  }
+  EXPECT_THAT(run.lines(), testing::ElementsAre("broker-1 appends offset 3", "broker-1 appends offset 5", testing::_));
+}
+
 TEST(EventChain, FollowsAGroupAcrossCoordinators) {
   MadeUpRun run{"group \"billing\" finds offset 2 committed for orders/0, but had committed 5"};
   run.event("broker-1", coordinator_loaded, {{"partition", "__consumer_offsets-0"sv}});

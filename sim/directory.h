@@ -37,7 +37,7 @@ struct Directory {
 };
 
 struct Inode {
-  Inode(PageCache& cache, std::uint64_t number, bool directory) : id{number}, is_directory{directory}, image{cache} {}
+  Inode(PageCache& cache, std::uint64_t number, bool is_dir) : id{number}, is_directory{is_dir}, image{cache} {}
   std::uint64_t id;
   bool is_directory;
   bool listed_dirty = false;   // in the disk's list of files to write back

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 #include "broker/broker.h"
@@ -146,10 +145,7 @@ class ServerProcess {
   void serve() {
     ProcessListener& listener = setup_.processes;
     main_ = world_.current_fiber();
-    // A process that exits by itself may be gone before the handler runs.
-    const auto serving = std::make_shared<bool>();
-    node_.set_stop_handler([this, alive = std::weak_ptr{serving}] {
-      if (alive.expired()) return;
+    node_.set_stop_handler([this] {
       stop_requested_ = true;
       broker_.stop();
       stopped_ = true;

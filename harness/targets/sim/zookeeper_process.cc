@@ -1,7 +1,5 @@
 #include "harness/targets/sim/zookeeper_process.h"
 
-#include <memory>
-
 #include "base/assert.h"
 #include "harness/invariants/zab_observer.h"
 #include "harness/plan/ensemble_config.h"
@@ -28,10 +26,7 @@ class ZooKeeperProcess final : public ZooKeeperInspector {
 
   void serve(sim::Node& node, ProcessListener& listener) {
     main_ = world_.current_fiber();
-    // A process that exits by itself may be gone before the handler runs.
-    const auto serving = std::make_shared<bool>();
-    node.set_stop_handler([this, alive = std::weak_ptr{serving}] {
-      if (alive.expired()) return;
+    node.set_stop_handler([this] {
       stop_requested_ = true;
       zookeeper_.stop();
       stopped_ = true;

@@ -12,6 +12,10 @@ namespace squall::broker {
 
 using protocol::ErrorCode;
 
+ErrorCode error_for_producer(ErrorCode rejection) {
+  return rejection == ErrorCode::unknown_server_error ? rejection : ErrorCode::coordinator_load_in_progress;
+}
+
 std::expected<ProducerId, ErrorCode> ProducerIds::next() {
   constexpr Duration patience = std::chrono::seconds{5};
   const Instant deadline = runtime::deadline_in(world_, patience);
@@ -27,7 +31,7 @@ std::expected<ProducerId, ErrorCode> ProducerIds::next() {
       reached<"broker: no producer id can be had from the controller">();
       return std::unexpected(ErrorCode::coordinator_load_in_progress);
     }
-    if (block->error_code != 0) return std::unexpected(static_cast<ErrorCode>(block->error_code));
+    if (block->error_code != 0) return std::unexpected(error_for_producer(static_cast<ErrorCode>(block->error_code)));
     if (block->producer_id_len <= 0) return std::unexpected(ErrorCode::unknown_server_error);  // 2^63 ids are used up
     next_ = block->producer_id_start;
     left_ = block->producer_id_len;

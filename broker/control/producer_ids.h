@@ -14,6 +14,10 @@ namespace squall::broker {
 class ControlPlane;
 class NodeObserver;
 
+// What InitProducerId returns if the controller rejects the broker's request for a block. A rejection of the broker itself,
+// such as of its stale epoch, is temporary, so the producer gets a retriable error.
+[[nodiscard]] protocol::ErrorCode error_for_producer(protocol::ErrorCode rejection);
+
 class ProducerIds {
  public:
   ProducerIds(runtime::World& world, NodeId self, ControlPlane& control, NodeObserver* observer = nullptr)

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "broker/control/lifecycle.h"
+#include "broker/control/producer_ids.h"
 #include "protocol/messages/allocate_producer_ids.h"
 #include "protocol/messages/principal.h"
 #include "protocol/reader.h"
@@ -234,6 +235,12 @@ TEST(PrincipalTest, StandsBehindItsVersion) {
   EXPECT_EQ(data.name, "ANONYMOUS");
   EXPECT_FALSE(data.token_authenticated);
   EXPECT_EQ(reader.remaining(), 0U);
+}
+
+TEST(ProducerIdErrors, RejectionOfTheBrokerIsRetriableForTheProducer) {
+  EXPECT_TRUE(protocol::is_retriable(error_for_producer(ErrorCode::stale_broker_epoch)));
+  EXPECT_TRUE(protocol::is_retriable(error_for_producer(ErrorCode::broker_id_not_registered)));
+  EXPECT_EQ(error_for_producer(ErrorCode::unknown_server_error), ErrorCode::unknown_server_error) << "the ids are used up";
 }
 
 }  // namespace

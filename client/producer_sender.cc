@@ -17,6 +17,7 @@ void Producer::Core::wait_for_work(NodeSender& sender, Instant until) {
 }
 
 void Producer::Core::run_sender(NodeSender& sender) {
+  std::shared_ptr<Connection> one_way;  // the last connection that carried acks=0
   while (!stopped_) {
     follow_metadata();
     if (sender.in_flight >= options_.in_flight_max) {
@@ -27,6 +28,12 @@ void Producer::Core::run_sender(NodeSender& sender) {
       wait_for_work(sender, ready);
       continue;
     }
+    // With acks=0 a broker reports an error, such as a moved leader, only by closing the connection.
+    if (one_way != nullptr && one_way->broken()) {
+      one_way.reset();
+      cluster_.invalidate();
+      keeper_work_.notify_all();
+    }
     const auto connection = cluster_.connection_to(sender.node, runtime::deadline_in(world_, options_.request_timeout));
     if (stopped_) break;
     if (!connection) {
@@ -35,6 +42,7 @@ void Producer::Core::run_sender(NodeSender& sender) {
       keeper_work_.notify_all();
       wait_for_work(sender, runtime::deadline_in(world_, options_.retry.after(1, random_)));
     } else if (InFlight* const request = collect(sender)) {
+      if (options_.acks == Acks::none) one_way = *connection;
       dispatch(sender, *request, **connection);
     }
   }

@@ -38,6 +38,15 @@ bool StabilityWatch::elected_preferred_replica(const runtime::ProductEvent& even
   return event.number("epoch") == 0 || !partition || partition->replicas.front().value() == event.number("leader");
 }
 
+// A broker closes the connection if a Produce with acks=0 fails. Each client needs a few of those to find a new leader.
+bool StabilityWatch::may_be_stale_produce(const runtime::ProductEvent& event) {
+  constexpr std::int64_t per_client = 20;
+  const auto is_one_way = [](const WorkloadPlan& workload) { return workload.acks == "0"; };
+  if (event.number("api") != 0 || std::ranges::none_of(run_.plan.workloads, is_one_way)) return false;
+  const bool settled = run_.quiet.since() && event.at > leader_changed_ + run_.quiet.allowances().settle;
+  return !settled || ++stale_produces_ <= per_client * std::ssize(run_.clients);
+}
+
 void StabilityWatch::event(const runtime::ProductEvent& event) {
   using enum runtime::EventName;
   const bool may_move = event.at <= moves_until_;
@@ -60,7 +69,7 @@ void StabilityWatch::event(const runtime::ProductEvent& event) {
       return;
     }
     case request_rejected:
-      if (event.text("reason") != "too-many-connections") forbid_when_quiet(event);
+      if (event.text("reason") != "too-many-connections" && !may_be_stale_produce(event)) forbid_when_quiet(event);
       return;
     case isr_shrunk:
       if (!may_move && shortest_setting(run_, "replica.lag.time.max.ms") > run_.quiet.allowances().replication)
@@ -68,6 +77,7 @@ void StabilityWatch::event(const runtime::ProductEvent& event) {
       return;
     case leader_elected:
       leader_changed_ = event.at;
+      stale_produces_ = 0;
       if (!may_move && run_.quiet.since() && !elected_preferred_replica(event)) forbid_when_quiet(event);
       return;
     case log_truncated:

@@ -31,6 +31,7 @@ class StabilityWatch {
   void forbid_when_quiet(const runtime::ProductEvent& event);
   void forbid_without_disk_fault(const runtime::ProductEvent& event);
   [[nodiscard]] bool elected_preferred_replica(const runtime::ProductEvent& event) const;
+  [[nodiscard]] bool may_be_stale_produce(const runtime::ProductEvent& event);
   void follow_workloads();
   void judge_servers();
   void judge_idle_writes();
@@ -40,6 +41,7 @@ class StabilityWatch {
   Instant moves_until_{};   // an admin workload may move replicas or leaders until then
   Instant writes_until_{};  // a workload may write metadata or znodes until then
   Instant leader_changed_{};
+  std::int64_t stale_produces_ = 0;             // since then
   std::map<NodeIndex, Instant> leading_since_;  // of ZooKeeper leaders
   std::optional<IdleStart> idle_;
 };

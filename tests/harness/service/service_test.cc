@@ -10,6 +10,7 @@
 #include "harness/faults/power_cut_survey.h"
 #include "harness/plan/server_config.h"
 #include "harness/runner/phases.h"
+#include "harness/targets/node_inspector.h"
 #include "harness/targets/sim/simulator_target.h"
 #include "harness/workloads/znode_reporter.h"
 #include "protocol/api.h"
@@ -273,6 +274,17 @@ TEST(ServiceRun, LostProducerSequenceIsAViolation) {
   for (NodeIndex broker = 0; broker < 3; ++broker) flushed.target.restart(broker);
   flushed.pass(std::chrono::seconds{8});
   EXPECT_THAT(flushed.findings(), HasSubstr("client-1 got OUT_OF_ORDER_SEQUENCE_NUMBER from orders/0"));
+}
+
+// At least one of the two brokers is not the first leader.
+TEST(ServiceRun, ProducerWithoutAcksFollowsAMovedLeader) {
+  for (const NodeIndex target : {0U, 1U}) {
+    CalmRun moved{{.rate = "'20/s'\nacks = '0'",
+                   .faults = "[[fault]]\nat = '100ms'\nreassign = { partition = 'orders/0', to = [" +
+                             std::to_string(target + 1) + "] }"}};
+    moved.pass(std::chrono::seconds{2});
+    EXPECT_GT(moved.context.inspector->server(target)->replicas().at(0).log_end.value(), 30);
+  }
 }
 
 TEST(PowerCutSurveyTest, KeepsTheUnchangedPrefix) {

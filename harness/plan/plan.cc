@@ -197,6 +197,11 @@ std::int16_t Plan::replication_of(std::string_view topic) const {
         fault.kind == FaultKind::remove_broker || std::ranges::count(fault.step.partitions, topic, &PartitionChoice::topic) > 0;
     if (moves) most = std::max<std::int64_t>({most, 2, std::ssize(fault.step.replicas)});
   }
+  for (const WorkloadPlan& workload : workloads) {
+    const bool moves = workload.kind == WorkloadKind::admin && workload.topic == topic &&
+                       std::ranges::count(workload.operations, AdminOperation::reassign) > 0;
+    if (moves) most = std::max<std::int64_t>(most, 2);
+  }
   return static_cast<std::int16_t>(most);
 }
 

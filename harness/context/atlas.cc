@@ -39,13 +39,13 @@ bool Atlas::flush_policy_applies(const PartitionHistory& partition, Instant at) 
   return from == flush_policy_from_.end() || partition.acknowledged_until(at) > from->second;
 }
 
-std::int64_t Atlas::promised(const PartitionHistory& partition, Instant now) const {
+std::int64_t Atlas::promised(const PartitionHistory& partition, Instant now, bool by_time) const {
   const FlushPolicy policy = policy_of(partition.topic());
   if (!flush_policy_applies(partition, policy.interval ? now - *policy.interval - flush_slack : now)) return 0;
   if (partition.topic() == offsets_topic) return policy.messages == 1 ? INT64_MAX : 0;  // nobody tells how long it is
   std::int64_t floor = 0;
   if (policy.messages) floor = std::max<std::int64_t>(0, partition.acknowledged_until(now) - (*policy.messages - 1));
-  if (policy.interval && !sync_failed_) {
+  if (by_time && policy.interval && !sync_failed_) {
     const bool slow = now < slow_until_ + *policy.interval + flush_slack;
     const Instant reliable = slow ? std::min(slow_since_, now) : now;
     floor = std::max(floor, partition.acknowledged_until(reliable - *policy.interval - flush_slack));
@@ -125,7 +125,36 @@ void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean,
   excuse(id, floor, "the elected leader may have lost data, and no intact replica was in sync", now);
 }
 
+// Only a flush policy by time needs this, and it needs the scheduler.
+void Atlas::note_electable(Instant now) {
+  if (!plan_.broker_value("log.flush.scheduler.interval.ms")) return;
+  std::map<Replica, Instant> electable;
+  for (PartitionId id = 0; id < checks_.history().size(); ++id) {
+    const PartitionView* const partition = seen(id);
+    if (partition == nullptr) continue;
+    for (const std::vector<NodeId>* replicas : {&partition->in_sync, &partition->eligible}) {
+      for (const NodeId replica : *replicas) {
+        const auto known = electable_since_.find({id, replica});
+        electable[{id, replica}] = known == electable_since_.end() ? now : known->second;
+      }
+    }
+  }
+  electable_since_ = std::move(electable);
+}
+
+// A replica that has only just caught up got old records late, and its flush interval counts from then.
+std::int64_t Atlas::promised_by(PartitionId id, NodeId server, Instant now) const {
+  const PartitionHistory& history = checks_.history().partition(id);
+  const FlushPolicy policy = policy_of(history.topic());
+  if (!policy.interval || !plan_.is_cluster()) return promised(history, now);
+  const auto since = electable_since_.find({id, server});
+  const Instant reliable = now < slow_until_ + *policy.interval + flush_slack ? std::min(slow_since_, now) : now;
+  const bool had_time = since != electable_since_.end() && since->second + *policy.interval + flush_slack <= reliable;
+  return promised(history, now, had_time);
+}
+
 void Atlas::look(Instant now) {
+  note_electable(now);
   std::erase_if(unclean_, [&](const auto& one) {
     const auto& [replica, unclean] = one;
     if (!unclean.served) return false;
@@ -205,7 +234,7 @@ void Atlas::harm_replica(PartitionId id, NodeId server, Harm harm, const Survivo
   const auto is_in = [server](const std::vector<NodeId>& nodes) { return std::ranges::count(nodes, server) > 0; };
   if ((partition && !is_in(partition->replicas)) || is_as_after_a_crash(id, server, survivor)) return;
   const bool gone = harm == Harm::stored || damaged_.contains(id);
-  const std::int64_t promise = gone ? 0 : promised(history, now);
+  const std::int64_t promise = gone ? 0 : promised_by(id, server, now);
   // Only an electable replica is known to have the committed records, and only those that clients have seen so far.
   const bool electable = !gone && partition && (is_in(partition->in_sync) || is_in(partition->eligible));
   const std::int64_t kept = std::max(promise, electable ? std::min(survivor.end, history.end()) : 0);

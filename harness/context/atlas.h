@@ -64,7 +64,7 @@ class Atlas {
 
   [[nodiscard]] FlushPolicy policy_of(std::string_view topic) const;
   // The offset below which a replica of `partition` that is in sync survives a power cut at `now`.
-  [[nodiscard]] std::int64_t promised(const PartitionHistory& partition, Instant now) const;
+  [[nodiscard]] std::int64_t promised(const PartitionHistory& partition, Instant now, bool by_time = true) const;
 
   // `leader` has been elected for the partition, and has not served as such yet. `unclean` is what the leader itself was told:
   // in ZooKeeper mode the view does not show it. `high_watermark` gives the leader's own; without it, 0 is assumed.
@@ -115,6 +115,8 @@ class Atlas {
   [[nodiscard]] bool flush_policy_applies(const PartitionHistory& partition, Instant at) const;
   [[nodiscard]] bool is_as_after_a_crash(PartitionId id, NodeId server, const Survivor& survivor) const;
   [[nodiscard]] std::int64_t kept_by_electable(PartitionId id, const PartitionView& partition, NodeId struck) const;
+  [[nodiscard]] std::int64_t promised_by(PartitionId id, NodeId server, Instant now) const;
+  void note_electable(Instant now);
   void harm_replica(PartitionId id, NodeId server, Harm harm, const Survivor& survivor, Instant now);
   void lose_metadata_with(NodeId server);
   // `reason` is a literal.
@@ -127,8 +129,9 @@ class Atlas {
   bool sync_failed_ = false;
   Instant slow_since_{};
   Instant slow_until_{};
-  std::vector<std::optional<PartitionView>> last_seen_;    // by id, for when nobody is left to ask
-  std::map<Replica, Unclean> unclean_;                     // until they are in sync again
+  std::vector<std::optional<PartitionView>> last_seen_;  // by id, for when nobody is left to ask
+  std::map<Replica, Unclean> unclean_;                   // until they are in sync again
+  std::map<Replica, Instant> electable_since_;
   std::set<PartitionId> damaged_;                          // excused for good
   std::set<PartitionId> unclean_elections_;                // excused until the leader of before knows
   std::map<NodeId, std::set<PartitionId>> excused_until_;  // whose return ends the excuse

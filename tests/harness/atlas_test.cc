@@ -234,6 +234,25 @@ TEST_F(AtlasTest, OnlyALogThatRestartsAtALogStartForgetsItsProducers) {
   EXPECT_EQ(partition.producers_unknown_below(), 4);
 }
 
+struct TimedAtlasTest : AtlasTest {
+  TimedAtlasTest()
+      : AtlasTest{"config = { \"flush.ms\" = 100 }\n", "config = { \"log.flush.scheduler.interval.ms\" = 100 }\n"} {}
+};
+
+TEST_F(TimedAtlasTest, ReplicaThatHasBeenInSyncHasFlushedOldRecords) {
+  atlas.look(at_second(1));
+  for (const std::int32_t broker : {1, 2, 3}) cut(broker, 10);
+  EXPECT_TRUE(demanded());
+}
+
+TEST_F(TimedAtlasTest, ReplicaThatHasJustCaughtUpHasNot) {
+  view.view->in_sync = {NodeId{1}, NodeId{2}};
+  atlas.look(at_second(1));
+  view.view->in_sync.emplace_back(3);
+  for (const std::int32_t broker : {1, 2, 3}) cut(broker, 10);
+  EXPECT_FALSE(demanded());
+}
+
 struct UncleanAtlasTest : AtlasTest {
   UncleanAtlasTest() : AtlasTest{"config = { \"unclean.leader.election.enable\" = true }\n"} {}
 };

@@ -23,7 +23,28 @@ void set_in_plan(RunContext& run, const std::string& topic, const std::string& k
   run.served.reset();
 }
 
+// An unclean election that was decided before a change may reach its leader only after it.
+bool all_leaders_have_begun(const RunContext& run, const std::string& topic) {
+  const auto plan = std::ranges::find(run.plan.topics, topic, &TopicPlan::name);
+  std::int32_t begun = 0;
+  for (std::int32_t index = 0; index < plan->partitions; ++index) {
+    const auto partition = run.view().partition(topic, index);
+    if (partition && partition->leader == no_node) ++begun;
+  }
+  for (const ServerNode& server : run.servers) {
+    const ServerInspector* process = run.inspect(server);
+    if (process == nullptr) continue;
+    for (const ReplicaStatus& replica : process->replicas()) {
+      if (!replica.leads || replica.topic != topic || replica.partition >= plan->partitions) continue;
+      const auto partition = run.view().partition(topic, replica.partition);
+      if (partition && partition->leader == server.plan->id && partition->leader_epoch == replica.leader_epoch) ++begun;
+    }
+  }
+  return begun == plan->partitions;
+}
+
 bool has_propagated(const RunContext& run, const std::string& topic, const std::string& key, const std::string& value) {
+  if (key == unclean_setting && !topic.empty() && !all_leaders_have_begun(run, topic)) return false;
   return std::ranges::all_of(run.servers, [&](const ServerNode& server) {
     const ServerInspector* process = run.inspect(server);
     if (process == nullptr || !run.target.has_process(server.node)) return true;

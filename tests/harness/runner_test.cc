@@ -87,6 +87,7 @@ TEST(Runner, AQuietRunHoldsAndComparesWithEveryRecordCheck) {
                                         "one_zab_leader_an_epoch",
                                         "stale_controller_rejected",
                                         "zab_commit_durable",
+                                        "leaders_handed_over",
                                         "ensemble_recovers"};
   for (const CheckResult& check : result.checks) {
     if (check.name.starts_with("group_")) continue;  // see group_run_test.cc
@@ -322,8 +323,8 @@ Scenario replicated(std::string_view more, std::string_view of_run = "") {
 }
 
 TEST(Runner, OfThreeReplicasTwoMayLoseTheirPowerAndTheLastIsSpared) {
-  const RunResult result =
-      run(replicated("[[fault]]\nat = \"1s\"\nspare_last_copy = true\npower_cut = { node = \"all.brokers\" }\n"));
+  const RunResult result = run(replicated(
+      "[[fault]]\nat = \"1s\"\nspare_last_copy = true\npower_cut = { node = \"all.brokers\", kept = 0, torn = 0 }\n"));
   EXPECT_EQ(result.verdict, Verdict::held) << what_broke(result);
   EXPECT_EQ(result.faults.size(), 2U);
 }

@@ -93,14 +93,19 @@ void Node::launch() {
   state_ = NodeState::running;
   stop_handler_ = nullptr;
   stopping_ = false;
+  main_state_ = MainState::not_started;
   cores_.clear(simulation_.now());
   note(world, NodeChange::started, incarnation_);
   main_ = world.spawn(process_, [this, &world] {
+    if (std::exchange(main_state_, MainState::running) == MainState::stop_pending) {
+      world.spawn("stop", [this] { request_stop(); });
+    }
     try {
       function_(world);
     } catch (const runtime::FiberCancelled&) {
       if (world.dead()) throw;
     }
+    if (!world.dead()) main_state_ = MainState::returned;
     stop_handler_ = nullptr;  // it may refer to the function's stack
     // A fiber that a fault holds back has not had its chance to end.
     for (bool delayed = true; delayed;) {
@@ -135,8 +140,10 @@ void Node::request_stop() {
     world().spawn("stop", [this] {
       if (auto handler = std::exchange(stop_handler_, nullptr)) handler();
     });
-  } else {
+  } else if (main_state_ == MainState::running) {
     world().cancel(main_);
+  } else if (main_state_ == MainState::not_started) {
+    main_state_ = MainState::stop_pending;  // a fiber that is cancelled before it starts never runs, so it would never exit
   }
 }
 

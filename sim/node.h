@@ -227,6 +227,8 @@ class Node {
   ProcessFunction function_;
   std::move_only_function<void()> stop_handler_;
   bool stopping_ = false;  // the handler has been called
+  enum class MainState : std::uint8_t { not_started, stop_pending, running, returned };
+  MainState main_state_ = MainState::not_started;
   LeakReport leaks_;
   FaultId pause_fault_ = 0;
   FaultId cpu_fault_ = 0;

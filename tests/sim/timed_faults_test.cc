@@ -85,6 +85,21 @@ TEST_F(TimedFaultTest, FiberThatIsOnlyDelayedAtExitIsNoLeak) {
   EXPECT_EQ(client->leaks().fibers, 1U);
 }
 
+TEST_F(TimedFaultTest, ProcessThatIsStoppedBeforeItHasRunExits) {
+  bool handled = false;
+  client->start("main", [&](runtime::World& world) {
+    client->set_stop_handler([&, main = world.current_fiber()] {
+      handled = true;
+      world.unpark(main);
+    });
+    while (!handled) world.park();
+  });
+  client->request_stop();
+  simulation.run_for(1s);
+  EXPECT_TRUE(handled);
+  EXPECT_EQ(client->state(), NodeState::off);
+}
+
 TEST_F(TimedFaultTest, ParkReturnsSpuriouslyWhileFibersAreDelayed) {
   client->inject(TimedFaultKind::fiber_delay, {.duration = 1s, .delay_max = 1ms});
   client->start("main", [&](runtime::World& world) {

@@ -3,7 +3,7 @@
 //   reached<"quorum: votes for a candidate whose log is as long">();
 //
 // It costs an addition. A program knows all marks that are linked into it, also those that it never reaches. They are counted
-// for the whole process, from one thread; the product only writes them, so no run depends on them.
+// for the whole process, from one thread. The product only writes them; a fault may be triggered by one.
 #pragma once
 
 #include <cstddef>

@@ -114,7 +114,7 @@ class Connection {
   virtual Result<std::size_t> writev(std::span<const ByteView> from, More more = More::no) = 0;
   // Bytes of `file` from `at` taken, possibly fewer than `length`, 0 only when the file ends at or before `at`. The bytes go
   // from the page cache to the socket without passing through the node's memory. A range that is not in the page cache costs
-  // disk time. `more` is as above.
+  // disk time. The range is read when it is sent, so a later truncation can change what the peer gets. `more` is as above.
   virtual Result<std::size_t> send_file(File& file, std::uint64_t at, std::uint64_t length, More more = More::no) = 0;
   // From `deadline` on a read or write that would have to wait for the peer fails with timed_out, those that wait already too.
   // What can be done at once is done all the same: a node that was paused still takes what has come. end_of_time lifts it.

@@ -62,7 +62,6 @@ struct Draft {
   std::vector<Topic> topics;
   std::vector<Table> workloads;
   std::vector<Table> faults;
-  bool has_groups = false;
 
   // What features register for the faults.
   std::vector<Weighted<std::string>> servers;  // selectors

@@ -22,12 +22,6 @@ std::int64_t with_brokers(const Draft& draft) {
   return draft.has_brokers() ? weight : 0;
 }
 
-// Corruption is limited to a single node without groups: replicas are not repaired from their peers, and a coordinator cannot
-// load a corrupt log.
-std::int64_t corruption_weight(const Draft& draft) {
-  return draft.mode == Mode::single_node && draft.focus == Focus::storage && !draft.has_groups ? 2 : 0;
-}
-
 // With several disks, a broker outlives the failure of one.
 std::int64_t disk_error_weight(const Draft& draft) { return draft.disks > 1 ? 20 : by_focus<Focus::storage, 10, 4>(draft); }
 
@@ -210,9 +204,6 @@ constexpr auto actions = std::to_array<Action>({
     {"disk_eio", disk_error_weight, disk_error_parameters},
     {"disk_fail_sync", by_focus<Focus::storage, 14, 5>, failed_sync_parameters},
     {"disk_full", by_focus<Focus::storage, 6, 2>, on_server_for},
-    {"bit_rot", corruption_weight, on_server},
-    {"misdirected_write", corruption_weight, on_server},
-    {"phantom_write", corruption_weight, on_server},
     {"page_cache", with_brokers<1>, page_cache_parameters},
     {"drop_cache", by_focus<Focus::storage, 5, 1>, on_server},
     {"clock_drift", always<1>, drift_parameters},

@@ -128,7 +128,6 @@ void add_groups(Draft& draft, const Choices& choices) {
     draft.config.number("group.max.size", all_clients).number("group.consumer.max.size", all_clients);
   }
 
-  draft.has_groups = true;
   const auto weight = [&](std::int64_t base) { return draft.weight(Focus::groups, base); };
   draft.servers.push_back({"coordinator(billing)", weight(8)});
   draft.transitions.push_back({{"group-rebalancing"}, weight(6)});

@@ -51,6 +51,8 @@ void Consumer::Core::follow_metadata() {
       cluster_.invalidate();  // the topic has more partitions by now
       keeper_work_.notify_all();
     }
+    // Another fiber, such as one in `seek_to`, may have fetched this metadata: the keeper must reschedule its next refresh.
+    if (info != nullptr && info->leader == no_node) keeper_work_.notify_all();
     if (partition->leader == no_node) continue;
     if (partition->topic_id.is_zero()) partition->topic_id = cluster_.find_topic(name.topic)->id;
     if (info->leader_epoch != partition->leader_epoch) {

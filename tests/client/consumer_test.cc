@@ -414,6 +414,22 @@ TEST_F(ConsumerTest, GoesOnLookingForALeaderWhenANodeThatIsBehindNamesAFormerOne
   });
 }
 
+TEST_F(ConsumerTest, FindsNewLeaderAfterApplicationFetchedLeaderlessMetadata) {
+  append(0, 0, 3);
+  run([&](runtime::World& world) {
+    Consumer consumer{world, options(), earliest()};
+    consumer.assign(only_first);
+    world.sleep_until(world.now() + 1s);  // the records are buffered, so no Fetch is in flight that could fail
+    const NodeId leader = cluster.partition("orders", 0).leader;
+    cluster.partition("orders", 0).leader = no_node;
+    ASSERT_TRUE(consumer.cluster().refresh(world.now() + 5s));
+    EXPECT_EQ(take(world, consumer, 3), numbers(0, 3));
+    cluster.partition("orders", 0).leader = leader;
+    append(0, 3, 3);
+    EXPECT_EQ(take(world, consumer, 3), numbers(3, 6));
+  });
+}
+
 TEST_F(ConsumerTest, ADeposedLeaderDoesNotVoidAPositionFromItsSuccessor) {
   append(0, 0, 5);
   run([&](runtime::World& world) {

@@ -58,6 +58,23 @@ TEST(ZookeeperMode, BrokerStartsThoughItsSessionExpiresAtAnyMomentOfStartUp) {
   EXPECT_GT(NamedPoint<"znode controller: a session expires before the broker registers">::point.times(), 0U);
 }
 
+TEST(ZookeeperMode, BrokerOnLaggingZooKeeperServerGetsConfigOfNewTopic) {
+  constexpr std::int32_t brokers = 5;
+  ZnodeCluster cluster{3, brokers};
+  cluster.wait_until_started();
+  for (const char* const server : {"z1", "z2", "z3"}) {
+    const std::string topic = std::string{"orders-"} + server;
+    (void)cluster.node(server).disks().front()->stall(1s);
+    cluster.create_topic(topic, 1, 1, {{"retention.ms", "86400000"}});
+    cluster.simulation.run_for(5s);
+    for (std::int32_t id = 0; id < brokers; ++id) {
+      EXPECT_TRUE(cluster.process(id)->image()->config_of(raft::ConfigResource::topic, topic).contains("retention.ms"))
+          << topic << " on broker " << id;
+    }
+  }
+  EXPECT_THAT(cluster.wrongs, IsEmpty());
+}
+
 TEST(ZookeeperMode, AnotherBrokerTakesOverFromAControllerThatDies) {
   ZnodeCluster cluster{3, 3, {{"min.insync.replicas", "2"}}};
   cluster.wait_until_started();

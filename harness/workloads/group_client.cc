@@ -54,6 +54,11 @@ class GroupClient final : public client::RebalanceListener {
   void on_given(std::int32_t generation, std::span<const client::TopicPartition>) override {
     const std::vector<PartitionId> owned = ids(consumer_->assignment());
     const std::string& member_id = consumer_->membership().member_id;
+    // A classic rebalance completes without a static member that does not rejoin in time. The member keeps its id, and owns its
+    // partitions until its next poll. It never receives an assignment for the generation that it missed.
+    if (group_.static_members && group_.protocol != "consumer" && generation - 1 > given_as_.generation) {
+      checks_.released->joined_anew(group_.name, name_);
+    }
     given_as_ = {generation, member_id};
     if (std::exchange(member_id_, member_id) != member_id) checks_.released->joined_anew(group_.name, name_);
     checks_.generations->given(group_.name, name_, generation, run_.now());

@@ -67,8 +67,13 @@ std::optional<QuorumAnswer> QuorumNode::ask(RequestBody request, std::uint64_t b
 }
 
 void QuorumNode::State::add_bytes(QuorumAnswer& answer, std::uint64_t bytes_max) {
-  if (const auto* fetch = std::get_if<FetchResponse>(&answer.body)) {
-    if (fetch->error == ErrorCode::none && fetch->records_from < fetch->records_end) add_records(answer, *fetch, bytes_max);
+  if (auto* fetch = std::get_if<FetchResponse>(&answer.body)) {
+    if (fetch->error != ErrorCode::none || fetch->records_from >= fetch->records_end) return;
+    add_records(answer, *fetch, bytes_max);
+    // The core learns of a new log start offset only after several syncs. An empty response would be retried without backoff.
+    if (core.epoch() == fetch->current.epoch && fetch->records_from < log.log_start()) {
+      if (const auto latest = core.log().latest_snapshot()) fetch->snapshot = latest->id;
+    }
     return;
   }
   auto* piece = std::get_if<FetchSnapshotResponse>(&answer.body);

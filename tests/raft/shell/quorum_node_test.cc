@@ -263,7 +263,8 @@ TEST(QuorumNode, ALeaderThatStopsLastWaitsForNobody) {
 }
 
 // Takes a snapshot of what the leader's state machine has read, and frees the log behind it. The offset of the snapshot.
-Offset take_snapshot(QuorumCluster& cluster, std::size_t index) {
+Offset take_snapshot(QuorumCluster& cluster, std::size_t index, MetadataRetention retention = {},
+                     bool reports_cleaning = true) {
   const Offset offset = cluster.members[index].read;
   bool done = false;
   cluster.members[index].node->spawn("snapshot", [&, quorum = cluster.members[index].quorum] {
@@ -275,13 +276,35 @@ Offset take_snapshot(QuorumCluster& cluster, std::size_t index) {
     ASSERT_TRUE(snapshot.has_value()) << snapshot.error();
     ASSERT_TRUE(snapshot->has_value());
     quorum->tell(SnapshotCreated{**snapshot});
-    const auto cleaned = quorum->log().clean({});
+    const auto cleaned = quorum->log().clean(retention);
     ASSERT_TRUE(cleaned.has_value()) << cleaned.error();
-    if (*cleaned) quorum->tell(**cleaned);
+    if (*cleaned && reports_cleaning) quorum->tell(**cleaned);
     done = true;
   });
   cluster.run_until([&] { return done; }, "a snapshot", 5s);
   return offset;
+}
+
+TEST(QuorumNode, FetchBelowTheLogStartGetsASnapshotWhileCleaningIsInProgress) {
+  QuorumCluster cluster{1, 1};
+  cluster.start_all();
+  cluster.run_until([&] { return cluster.promised.size() > 20; }, "that records are committed");
+  const Offset first = take_snapshot(cluster, 0);
+  cluster.run_until([&] { return cluster.members[0].read > first; }, "more records");
+  const Offset second = take_snapshot(cluster, 0, {.bytes = 0, .ms = -1}, false);
+  QuorumNode* const quorum = cluster.members[0].quorum;
+  ASSERT_EQ(quorum->log().log_start(), second);
+  ASSERT_LE(quorum->core().log().start(), first);
+
+  std::optional<FetchResponse> response;
+  cluster.members[0].node->spawn("fetch", [&] {
+    const LeaderEpoch epoch = quorum->core().epoch();
+    const auto answer = quorum->ask(FetchRequest{.epoch = epoch, .position = {.epoch = epoch, .offset = first}});
+    if (answer) response = std::get<FetchResponse>(answer->body);
+  });
+  cluster.run_until([&] { return response.has_value(); }, "a response", 5s);
+  ASSERT_TRUE(response && response->snapshot);
+  EXPECT_EQ(response->snapshot->offset, second);
 }
 
 TEST(QuorumNode, ANodeWhoseDiskIsNewBeginsWithASnapshotInPieces) {

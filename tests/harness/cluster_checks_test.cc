@@ -219,6 +219,17 @@ INSTANTIATE_TEST_SUITE_P(Rows, LeaderCompletenessTest,
                                          NewLeader{"LacksTheLast", 11, 2, false}, NewLeader{"HasAnother", 12, 1, false}),
                          [](const auto& row) { return std::string{row.param.name}; });
 
+TEST_F(ClusterChecksTest, StaleLeaderNeedsOnlyTheCommitsOfEarlierEpochs) {
+  const auto epoch_before = [](Offset) { return LeaderEpoch{1}; };
+  checks.completeness->replayed(Offset{10}, LeaderEpoch{1});
+  checks.completeness->elected("a", LeaderEpoch{4}, Offset{10}, epoch_before, now);
+  checks.completeness->replayed(Offset{12}, LeaderEpoch{4});
+  checks.completeness->elected("b", LeaderEpoch{3}, Offset{10}, epoch_before, now);
+  EXPECT_THAT(broken(), IsEmpty());
+  checks.completeness->elected("c", LeaderEpoch{2}, Offset{9}, epoch_before, now);
+  EXPECT_THAT(broken(), ElementsAre("leader_completeness"));
+}
+
 // ---- high_watermark_monotonic ----
 
 TEST_F(ClusterChecksTest, TheHighWatermarkOfAReplicaOnlyRises) {

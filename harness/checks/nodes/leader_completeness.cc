@@ -6,30 +6,34 @@ namespace squall::scenarios {
 
 void LeaderCompleteness::replayed(Offset end, LeaderEpoch epoch) {
   high_watermark(end);
-  if (end <= replayed_end_) return;
-  replayed_end_ = end;
-  replayed_epoch_ = epoch;
+  if (end <= known_.replayed_end) return;
+  known_.replayed_end = end;
+  known_.replayed_epoch = epoch;
 }
 
 void LeaderCompleteness::elected(std::string_view node, LeaderEpoch epoch, Offset log_end,
                                  const std::function<LeaderEpoch(Offset)>& epoch_before, Instant at) {
   count();
-  if (log_end < committed_) {
+  // A stale leader needs only the records that were committed before the leader of a later epoch was elected.
+  const auto successor = required_.upper_bound(epoch);
+  const Commits required = successor == required_.end() ? known_ : successor->second;
+  required_.emplace(epoch, required);
+  if (log_end < required.committed) {
     return violated(at, fmt::format("{} leads the quorum in epoch {} with a log that ends at {}, but {} was committed", node,
-                                    epoch, log_end, committed_));
+                                    epoch, log_end, required.committed));
   }
-  if (replayed_end_ == Offset{0}) return;
-  const LeaderEpoch has = epoch_before(replayed_end_);
-  if (has == replayed_epoch_) return;
+  if (required.replayed_end == Offset{0}) return;
+  const LeaderEpoch has = epoch_before(required.replayed_end);
+  if (has == required.replayed_epoch) return;
   violated(at,
            fmt::format("{} leads the quorum in epoch {} with a record of epoch {} before offset {}, but one of epoch {} was "
                        "committed there",
-                       node, epoch, has, replayed_end_, replayed_epoch_));
+                       node, epoch, has, required.replayed_end, required.replayed_epoch));
 }
 
 void LeaderCompleteness::forget_all() {
-  committed_ = replayed_end_ = Offset{0};
-  replayed_epoch_ = LeaderEpoch{0};
+  known_ = {};
+  required_.clear();
 }
 
 }  // namespace squall::scenarios

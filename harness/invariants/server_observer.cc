@@ -269,6 +269,10 @@ void ServerObserver::truncating(const broker::Partition& partition, Offset end) 
 // The next fetch acknowledges the whole log.
 void ServerObserver::fetch_applied(const broker::Partition& partition) {
   Replica* replica = find(partition);
+  // A follower can append before its broker has opened the whole topic. `log_event` cannot find it by name until then.
+  if (replica == nullptr && is_checked() && is_online(partition) && partition.log().log_end_offset() > Offset{0}) {
+    replica = &track(partition, partition.log().log_end_offset());
+  }
   if (replica == nullptr || partition.core().follower() == nullptr) return;
   replica->monitor.follows(id_, partition.leader_epoch(), partition.high_watermark());
   check_metadata(*replica);

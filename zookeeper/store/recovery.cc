@@ -47,7 +47,8 @@ NodeResult<void> write_again(runtime::World& world, const std::string& path, Byt
 }  // namespace
 
 NodeResult<std::unique_ptr<Store>> Store::open(runtime::World& world, std::string directory, ServerRestored& restored) {
-  if (const auto made = world.create_dir(directory); made) {
+  const auto made = world.create_dir(directory);
+  if (made) {
     const std::string parent = log::parent_of(directory);
     if (const auto synced = world.sync_dir(parent); !synced) return disk_error(parent, "sync", synced.error());
   } else if (made.error() != runtime::IoError::already_exists) {
@@ -61,6 +62,13 @@ NodeResult<std::unique_ptr<Store>> Store::open(runtime::World& world, std::strin
   }
   std::unique_ptr<Store> store{new Store{world, std::move(directory), std::move(*lock)}};
   if (const auto recovered = store->recover(restored); !recovered) return std::unexpected(recovered.error());
+  if (!made && restored.epochs == Epochs{}) {
+    // An earlier start may have crashed before it synced the new directory entry. If an operator created the directory, its
+    // parent may be unreadable or read-only.
+    const std::string parent = log::parent_of(store->directory_);
+    const auto synced = world.sync_dir(parent);
+    if (!synced && synced.error() == runtime::IoError::io_failure) return disk_error(parent, "sync", synced.error());
+  }
   return store;
 }
 

@@ -134,6 +134,17 @@ TEST(Store, KeepsWhatWasFlushedWhereverThePowerIsCut) {
   EXPECT_GT(cut, 50U);
 }
 
+TEST(Store, SyncsADataDirectoryThatACrashedStartCreated) {
+  MemoryDisk disk;
+  MemoryWorld world{disk};
+  ASSERT_TRUE(world.run([&] {
+    ASSERT_TRUE(world.create_dir("/data"));
+    ServerRestored restored;
+    EXPECT_TRUE(Store::open(world, "/data", restored));
+  }));
+  EXPECT_TRUE(disk.root->durable_directories.contains("data"));
+}
+
 TEST(Store, TakesASnapshotWhileALeadersIsInstalled) {
   for (std::uint64_t seed = 1; seed <= 40; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));

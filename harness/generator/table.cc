@@ -5,7 +5,7 @@
 namespace squall::generator {
 namespace {
 
-std::string quoted(std::string_view text) { return '"' + std::string{text} + '"'; }
+std::string in_quotes(std::string_view text) { return '"' + std::string{text} + '"'; }
 
 }  // namespace
 
@@ -16,7 +16,7 @@ std::string time_text(Duration value) {
 }
 
 Table& Table::raw(std::string_view key, std::string value) {
-  std::string name = key.contains('.') ? quoted(key) : std::string{key};
+  std::string name = key.contains('.') ? in_quotes(key) : std::string{key};
   const auto entry = std::ranges::find(entries_, name, &std::pair<std::string, std::string>::first);
   if (entry == entries_.end()) {
     entries_.emplace_back(std::move(name), std::move(value));
@@ -28,7 +28,7 @@ Table& Table::raw(std::string_view key, std::string value) {
 
 Table& Table::number(std::string_view key, std::int64_t value) { return raw(key, std::to_string(value)); }
 
-Table& Table::word(std::string_view key, std::string_view value) { return raw(key, quoted(value)); }
+Table& Table::word(std::string_view key, std::string_view value) { return raw(key, in_quotes(value)); }
 
 Table& Table::flag(std::string_view key, bool value) { return raw(key, value ? "true" : "false"); }
 
@@ -40,7 +40,7 @@ Table& Table::millis(std::string_view key, Duration value) {
 
 Table& Table::words(std::string_view key, const std::vector<std::string>& values) {
   std::string text;
-  for (const std::string& value : values) text += (text.empty() ? "" : ", ") + quoted(value);
+  for (const std::string& value : values) text += (text.empty() ? "" : ", ") + in_quotes(value);
   return raw(key, '[' + text + ']');
 }
 

@@ -47,10 +47,10 @@ std::expected<std::optional<PlannedRun>, std::string> GeneratedRuns::next(const 
     return std::unexpected(fmt::format("internal error: the scenario {} seed {} is invalid: {}",
                                        run.mutated ? "derived from" : "of", run.recipe.seed, scenario.error().to_string()));
   }
-  const PlannedRun planned{.scenario = static_cast<std::size_t>(std::ranges::find(names_, generated.name) - names_.begin()),
-                           .seed = run.recipe.run_seed,
-                           .generated = std::make_shared<const scenarios::Scenario>(std::move(*scenario)),
-                           .ticket = ++tickets_};
+  PlannedRun planned{.scenario = static_cast<std::size_t>(std::ranges::find(names_, generated.name) - names_.begin()),
+                     .seed = run.recipe.run_seed,
+                     .generated = std::make_shared<const scenarios::Scenario>(std::move(*scenario)),
+                     .ticket = ++tickets_};
   running_.emplace(planned.ticket, std::move(run));
   return planned;
 }

@@ -10,10 +10,19 @@ from pathlib import Path
 from interfaces import key_paths, options, query, run, run_json, table_queries
 
 FIXTURES = Path(__file__).resolve().parent / "fixtures"
-# Timing is per commit, but must not change by accident. Intended shifts in microseconds: (of faults and findings, of the end).
-TIME_SHIFTS = {
-    # A ZooKeeper-mode broker reads its dynamic settings before it serves.
-    "dense/zookeeper_mode@1#d69d0073": (249, 295),
+# Timing is per commit, but must not change by accident. These are the intended differences from the release: shifts in
+# microseconds, and counts. A node now has one core and four threads for blocking calls, as on Linux, and a ZooKeeper-mode broker
+# reads its dynamic settings before it serves.
+CHANGES = {
+    "own/failed.toml@1#b2371be9": {"end": -161, "findings": -41, "counts": {"records_acked": 51, "records_read": 54}},
+    "own/inconclusive.toml@1#e4917a86": {"end": 44, "counts": {"batches_acked": 109}},
+    "own/passed.toml@1#9f9316cf": {"end": 44, "counts": {"batches_acked": 109}},
+    "dense/dedicated_controllers@1#e66d50ae": {"end": 176},
+    "dense/ensemble@1#427c6240": {"end": 4},
+    "dense/group@1#c38e2994": {"end": 464},
+    "dense/one_node@1#3feb40c5": {"end": 19},
+    "dense/three_nodes@1#3d686361": {"end": -8},
+    "dense/zookeeper_mode@1#d69d0073": {"end": 148, "faults": 30},
 }
 
 
@@ -55,12 +64,12 @@ class Release(unittest.TestCase):
                 self.assert_subset(key_paths(old), key_paths(new))
                 for key in ("id", "verdict", "scenario", "title", "seed"):
                     self.assertEqual(new[key], old[key], key)
-                self.assertEqual({key: new["counts"][key] for key in old["counts"]}, old["counts"])
-                shift, end_shift = TIME_SHIFTS.get(old["id"], (0, 0))
-                self.assertEqual(microseconds(new["virtual_s"]), microseconds(old["virtual_s"]) + end_shift)
+                changes = CHANGES.get(old["id"], {})
+                self.assertEqual({key: new["counts"][key] for key in old["counts"]}, old["counts"] | changes.get("counts", {}))
+                self.assertEqual(microseconds(new["virtual_s"]), microseconds(old["virtual_s"]) + changes.get("end", 0))
                 for key, name in (("findings", "check"), ("faults", "kind")):
                     self.assertEqual([(entry[name], microseconds(entry["at_s"])) for entry in new[key]],
-                                     [(entry[name], microseconds(entry["at_s"]) + shift) for entry in old[key]])
+                                     [(entry[name], microseconds(entry["at_s"]) + changes.get(key, 0)) for entry in old[key]])
 
     def test_every_scenario_file_loads(self):
         paths = sorted(self.directory.glob("shipped/*/*.toml"))

@@ -62,7 +62,7 @@ TEST(Generator, UsesEveryWorkloadKey) {
     for (const scenarios::KeyInfo& key : table.keys) names.push_back(key.name);
   }
   // These shape the load of an incident, and reach no other code.
-  EXPECT_THAT(unregistered(names, {"rate_changes", "records", "mode", "partition_work"}), IsEmpty());
+  EXPECT_THAT(unregistered(names, {"rate_changes", "records", "partition_work"}), IsEmpty());
 }
 
 TEST(Generator, SamplesEveryNumericSetting) {
@@ -84,7 +84,7 @@ TEST(Generator, SamplesEveryNumericSetting) {
       // A low value makes the broker reject correct clients.
       "socket.request.max.bytes", "max.connections", "max.connections.per.ip", "max.message.bytes",
       "message.timestamp.before.max.ms", "message.timestamp.after.max.ms", "offset.metadata.max.bytes",
-      "group.max.session.timeout.ms", "group.max.size", "group.consumer.max.size",
+      "group.max.session.timeout.ms",
       // A low value permits duplicates.
       "producer.id.expiration.ms"};
   EXPECT_THAT(unregistered(names, exempt), IsEmpty());

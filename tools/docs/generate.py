@@ -118,6 +118,11 @@ def help_text(name: str, program: pathlib.Path, *command: str) -> str:
     return "\n".join(line.rstrip() for line in text.strip().splitlines()) + "\n"
 
 
+def sort_exclusions(text: str) -> str:
+    """CLI11 lists the options that one excludes in the order of their addresses, which depends on the build."""
+    return re.sub(r"(?<=Excludes: )--[\w-]+( --[\w-]+)*", lambda names: " ".join(sorted(names[0].split())), text)
+
+
 def options_page(programs: dict[str, pathlib.Path]) -> str:
     blocks = ["[Commands](commands.md) covers exit codes, ids, bundles and JSON output."]
     for name, program in programs.items():
@@ -127,7 +132,7 @@ def options_page(programs: dict[str, pathlib.Path]) -> str:
             raise GenerationError(f"{name} --help has no list of commands; update {COMMAND}")
         blocks += [f"## {name}", f"```text\n{overview}```"]
         for command in re.findall(r"^ {2,4}([a-z][\w-]*)", commands[1], re.M):
-            blocks += [f"### {name} {command}", f"```text\n{help_text(name, program, command)}```"]
+            blocks += [f"### {name} {command}", f"```text\n{sort_exclusions(help_text(name, program, command))}```"]
     return page("Command-line options", "the programs' `--help`", *blocks)
 
 

@@ -39,7 +39,7 @@ class ProcessTrials final : public scenarios::Trials {
   };
   // Told of the end of one job; returns the first job that is not wanted any more.
   using Ended = std::function<std::size_t(std::size_t job, std::optional<scenarios::Failure> failure)>;
-  // Each run is given up after `limit` of processor time.
+  // Each run times out after `limit` of CPU time.
   void run_jobs(const std::vector<Job>& jobs, std::chrono::seconds limit, const Ended& ended);
 
   std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();

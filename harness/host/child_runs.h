@@ -62,7 +62,7 @@ class ChildRuns {
   // False if the system has no room for one more process.
   [[nodiscard]] bool start(const ChildJob& job);
   [[nodiscard]] std::size_t running() const;
-  // Of the caller and all its child processes, running or ended.
+  // The CPU time of this process and all its children, including those that have exited.
   [[nodiscard]] std::chrono::duration<double> cpu_time() const;
   // Those that have ended, after at most `patience` of waiting for the first.
   [[nodiscard]] std::vector<EndedRun> wait(std::chrono::milliseconds patience);

@@ -152,7 +152,7 @@ class EventChainBuilder {
     }
   }
 
-  // Of the time before the first fault, only the state that it left is shown: leaders, the coordinator and the assignment.
+  // Before the first fault, the chain shows only the resulting state: leaders, the coordinator and the assignment.
   void add_events() {
     std::map<std::tuple<EventName, std::string, std::string>, std::size_t> state;
     for (std::size_t index = 0; index < events_.size(); ++index) {

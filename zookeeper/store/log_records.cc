@@ -71,9 +71,10 @@ void append_log_record(ByteBuffer& out, const Entry& entry, std::uint32_t salt, 
 
 std::expected<LogScan, std::string> scan_log(ByteView bytes) {
   LogScan scan;
-  if (bytes.size() <= log_head_bytes && !as_text(bytes).starts_with(magic)) return scan;
-  if (bytes.size() < log_head_bytes || !as_text(bytes).starts_with(magic) ||
-      load_be<std::uint32_t>(bytes.data() + magic.size()) != format_version) {
+  // A crash can leave any prefix of the header. Such a log has no records.
+  if (bytes.size() < log_head_bytes) return scan;
+  if (bytes.size() == log_head_bytes && !as_text(bytes).starts_with(magic)) return scan;
+  if (!as_text(bytes).starts_with(magic) || load_be<std::uint32_t>(bytes.data() + magic.size()) != format_version) {
     return std::unexpected("it does not start with a supported log header");
   }
   scan.salt = load_be<std::uint32_t>(bytes.data() + magic.size() + sizeof format_version);

@@ -286,6 +286,16 @@ TEST_F(DamagedStore, EpochsThatAreMissingOrMakeNoSenseEndTheStart) {
   EXPECT_NE(open().find("missing"), std::string::npos);
 }
 
+TEST(LogRecords, EveryPrefixOfTheHeaderIsAnEmptyLog) {
+  ByteBuffer header;
+  append_log_head(header, 12345);
+  for (std::size_t size = 0; size < header.size(); ++size) {
+    const auto scan = scan_log(ByteView{header}.first(size));
+    ASSERT_TRUE(scan) << size << " bytes: " << scan.error();
+    EXPECT_EQ(scan->end, 0U);
+  }
+}
+
 // Bytes that a client has stored look like a record to nobody who does not know the salt.
 TEST(LogRecords, WhatAClientStoresIsNeverTakenForARecord) {
   ByteBuffer forged;

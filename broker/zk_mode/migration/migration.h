@@ -116,6 +116,7 @@ class Migration {
   void await_brokers();
   void read_hosts();
   void claim_unless_absent(const std::set<NodeId>& absent);
+  void report_absent(const std::set<NodeId>& absent);
 
   // ---- migration.cc ----
   [[nodiscard]] MigrationEffects run();

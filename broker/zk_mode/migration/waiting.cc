@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/zk_mode/migration/migration.h"
+#include "broker/zk_mode/migration/migration_znodes.h"
 
 namespace squall::broker {
 
@@ -45,6 +47,18 @@ void Migration::read_hosts() {
 
 void Migration::claim_unless_absent(const std::set<NodeId>& absent) {
   if (absent.empty()) return claim();
+  if (!std::ranges::all_of(absent, [this](NodeId id) { return image_->brokers.contains(id); })) return report_absent(absent);
+  // An earlier term may have claimed /controller and ended before the copy. No broker can be the controller then, and a broker
+  // that restarts stays fenced until a controller sends it its partitions, so waiting for it would deadlock.
+  ask(zookeeper::GetDataRequest{.path = std::string{zookeeper::controller_path}},
+      [this, absent](zookeeper::ErrorCode, zookeeper::ZnodeResponse& response) {
+        const auto* const holder = std::get_if<zookeeper::GetDataResponse>(&response);
+        if (holder != nullptr && quorum_epoch_of(holder->data.value_or(ByteBuffer{}))) return claim();
+        report_absent(absent);
+      });
+}
+
+void Migration::report_absent(const std::set<NodeId>& absent) {
   if (absent_ == absent) return;
   absent_ = absent;
   effects_.phases.push_back({.name = "waits",

@@ -81,6 +81,32 @@ TEST(Migration, WhileItWaitsForABrokerThatIsDownItReadsNoTopicTwice) {
   EXPECT_THAT(model.phases, Contains("mirrored")) << "nobody needs the broker any more";
 }
 
+TEST(Migration, DoesNotWaitForFencedBrokersAfterAnInterruptedClaim) {
+  QuorumModel model{1, 3};
+  model.create_znode_topic("orders", {all_three});
+  model.register_in_quorum(3);
+  QuorumModel::Node& node = *model.nodes[0];
+  model.elect(node);
+  while (model.phases.empty()) ASSERT_TRUE(model.serve(node) || model.deliver(node));
+  ASSERT_THAT(model.phases, ElementsAre("claimed"));
+
+  model.quorum.fence(2);
+  model.elect(node);
+  model.settle();
+  EXPECT_THAT(model.phases, Contains("mirrored"));
+  model.expect_mirrored();
+}
+
+TEST(Migration, WaitsForAFencedBrokerBeforeTheFirstClaim) {
+  QuorumModel model{1, 3};
+  model.create_znode_topic("orders", {all_three});
+  model.register_in_quorum(3);
+  model.quorum.fence(2);
+  model.elect(*model.nodes[0]);
+  model.settle();
+  EXPECT_THAT(model.phases, ElementsAre("waits"));
+}
+
 TEST(Migration, ACopyThatIsRefusedIsToldOnceWithItsRemedy) {
   QuorumModel model{1, 3};
   model.create_znode_topic("orders", {all_three});

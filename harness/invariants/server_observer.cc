@@ -162,6 +162,8 @@ void ServerObserver::appended(Replica& replica, Offset end) {
 }
 
 void ServerObserver::check_epoch_cache(Replica& replica) {
+  // A truncation drops the epochs before the records. The cache is checked when it completes.
+  if (replica.is_truncating) return;
   const log::Log& cache = replica.partition.log();
   const LogShape& log = replica.monitor.log(id_);
   const Offset start = std::max(log.start, cache.log_start_offset());

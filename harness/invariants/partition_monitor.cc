@@ -39,7 +39,9 @@ void PartitionMonitor::stop_tracking_commits() { restart_from(LeaderEpoch{std::n
 
 void PartitionMonitor::require_prefix(NodeId node, std::string_view role, LogPrefix prefix, bool may_have_lost_it) {
   const Replica& member = replica(node);
-  if (member.log.has(prefix) || (may_have_lost_it && member.once_had(prefix))) {
+  // A leader cannot detect divergence in records that it has deleted, so only the length of such a prefix is required.
+  const bool is_past_deleted_prefix = prefix.offset <= log_start_max_ && prefix.offset <= member.log.end;
+  if (member.log.has(prefix) || is_past_deleted_prefix || (may_have_lost_it && member.once_had(prefix))) {
     checks_.isr->pass();
     return;
   }

@@ -93,6 +93,17 @@ TEST_F(PartitionInvariants, JoiningReplicaNeedsAllCommittedRecords) {
   expect_violation("isr_has_committed", "broker 3 joins the ISR");
 }
 
+TEST_F(PartitionInvariants, JoiningReplicaMayDivergeBelowTheLeadersLogStart) {
+  commit(two, {two});
+  monitor.leader_appended(two, LeaderEpoch{1}, batch(0, 1));
+  monitor.high_watermark_advanced(view(), Offset{1});
+  monitor.log_start_moved(two, Offset{1});
+  commit(two, {one, two});  // broker 1 has offset 0 of epoch 0
+  expect_none();
+  commit(two, {one, two, three});  // broker 3 has an empty log
+  expect_violation("isr_has_committed", "broker 3 joins the ISR");
+}
+
 TEST_F(PartitionInvariants, UncleanElectionPermitsLoss) {
   commit_without_three();
   commit(three, {three}, true);

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <mutex>
+#include <optional>
+#include <string>
 
 #include "base/assert.h"
 #include "base/reached.h"
@@ -71,11 +73,19 @@ std::expected<void, AppendError> check_producers(const LogState& log, ByteView b
 }
 
 // A new epoch is on disk before its first record is.
-std::expected<void, LogError> note_epochs(LogState& log) {
+std::expected<void, LogError> note_epochs(LogState& log, AppendOrigin origin) {
+  // An epoch of a Raft log begins with a record. An entry without one is left over from a failed or lost append.
+  std::optional<std::string> stored;
+  const auto known = log.epochs.entries();
+  if (origin == AppendOrigin::raft_leader && !known.empty() && known.back().start >= log.log_end) {
+    stored = log.epochs.to_text();
+    (void)log.epochs.truncate_from_end(log.log_end);
+  }
   bool changed = false;
   for (const BatchInfo& batch : log.appending->batches) {
     if (batch.leader_epoch > log.epochs.latest()) changed = log.epochs.assign(batch.leader_epoch, batch.base_offset) || changed;
   }
+  if (stored) changed = log.epochs.to_text() != *stored;  // a retry on a full disk must not rewrite the checkpoint
   if (!changed && !log.epochs_dirty) return {};
   return log.write_epochs();
 }
@@ -174,7 +184,7 @@ std::expected<AppendInfo, AppendError> append_in_turn(Log& self, MutableBytes by
     assign_offsets(bytes, log.log_end, epoch, batches);
   }
   if (auto made = log.make_files(); !made) return refuse(made.error());
-  if (auto noted = note_epochs(log); !noted) return refuse(noted.error());
+  if (auto noted = note_epochs(log, origin); !noted) return refuse(noted.error());
   const auto rolls = should_roll(log, bytes.size(), now_ms);
   if (!rolls) return refuse(log.failed(rolls.error(), "roll").error());
   if (*rolls) {

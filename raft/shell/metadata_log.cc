@@ -112,7 +112,7 @@ MetadataLogResult<std::size_t> MetadataLog::append(MutableBytes batches) {
                                        state.options.dir, why));
   };
   Offset next = state.log->log_end_offset();
-  LeaderEpoch epoch = state.log->latest_epoch();
+  LeaderEpoch epoch = state.log->epoch_at(next - 1);  // the cache may have later epochs, from a failed append
   const auto segment_bytes = static_cast<std::size_t>(state.log->config().segment_bytes);
   std::vector<std::pair<std::size_t, LeaderEpoch>> pieces;  // of whole batches, none larger than a segment may be
   std::size_t piece = 0;

@@ -445,6 +445,28 @@ TEST_F(MetadataLogTest, AFullDiskTakesNothingAndHasLostNothing) {
   EXPECT_EQ(error_, std::nullopt);
 }
 
+TEST_F(MetadataLogTest, EpochsOfAnAppendThatHitAFullDiskAreDiscarded) {
+  with_log([&](MetadataLog& log) {
+    append(log, joined({epoch_start(0, 1), records_batch(1, 1, 9)}));
+    world_->fault = [](std::string_view call, const std::string& file) {
+      return call == "pwritev" && file.ends_with(".log") ? std::optional{runtime::IoError::no_space} : std::nullopt;
+    };
+    ByteBuffer bytes = joined({records_batch(10, 1), epoch_start(11, 2)});
+    EXPECT_EQ(log.append(bytes), std::size_t{0});
+    world_->fault = [](std::string_view call, const std::string&) {
+      return call == "pwritev" ? std::optional{runtime::IoError::no_space} : std::nullopt;
+    };
+    EXPECT_EQ(log.append(bytes), std::size_t{0});
+    world_->fault = {};
+    append(log, joined({records_batch(10, 1, 3), epoch_start(13, 3)}));
+  });
+  with_log([&](MetadataLog& log) {
+    EXPECT_THAT(log.restored().log.epochs(),
+                ElementsAre(EpochStart{LeaderEpoch{1}, Offset{0}}, EpochStart{LeaderEpoch{3}, Offset{13}}));
+  });
+  EXPECT_EQ(error_, std::nullopt);
+}
+
 // A lone voter has nobody to fetch from what a start would take for a torn tail.
 TEST_F(MetadataLogTest, ARecoveryPointThatIsAskedForIsDurableWithTheFlush) {
   for (const bool now : {false, true}) {

@@ -103,6 +103,8 @@ std::expected<void, LogError> write(LogState& log, ByteView bytes) {
     }
     reached<"log: an append is refused, since the disk is full">();
     if (auto cut = active.file()->truncate(active.size()); !cut) return log.failed(cut.error(), "truncate");
+    // No flush covers this truncation if the recovery point is already at the log end.
+    if (auto synced = active.sync_records(); !synced) return log.failed(synced.error(), "truncate");
     log.tail_dirty = false;
     return std::unexpected(LogError::no_space);
   }

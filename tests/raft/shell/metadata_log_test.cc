@@ -467,6 +467,22 @@ TEST_F(MetadataLogTest, EpochsOfAnAppendThatHitAFullDiskAreDiscarded) {
   EXPECT_EQ(error_, std::nullopt);
 }
 
+TEST_F(MetadataLogTest, RollbackOfAnAppendThatHitAFullDiskIsSynced) {
+  with_log([&](MetadataLog& log) {
+    append(log, epoch_start(0, 1));
+    std::string last_call;
+    world_->fault = [&](std::string_view call, const std::string& file) -> std::optional<runtime::IoError> {
+      if (!file.ends_with(".log")) return std::nullopt;
+      last_call = call;
+      return call == "pwritev" ? std::optional{runtime::IoError::no_space} : std::nullopt;
+    };
+    ByteBuffer bytes = records_batch(1, 1);
+    EXPECT_EQ(log.append(bytes), std::size_t{0});
+    world_->fault = {};
+    EXPECT_EQ(last_call, "sync");
+  });
+}
+
 // A lone voter has nobody to fetch from what a start would take for a torn tail.
 TEST_F(MetadataLogTest, ARecoveryPointThatIsAskedForIsDurableWithTheFlush) {
   for (const bool now : {false, true}) {

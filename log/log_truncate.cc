@@ -126,7 +126,8 @@ std::expected<void, LogError> Log::truncate_fully_and_start_at(Offset offset) {
   // At once: a flush that goes on or begins meanwhile must not claim what lies above.
   for (Offset* end : {&log.log_start, &log.high_watermark, &log.policy_end, &log.log_end}) *end = std::min(*end, offset);
   // Nothing is kept: names that a power cut brings back or forgets in the midst of this are no damaged log.
-  log.recovery_point = log.log_start;
+  // The recovery point must not pass unflushed records, which the first segment may have below the log start.
+  log.recovery_point = std::min(std::max(log.recovery_point, log.segments.front()->base_offset()), log.log_start);
   if (auto written = log.dir->checkpoint_recovery_points(); !written) return written;
   log.epochs.clear();
   if (auto written = log.write_epochs(); !written) return written;

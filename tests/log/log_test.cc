@@ -365,6 +365,16 @@ TEST_F(LogTest, AfterAnErrorNothingIsAcceptedInThatDirectory) {  // KAFKA-10778
       End::crash);
 }
 
+TEST_F(LogTest, FullTruncationDoesNotMarkUnflushedRecordsAsFlushed) {
+  with_log([&](Log& log) {
+    ASSERT_TRUE(append(log, {.records = 3}).has_value());
+    ASSERT_TRUE(log.advance_log_start(Offset{3}).has_value());
+    ASSERT_EQ(log.recovery_point(), Offset{0});
+    ASSERT_TRUE(log.truncate_fully_and_start_at(Offset{10}).has_value());
+    EXPECT_EQ(log.recovery_point(), Offset{0}) << "or a power cut during the truncation quarantines the log";
+  });
+}
+
 TEST_F(LogTest, AFailedSyncTakesTheDirectoryOffline) {  // fsyncgate
   config_.flush_messages = 1;
   with_log(

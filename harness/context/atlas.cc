@@ -274,7 +274,11 @@ void Atlas::recovered(NodeId server, Instant now) {
   if (waiting == excused_until_.end()) return;
   // Damage to what is stored comes to light at any time later.
   for (const PartitionId id : waiting->second) {
-    if (!damaged_.contains(id) && !unclean_elections_.contains(id)) checks_.history().partition(id).end_excuse(now);
+    if (damaged_.contains(id)) continue;
+    PartitionHistory& history = checks_.history().partition(id);
+    // A deposed leader still serves the lost records. `look` ends the waiver once it has stepped down.
+    if (view_ != nullptr && view_->has_deposed_leader(history.topic(), history.partition())) unclean_elections_.insert(id);
+    if (!unclean_elections_.contains(id)) history.end_excuse(now);
   }
   excused_until_.erase(waiting);
 }

@@ -202,6 +202,18 @@ TEST_F(AtlasTest, AnUncleanElectionOfATopicThatForbidsItIsNotExcused) {
   EXPECT_TRUE(demanded());
 }
 
+TEST_F(AtlasTest, PowerCutWaiverLastsUntilADeposedLeaderStepsDown) {
+  view.view->in_sync = {NodeId{1}};
+  cut(1, 2);
+  view.deposed = true;
+  back(1, 3);
+  atlas.look(at_second(4));
+  EXPECT_TRUE(excused(5));
+  view.deposed = false;
+  atlas.look(at_second(6));
+  EXPECT_FALSE(excused(6));
+}
+
 TEST_F(AtlasTest, PowerCutWaivesOnlyWhatAnElectableReplicaLost) {
   for (const auto& [broker, end] : {std::pair{1, 8}, std::pair{2, 6}, std::pair{3, 9}}) {
     atlas.struck(Harm::unsynced, NodeId{broker}, at_second(2), [&, kept = end] { return Survivors{{id, {.end = kept}}}; });

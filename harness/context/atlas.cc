@@ -118,7 +118,8 @@ void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean,
   if (harmed == unclean_.end()) return;
   const std::int64_t floor = harmed->second.floor;
   const std::int64_t promise = harmed->second.promise;
-  const bool sole = !another_is_clean(id, *partition, leader, now);
+  // The view may predate this election. An unclean one leaves no other replica in the ISR or the ELR.
+  const bool sole = unclean || !another_is_clean(id, *partition, leader, now);
   unclean_.erase(harmed);  // what it has is what counts from now on
   if (!sole) return;
   history.excuse_deletions(promise);

@@ -214,6 +214,17 @@ TEST_F(AtlasTest, PowerCutWaiverLastsUntilADeposedLeaderStepsDown) {
   EXPECT_FALSE(excused(6));
 }
 
+TEST_F(AtlasTest, ElectionOfTheLastKnownLeaderIgnoresAStaleElr) {
+  view.view->in_sync = {NodeId{1}};
+  view.view->eligible = {NodeId{2}};
+  cut(1, 2);
+  EXPECT_TRUE(demanded());
+  view.view->leader = no_node;
+  view.view->in_sync.clear();
+  atlas.leads(id, NodeId{1}, at_second(20), true);
+  EXPECT_FALSE(demanded());
+}
+
 TEST_F(AtlasTest, PowerCutWaivesOnlyWhatAnElectableReplicaLost) {
   for (const auto& [broker, end] : {std::pair{1, 8}, std::pair{2, 6}, std::pair{3, 9}}) {
     atlas.struck(Harm::unsynced, NodeId{broker}, at_second(2), [&, kept = end] { return Survivors{{id, {.end = kept}}}; });

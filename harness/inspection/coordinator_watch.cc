@@ -203,6 +203,10 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
 
   void group_deleted(const std::string& group) override { run_.checks.history().group_deleted(group); }
 
+  void group_upgraded(const std::string& group, std::int32_t generation) override {
+    run_.checks.groups().released->upgraded(group, generation);
+  }
+
   void member_timed_out(const std::string& group, const std::string& client_id, const MemberTimeout& timeout) override {
     process_.shared.progress.member_timed_out(group, client_id, timeout);
     // After a long pause, heartbeats may wait in the sockets. The margins cover the sampling period and clock drift.

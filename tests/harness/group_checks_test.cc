@@ -123,6 +123,17 @@ TEST_F(GroupChecksTest, WhoIsStillAMemberInALaterEpochHadNotBeenThrownOut) {
   EXPECT_THAT(broken(), ElementsAre("released_before_given"));
 }
 
+TEST_F(GroupChecksTest, UpgradeExemptsOnlyOwnersFromEarlierGenerations) {
+  given("a", 1, {first});
+  given("b", 2, {second});
+  checks.groups().released->upgraded(billing, 2);
+  given("c", 3, {first, second});
+  given("a", 3, {});
+  EXPECT_THAT(broken(), IsEmpty());
+  given("b", 3, {});
+  EXPECT_THAT(broken(), ElementsAre("released_before_given"));
+}
+
 TEST_F(GroupChecksTest, AGenerationThatFallsIsNoticed) {
   given("a", 7, {});
   checks.groups().generations->asks(billing, "b");

@@ -169,6 +169,7 @@ void CoordinatorAudit::audit_group(const AuditStep& step, Group& group) {
     is_consumer_group ? group.consumer.follow(step) : group.classic.follow(step);
   } else if (is_consumer_group) {
     group.classic.check_upgrade(step);
+    host_.group_upgraded(step.group_id, generation_before);
     group.classic.reset(0);
     group.consumer.adopt(step);
   } else {

@@ -45,6 +45,12 @@ void ReleasedBeforeGiven::joined_anew(std::string_view group, std::string_view m
   if (const auto taken = known->second.taken.find(member); taken != known->second.taken.end()) known->second.taken.erase(taken);
 }
 
+void ReleasedBeforeGiven::upgraded(std::string_view group, std::int32_t generation) {
+  const auto known = groups_.find(group);
+  if (known == groups_.end()) return;
+  std::erase_if(known->second.holders, [&](const auto& one) { return one.second.generation < generation; });
+}
+
 void ReleasedBeforeGiven::gone(std::string_view group, std::string_view member) {
   const auto known = groups_.find(group);
   if (known == groups_.end()) return;

@@ -26,6 +26,9 @@ class ReleasedBeforeGiven final : public Check {
   // It had been thrown out, or passed over, and may have held on to what was its own until it heard of that.
   void joined_anew(std::string_view group, std::string_view member);
   void let_go(std::string_view group, std::string_view member, std::span<const PartitionId> partitions);
+  // The classic group became a consumer group. As in Kafka, the coordinator keeps only the assignments of `generation`, and
+  // forgets partitions that a cooperative member has yet to revoke.
+  void upgraded(std::string_view group, std::int32_t generation);
   // Its process is gone.
   void gone(std::string_view group, std::string_view member);
 

@@ -42,7 +42,8 @@ class CoordinatorWatch::Process final : public broker::GroupObserver {
   std::vector<Shard*> shards;
   bool is_stopping = false;
   bool is_paused = false;
-  Pause pause;  // the latest
+  bool has_run = false;  // a coordinator has stepped since the last sample
+  Pause pause;           // the latest
 };
 
 class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private AuditHost {
@@ -77,6 +78,7 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
   }
 
   void stepped(const broker::GroupStep& step) override {
+    process_.has_run = true;
     if (std::holds_alternative<broker::GroupStep::Loaded>(step.input)) finish_load(step.at);
     expect(checks_.matches_log, is_loaded_ && leads(),
            "the coordinator acts while it loads, or after its leadership has ended");
@@ -269,7 +271,9 @@ void CoordinatorWatch::Process::topics_changed() {
 void CoordinatorWatch::Process::sample() {
   const ProcessState state = shared.run.target.state(node);
   const bool was_paused = std::exchange(is_paused, state == ProcessState::paused);
-  if (is_paused && !was_paused) {
+  // A process can resume and be paused again between two samples.
+  const bool ran = std::exchange(has_run, false);
+  if (is_paused && (!was_paused || ran)) {
     pause.first_seen = shared.run.now();
     for (Shard* const shard : shards) shard->pause_began();
   }

@@ -124,6 +124,8 @@ void BrokerNode::stop() {
   }
   status_.begin_stop();
   control_->begin_stop();
+  // Fetches no longer wait, so clients would spin on an open connection while a coordinator finishes a slow write.
+  broker_server_->begin_stop();
   groups_.stop();  // responds to members that wait for others
   // A failed quorum responds to nobody, so requests that wait for the controller get no grace period.
   if (status_.failure()) control_->cancel_client_requests();

@@ -129,10 +129,15 @@ void Server::serve(std::unique_ptr<runtime::Connection> connection, const Listen
   setup_.world.emit(runtime::EventName::connection_closed, {{"connection", id}, {"reason", reason}});
 }
 
-void Server::stop(Instant deadline, const std::function<void()>& end_waits) {
+void Server::begin_stop() {
+  if (gate_.closed()) return;
   for (const Socket& socket : sockets_) socket.socket->close();
   gate_.close();
   for (ConnectionServer* connection : connections_) connection->stop_when_idle();
+}
+
+void Server::stop(Instant deadline, const std::function<void()>& end_waits) {
+  begin_stop();
   if (gate_.close_and_wait_until(deadline)) return;
   for (ConnectionServer* connection : connections_) connection->stop_now();
   if (end_waits) end_waits();

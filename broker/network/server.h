@@ -49,6 +49,8 @@ class Server {
   [[nodiscard]] std::expected<void, std::string> bind();
   // Begins to accept.
   void start();
+  // Never waits. Closes the listeners and idle connections. Busy connections close after their response.
+  void begin_stop();
   // Accepts nothing more; waits for requests in flight until `deadline`, closes all connections, and waits for their fibers.
   // If requests are still in flight at the deadline, `end_waits` must make their handlers return.
   void stop(Instant deadline, const std::function<void()>& end_waits = {});

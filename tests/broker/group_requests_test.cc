@@ -240,6 +240,28 @@ TEST_F(GroupRequests, ATopicThatIsDeletedTakesItsOffsetsAlong) {
   });
 }
 
+TEST_F(GroupRequests, StoppingBrokerClosesIdleConnectionsWhileCoordinatorWaitsForDisk) {
+  start({{"controlled.shutdown.enable", "false"}, {"log.flush.interval.messages", "1"}});
+  talk([this](Caller& caller) {
+    create(caller, "orders");
+    find_coordinator(caller);
+    Caller idle{caller.world(), "broker"};
+    ASSERT_TRUE(idle.ask<MetadataResponse>(MetadataRequest{}, 9).has_value());
+
+    (void)broker_node->disks().front()->stall(20s);
+    OffsetCommitRequest request;
+    request.group_id = "billing";
+    request.generation_id_or_member_epoch = -1;
+    request.topics.push_back({"orders", {}, {{0, 1, -1, ""}}});
+    caller.send(caller.frame(request, 9));
+    caller.world().sleep_until(caller.world().now() + 100ms);
+    broker_node->request_stop();
+    caller.world().sleep_until(caller.world().now() + 100ms);
+
+    EXPECT_FALSE(idle.ask<MetadataResponse>(MetadataRequest{}, 9).has_value());
+  });
+}
+
 TEST_F(GroupRequests, NobodyElseWritesToTheOffsetsTopic) {
   start({{"offsets.topic.num.partitions", "7"}});
   talk([](Caller& caller) {

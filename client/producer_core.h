@@ -134,8 +134,9 @@ class Producer::Core {
   void run_keeper();
   void ask_for_leaders();
   [[nodiscard]] Instant expire(Instant now);
-  void keep_identity(Instant deadline);
-  void keep_metadata(Instant deadline);
+  [[nodiscard]] runtime::Task<void> expire_in_background(Instant next_expiry, Instant deadline);
+  void keep_identity(Instant next_expiry);
+  void keep_metadata(Instant next_expiry);
 
   // ---- fates (producer_fates.cc) ----
   void take_answer(Batch& batch, const Answer& answer);

@@ -14,10 +14,9 @@ void Producer::Core::run_keeper() {
   while (!stopped_) {
     follow_metadata();
     const Instant next_expiry = expire(world_.now());
-    const Instant patience = std::min(next_expiry, runtime::deadline_in(world_, options_.request_timeout));
-    if (idempotent_ && !identity_.known() && outstanding_ > 0) keep_identity(patience);
+    if (idempotent_ && !identity_.known() && outstanding_ > 0) keep_identity(next_expiry);
     if (stopped_) break;
-    if (!topics_.empty()) keep_metadata(patience);
+    if (!topics_.empty()) keep_metadata(next_expiry);
     if (stopped_) break;
     follow_metadata();
     ask_for_leaders();
@@ -55,9 +54,20 @@ Instant Producer::Core::expire(Instant now) {
   return next;
 }
 
-void Producer::Core::keep_metadata(Instant deadline) {
+// Expires batches on time while the keeper waits for a response until `deadline`. The request itself must not end at the next
+// expiry: the batches of a backlog may expire more often than once per round trip.
+runtime::Task<void> Producer::Core::expire_in_background(Instant next_expiry, Instant deadline) {
+  if (next_expiry >= deadline) return {};
+  return runtime::start_task(world_, "producer expiry", [this, next_expiry] {
+    for (Instant next = next_expiry; next != end_of_time; next = expire(world_.now())) world_.sleep_until(next);
+  });
+}
+
+void Producer::Core::keep_metadata(Instant next_expiry) {
   const Instant now = world_.now();
   if (now < cluster_.next_refresh() || now < refresh_not_before_) return;
+  const Instant deadline = runtime::deadline_in(world_, options_.request_timeout);
+  const auto expiry = expire_in_background(next_expiry, deadline);
   if (cluster_.refresh(deadline)) {
     refresh_attempts_ = 0;
     refresh_not_before_ = Instant{};
@@ -67,9 +77,11 @@ void Producer::Core::keep_metadata(Instant deadline) {
   }
 }
 
-void Producer::Core::keep_identity(Instant deadline) {
+void Producer::Core::keep_identity(Instant next_expiry) {
   using protocol::ErrorCode;
   if (world_.now() < identity_not_before_) return;
+  const Instant deadline = runtime::deadline_in(world_, options_.request_timeout);
+  const auto expiry = expire_in_background(next_expiry, deadline);
   protocol::InitProducerIdRequest request;
   request.transactional_id.reset();
   request.transaction_timeout_ms = std::numeric_limits<std::int32_t>::max();

@@ -195,6 +195,7 @@ class Session {
   }
 
   bool metadata(const protocol::MetadataRequest& request) {
+    if (cluster_.metadata_delay > Duration::zero()) runtime::sleep_for(world_, cluster_.metadata_delay);
     protocol::MetadataResponse response;
     for (std::size_t index = 0; index < cluster_.nodes.size(); ++index) {
       auto& broker = response.brokers.emplace_back();

@@ -76,6 +76,7 @@ struct FakeCluster {
   std::int16_t fetch_max = 18;
   std::int32_t controller = 0;
   bool grants_sessions = true;
+  Duration metadata_delay{};  // before each Metadata response
   std::map<std::pair<std::string, std::int32_t>, std::optional<std::vector<std::int32_t>>> reassigned;  // as it was asked for
   FakeGroup group;
   // What was seen

@@ -227,6 +227,32 @@ TEST_F(ProducerTest, GivesUpAtTheDeliveryTimeout) {
   EXPECT_EQ(cluster.partition("orders", 0).values(), numbers(2));
 }
 
+TEST_F(ProducerTest, RefreshesMetadataWhileBatchesExpireFasterThanTheResponseArrives) {
+  run([&](runtime::World& world) {
+    ProducerOptions hasty = eager();
+    hasty.delivery_timeout = 1s;
+    hasty.batch_bytes = 1;  // one batch per record
+    Producer producer{world, options(), hasty};
+    ASSERT_TRUE(producer.send_and_wait(to("orders", 0, "0")));
+    auto lost = cluster.topics.extract("orders");
+    ASSERT_TRUE(producer.cluster().refresh(world.now() + 5s));
+    cluster.metadata_delay = 200ms;
+    Heard heard;
+    std::uint64_t tag = 0;
+    const auto send_for = [&](Duration duration) {
+      for (const Instant end = world.now() + duration; world.now() < end; world.sleep_until(world.now() + 20ms)) {
+        EXPECT_TRUE(producer.send(to("orders", 0, "x"), &heard, tag++));
+      }
+    };
+    send_for(3s);
+    EXPECT_GE(heard.order.size(), 99U) << "every batch older than 1 s has expired";
+    cluster.topics.insert(std::move(lost));
+    send_for(5s);
+    EXPECT_GT(heard.acknowledged(), 0U);
+    producer.close(world.now());
+  });
+}
+
 TEST_F(ProducerTest, WaitsForMemoryAndThenForNoLongerThanItMay) {
   run([&](runtime::World& world) {
     ProducerOptions tight = eager();

@@ -111,6 +111,7 @@ std::expected<std::string, StartError> ZnodePlane::learn_cluster_id() {
 
 void ZnodePlane::start() {
   zookeeper::BrokerRegistration registration{.endpoints = {}, .rack = setup_.config.rack};
+  if (accepts_kraft_controller_) registration.incarnation = setup_.identity.incarnation;
   for (const ListenerState& listener : setup_.identity.listeners) {
     registration.endpoints.push_back({listener.config.name, listener.advertised_host, listener.advertised_port, 0});
   }

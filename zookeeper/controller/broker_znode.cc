@@ -49,6 +49,7 @@ struct Fields {
   std::vector<std::string> endpoints;
   std::optional<ConfigMap> protocols;
   std::optional<std::string> rack;
+  Uuid incarnation;
 };
 
 Fields read_fields(ZnodeReader& reader) {
@@ -64,6 +65,9 @@ Fields read_fields(ZnodeReader& reader) {
     }
   }
   if (!reader["rack"].is_null()) fields.rack = reader.string(reader["rack"]);
+  if (reader["incarnation_id"].exists()) {
+    fields.incarnation = Uuid::parse(reader.string(reader["incarnation_id"])).value_or(Uuid{});
+  }
   return fields;
 }
 
@@ -80,6 +84,7 @@ ByteBuffer encode_broker(const BrokerRegistration& broker, WallTime now) {
                             {"jmx_port", -1},
                             {"timestamp", std::to_string(to_ms(now))}});
   if (broker.rack) json.add("rack", *broker.rack);
+  if (!broker.incarnation.is_zero()) json.add("incarnation_id", broker.incarnation.to_string());
   Json protocols = Json::object();
   for (const Endpoint& endpoint : broker.endpoints) {
     protocols.add(endpoint.listener, security_protocol_name(endpoint.security_protocol));
@@ -92,7 +97,7 @@ std::optional<BrokerRegistration> decode_broker(ByteView bytes) {
   ZnodeReader reader{bytes};
   Fields fields = read_fields(reader);
   if (!reader.ok() || fields.version < 1) return std::nullopt;
-  BrokerRegistration broker{.endpoints = {}, .rack = std::move(fields.rack)};
+  BrokerRegistration broker{.endpoints = {}, .rack = std::move(fields.rack), .incarnation = fields.incarnation};
   if (fields.version == 1) {
     if (!std::in_range<std::uint16_t>(fields.port)) return std::nullopt;
     broker.endpoints.push_back({"PLAINTEXT", std::move(fields.host), static_cast<std::uint16_t>(fields.port), 0});

@@ -67,6 +67,7 @@ struct Endpoint {
 struct BrokerRegistration {
   std::vector<Endpoint> endpoints;
   std::optional<std::string> rack;
+  Uuid incarnation{};  // with which a migrating broker registers in the KRaft quorum; otherwise zero
   bool operator==(const BrokerRegistration&) const = default;
 };
 

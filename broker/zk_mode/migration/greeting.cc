@@ -55,7 +55,22 @@ void Migration::read_brokers() {
   });
 }
 
-void Migration::greet() {
+// A restarted broker can create its znode before the quorum has fenced its previous incarnation. Its roles are current once the
+// quorum has registered this incarnation, which ends the old roles, and the state znodes show that.
+bool Migration::has_current_roles(NodeId id, const raft::MetadataImage& mirrored) const {
+  const Uuid incarnation = brokers_.at(id).registration.incarnation;
+  if (incarnation.is_zero()) return true;  // an older release, or a broker that does not migrate
+  const raft::BrokerImage* const registered = mirrored.brokers.get(id);
+  if (registered == nullptr || registered->incarnation != incarnation) return false;
+  const auto is_stale = [&](zookeeper::PartitionRef ref, const zookeeper::Partition& partition) {
+    if (!partition.state || !zookeeper::has(partition.assignment.replicas, id)) return false;
+    const auto* const wanted = mirrored.find({cluster_.find(ref.topic)->id, ref.partition.value()});
+    return wanted != nullptr && partition.state->partition_epoch < wanted->partition_epoch;
+  };
+  return cluster_.partitions_where(is_stale).empty();
+}
+
+void Migration::greet(const raft::MetadataImage& mirrored) {
   std::erase_if(greeted_, [this](const auto& greeted) {
     const auto broker = brokers_.find(greeted.first);
     if (broker != brokers_.end() && broker->second.epoch == greeted.second) return false;
@@ -64,8 +79,11 @@ void Migration::greet() {
     return true;
   });
   cluster_.brokers = all_brokers(brokers_, *image_);
-  const auto is_new = [this](const auto& broker) { return !greeted_.contains(broker.first); };
-  if (std::ranges::none_of(brokers_, is_new)) return flush();
+  zookeeper::Nodes arrived;
+  for (const auto& [id, broker] : brokers_) {
+    if (!greeted_.contains(id) && has_current_roles(id, mirrored)) arrived.push_back(id);
+  }
+  if (arrived.empty()) return flush();
   std::vector<zookeeper::PartitionRef> everything;
   std::set<NodeId> unsure;  // has a replica of which the znodes do not say what it is to do
   static_cast<void>(cluster_.partitions_where([&](zookeeper::PartitionRef ref, const zookeeper::Partition& partition) {
@@ -78,8 +96,9 @@ void Migration::greet() {
   }));
   std::shared_ptr<const zookeeper::ControlBody> body;
   std::vector<zookeeper::ControlRequest> requests;
-  for (const auto& [id, broker] : brokers_) {
-    if (!greeted_.emplace(id, broker.epoch).second) continue;
+  for (const NodeId id : arrived) {
+    const LiveBroker& broker = brokers_.at(id);
+    greeted_.emplace(id, broker.epoch);
     if (body == nullptr) {
       body = std::make_shared<const zookeeper::ControlBody>(
           update_metadata(cluster_, sender(), everything, zookeeper::MetadataScope::everything));

@@ -14,6 +14,7 @@
 // Invariant: the version of a `state` znode is the partition epoch, in the log as well: a state that has changed twice in
 // between is written twice. So leaders of either mode go on with what they know.
 // Invariant: brokers in ZooKeeper mode hear of nothing that is not in the znodes.
+// Invariant: a restarted broker never receives the roles of its previous incarnation, whose unflushed records it may have lost.
 #pragma once
 
 #include <cstdint>
@@ -172,7 +173,8 @@ class Migration {
 
   // ---- greeting.cc ----
   void read_brokers();
-  void greet();  // who has come, and who has gone
+  void greet(const raft::MetadataImage& mirrored);  // who has come, and who has gone
+  [[nodiscard]] bool has_current_roles(NodeId id, const raft::MetadataImage& mirrored) const;
   void flush();
   void send(std::vector<zookeeper::ControlRequest> requests);
   [[nodiscard]] zookeeper::ControlSender sender() const;

@@ -53,9 +53,9 @@ void Migration::mirror() {
   remove(std::move(marks));
   put_broker_configs();
   work_.then([this, image, names] { put_topics(*image, *names); });
-  work_.then([this, brokers] {
+  work_.then([this, image, brokers] {
     if (brokers) batch_.publish_brokers();
-    greet();
+    greet(*image);
   });
   if (image->next_producer_id != next_producer_id_) {
     next_producer_id_ = image->next_producer_id;

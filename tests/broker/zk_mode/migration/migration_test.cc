@@ -1,4 +1,6 @@
 // The core of the migration from ZooKeeper mode, by plain calls.
+#include <algorithm>
+
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/delete_topics.h"
 #include "tests/broker/zk_mode/migration/quorum_model.h"
@@ -105,6 +107,33 @@ TEST(Migration, WaitsForAFencedBrokerBeforeTheFirstClaim) {
   model.elect(*model.nodes[0]);
   model.settle();
   EXPECT_THAT(model.phases, ElementsAre("waits"));
+}
+
+bool was_sent_request(const QuorumModel& model, NodeId broker) {
+  return std::ranges::any_of(model.told, [broker](const auto& request) { return request.broker == broker; });
+}
+
+TEST(Migration, RestartedBrokerGetsNoRolesUntilTheQuorumRegistersIt) {
+  QuorumModel model{1, 3};
+  model.create_znode_topic("orders", {all_three});
+  model.register_in_quorum(3);
+  model.elect(*model.nodes[0]);
+  model.settle();
+
+  model.told.clear();
+  const Uuid restarted{2000, 1};
+  model.replace_broker_znode(0, restarted);
+  model.settle();
+  ASSERT_EQ(model.state("orders")->leader, NodeId{0});
+  EXPECT_FALSE(was_sent_request(model, NodeId{0})) << "it would lead with a log that may have lost records";
+
+  model.quorum.pass(std::chrono::minutes{1});
+  model.quorum.heartbeat(1);
+  model.quorum.heartbeat(2);
+  model.register_incarnation(0, restarted);
+  model.settle();
+  EXPECT_EQ(model.state("orders")->leader, NodeId{1});
+  EXPECT_TRUE(was_sent_request(model, NodeId{0}));
 }
 
 TEST(Migration, ACopyThatIsRefusedIsToldOnceWithItsRemedy) {

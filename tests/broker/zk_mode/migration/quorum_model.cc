@@ -62,17 +62,30 @@ void QuorumModel::create_znode_topic(const std::string& name, const std::vector<
 
 void QuorumModel::register_in_quorum(std::int32_t brokers) {
   for (std::int32_t id = 0; id < brokers; ++id) {
-    protocol::BrokerRegistrationRequest request;
-    request.broker_id = id;
-    request.cluster_id = raft::test_cluster;
-    request.incarnation_id = Uuid{1000, static_cast<std::uint64_t>(id)};
-    request.is_migrating_zk_broker = true;
-    request.listeners.push_back({.name = "PLAINTEXT", .host = "b", .port = 9092, .security_protocol = 0});
-    for (const auto& [name, levels] : raft::test_features()) request.features.push_back({name, levels.min, levels.max});
-    request.log_dirs = {Uuid{500, static_cast<std::uint64_t>(id)}};
-    EXPECT_EQ(quorum.submit(request).error_code, 0);
+    register_incarnation(id, Uuid{1000, static_cast<std::uint64_t>(id)});
     quorum.heartbeat(id);
   }
+}
+
+void QuorumModel::register_incarnation(std::int32_t id, Uuid incarnation) {
+  protocol::BrokerRegistrationRequest request;
+  request.broker_id = id;
+  request.cluster_id = raft::test_cluster;
+  request.incarnation_id = incarnation;
+  request.is_migrating_zk_broker = true;
+  request.listeners.push_back({.name = "PLAINTEXT", .host = "b", .port = 9092, .security_protocol = 0});
+  for (const auto& [name, levels] : raft::test_features()) request.features.push_back({name, levels.min, levels.max});
+  request.log_dirs = {Uuid{500, static_cast<std::uint64_t>(id)}};
+  EXPECT_EQ(quorum.submit(request).error_code, 0);
+}
+
+void QuorumModel::replace_broker_znode(std::int32_t id, Uuid incarnation) {
+  zookeeper::BrokerRegistration registration;
+  registration.endpoints.push_back({"PLAINTEXT", "b", 9092, 0});
+  registration.incarnation = incarnation;
+  const std::string path = zookeeper::broker_path(NodeId{id});
+  tree.remove(path);
+  tree.create(path, zookeeper::encode_broker(registration, WallTime{}), zookeeper::CreateMode::ephemeral, brokers_session);
 }
 
 void QuorumModel::elect(Node& node) {

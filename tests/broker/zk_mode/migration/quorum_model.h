@@ -31,6 +31,9 @@ class QuorumModel {
   // As a broker's controller would have left it: with a leader for each partition.
   void create_znode_topic(const std::string& name, const std::vector<zookeeper::Nodes>& replicas);
   void register_in_quorum(std::int32_t brokers);
+  // The two registrations of a restarted broker: with the quorum, where it starts fenced, and in ZooKeeper.
+  void register_incarnation(std::int32_t id, Uuid incarnation);
+  void replace_broker_znode(std::int32_t id, Uuid incarnation);
   // The node's controller is active from here on; who led before does not know.
   void elect(Node& node);
   void open_session(Node& node);

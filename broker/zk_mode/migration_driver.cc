@@ -13,6 +13,8 @@ namespace {
 
 constexpr Duration copy_patience = std::chrono::seconds{30};
 constexpr Duration between_images = std::chrono::milliseconds{500};  // when there come none by themselves
+// The core retries failed steps at the next image, and an idle quorum may publish none (metadata.max.idle.interval.ms).
+constexpr Duration image_repeat_interval = std::chrono::seconds{1};
 
 MigrationSettings migration_settings(const BrokerConfig& config) {
   return {.node_id = config.node_id,
@@ -98,10 +100,12 @@ void MigrationDriver::stop(Duration grace) {
 
 void MigrationDriver::became_active(LeaderEpoch epoch, Offset end) {
   leads_ = true;
+  repeat_image_at_ = runtime::deadline_in(world_, image_repeat_interval);
   post(QuorumLed{epoch, end});
 }
 
 void MigrationDriver::published(const std::shared_ptr<const raft::MetadataImage>& image, const raft::MetadataDelta& delta) {
+  repeat_image_at_ = runtime::deadline_in(world_, image_repeat_interval);
   if (leads_ && !stopping_ && !controller_.is_active()) {
     leads_ = false;
     post(QuorumLost{});
@@ -126,8 +130,9 @@ void MigrationDriver::post(Event event) {
 
 void MigrationDriver::run() {
   while (!stopped_) {
-    (void)news_.wait_until(end_of_time, [this] { return stopped_ || !events_.empty(); });
+    (void)news_.wait_until(leads_ ? repeat_image_at_ : end_of_time, [this] { return stopped_ || !events_.empty(); });
     if (stopped_) return;
+    if (events_.empty()) published(loader_.image(), {});
     Event event = std::move(events_.front());
     events_.pop_front();
     carry_out(link_.step(core_, std::move(event)));

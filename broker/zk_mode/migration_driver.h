@@ -57,6 +57,7 @@ class MigrationDriver final : public ControllerExtension {
   bool stopping_ = false;
   bool stopped_ = false;
   bool leads_ = false;  // as the core was told last
+  Instant repeat_image_at_{};
   Migration core_;
   std::deque<Event> events_;
   CoreLink link_;

@@ -163,7 +163,7 @@ void Migration::end_term() {
   term_.reset();
   work_.drop();
   read_ = copying_ = copied_ = mirrored_ = false;
-  topics_are_news_ = true;
+  news_ = topics_are_news_ = true;  // the next claim does not wait for another image
   absent_.reset();
   refused_.clear();
   cluster_ = {};

@@ -109,6 +109,18 @@ TEST(Migration, WaitsForAFencedBrokerBeforeTheFirstClaim) {
   EXPECT_THAT(model.phases, ElementsAre("waits"));
 }
 
+TEST(Migration, ContinuesInANewSessionWithoutANewImage) {
+  QuorumModel model{1, 3};
+  model.create_znode_topic("orders", {all_three});
+  model.register_in_quorum(3);
+  QuorumModel::Node& node = *model.nodes[0];
+  model.elect(node);
+  model.open_session(node);
+  while (model.serve(node) || model.deliver(node)) {
+  }
+  EXPECT_THAT(model.phases, Contains("claimed"));
+}
+
 bool was_sent_request(const QuorumModel& model, NodeId broker) {
   return std::ranges::any_of(model.told, [broker](const auto& request) { return request.broker == broker; });
 }

@@ -37,9 +37,10 @@ void Controller::read_unclean(const std::vector<PartitionRef>& partitions) {
   const auto read = [this, topics](std::size_t i, ErrorCode, ZnodeResponse& response) {
     const auto* const znode = std::get_if<GetDataResponse>(&response);
     const auto config = znode == nullptr ? std::nullopt : decode_config(znode->data.value_or(ByteBuffer{}));
-    if (!config) return;
-    const auto value = config->find("unclean.leader.election.enable");
-    if (value != config->end() && value->second == "true") unclean_.insert(topics[i]);
+    const bool overrides = config && config->contains("unclean.leader.election.enable");
+    if (overrides ? config->at("unclean.leader.election.enable") == "true" : settings_.unclean_elections) {
+      unclean_.insert(topics[i]);
+    }
   };
   work_.ask({.count = topics.size(), .request = path, .answer = read});
 }
@@ -100,14 +101,14 @@ void Controller::hold_elections(std::vector<PartitionRef> partitions, Election e
       batch_.tell(ref, partition.assignment.replicas, false);  // it may be news all the same
       return std::nullopt;
     }
-    const bool unclean = election == Election::offline && (settings_.unclean_elections || unclean_.contains(ref.topic));
+    const bool unclean = election == Election::offline && unclean_.contains(ref.topic);
     return elect(cluster_, ref, partition.assignment, *partition.state, unclean ? Election::unclean : election);
   };
   rewrite({.partitions = std::move(partitions),
            .decide = decide,
            .written = std::move(written),
            .left = std::move(left),
-           .reads_configs = election == Election::offline && !settings_.unclean_elections});
+           .reads_configs = election == Election::offline});
   work_.then([this] { flush(); });
 }
 

@@ -165,6 +165,22 @@ TEST(ZnodeController, AnUncleanElectionIsHeldWhereTheTopicAllowsIt) {
   EXPECT_EQ(cluster.state("careless")->recovery, LeaderRecovery::recovering);
 }
 
+TEST(ZnodeController, TopicCanDisableUncleanElectionsThatTheBrokerEnables) {
+  ControllerSettings settings;
+  settings.unclean_elections = true;
+  Cluster3 cluster{settings};
+  cluster.create_topic("careful", {ids({1, 2})});
+  cluster.create_topic("default", {ids({1, 2})});
+  cluster.tree().create(child_path(topic_configs_path, "careful"),
+                        encode_config({{"unclean.leader.election.enable", "false"}}));
+  cluster.settle();
+  cluster.kill(1);
+  cluster.kill(2);
+  cluster.restart(1);
+  EXPECT_EQ(cluster.state("careful")->leader, no_node);
+  EXPECT_EQ(cluster.state("default")->leader, NodeId{1});
+}
+
 TEST(ZnodeController, ABrokerThatRestartsWithinItsSessionsTimeIsSeenToHaveRestarted) {
   Cluster3 cluster;
   cluster.create_topic("orders", {ids({1, 2})});

@@ -52,12 +52,10 @@ void ZnodePlane::add_configs(raft::Records& records) {
     paths.push_back(zookeeper::child_path(zookeeper::topic_configs_path, topic->name));
   }
   if (topics.empty()) return;
-  auto znodes = session_.read_all(paths);
-  // This session's ZooKeeper server may lag the controller's, and creating a topic writes no config change notification.
-  if (std::ranges::any_of(znodes, [](const auto& znode) { return !znode.has_value(); }) &&
-      session_.call(zookeeper::SyncRequest{.path = paths.front()}, end_of_time).has_value()) {
-    znodes = session_.read_all(paths);
-  }
+  // This session's ZooKeeper server may lag the controller's, and creating a topic writes no config change notification. The
+  // server would return no config, or that of a deleted topic with the same name.
+  (void)session_.call(zookeeper::SyncRequest{.path = paths.front()}, end_of_time);
+  const auto znodes = session_.read_all(paths);
   for (std::size_t i = 0; i < topics.size(); ++i) {
     const auto config = znodes[i] ? zookeeper::decode_config(*znodes[i]) : std::nullopt;
     if (!config) continue;

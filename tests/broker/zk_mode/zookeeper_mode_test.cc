@@ -75,6 +75,30 @@ TEST(ZookeeperMode, BrokerOnLaggingZooKeeperServerGetsConfigOfNewTopic) {
   EXPECT_THAT(cluster.wrongs, IsEmpty());
 }
 
+TEST(ZookeeperMode, BrokerOnLaggingZooKeeperServerGetsConfigOfRecreatedTopic) {
+  constexpr std::int32_t brokers = 5;
+  ZnodeCluster cluster{3, brokers};
+  cluster.wait_until_started();
+  for (const char* const server : {"z1", "z2", "z3"}) {
+    const std::vector<std::string> names{std::string{"orders-"} + server};
+    cluster.create_topic(names[0], 1, 1, {{"segment.ms", "86400000"}});
+    cluster.simulation.run_for(1s);
+    (void)cluster.node(server).disks().front()->stall(2s);
+    cluster.talk([&](runtime::World& world) {
+      client::Admin admin{world, cluster.bootstrap()};
+      ASSERT_TRUE(admin.delete_topics(names, world.now() + 30s));
+    });
+    cluster.simulation.run_for(200ms);
+    cluster.create_topic(names[0], 1, 1, {{"retention.ms", "86400000"}});
+    cluster.simulation.run_for(5s);
+    for (std::int32_t id = 0; id < brokers; ++id) {
+      EXPECT_TRUE(cluster.process(id)->image()->config_of(raft::ConfigResource::topic, names[0]).contains("retention.ms"))
+          << names[0] << " on broker " << id;
+    }
+  }
+  EXPECT_THAT(cluster.wrongs, IsEmpty());
+}
+
 TEST(ZookeeperMode, AnotherBrokerTakesOverFromAControllerThatDies) {
   ZnodeCluster cluster{3, 3, {{"min.insync.replicas", "2"}}};
   cluster.wait_until_started();

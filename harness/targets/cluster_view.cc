@@ -47,7 +47,9 @@ std::optional<PartitionView> NewestView::partition(std::string_view topic, std::
   const auto age = [](const PartitionView& view) { return std::pair{view.leader_epoch, view.partition_epoch}; };
   for (const NodeInsight* node : live_()) {
     auto known = node->partition(topic, index);
-    if (known && (!newest || age(*known) > age(*newest))) newest = std::move(known);
+    // A ZooKeeper-mode broker keeps an empty placeholder for a partition that it has not received yet.
+    if (!known || known->replicas.empty()) continue;
+    if (!newest || age(*known) > age(*newest)) newest = std::move(known);
   }
   return newest;
 }

@@ -161,6 +161,7 @@ class FakeInsight final : public NodeInsight {
   Offset metadata_end() const override { return end_; }
   std::optional<Offset> written_end() const override { return std::nullopt; }
   std::optional<PartitionView> partition(std::string_view, std::int32_t) const override {
+    if (partition_leader_ == no_node) return PartitionView{};
     return PartitionView{.leader = partition_leader_,
                          .replicas = {partition_leader_},
                          .in_sync = {partition_leader_},
@@ -202,6 +203,12 @@ TEST(NewestView, BelievesTheNewestEpochOfAPartitionWhereEachIsToldOnItsOwn) {
   const FakeInsight informed{5, no_node, 20, NodeId{2}};
   const NewestView view{[&] { return std::vector<const NodeInsight*>{&busy, &informed}; }, Hearing::each_told};
   EXPECT_EQ(view.partition("orders", 0)->leader, NodeId{2});
+}
+
+TEST(NewestView, IgnoresAPlaceholderWithoutReplicas) {
+  const FakeInsight starting{0, no_node, 1, no_node};
+  const NewestView view{[&] { return std::vector<const NodeInsight*>{&starting}; }, Hearing::each_told};
+  EXPECT_FALSE(view.partition("orders", 0).has_value());
 }
 
 TEST(StaysAvailable, AFailoverCountsWhileEnoughControllersAreUp) {

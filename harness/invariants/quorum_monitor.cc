@@ -38,9 +38,11 @@ void ElectionMonitor::voted(const raft::ReplicaKey& voter, LeaderEpoch epoch, No
                          first, candidate, epoch);
 }
 
-void ElectionMonitor::granted(const raft::ReplicaKey& voter, const raft::VoteRequest& request, LogPrefix acknowledged) {
+void ElectionMonitor::granted(const raft::ReplicaKey& voter, const raft::VoteRequest& request, LogPrefix acknowledged,
+                              const raft::ElectionState& previous) {
+  const bool is_repeated = !request.pre_vote && previous.epoch == request.epoch && previous.voted.id == request.candidate.id;
   checks_.votes->require(
-      request.last >= acknowledged,
+      is_repeated || request.last >= acknowledged,
       "node {} granted a {} to node {}, whose log ends at {} in epoch {}, but had acknowledged {} in epoch {}", voter.id,
       std::string_view{request.pre_vote ? "pre-vote" : "vote"}, request.candidate.id, request.last.offset, request.last.epoch,
       acknowledged.offset, acknowledged.epoch);

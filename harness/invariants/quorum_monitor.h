@@ -23,7 +23,9 @@ class ElectionMonitor {
   void voted(const raft::ReplicaKey& voter, LeaderEpoch epoch, NodeId candidate,
              const std::optional<raft::ElectionState>& stored);
   // `voter` grants `request`. Before the request arrived, it had acknowledged `acknowledged` to a leader.
-  void granted(const raft::ReplicaKey& voter, const raft::VoteRequest& request, LogPrefix acknowledged);
+  // `previous` is its state at that time. As in Kafka, it repeats a vote even if its log has become durable further since.
+  void granted(const raft::ReplicaKey& voter, const raft::VoteRequest& request, LogPrefix acknowledged,
+               const raft::ElectionState& previous = {});
   // `node` has raised its epoch to `epoch` to run for election.
   void became_candidate(const raft::ReplicaKey& node, LeaderEpoch epoch, const raft::VoterSet& voters);
   void elected(const raft::ReplicaKey& node, LeaderEpoch epoch, const raft::VoterSet& voters);

@@ -78,6 +78,7 @@ void QuorumObserver::quorum_stepped(const raft::Quorum& quorum, const raft::Even
 void QuorumObserver::remember(const raft::Quorum& quorum) {
   Process& process = *process_;
   process.epoch = quorum.epoch();
+  process.election = quorum.election_state();
   process.high_watermark = quorum.high_watermark();
   process.last = quorum.log().last();
   const auto& voters = quorum.voter_history().sets.last();
@@ -90,7 +91,8 @@ void QuorumObserver::received(const raft::Quorum& quorum, const raft::RequestRec
   Process& process = *process_;
   if (const auto* vote = std::get_if<raft::VoteRequest>(&request.body)) {
     const auto* follower = std::get_if<raft::Follower>(&quorum.role());
-    process.votes[request.token] = {*vote, acknowledged_, quorum.is_leader() || (follower != nullptr && follower->has_fetched)};
+    process.votes[request.token] = {*vote, acknowledged_, quorum.is_leader() || (follower != nullptr && follower->has_fetched),
+                                    process.election};
   }
   if (!process.leadership) return;
   const LeaderEpoch epoch = process.leadership->epoch();
@@ -228,11 +230,11 @@ void QuorumObserver::sending(const raft::OutboundResponse& response) {
   sent_epoch(vote->current.epoch);
   const auto pending = process_->votes.extract(response.token);
   if (pending.empty() || !vote->granted) return;
-  const auto& [request, acknowledged, has_leader] = pending.mapped();
+  const auto& [request, acknowledged, has_leader, previous] = pending.mapped();
   cluster_.checks.votes->require(!has_leader && request.epoch == vote->current.epoch,
                                  "{} granted a vote or pre-vote for epoch {}, although it has a live leader or is in epoch {}",
                                  machine_.name(), request.epoch, vote->current.epoch);
-  cluster_.elections.granted(process_->self, request, acknowledged);
+  cluster_.elections.granted(process_->self, request, acknowledged, previous);
   if (!request.pre_vote)
     cluster_.elections.voted(process_->self, request.epoch, request.candidate.id, durable_election_state());
 }

@@ -42,7 +42,8 @@ class QuorumObserver final : public raft::MetadataObserver {
   struct PendingVote {
     raft::VoteRequest request;
     LogPrefix acknowledged;
-    bool has_leader = false;  // the node leads, or has fetched from its leader
+    bool has_leader = false;         // the node leads, or has fetched from its leader
+    raft::ElectionState previous{};  // before the request
   };
   struct Process {
     StoredLog files;
@@ -54,6 +55,7 @@ class QuorumObserver final : public raft::MetadataObserver {
     bool is_installing = false;  // a snapshot is replacing the log, whose files are in flux
     // The quorum's state after its last step.
     LeaderEpoch epoch{0};
+    raft::ElectionState election{};
     Offset high_watermark = no_offset;
     LogPrefix last{};
     raft::VoterSetPtr voters{};

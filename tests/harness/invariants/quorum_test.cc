@@ -38,6 +38,13 @@ TEST_F(QuorumInvariants, VoteNeedsAnUpToDateLog) {
   expect_violation("votes_valid", "had acknowledged 11");
 }
 
+TEST_F(QuorumInvariants, OnlyARepeatedVoteMayGoToAShorterLog) {
+  elections.granted(key(two), request_of(one), prefix(3, 11), vote_for(one));
+  expect_none();
+  elections.granted(key(three), request_of(one), prefix(3, 11), {.epoch = LeaderEpoch{3}, .voted = key(one)});
+  expect_violation("votes_valid", "had acknowledged 11");
+}
+
 TEST_F(QuorumInvariants, CandidateNeedsAMajorityOfPreVotes) {
   elections.became_candidate(key(one), epoch, voters);
   expect_violation("votes_valid", "1 pre-votes of 3");

@@ -84,7 +84,8 @@ class AdminClient {
                                                        : protocol::ErrorCode::unknown_topic_or_partition;
     const bool done = outcomes && outcomes->size() == 1 && outcomes->front().done();
     const bool refused = outcomes && outcomes->size() == 1 && outcomes->front().code == refusal;
-    if (admin_.sendings() != 1 || !outcomes) {
+    const bool indefinite = !outcomes || (outcomes->size() == 1 && is_indefinite_failure(outcomes->front().code));
+    if (admin_.sendings() != 1 || indefinite) {
       check.unanswered(name, change);
       unanswered_.emplace(name, change);
     }
@@ -139,7 +140,8 @@ class AdminClient {
     const Instant begun = run_.now();
     const auto outcomes = admin_.create_topics(again, deadline());
     tell(topic.name, TopicChange::create, outcomes, begun);
-    if (!outcomes || outcomes->front().done()) {  // a deletion whose answer got lost had taken effect
+    // A deletion whose response was lost may have taken effect.
+    if (!outcomes || outcomes->front().done() || is_indefinite_failure(outcomes->front().code)) {
       topic.retention.reset();
       run_.checks.metadata().config_uncertain(topic.name, "retention.ms");
     }

@@ -306,6 +306,12 @@ TEST_F(ClusterChecksTest, ATopicThatIsCreatedTwiceOrDeletedTwiceIsFound) {
   EXPECT_THAT(broken(), ElementsAre("metadata_linearizable", "metadata_linearizable"));
 }
 
+TEST(MetadataOutcome, TimeoutIsIndefiniteAndRejectionIsNot) {
+  EXPECT_TRUE(is_indefinite_failure(protocol::ErrorCode::request_timed_out));
+  EXPECT_FALSE(is_indefinite_failure(protocol::ErrorCode::topic_already_exists));
+  EXPECT_FALSE(is_indefinite_failure(protocol::ErrorCode::invalid_replication_factor));
+}
+
 TEST_F(ClusterChecksTest, ALostAnswerExplainsWhatComesLater) {
   MetadataLinearizable& check = set.linearizable();
   check.unanswered("t", TopicChange::remove);

@@ -4,6 +4,11 @@
 
 namespace squall::scenarios {
 
+bool is_indefinite_failure(protocol::ErrorCode code) {
+  using enum protocol::ErrorCode;
+  return code == request_timed_out || code == not_controller || code == unknown_server_error;
+}
+
 void MetadataLinearizable::done(const std::string& topic, TopicChange change, Instant at) {
   if (destroyed_) return;
   Known& known = topics_[topic];

@@ -12,10 +12,14 @@
 #include <string_view>
 
 #include "harness/checks/history/check.h"
+#include "protocol/error_code.h"
 
 namespace squall::scenarios {
 
 enum class TopicChange : std::uint8_t { create, remove };
+
+// Whether a change that failed with `code` may still take effect.
+[[nodiscard]] bool is_indefinite_failure(protocol::ErrorCode code);
 
 class MetadataLinearizable final : public Check {
  public:

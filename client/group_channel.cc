@@ -43,7 +43,8 @@ std::vector<MemberSubscription> subscriptions_of(Assignor assignor, const std::v
   return subscriptions;
 }
 
-// The partition counts for which the group's assignment was made. Topics may have grown while its static leader was away.
+// The number of assigned partitions of each topic. Topics may have grown while the static leader was away, and a cooperative
+// rebalance may have withheld partitions.
 PartitionCounts assigned_counts(PartitionCounts current, const protocol::DescribeGroupsResponse& described) {
   if (described.groups.size() != 1 || described.groups.front().group_state != "Stable") return current;
   for (auto& [topic, count] : current) count = 0;
@@ -51,10 +52,17 @@ PartitionCounts assigned_counts(PartitionCounts current, const protocol::Describ
     const auto partitions = read_assignment(member.member_assignment).value_or(std::vector<TopicPartition>{});
     for (const TopicPartition& one : partitions) {
       const auto count = current.find(one.topic);
-      if (count != current.end()) count->second = std::max(count->second, one.partition.value() + 1);
+      if (count != current.end()) ++count->second;
     }
   }
   return current;
+}
+
+bool withholds_partitions(const Assignments& assignments, const PartitionCounts& partitions) {
+  std::int64_t unassigned = 0;
+  for (const auto& [topic, count] : partitions) unassigned += count;
+  for (const auto& [member, assigned] : assignments) unassigned -= std::ssize(assigned);
+  return unassigned > 0;
 }
 
 }  // namespace
@@ -218,7 +226,18 @@ Result<Assignments> GroupChannel::assign(const GroupRequest& request, Instant de
   auto partitions = count_partitions(subscriptions, deadline);
   if (!partitions) return std::unexpected{partitions.error()};
   assigned_ = std::move(*partitions);
-  return assign_partitions(*assignor, subscriptions, assigned_);
+  Assignments assignments = assign_partitions(*assignor, subscriptions, assigned_);
+  const bool has_static = std::ranges::any_of(request.members, [](const auto& one) { return one.instance_id.has_value(); });
+  follow_up_deadline_ = has_static && withholds_partitions(assignments, assigned_)
+                            ? runtime::deadline_in(cluster_.world(), options_.session_timeout)
+                            : end_of_time;
+  return assignments;
+}
+
+bool GroupChannel::take_overdue_follow_up() {
+  if (cluster_.world().now() < follow_up_deadline_) return false;
+  follow_up_deadline_ = end_of_time;
+  return true;
 }
 
 bool GroupChannel::assignment_is_old() const {

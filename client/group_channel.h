@@ -58,6 +58,11 @@ class GroupChannel {
 
   // The leader's last assignment was made for other partitions than the newest metadata has.
   [[nodiscard]] bool assignment_is_old() const;
+  // A cooperative member that revokes partitions starts the follow-up rebalance (KIP-429). A static member that restarts
+  // instead never does, so the leader starts it at this deadline. `end_of_time` if none is pending.
+  [[nodiscard]] Instant follow_up_deadline() const { return follow_up_deadline_; }
+  // True once after the deadline has passed.
+  [[nodiscard]] bool take_overdue_follow_up();
   [[nodiscard]] const std::optional<runtime::Endpoint>& coordinator() const { return coordinator_; }
   // Gives up the request of the membership that is under way.
   void interrupt() {
@@ -88,6 +93,7 @@ class GroupChannel {
   ConnectionPointer membership_;
   ConnectionPointer offsets_;
   PartitionCounts assigned_;  // what the leader's last assignment was made for, as far as it knows
+  Instant follow_up_deadline_ = end_of_time;
 };
 
 }  // namespace squall::client

@@ -85,7 +85,7 @@ void GroupConsumer::run_membership() {
     auto request = member_->next_request(world_.now());
     if (member_->take_poll_timeout() && listener_ != nullptr) listener_->on_poll_timeout();
     if (!request) {
-      const Instant watch = member_->leads() ? cluster_.next_refresh() : end_of_time;
+      const Instant watch = member_->leads() ? std::min(cluster_.next_refresh(), channel_.follow_up_deadline()) : end_of_time;
       if (watch <= world_.now()) {
         watch_topics();
       } else {
@@ -119,7 +119,7 @@ void GroupConsumer::watch_topics() {
   if (!cluster_.refresh(runtime::deadline_in(world_, options_.heartbeat_interval))) {
     (void)cluster_.wait_before_retry(1, runtime::deadline_in(world_, options_.heartbeat_interval));
   }
-  if (!channel_.assignment_is_old()) return;
+  if (!channel_.take_overdue_follow_up() && !channel_.assignment_is_old()) return;
   member_->topics_changed();
   if (member_->wants_poll()) consumer_.wake();
 }

@@ -89,6 +89,45 @@ stop = "5s"
   EXPECT_GE(result.groups.at(0).generations, 2U);
 }
 
+// The static member leaves while the leader assigns, and returns to a stable group without the partition that it had to revoke.
+TEST(GroupRunWithStaticFollower, PartitionsWithheldFromARestartedMemberAreAssigned) {
+  std::string text = R"toml(title = "x"
+[cluster]
+brokers = 1
+config = { "group.initial.rebalance.delay.ms" = 0, "group.min.session.timeout.ms" = 1, "offsets.topic.num.partitions" = 1 }
+[run]
+duration = "6s"
+[[topic]]
+name = "orders"
+partitions = 4
+[[workload]]
+produce = "orders"
+rate = "10/s"
+)toml";
+  for (const std::string_view lines : {"name = 'static'\ninstance_ids = true\nstart = '500ms'\nstay = '1100ms'\naway = '1s'",
+                                       "name = 'leader'", "name = 'late'\nstart = '4s'"}) {
+    text += R"toml([[workload]]
+consume = "orders"
+group = "billing"
+protocol = "cooperative"
+session_timeout = "3s"
+heartbeat_interval = "20ms"
+max_poll_interval = "5s"
+assign_time = "400ms"
+)toml";
+    text += fmt::format("{}\n", lines);
+  }
+  const auto scenario = parse_scenario(text, "x.toml", "x");
+  ASSERT_TRUE(scenario.has_value()) << scenario.error().to_string();
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    RunOptions options;
+    options.seed = seed;
+    const auto result = run_scenario(*scenario, options);
+    ASSERT_TRUE(result.has_value());
+    EXPECT_EQ(result->verdict, Verdict::held) << "seed " << seed;
+  }
+}
+
 TEST(GroupRunByRegex, TheCoordinatorResolvesTheSubscription) {
   const RunResult result = run_members(consumer, "regex = true\nassignor = \"range\"\n");
   EXPECT_EQ(result.verdict, Verdict::held) << (result.findings.empty() ? "" : result.findings[0].what);

@@ -18,7 +18,9 @@ namespace {
 constexpr std::size_t spare_batches_max = 64;
 
 // Refusals after which the records may be in the log all the same.
-[[nodiscard]] bool may_have_appended(ErrorCode code) {
+[[nodiscard]] bool may_have_appended(ErrorCode code, Acks acks) {
+  // Apache Kafka also returns this when the leadership ends while an append waits for replication.
+  if (code == ErrorCode::not_leader_or_follower) return acks == Acks::all;
   return code == ErrorCode::not_enough_replicas_after_append || code == ErrorCode::request_timed_out ||
          code == ErrorCode::kafka_storage_error || code == ErrorCode::unknown_server_error;
 }
@@ -98,7 +100,7 @@ void Producer::Core::take_answer(Batch& batch, const Answer& answer) {
   }
   const Error error = refused_with(answer.code, "Produce");
   if (idempotent_ && take_sequence_error(batch, answer.code)) return retry(queue.take_in_flight(batch), error);
-  batch.maybe_appended |= may_have_appended(answer.code);
+  batch.maybe_appended |= may_have_appended(answer.code, options_.acks);
   if (!is_retriable(answer.code)) return give_up(queue.take_in_flight(batch), error);
   if (is_stale_metadata(answer.code)) {
     cluster_.invalidate();

@@ -165,6 +165,19 @@ TEST_F(ProducerTest, DoesNotAppendTwiceWhatMayBeInTheLogWhenItsSequenceIsLost) {
   });
 }
 
+TEST_F(ProducerTest, NotLeaderLeavesTheOutcomeUnknownWithAcksAll) {
+  run([&](runtime::World& world) {
+    Producer producer{world, options(), eager()};
+    cluster.produce_script = {{.kind = Step::refuse, .code = protocol::ErrorCode::not_leader_or_follower},
+                              {.kind = Step::refuse, .code = protocol::ErrorCode::topic_authorization_failed}};
+    Heard heard;
+    send_one_by_one(world, producer, heard, 1);
+    ASSERT_EQ(heard.fates[0].size(), 1U);
+    EXPECT_TRUE(heard.fates[0][0].error);
+    EXPECT_FALSE(heard.fates[0][0].certainly_not_appended);
+  });
+}
+
 TEST_F(ProducerTest, FollowsThePartitionToItsNewLeader) {
   run([&](runtime::World& world) {
     Producer producer{world, options(), eager()};

@@ -45,7 +45,7 @@ std::int64_t Atlas::promised(const PartitionHistory& partition, Instant now, boo
   if (partition.topic() == offsets_topic) return policy.messages == 1 ? INT64_MAX : 0;  // nobody tells how long it is
   std::int64_t floor = 0;
   if (policy.messages) floor = std::max<std::int64_t>(0, partition.acknowledged_until(now) - (*policy.messages - 1));
-  if (by_time && policy.interval && !sync_failed_) {
+  if (by_time && policy.interval) {
     const bool slow = now < slow_until_ + *policy.interval + flush_slack;
     const Instant reliable = slow ? std::min(slow_since_, now) : now;
     floor = std::max(floor, partition.acknowledged_until(reliable - *policy.interval - flush_slack));
@@ -69,7 +69,7 @@ bool Atlas::may_elect_uncleanly(std::string_view topic) const {
 
 bool Atlas::another_is_clean(PartitionId id, const PartitionView& partition, NodeId struck, Instant now) const {
   const auto is_clean = [&](NodeId replica) {
-    if (replica == struck) return false;
+    if (replica == struck || damaged_servers_.contains(replica)) return false;
     const auto harmed = unclean_.find({id, replica});
     return harmed == unclean_.end() || (harmed->second.served && now >= *harmed->second.served + stale_for);
   };
@@ -85,9 +85,23 @@ void Atlas::excuse(PartitionId id, std::int64_t floor, std::string_view reason, 
   }
 }
 
-void Atlas::lose_metadata_with(NodeId server) {
+bool Atlas::is_controller(NodeId server) const {
   const auto plan = std::ranges::find(plan_.servers, server, &ServerPlan::id);
-  if (plan != plan_.servers.end() && !plan->is_controller) return;
+  return plan == plan_.servers.end() || plan->is_controller;
+}
+
+bool Atlas::has_deposed_leader(PartitionId id) const {
+  const PartitionHistory& history = checks_.history().partition(id);
+  return view_ != nullptr && view_->has_deposed_leader(history.topic(), history.partition());
+}
+
+void Atlas::waive_corrupt(PartitionId id) {
+  damaged_.insert(id);
+  excuse(id, 0, "a fault corrupted the disk of a replica");
+}
+
+void Atlas::lose_metadata_with(NodeId server) {
+  if (!is_controller(server)) return;
   lost_controllers_.insert(server);
   if (2 * static_cast<std::int64_t>(lost_controllers_.size()) < plan_.controller_count()) return;
   checks_.metadata().forget_all();
@@ -103,7 +117,9 @@ void Atlas::lose_metadata_with(NodeId server) {
 void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean,
                   const std::function<std::int64_t()>& high_watermark) {
   const auto partition = seen(id);
-  if (!partition || damaged_.contains(id)) return;
+  if (damaged_.contains(id)) return;
+  if (damaged_servers_.contains(leader)) return waive_corrupt(id);
+  if (!partition) return;
   PartitionHistory& history = checks_.history().partition(id);
   // A reassignment may have left one replica of several.
   if (partition->replicas.size() < 2 && plan_.replication_of(history.topic()) < 2) return;
@@ -123,7 +139,11 @@ void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean,
   unclean_.erase(harmed);  // what it has is what counts from now on
   if (!sole) return;
   history.excuse_deletions(promise);
-  excuse(id, floor, "the elected leader may have lost data, and no intact replica was in sync", now);
+  // A deposed leader still serves the lost records. `look` ends the waiver once it has stepped down.
+  const bool is_contested = has_deposed_leader(id);
+  if (is_contested) unclean_elections_.insert(id);
+  excuse(id, floor, "the elected leader may have lost data, and no intact replica was in sync",
+         is_contested ? end_of_time : now);
 }
 
 // Only a flush policy by time needs this, and it needs the scheduler.
@@ -147,6 +167,7 @@ void Atlas::note_electable(Instant now) {
 std::int64_t Atlas::promised_by(PartitionId id, NodeId server, Instant now) const {
   const PartitionHistory& history = checks_.history().partition(id);
   const FlushPolicy policy = policy_of(history.topic());
+  if (failed_syncs_.contains(server)) return promised(history, now, false);
   if (!policy.interval || !plan_.is_cluster()) return promised(history, now);
   const auto since = electable_since_.find({id, server});
   const Instant reliable = now < slow_until_ + *policy.interval + flush_slack ? std::min(slow_since_, now) : now;
@@ -166,7 +187,7 @@ void Atlas::look(Instant now) {
   });
   std::erase_if(unclean_elections_, [&](PartitionId id) {
     PartitionHistory& history = checks_.history().partition(id);
-    if (view_->has_deposed_leader(history.topic(), history.partition())) return false;
+    if (has_deposed_leader(id)) return false;
     const auto waits = [&](const auto& one) { return one.second.contains(id); };
     if (!damaged_.contains(id) && std::ranges::none_of(excused_until_, waits)) history.end_excuse(now);
     return true;
@@ -182,11 +203,7 @@ bool Atlas::has_last_copy(Harm harm, const ServerPlan& server, Instant now) {
     if (partition == nullptr || std::ranges::count(partition->replicas, server.id) == 0) continue;
     const PartitionHistory& history = checks_.history().partition(id);
     if (harm == Harm::unsynced && policy_of(history.topic()).messages == 1 && flush_policy_applies(history, now)) continue;
-    PartitionView sound = *partition;
-    for (std::vector<NodeId>* nodes : {&sound.in_sync, &sound.eligible}) {
-      std::erase_if(*nodes, [this](NodeId replica) { return damaged_servers_.contains(replica); });
-    }
-    if (!another_is_clean(id, sound, server.id, now)) return true;
+    if (!another_is_clean(id, *partition, server.id, now)) return true;
   }
   return false;
 }
@@ -199,7 +216,8 @@ void Atlas::struck(Harm harm, NodeId server, Instant now, const std::function<Su
   if (forgets) forgetful_servers_.insert(server);
   if (forgets) checks_.nodes().never_truncated->forget(plan->name);
   if (harm == Harm::stored) {
-    stored_harm_ = true;
+    wipes_.insert(server);
+    controller_wiped_ = controller_wiped_ || is_controller(server);
     lose_metadata_with(server);
   }
   // The server may be the only one that has the newest metadata.
@@ -234,7 +252,7 @@ void Atlas::harm_replica(PartitionId id, NodeId server, Harm harm, const Survivo
   const std::optional<PartitionView>& partition = last_seen_[id];
   const auto is_in = [server](const std::vector<NodeId>& nodes) { return std::ranges::count(nodes, server) > 0; };
   if ((partition && !is_in(partition->replicas)) || is_as_after_a_crash(id, server, survivor)) return;
-  const bool gone = harm == Harm::stored || damaged_.contains(id);
+  const bool gone = harm == Harm::stored || damaged_.contains(id) || damaged_servers_.contains(server);
   const std::int64_t promise = gone ? 0 : promised_by(id, server, now);
   // Only an electable replica is known to have the committed records, and only those that clients have seen so far.
   const bool electable = !gone && partition && (is_in(partition->in_sync) || is_in(partition->eligible));
@@ -245,9 +263,10 @@ void Atlas::harm_replica(PartitionId id, NodeId server, Harm harm, const Survivo
   if (partition && !damaged_.contains(id) && another_is_clean(id, *partition, server, now)) return;
   history.excuse_deletions(promise);
   excuse(id, electable ? std::max(promise, kept_by_electable(id, *partition, server)) : promise,
-         gone           ? "the last intact replica was wiped or corrupted"
-         : sync_failed_ ? "the last in-sync replica lost power or failed a sync; only flushed records are guaranteed"
-                        : "the last in-sync replica lost power; only flushed records are guaranteed");
+         gone ? "the last intact replica was wiped or corrupted"
+         : failed_syncs_.contains(server)
+             ? "the last in-sync replica lost power or failed a sync; only flushed records are guaranteed"
+             : "the last in-sync replica lost power; only flushed records are guaranteed");
   if (damaged_.contains(id)) return;
   // Whoever of them returns first may lead, and what it has is what counts from then on.
   const std::vector<NodeId> waited_for = partition ? partition->in_sync : std::vector<NodeId>{server};
@@ -256,14 +275,16 @@ void Atlas::harm_replica(PartitionId id, NodeId server, Harm harm, const Survivo
 }
 
 void Atlas::damaged(NodeId server) {
-  stored_harm_ = true;
   damaged_servers_.insert(server);
+  controller_corrupted_ = controller_corrupted_ || is_controller(server);
   lose_metadata_with(server);
   for (PartitionId id = 0; id < checks_.history().size(); ++id) {
     const auto partition = seen(id);
     if (partition && std::ranges::find(partition->replicas, server) == partition->replicas.end()) continue;
-    damaged_.insert(id);
-    excuse(id, 0, "a fault corrupted the disk of a replica");
+    // A follower's corruption reaches no client until it is elected.
+    const bool only_follows = partition && partition->leader != server && partition->leader != no_node &&
+                              !has_deposed_leader(id) && !plan_.may_read_from_followers();
+    if (!only_follows) waive_corrupt(id);
   }
 }
 
@@ -278,7 +299,7 @@ void Atlas::recovered(NodeId server, Instant now) {
     if (damaged_.contains(id)) continue;
     PartitionHistory& history = checks_.history().partition(id);
     // A deposed leader still serves the lost records. `look` ends the waiver once it has stepped down.
-    if (view_ != nullptr && view_->has_deposed_leader(history.topic(), history.partition())) unclean_elections_.insert(id);
+    if (has_deposed_leader(id)) unclean_elections_.insert(id);
     if (!unclean_elections_.contains(id)) history.end_excuse(now);
   }
   excused_until_.erase(waiting);

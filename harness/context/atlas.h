@@ -16,7 +16,8 @@
 //   failed sync                   as at a power cut, for the page cache may forget what such a sync should have saved; the
 //                                 broker starts again on the same machine, and must not trust what its page cache shows
 //   wiped disk                    nothing
-// Bit rot, phantom writes, … on any replica: nothing of what is stored, but damage must be detected, not served.
+// Bit rot, phantom writes, …: the replica is never clean again. Once it leads or may serve consumers, nothing that is stored is
+// guaranteed, but corruption must be detected, not served.
 //
 // Where unclean.leader.election.enable is set, an election of a replica out of sync may cost everything from its own high
 // watermark on, and what the leader of before still acknowledges until it has heard of its successor. Nothing else is excused
@@ -85,16 +86,18 @@ class Atlas {
   void recovered(NodeId server, Instant now);
   // Flushes may be late from now until `until`: the disk or the processor is slow, or stands still.
   void slowed(Instant now, Instant until);
-  // Syncs failed: what a policy by time promised is void from here back.
-  void sync_failed(NodeId) { sync_failed_ = true; }
+  // The server's syncs may fail, so a flush policy by time guarantees nothing there.
+  void sync_failed(NodeId server) { failed_syncs_.insert(server); }
   // The flush policy changed: it promises nothing until the record at `offset` is acknowledged, which flushes the earlier ones.
   void flush_policy_applies_from(const PartitionHistory& partition, std::int64_t offset) {
     flush_policy_from_[partition.name()] = offset;
   }
   // Servers on whose disks bytes were damaged.
   [[nodiscard]] const std::set<NodeId>& damaged_servers() const { return damaged_servers_; }
-  // A fault has damaged or destroyed what is stored.
-  [[nodiscard]] bool stored_harm() const { return stored_harm_; }
+  // How often the server's disks were wiped.
+  [[nodiscard]] int wipes(NodeId server) const { return static_cast<int>(wipes_.count(server)); }
+  [[nodiscard]] bool controller_wiped() const { return controller_wiped_; }
+  [[nodiscard]] bool controller_corrupted() const { return controller_corrupted_; }
   // The partitions whose loss was permitted at some time, by reason.
   [[nodiscard]] const std::map<std::string_view, std::set<PartitionId>>& waived() const { return waived_; }
   // Servers that may have lost metadata which they had replayed.
@@ -118,15 +121,18 @@ class Atlas {
   [[nodiscard]] std::int64_t promised_by(PartitionId id, NodeId server, Instant now) const;
   void note_electable(Instant now);
   void harm_replica(PartitionId id, NodeId server, Harm harm, const Survivor& survivor, Instant now);
+  [[nodiscard]] bool is_controller(NodeId server) const;
+  [[nodiscard]] bool has_deposed_leader(PartitionId id) const;
   void lose_metadata_with(NodeId server);
+  void waive_corrupt(PartitionId id);
   // `reason` is a literal.
   void excuse(PartitionId id, std::int64_t floor, std::string_view reason, Instant until = end_of_time);
 
   const Plan& plan_;
   CheckSet& checks_;
   const ClusterView* view_ = nullptr;
-  bool stored_harm_ = false;
-  bool sync_failed_ = false;
+  bool controller_wiped_ = false;
+  bool controller_corrupted_ = false;
   Instant slow_since_{};
   Instant slow_until_{};
   std::vector<std::optional<PartitionView>> last_seen_;  // by id, for when nobody is left to ask
@@ -138,6 +144,8 @@ class Atlas {
   std::map<std::string, std::int64_t> flush_policy_from_;  // by partition name
   std::set<NodeId> lost_controllers_;
   std::set<NodeId> damaged_servers_;
+  std::multiset<NodeId> wipes_;
+  std::set<NodeId> failed_syncs_;
   std::set<NodeId> forgetful_servers_;
   std::map<std::string_view, std::set<PartitionId>> waived_;
 };

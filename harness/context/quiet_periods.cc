@@ -54,7 +54,7 @@ void QuietPeriods::fault(FaultKind kind, Instant now, Duration lasts) {
   extend(now, until_heal ? end_of_time : now + lasts, !only_stops_a_process(kind));
   if (!silent_from_ && !never_drops_packets(kind)) silent_from_ = now;
   disk_errors_ = disk_errors_ || fails_disk_requests(kind);
-  data_destroyed_ = data_destroyed_ || fault_info(kind).harm == Harm::stored;
+  data_destroyed_ = data_destroyed_ || (fault_info(kind).harm == Harm::stored && kind != FaultKind::wipe);
 }
 
 void QuietPeriods::disturb(Instant now, bool delays) { extend(now, now, delays); }

@@ -5,7 +5,7 @@
 // and only the next disturbance ends it: whatever goes wrong in it is the cluster's own doing.
 //
 // A fault kind that this file does not know counts as the worst case. A run never has a quiet period if its load is close to
-// the capacity of its hardware, if a timeout is close to a normal response time, if a fault has destroyed stored data, or if
+// the capacity of its hardware, if a timeout is close to a normal response time, after corruption or lost metadata, or if
 // its target does not know its hardware. All times are on the target's clock.
 #pragma once
 
@@ -44,7 +44,7 @@ class QuietPeriods {
   [[nodiscard]] std::optional<Instant> interrupted_at() const { return interrupted_at_; }
   // Whether a fault has made disk requests fail, at any time so far.
   [[nodiscard]] bool had_disk_errors() const { return disk_errors_; }
-  // Whether a fault has wiped or corrupted a disk, at any time so far.
+  // Whether a fault has corrupted a disk, or wiped that of a controller or a ZooKeeper server, at any time so far.
   [[nodiscard]] bool had_data_destroyed() const { return data_destroyed_; }
   [[nodiscard]] const Allowances& allowances() const { return allowances_; }
 
@@ -54,6 +54,8 @@ class QuietPeriods {
   void set_probe(std::function<bool()> probe) { probe_ = std::move(probe); }
   // A fault is injected. With `lasts` zero it lasts until the heal, unless its kind is instantaneous.
   void fault(FaultKind kind, Instant now, Duration lasts);
+  // A controller or a ZooKeeper server was wiped. The wipe of a broker is only a disturbance.
+  void metadata_wiped() { data_destroyed_ = true; }
   // Any other disturbance is active now. `delays`: it may delay live processes or their messages.
   void disturb(Instant now, bool delays);
   // All faults end now.

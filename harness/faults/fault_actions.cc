@@ -138,6 +138,7 @@ void FaultScheduler::go_down(const FaultSpec& spec, NodeIndex node, Random& rand
   ServerNode* server = run_.server_at(node);
   if (!run_.target.has_process(node)) return;
   run_.settle_clients();
+  if (harm == Harm::stored && (server == nullptr || server->plan->is_controller)) run_.quiet.metadata_wiped();
   std::optional<FaultId> power_cut;
   if (server != nullptr) {
     server->wanted = false;

@@ -135,6 +135,7 @@ void ClusterWatch::log_truncated(const runtime::ProductEvent& event) {
   } else if (const auto partition = log::parse_directory_name(name)) {
     const PartitionHistory* history = run_.checks.history().find(partition->topic, partition->partition.value());
     if (history != nullptr) cut.excused_from = history->excused_from();
+    if (run_.atlas.damaged_servers().contains(server(event)->plan->id)) cut.excused_from = 0;
   }
   high_watermarks(event).truncated(event.node, event.node_name, name, cut, event.at);
 }

@@ -10,10 +10,12 @@ void start_invariant_checks(RunContext& run) {
   const NodeChecks& checks = run.checks.nodes();
   checks.invariants.set_clock([&run] { return run.now(); });
   const auto suspended = [&run, &checks] {
-    return !run.atlas.damaged_servers().empty() || run.checks.metadata().destroyed() || checks.trees->destroyed();
+    return run.atlas.controller_corrupted() || run.checks.metadata().destroyed() || checks.trees->destroyed();
   };
   run.inspector->check_invariants(checks.invariants, {.suspended = suspended,
-                                                      .disk_wiped = [&run] { return run.atlas.stored_harm(); },
+                                                      .disk_corrupted = [&run] { return !run.atlas.damaged_servers().empty(); },
+                                                      .controller_wiped = [&run] { return run.atlas.controller_wiped(); },
+                                                      .wipes = [&run](NodeId server) { return run.atlas.wipes(server); },
                                                       .migrates = run.plan.migration.has_value()});
 }
 

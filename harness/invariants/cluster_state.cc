@@ -20,8 +20,12 @@ void ClusterState::update_rules() {
   const bool is_kraft = !scope.migrates && metadata.log().end > Offset{0};
   rules_ = {.checks_broker_epochs = is_kraft,
             .excludes_unclean_restarts = is_kraft && metadata.always_had_elr(),
-            .has_exact_partition_epochs = !scope.migrates,
-            .disk_wiped = scope.disk_wiped()};
+            .has_exact_partition_epochs = !scope.migrates};
+}
+
+void ClusterState::wiped(NodeId server) {
+  elections.wiped(server);
+  for (auto& [key, partition] : partitions_) partition.removed(server);
 }
 
 PartitionMonitor* ClusterState::find(raft::PartitionKey key) {
@@ -42,7 +46,7 @@ PartitionMonitor& ClusterState::monitor(raft::PartitionKey key, std::string_view
 void ClusterState::partition_committed(raft::PartitionKey key, std::string_view topic, const raft::PartitionImage& state,
                                        bool is_unclean) {
   PartitionMonitor* partition = is_unclean ? &monitor(key, topic) : find(key);
-  if (partition == nullptr) return;
+  if (partition == nullptr || scope.disk_corrupted()) return;
   update_rules();
   partition->committed(state, is_unclean);
 }

@@ -18,6 +18,10 @@ class ClusterState {
   ClusterState& operator=(const ClusterState&) = delete;
 
   [[nodiscard]] bool is_checked() const { return !has_lost_track_ && !scope.suspended(); }
+  // Whether the invariants of partitions and of the brokers' logs hold too.
+  [[nodiscard]] bool are_logs_checked() const { return is_checked() && !scope.disk_corrupted(); }
+  // Forgets the votes and the flushed records of a server whose disks were wiped.
+  void wiped(NodeId server);
   // The committed metadata is no longer known, so nothing is checked from now on.
   void lose_track() { has_lost_track_ = true; }
 
@@ -32,7 +36,7 @@ class ClusterState {
   const InvariantChecks& checks;
   const InvariantScope scope;
   UncleanElections unclean;
-  ElectionMonitor elections{checks, scope};
+  ElectionMonitor elections{checks};
   CommittedMetadata metadata;
   CommittedZnodes znodes;
 

@@ -70,10 +70,8 @@ void PartitionMonitor::committed(const raft::PartitionImage& state, bool unclean
 
 void PartitionMonitor::loaded(NodeId node, LogShape log) {
   Replica& opened = replica(node);
-  if (!rules_.disk_wiped) {
-    checks_.durability->require(log.end >= opened.flushed, "broker {} had flushed {} up to {}, but recovered it only up to {}",
-                                node, name_, opened.flushed, log.end);
-  }
+  checks_.durability->require(log.end >= opened.flushed, "broker {} had flushed {} up to {}, but recovered it only up to {}",
+                              node, name_, opened.flushed, log.end);
   if (!log.has(opened.log.whole())) opened.lost.push_back(std::move(opened.log));
   opened.flushed = Offset{0};
   opened.leads = no_epoch;

@@ -22,7 +22,6 @@ struct ReplicationRules {
   bool checks_broker_epochs = false;       // a fetch of an earlier incarnation does not count for the ISR (KIP-903)
   bool excludes_unclean_restarts = false;  // a broker that may have lost data leaves the ISR and the ELR (KIP-966)
   bool has_exact_partition_epochs = true;  // false during a migration, when two controllers number the changes
-  bool disk_wiped = false;
 };
 
 // What a leader believes when it makes a decision.

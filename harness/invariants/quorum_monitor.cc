@@ -34,8 +34,8 @@ void ElectionMonitor::voted(const raft::ReplicaKey& voter, LeaderEpoch epoch, No
   checks_.votes->require(durable, "node {} sent its vote for node {} in epoch {} before the vote was durable", voter.id,
                          candidate, epoch);
   const NodeId first = cast_.try_emplace({epoch, voter}, candidate).first->second;
-  checks_.votes->require(first == candidate || scope_.disk_wiped(), "node {} voted for nodes {} and {} in epoch {}", voter.id,
-                         first, candidate, epoch);
+  checks_.votes->require(first == candidate, "node {} voted for nodes {} and {} in epoch {}", voter.id, first, candidate,
+                         epoch);
 }
 
 void ElectionMonitor::granted(const raft::ReplicaKey& voter, const raft::VoteRequest& request, LogPrefix acknowledged,
@@ -59,8 +59,13 @@ void ElectionMonitor::elected(const raft::ReplicaKey& node, LeaderEpoch epoch, c
   const std::size_t grants = count_grants(voters, node, votes_[{epoch, node.id}]);
   checks_.quorum_leader->require(2 * grants > voters.size(), "node {} leads the quorum in epoch {} with {} votes of {} voters",
                                  node.id, epoch, grants, voters.size());
-  checks_.quorum_leader->require(!announced_.contains({epoch, node.id}) || scope_.disk_wiped(),
+  checks_.quorum_leader->require(!announced_.contains({epoch, node.id}),
                                  "node {} leads the quorum in epoch {} for the second time", node.id, epoch);
+}
+
+void ElectionMonitor::wiped(NodeId node) {
+  std::erase_if(cast_, [node](const auto& vote) { return vote.first.second.id == node; });
+  std::erase_if(announced_, [node](const auto& term) { return term.second == node; });
 }
 
 // ---- a leader's term ----

@@ -16,8 +16,7 @@ namespace squall::scenarios {
 // The votes of all nodes, across restarts.
 class ElectionMonitor {
  public:
-  // `scope` outlives the monitor.
-  ElectionMonitor(const InvariantChecks& checks, const InvariantScope& scope) : checks_{checks}, scope_{scope} {}
+  explicit ElectionMonitor(const InvariantChecks& checks) : checks_{checks} {}
 
   // `voter` sends a vote for `candidate`; a candidate's request is its vote for itself. `stored` is its durable quorum state.
   void voted(const raft::ReplicaKey& voter, LeaderEpoch epoch, NodeId candidate,
@@ -31,12 +30,13 @@ class ElectionMonitor {
   void elected(const raft::ReplicaKey& node, LeaderEpoch epoch, const raft::VoterSet& voters);
   // Another node may have seen `node` lead `epoch`.
   void announced(NodeId node, LeaderEpoch epoch) { announced_.emplace(epoch, node); }
+  // `node` has lost its quorum state, so it may vote and lead again in an old epoch.
+  void wiped(NodeId node);
 
  private:
   using Grants = std::map<std::pair<LeaderEpoch, NodeId>, std::set<raft::ReplicaKey>>;  // by epoch and candidate
 
   const InvariantChecks& checks_;
-  const InvariantScope& scope_;
   std::map<std::pair<LeaderEpoch, raft::ReplicaKey>, NodeId> cast_;
   Grants votes_;
   Grants pre_votes_;

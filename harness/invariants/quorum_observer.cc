@@ -11,7 +11,8 @@ namespace squall::scenarios {
 
 // A fiber of a process that has just died may still run until its next wait.
 bool QuorumObserver::is_checked() const {
-  return process_ && process_->is_started && machine_.state() == sim::NodeState::running && cluster_.is_checked();
+  return process_ && process_->is_started && machine_.state() == sim::NodeState::running &&
+         (process_->may_vote ? cluster_.is_checked() : cluster_.are_logs_checked());
 }
 
 void QuorumObserver::process_started(std::string log_path, Duration session_timeout) {
@@ -25,18 +26,14 @@ void QuorumObserver::quorum_started(const raft::Quorum& quorum, Instant now) {
   if (!process_) return;
   Process& process = *process_;
   process.is_started = true;
+  process.may_vote = quorum.config().may_vote;
   if (!is_checked()) return;
   process.self = quorum.config().local;
-  process.may_vote = quorum.config().may_vote;
   // A sole voter has elected itself by now, and has not written its first record yet.
   const Offset end = quorum.epoch_start().value_or(quorum.log().end());
   process.log = process.files.load(quorum.log().start(), end);
   claims_.flushed(process.files, end, "its recovery");
   claims_.opened(process.files);
-  if (cluster_.scope.disk_wiped()) {
-    epoch_sent_ = LeaderEpoch{0};
-    acknowledged_ = {};
-  }
   cluster_.checks.votes->require(quorum.epoch() >= epoch_sent_, "{} restarted in epoch {}, but had sent epoch {} before",
                                  machine_.name(), quorum.epoch(), epoch_sent_);
   const LogPrefix last{quorum.log().epoch_before(end), end};
@@ -66,7 +63,7 @@ void QuorumObserver::quorum_stepped(const raft::Quorum& quorum, const raft::Even
     const Offset end = quorum.high_watermark();
     const LogPrefix claimed{quorum.log().epoch_before(end), end};
     const bool holds = cluster_.metadata.log().has(claimed);
-    if (!holds && cluster_.scope.disk_wiped()) return cluster_.lose_track();
+    if (!holds && cluster_.scope.controller_wiped()) return cluster_.lose_track();
     cluster_.checks.quorum_commit->require(holds,
                                            "{} has the metadata high watermark {} in epoch {}, which no leader committed",
                                            machine_.name(), end, claimed.epoch);
@@ -142,7 +139,7 @@ void QuorumObserver::check_election(const raft::Quorum& quorum, Instant now) {
   const LogPrefix committed = cluster_.metadata.log().whole();
   if (!is_written || committed.epoch >= quorum.epoch()) return;
   const bool is_complete = process.log.has(committed);
-  if (!is_complete && cluster_.scope.disk_wiped()) return cluster_.lose_track();
+  if (!is_complete && cluster_.scope.controller_wiped()) return cluster_.lose_track();
   check.require(is_complete, "{} leads the quorum in epoch {} without the metadata that is committed up to {} in epoch {}",
                 machine_.name(), quorum.epoch(), committed.offset, committed.epoch);
 }
@@ -156,8 +153,8 @@ void QuorumObserver::commit(const raft::Quorum& quorum) {
   if (quorum.log().flushed_end() >= prefix.offset) acknowledged_ = std::max(acknowledged_, prefix);
   if (prefix.offset <= metadata.log().end) return;
   if (!process.log.has(metadata.log().whole())) {
-    cluster_.checks.quorum_commit->require(cluster_.scope.disk_wiped(), "{} committed metadata that replaces committed records",
-                                           machine_.name());
+    cluster_.checks.quorum_commit->require(cluster_.scope.controller_wiped(),
+                                           "{} committed metadata that replaces committed records", machine_.name());
     return cluster_.lose_track();
   }
   while (metadata.log().end < prefix.offset) {
@@ -169,7 +166,7 @@ void QuorumObserver::commit(const raft::Quorum& quorum) {
 // A follower of a deposed leader may remove records that a later leader commits.
 void QuorumObserver::check_truncation(const raft::Quorum& quorum) const {
   const LogShape& committed = cluster_.metadata.log();
-  if (quorum.epoch() < committed.whole().epoch || process_->log.whole() != process_->last || cluster_.scope.disk_wiped())
+  if (quorum.epoch() < committed.whole().epoch || process_->log.whole() != process_->last || cluster_.scope.controller_wiped())
     return;
   const LogPrefix first_removed = process_->log.prefix(quorum.log().end() + 1);
   cluster_.checks.quorum_commit->require(first_removed.epoch == no_epoch || !committed.has(first_removed),

@@ -22,6 +22,11 @@ class QuorumObserver final : public raft::MetadataObserver {
 
   void process_started(std::string log_path, Duration session_timeout);
   void process_ended() { process_.reset(); }
+  // The node's disks were wiped, which cancels its promises.
+  void wiped() {
+    epoch_sent_ = LeaderEpoch{0};
+    acknowledged_ = {};
+  }
   // An event of the metadata log or of the metadata loader.
   void event(const runtime::ProductEvent& event);
 

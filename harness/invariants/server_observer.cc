@@ -1,6 +1,7 @@
 #include "harness/invariants/server_observer.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "broker/broker.h"
 #include "broker/partition/partition.h"
@@ -30,11 +31,15 @@ LeaderView leader_view_of(NodeId node, const broker::Partition& partition) {
 
 // A fiber of a process that has just died may still run until its next wait.
 bool ServerObserver::is_checked() const {
-  return broker_ != nullptr && machine_.state() == sim::NodeState::running && cluster_.is_checked();
+  return broker_ != nullptr && machine_.state() == sim::NodeState::running && cluster_.are_logs_checked();
 }
 
 void ServerObserver::process_started(const broker::Broker& broker) {
   broker_ = &broker;
+  if (const int wipes = cluster_.scope.wipes(id_); std::exchange(wipes_, wipes) != wipes) {
+    cluster_.wiped(id_);
+    quorum_.wiped();
+  }
   const broker::BrokerConfig& config = broker.config();
   if (config.text(unclean_election_key) == "true") cluster_.unclean.by_default = true;
   quorum_.process_started(broker.metadata_log_path(), config.milliseconds("broker.session.timeout.ms"));
@@ -90,7 +95,8 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
     case EventName::metadata_replayed: return quorum_.event(event);
     case EventName::controller_elected:
       // After the rollback of a migration, the controller continues from a delayed copy of the metadata.
-      if (is_checked() && broker_->config().uses_znodes() && cluster_.metadata.image().topics.size() > 0) cluster_.lose_track();
+      if (broker_ != nullptr && broker_->config().uses_znodes() && cluster_.metadata.image().topics.size() > 0)
+        cluster_.lose_track();
       return;
     case EventName::log_dir_failed: failed_directories_.emplace_back(event.text("dir").value_or("")); return;
     case EventName::log_removed:

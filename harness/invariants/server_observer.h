@@ -75,6 +75,7 @@ class ServerObserver final : public broker::NodeObserver {
   QuorumObserver quorum_;
   StorageClaims claims_{cluster_.checks, machine_.name()};
   const broker::Broker* broker_ = nullptr;  // null while there is no process
+  int wipes_ = 0;                           // before the last process started
   std::vector<std::string> failed_directories_;
   // Neither map is iterated.
   std::unordered_map<const broker::Partition*, Replica> tracked_;

@@ -217,6 +217,10 @@ std::int32_t Plan::offsets_partition_of(std::string_view group) const {
   return static_cast<std::int32_t>(positive % partitions);
 }
 
+bool Plan::may_read_from_followers() const {
+  return std::ranges::any_of(workloads, [](const WorkloadPlan& workload) { return workload.rack != 0; });
+}
+
 bool Plan::has_retention(std::string_view topic) const {
   const auto is_set = [&](std::string_view topic_key, std::string_view broker_key) {
     return topic_value(topic, topic_key, broker_key).value_or("-1") != "-1" ||

@@ -169,6 +169,8 @@ struct Plan {
 
   // Whether the topic's old records are deleted by themselves, as far as the scenario says.
   [[nodiscard]] bool has_retention(std::string_view topic) const;
+  // Whether a workload has a rack, so that a follower may serve it (KIP-392).
+  [[nodiscard]] bool may_read_from_followers() const;
   // Whether the topic keeps the timestamps that its producers give.
   [[nodiscard]] bool keeps_create_time(std::string_view topic) const;
 };

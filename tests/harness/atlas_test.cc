@@ -129,10 +129,41 @@ TEST_F(AtlasTest, AWipedReplicaCostsNothingWhileAnotherIsClean) {
 }
 
 TEST_F(AtlasTest, DamageOfAReplicaIsExcusedForGood) {
-  atlas.damaged(NodeId{2});
+  atlas.damaged(NodeId{1});
   EXPECT_FALSE(demanded());
-  back(2, 3);
+  back(1, 3);
   EXPECT_TRUE(excused(4));
+}
+
+TEST_F(AtlasTest, CorruptFollowerWaivesNothingUntilItIsElected) {
+  atlas.damaged(NodeId{2});
+  EXPECT_TRUE(demanded());
+  EXPECT_FALSE(atlas.controller_corrupted());
+  atlas.leads(id, NodeId{3}, at_second(3));
+  EXPECT_TRUE(demanded());
+  atlas.leads(id, NodeId{2}, at_second(4));
+  EXPECT_FALSE(demanded());
+  EXPECT_TRUE(excused(50));
+}
+
+TEST_F(AtlasTest, WipesAreCountedPerServer) {
+  atlas.struck(Harm::stored, NodeId{2}, at_second(2));
+  EXPECT_EQ(atlas.wipes(NodeId{2}), 1);
+  EXPECT_EQ(atlas.wipes(NodeId{1}), 0);
+  EXPECT_FALSE(atlas.controller_wiped());
+  atlas.struck(Harm::stored, NodeId{101}, at_second(2));
+  EXPECT_TRUE(atlas.controller_wiped());
+}
+
+TEST_F(AtlasTest, ElectionWaiverLastsUntilADeposedLeaderStepsDown) {
+  cut(2, 2);
+  view.view->in_sync = {NodeId{2}};
+  view.deposed = true;
+  atlas.leads(id, NodeId{2}, at_second(20));
+  EXPECT_TRUE(excused(21));
+  view.deposed = false;
+  atlas.look(at_second(22));
+  EXPECT_FALSE(excused(22));
 }
 
 TEST_F(AtlasTest, MetadataIsDemandedUntilAMajorityOfControllersIsWiped) {
@@ -268,6 +299,13 @@ TEST_F(TimedAtlasTest, ReplicaThatHasBeenInSyncHasFlushedOldRecords) {
   EXPECT_TRUE(demanded());
 }
 
+TEST_F(TimedAtlasTest, FailedSyncOfAnotherServerChangesNothing) {
+  atlas.look(at_second(1));
+  atlas.sync_failed(NodeId{4});
+  for (const std::int32_t broker : {1, 2, 3}) cut(broker, 10);
+  EXPECT_TRUE(demanded());
+}
+
 TEST_F(TimedAtlasTest, ReplicaThatHasJustCaughtUpHasNot) {
   view.view->in_sync = {NodeId{1}, NodeId{2}};
   atlas.look(at_second(1));
@@ -355,7 +393,7 @@ TEST_F(GroupAtlasTest, ALeaderThatLostPowerAndLeadsAloneMayHaveLostItsGroups) {
 }
 
 TEST_F(GroupAtlasTest, DamageOfAReplicaFreesItsGroupsForGood) {
-  atlas.damaged(NodeId{2});
+  atlas.damaged(NodeId{1});
   EXPECT_TRUE(noticed().empty());
 }
 

@@ -7,6 +7,7 @@
 #include <functional>
 #include <utility>
 
+#include "base/types.h"
 #include "harness/checks/history/check_list.h"
 
 namespace squall::scenarios {
@@ -54,10 +55,14 @@ struct InvariantChecks {
 
 // The faults of a run that weaken the invariants.
 struct InvariantScope {
-  // Whether a fault corrupted a disk or destroyed the metadata. No invariant holds after that.
+  // Whether a fault corrupted a controller's disk or destroyed the metadata. No invariant holds after that.
   std::function<bool()> suspended = [] { return false; };
-  // Whether a fault wiped a disk. A node may then lack data and promises that were durable.
-  std::function<bool()> disk_wiped = [] { return false; };
+  // Whether a fault corrupted any server's disk. Only the invariants of the controllers and of ZooKeeper hold after that.
+  std::function<bool()> disk_corrupted = [] { return false; };
+  // Whether a fault wiped a controller's disk. The quorum may then lose committed metadata.
+  std::function<bool()> controller_wiped = [] { return false; };
+  // How often a server's disks were wiped. Each wipe cancels what that server had stored and promised.
+  std::function<int(NodeId)> wipes = [](NodeId) { return 0; };
   bool migrates = false;  // from ZooKeeper mode to KRaft
 };
 

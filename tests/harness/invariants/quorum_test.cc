@@ -13,8 +13,7 @@ class QuorumInvariants : public InvariantTest {
   static raft::VoteRequest request_of(NodeId id) { return {.epoch = epoch, .candidate = key(id), .last = prefix(3, 10)}; }
 
   raft::VoterSet voters{{{.key = key(one)}, {.key = key(two)}, {.key = key(three)}}};
-  InvariantScope scope;
-  ElectionMonitor elections{checks, scope};
+  ElectionMonitor elections{checks};
   LeadershipMonitor leadership{checks, key(one), epoch, std::chrono::seconds{2}, at_ms(0)};
 };
 
@@ -29,6 +28,18 @@ TEST_F(QuorumInvariants, OneVotePerEpoch) {
   expect_none();
   elections.voted(key(two), epoch, three, vote_for(three));
   expect_violation("votes_valid", "voted for nodes 1 and 3");
+}
+
+TEST_F(QuorumInvariants, WipeCancelsOnlyTheEarlierVotesOfThatNode) {
+  elections.voted(key(two), epoch, one, vote_for(one));
+  elections.voted(key(three), epoch, three, vote_for(three));
+  elections.wiped(two);
+  elections.voted(key(two), epoch, three, vote_for(three));
+  expect_none();
+  elections.voted(key(two), epoch, one, vote_for(one));
+  expect_violation("votes_valid", "node 2 voted for nodes 3 and 1");
+  elections.voted(key(three), epoch, one, vote_for(one));
+  expect_violation("votes_valid", "node 3 voted for nodes 3 and 1");
 }
 
 TEST_F(QuorumInvariants, VoteNeedsAnUpToDateLog) {

@@ -14,11 +14,16 @@
 namespace squall::scenarios {
 
 struct CoordinatorWatch::Shared {
+  struct Acknowledged {
+    std::int64_t offset = 0;
+    Instant at{};  // when it last grew
+  };
+
   RunContext& run;
   const CoordinatorChecks& checks;
   MemberProgress progress;
   // By partition and leader epoch: the log offset up to which responses have acknowledged records.
-  std::map<broker::ReplicaKey, std::map<LeaderEpoch, std::int64_t>> acknowledged{};
+  std::map<broker::ReplicaKey, std::map<LeaderEpoch, Acknowledged>> acknowledged{};
 };
 
 class CoordinatorWatch::Process final : public broker::GroupObserver {
@@ -94,8 +99,8 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
     if (!required || partition_.leaderships_ended() != leadership_) return;
     if (error != protocol::ErrorCode::none) return check_commit_timeout();
     audit_->check_committed(*required, partition_.high_watermark().value());
-    std::int64_t& acknowledged = process_.shared.acknowledged[partition_.key()][partition_.leader_epoch()];
-    acknowledged = std::max(acknowledged, *required);
+    Shared::Acknowledged& acknowledged = process_.shared.acknowledged[partition_.key()][partition_.leader_epoch()];
+    if (*required > acknowledged.offset) acknowledged = {*required, run_.now()};
   }
 
   void discarded() override {
@@ -160,11 +165,12 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
     const std::int64_t end = partition_.log().log_end_offset().value();
     if (partition_.log().log_start_offset().value() < end) audit_->log_ends_at(end);
     const PartitionHistory* const history = run_.checks.history().find(offsets_topic, partition_.name().partition.value());
-    if (history == nullptr || history->excused_from() != INT64_MAX) return;
+    if (history == nullptr) return;
     // A broker with stale metadata may load in an old epoch, and need not have what later leaders acknowledged.
     std::int64_t acknowledged = 0;
-    for (const auto& [epoch, offset] : process_.shared.acknowledged[partition_.key()]) {
-      if (epoch < partition_.leader_epoch()) acknowledged = std::max(acknowledged, offset);
+    for (const auto& [epoch, last] : process_.shared.acknowledged[partition_.key()]) {
+      if (epoch < partition_.leader_epoch() && last.at > history->excused_until())
+        acknowledged = std::max(acknowledged, last.offset);
     }
     if (acknowledged <= end) return checks_.matches_log->passed();
     fail(*checks_.matches_log,
@@ -203,7 +209,7 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
     run_.checks.groups().commits->expired(group, run_.checks.history().partition_id(key.first, key.second), run_.now());
   }
 
-  void group_deleted(const std::string& group) override { run_.checks.history().group_deleted(group); }
+  void group_deleted(const std::string& group) override { run_.checks.history().group_deleted(group, run_.now()); }
 
   void group_upgraded(const std::string& group, std::int32_t generation) override {
     run_.checks.groups().released->upgraded(group, generation);

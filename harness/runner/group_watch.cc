@@ -187,8 +187,8 @@ bool GroupWatch::processes_all(const Group& group, const Waiting& one) const {
 bool GroupWatch::is_drained(const Group& group) const {
   return std::ranges::all_of(group.partitions, [&](const Waiting& one) {
     const PartitionHistory& partition = run_.checks.history().partition(one.id);
-    return !processes_all(group, one) || partition.excused_from() != INT64_MAX ||
-           run_.checks.groups().delivered->frontier(group.measures.name, one.id) >= partition.end();
+    const std::int64_t frontier = run_.checks.groups().delivered->frontier(group.measures.name, one.id);
+    return !processes_all(group, one) || frontier >= partition.end() || partition.excused(run_.now(), frontier);
   });
 }
 

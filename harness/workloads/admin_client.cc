@@ -256,10 +256,17 @@ class AdminClient {
     history.allow_deletion_below(before);
     const client::TopicPartition partition{history.topic(), PartitionIndex{history.partition()}};
     const Instant sent = run_.now();
+    const auto led = run_.view().partition(history.topic(), history.partition());
+    // Whether only the leader of this epoch serves consumers.
+    const bool has_one_source = led && led->leader != no_node && !run_.plan.may_read_from_followers() &&
+                                !run_.view().has_deposed_leader(history.topic(), history.partition());
     const auto start = admin_.delete_records(partition, Offset{before}, deadline());
     if (start) {
-      if (run_.quiet.covers(sent) || !has_replica_before(history, *start))
+      if (run_.quiet.covers(sent) || !has_replica_before(history, *start)) {
         history.note_deleted_below(run_.now(), start->value());
+      } else if (has_one_source) {
+        history.note_deleted_by_leader(run_.now(), start->value(), led->leader_epoch.value());
+      }
       succeeded();
     } else {
       failed();

@@ -61,9 +61,9 @@ class GroupClient final : public client::RebalanceListener {
     }
     given_as_ = {generation, member_id};
     if (std::exchange(member_id_, member_id) != member_id) checks_.released->joined_anew(group_.name, name_);
-    checks_.generations->given(group_.name, name_, generation, run_.now());
-    checks_.one_owner->given(run_.checks.history(), group_.name, name_, generation, owned, run_.now());
-    checks_.released->given(run_.checks.history(), group_.name, name_, generation, owned, run_.now());
+    checks_.generations->given(group_.name, name_, generation, run_.now(), joined_);
+    checks_.one_owner->given(run_.checks.history(), group_.name, name_, generation, owned, run_.now(), joined_);
+    checks_.released->given(run_.checks.history(), group_.name, name_, generation, owned, run_.now(), joined_);
   }
   void on_assigned(std::int32_t generation, std::span<const client::TopicPartition> partitions) override {
     emit_assigned(world_, group_.name, generation, partitions);
@@ -91,7 +91,8 @@ class GroupClient final : public client::RebalanceListener {
                                                    .generation = consumer_->membership().generation,
                                                    .offset = found.offset == no_offset ? -1 : found.offset.value(),
                                                    .asked = simulated(asked),
-                                                   .at = run_.now()});
+                                                   .at = run_.now(),
+                                                   .joined = joined_});
   }
 
   void on_committing(const client::Membership& as, std::span<const client::GroupOffset> offsets) override {
@@ -114,6 +115,10 @@ class GroupClient final : public client::RebalanceListener {
   bool before_request(const client::GroupRequest& request) override {
     using Kind = client::GroupRequest::Kind;
     if (request.kind == Kind::find_coordinator) return true;
+    if ((request.kind == Kind::join && request.as.member_id.empty()) ||
+        (request.kind == Kind::consumer_heartbeat && request.as.generation == 0)) {
+      joined_ = run_.now();
+    }
     if (request.kind == Kind::sync && !request.members.empty()) misbehaviour_.stall(group_.assign_time);
     // A full ConsumerGroupHeartbeat joins, or acknowledges a revocation.
     if (!abandoned_ && (request.kind == Kind::join || request.kind == Kind::sync || request.states_all)) {
@@ -404,6 +409,7 @@ class GroupClient final : public client::RebalanceListener {
   Commit old_commit_;      // the last one under an earlier membership
   std::string name_;       // of the member: as long as it is one, or for ever if it is static
   std::string member_id_;  // as the coordinator knows it
+  Instant joined_{};       // when it last asked to join as a new member
   std::uint32_t stays_ = 0;
   std::optional<Instant> stopped_since_;
   std::optional<client::GroupConsumer> consumer_;

@@ -348,9 +348,9 @@ struct GroupAtlasTest : AtlasTest {
     checks.history().place_group("billing", checks.history().partition_id(offsets_topic, 7));
   }
   void given(std::string_view member, std::int32_t generation, const std::vector<PartitionId>& partitions) {
-    checks.groups().one_owner->given(checks.history(), "billing", member, generation, partitions, at_second(40));
-    checks.groups().released->given(checks.history(), "billing", member, generation, partitions, at_second(40));
-    checks.groups().generations->given("billing", member, generation, at_second(40));
+    checks.groups().one_owner->given(checks.history(), "billing", member, generation, partitions, at_second(40), joined);
+    checks.groups().released->given(checks.history(), "billing", member, generation, partitions, at_second(40), joined);
+    checks.groups().generations->given("billing", member, generation, at_second(40), joined);
   }
   std::set<std::string_view> noticed() {
     given("a", 7, {id});
@@ -361,13 +361,18 @@ struct GroupAtlasTest : AtlasTest {
     GroupCommit commit{.group = "billing", .partition = id, .generation = 7, .offset = 3, .at = at_second(41)};
     checks.groups().commits->sent(commit);
     checks.groups().commits->done(checks.history(), commit);
-    checks.groups().commits->found(
-        checks.history(),
-        {.group = "billing", .partition = id, .generation = 7, .offset = -1, .asked = at_second(42), .at = at_second(43)});
+    checks.groups().commits->found(checks.history(), {.group = "billing",
+                                                      .partition = id,
+                                                      .generation = 7,
+                                                      .offset = -1,
+                                                      .asked = at_second(42),
+                                                      .at = at_second(43),
+                                                      .joined = joined});
     std::set<std::string_view> names;
     for (const Finding& finding : checks.findings()) names.insert(finding.check);
     return names;
   }
+  Instant joined{};  // of all members
   const std::set<std::string_view> all{"one_owner_a_generation", "released_before_given", "generations_grow", "commits_kept"};
 };
 
@@ -382,6 +387,27 @@ TEST_F(GroupAtlasTest, NothingIsDemandedOfAGroupThatMayHaveLostWhatItWas) {
   for (const std::int32_t broker : {1, 2, 3}) cut(broker, 2);
   back(1, 3);
   EXPECT_TRUE(noticed().empty());
+}
+
+TEST_F(GroupAtlasTest, ChecksStartAgainForMembersThatJoinAfterALoss) {
+  given("a", 9, {id});
+  for (const std::int32_t broker : {1, 2, 3}) cut(broker, 2);
+  back(1, 3);
+  joined = at_second(4);
+  checks.groups().generations->asks("billing", "b");
+  given("b", 1, {id});
+  checks.groups().released->let_go("billing", "b", std::vector{id});
+  EXPECT_TRUE(checks.findings().empty());
+  EXPECT_EQ(noticed(), all);
+}
+
+TEST_F(GroupAtlasTest, ChecksStartAgainAfterTheGroupIsDeleted) {
+  given("a", 9, {});
+  checks.history().group_deleted("billing", at_second(3));
+  joined = at_second(4);
+  given("a", 1, {});
+  EXPECT_TRUE(checks.findings().empty());
+  EXPECT_EQ(noticed(), all);
 }
 
 TEST_F(GroupAtlasTest, ALeaderThatLostPowerAndLeadsAloneMayHaveLostItsGroups) {

@@ -371,6 +371,25 @@ TEST_F(ChecksTest, WhatAFaultMayDestroyIsExcusedAndNothingElse) {
   EXPECT_EQ(checks.tally().records_excused, 2U);
 }
 
+TEST_F(ChecksTest, ReadThatReachesIntoAWaiverIsCheckedBelowIt) {
+  send(4);
+  ack(0, 2, 0);
+  history().excuse(1, end_of_time);
+  read({record(0, 0), record(1, 2)}, reader);
+  EXPECT_THAT(broken(), IsEmpty());
+  ReadSession other;
+  read({record(0, 3), record(1, 2)}, other);
+  EXPECT_THAT(broken(), testing::Contains("acknowledged_survive"));
+}
+
+TEST_F(ChecksTest, DeletionThatAReplicaMissedHoldsUntilTheNextLeader) {
+  history().note_deleted_by_leader(at(1), 5, 0);
+  EXPECT_TRUE(history().deleted(at(2), 4));
+  EXPECT_FALSE(history().deleted(at(2), 5));
+  history().note_leader(at(3), 1);
+  EXPECT_FALSE(history().deleted(at(4), 4));
+}
+
 TEST_F(ChecksTest, WhatWasAskedForBeforeTheFaultEndedSaysNothing) {
   send(2);
   history().excuse(0, end_of_time);

@@ -222,6 +222,18 @@ TEST_F(GroupChecksTest, ARecordThatNobodyProcessedIsNoticedAtTheEnd) {
   EXPECT_THAT(checks.findings()[0].what, HasSubstr("offset 1 of orders/0"));
 }
 
+TEST_F(GroupChecksTest, DeliveryIsWaivedOnlyWhileALossIsPermitted) {
+  write(10);
+  checks.history().partition(first).excuse(5, end_of_time);
+  checks.groups().delivered->processed(billing, first, 0, 5);
+  checks.groups().delivered->committed(checks.history(), billing, first, 8, moment(2));
+  EXPECT_THAT(broken(), IsEmpty());
+  checks.history().partition(first).end_excuse(moment(3));
+  checks.history().partition(first).note(5, 0, 5, Slot::acknowledged);
+  checks.groups().delivered->committed(checks.history(), billing, first, 8, moment(4));
+  EXPECT_THAT(broken(), ElementsAre("delivered_at_least_once"));
+}
+
 TEST_F(GroupChecksTest, ACommitOfAGenerationThatIsOverIsNoticed) {
   write(30);
   commit(10, 1, 2, 3);

@@ -28,11 +28,13 @@ void CommitsKept::refused(const GroupCommit& commit) {
 
 void CommitsKept::done(const History& history, const GroupCommit& commit) {
   Register& writes = writes_of(commit);
+  const Instant intact_since = history.group_intact_since(commit.group);
   if (const auto found = under_way(writes, commit); found != writes.end()) {
     found->done = commit.at;
-    const auto newer = std::ranges::find_if(
-        writes, [&](const Write& one) { return one.generation > commit.generation && one.done < found->sent; });
-    if (newer != writes.end() && history.keeps_group(commit.group)) {
+    const auto newer = std::ranges::find_if(writes, [&](const Write& one) {
+      return one.sent >= intact_since && one.generation > commit.generation && one.done < found->sent;
+    });
+    if (newer != writes.end()) {
       violated(commit.at, fmt::format("a member of generation {} of group \"{}\" commits offset {} for {}, where generation {} "
                                       "had committed before",
                                       commit.generation, commit.group, commit.offset,
@@ -42,21 +44,22 @@ void CommitsKept::done(const History& history, const GroupCommit& commit) {
   // No read that is still under way was asked for before that.
   constexpr Duration read_max = std::chrono::minutes{2};
   if (commit.at < Instant{read_max}) return;
-  const Instant over = overwritten_until(writes, commit.generation, commit.at - read_max);
+  const Instant over = overwritten_until(writes, commit.generation, commit.at - read_max, Instant{});
   std::erase_if(writes, [over](const Write& one) { return one.done < over; });
 }
 
 // What was done before this is not there any more at `time`: a later write, of this generation or before, was done by then.
-Instant CommitsKept::overwritten_until(const Register& writes, std::int32_t generation, Instant time) {
+Instant CommitsKept::overwritten_until(const Register& writes, std::int32_t generation, Instant time, Instant intact_since) {
   Instant latest{};
   for (const Write& one : writes) {
-    if (one.done < time && one.generation <= generation) latest = std::max(latest, one.sent);
+    if (one.sent >= intact_since && one.done < time && one.generation <= generation) latest = std::max(latest, one.sent);
   }
   return latest;
 }
 
 void CommitsKept::found(const History& history, const CommitFound& found) {
-  if (!history.keeps_group(found.group)) return;
+  const Instant intact_since = history.group_intact_since(found.group);
+  if (std::min(found.joined, found.asked) < intact_since) return;
   count();
   const PartitionHistory& partition = history.partition(found.partition);
   if (found.offset > partition.end() && partition.excused_from() == INT64_MAX) {
@@ -65,15 +68,20 @@ void CommitsKept::found(const History& history, const CommitFound& found) {
                          found.group, found.offset, partition.name()));
   }
   const Register& writes = groups_[std::string{found.group}][found.partition];
-  const Instant over = overwritten_until(writes, found.generation, found.asked);
+  const Instant over = overwritten_until(writes, found.generation, found.asked, intact_since);
   // The latest generation that had committed: what one before it sent was done until then, or refused.
   std::int32_t latest = -1;
   for (const Write& one : writes) {
-    if (one.done < found.asked && one.generation <= found.generation) latest = std::max(latest, one.generation);
+    if (one.sent >= intact_since && one.done < found.asked && one.generation <= found.generation)
+      latest = std::max(latest, one.generation);
   }
+  // After a permitted loss any earlier commit may be the current one, until a new commit replaces it.
+  if (latest < 0 && intact_since != Instant{}) return;
   const auto expiry = expired_.find({std::string{found.group}, found.partition});
   const bool none_done = latest < 0 || (expiry != expired_.end() && expiry->second >= over);
-  const auto may_stand = [&](const Write& one) { return one.done >= over && one.generation >= latest; };
+  const auto may_stand = [&](const Write& one) {
+    return one.done >= over && (one.generation >= latest || one.sent < intact_since);
+  };
   if (found.offset < 0
           ? none_done
           : std::ranges::any_of(writes, [&](const Write& one) { return one.offset == found.offset && may_stand(one); })) {

@@ -31,6 +31,7 @@ struct CommitFound {
   std::int64_t offset = -1;  // -1: none
   Instant asked{};           // not after it was
   Instant at{};
+  Instant joined{};  // when the member last asked to join as a new one
 };
 
 class CommitsKept final : public Check {
@@ -61,7 +62,8 @@ class CommitsKept final : public Check {
 
   [[nodiscard]] Register& writes_of(const GroupCommit& commit);
   [[nodiscard]] static Register::iterator under_way(Register& writes, const GroupCommit& commit);
-  [[nodiscard]] static Instant overwritten_until(const Register& writes, std::int32_t generation, Instant time);
+  [[nodiscard]] static Instant overwritten_until(const Register& writes, std::int32_t generation, Instant time,
+                                                 Instant intact_since);
 
   std::map<std::string, std::map<PartitionId, Register>, std::less<>> groups_;
   std::map<std::pair<std::string, PartitionId>, Instant> expired_;

@@ -43,10 +43,11 @@ void DeliveredAtLeastOnce::processed(std::string_view group, PartitionId partiti
 }
 
 std::optional<std::string> DeliveredAtLeastOnce::missing(const PartitionHistory& partition, const Progress& seen,
-                                                         std::int64_t end) {
-  if (partition.excused_from() != INT64_MAX) return std::nullopt;
+                                                         std::int64_t end, Instant at) {
   count();
   for (std::int64_t offset = std::max(seen.frontier, partition.deletable_below()); offset < end; ++offset) {
+    // A loss that reuses offsets leaves no gap: a member skips only offsets that the group has processed before.
+    if (partition.excused(at, offset)) break;
     const Slot* const slot = partition.slot(offset);
     const auto index = static_cast<std::size_t>(offset);
     if (slot == nullptr || (slot->flags & Slot::acknowledged) == 0) continue;
@@ -59,14 +60,14 @@ std::optional<std::string> DeliveredAtLeastOnce::missing(const PartitionHistory&
 
 void DeliveredAtLeastOnce::committed(const History& history, std::string_view group, PartitionId partition, std::int64_t offset,
                                      Instant at) {
-  if (const auto record = missing(history.partition(partition), progress(group, partition), offset)) {
+  if (const auto record = missing(history.partition(partition), progress(group, partition), offset, at)) {
     violated(at, fmt::format("group \"{}\" commits offset {}, but has not processed {}", group, offset, *record));
   }
 }
 
 void DeliveredAtLeastOnce::ended(const History& history, std::string_view group, PartitionId partition, Instant at) {
   const PartitionHistory& known = history.partition(partition);
-  if (const auto record = missing(known, progress(group, partition), known.end())) {
+  if (const auto record = missing(known, progress(group, partition), known.end(), at)) {
     violated(at, fmt::format("group \"{}\" has not processed {} within the time limit", group, *record));
   }
 }

@@ -47,7 +47,8 @@ class DeliveredAtLeastOnce final : public Check {
 
   [[nodiscard]] Progress& progress(std::string_view group, PartitionId partition);
   // The first acknowledged record below `end` that the group has not processed.
-  [[nodiscard]] std::optional<std::string> missing(const PartitionHistory& partition, const Progress& seen, std::int64_t end);
+  [[nodiscard]] std::optional<std::string> missing(const PartitionHistory& partition, const Progress& seen, std::int64_t end,
+                                                   Instant at);
 
   std::map<std::string, Group, std::less<>> groups_;
 };

@@ -18,7 +18,8 @@ class GenerationsGrow final : public Check {
 
   // The member has let go what it had, or has only come: it asks to join after this.
   void asks(std::string_view group, std::string_view member);
-  void given(std::string_view group, std::string_view member, std::int32_t generation, Instant at);
+  // `joined` is when the member last asked to join as a new one.
+  void given(std::string_view group, std::string_view member, std::int32_t generation, Instant at, Instant joined = {});
   // How many generations anybody was given.
   [[nodiscard]] std::uint64_t generations(std::string_view group) const;
 
@@ -26,6 +27,8 @@ class GenerationsGrow final : public Check {
   struct Group {
     std::int32_t latest = -1;
     std::uint64_t seen = 0;
+    Instant intact_since{};
+    std::int32_t latest_intact = -1;                          // the highest generation since then
     std::map<std::string, std::int32_t, std::less<>> floors;  // by member: it cannot be given an older one
   };
 

@@ -66,6 +66,14 @@ void PartitionHistory::end_excuse(Instant now) {
   excuse_order();
 }
 
+Instant PartitionHistory::excused_until() const {
+  Instant until{};
+  for (const Excuse& one : excuses_) {
+    if (one.floor != INT64_MAX) until = std::max(until, one.until);
+  }
+  return until;
+}
+
 void PartitionHistory::note_truncation(std::int64_t end) {
   if (end > highest_log_start_ || end <= producers_unknown_below_) return;
   producers_unknown_below_ = end;
@@ -83,6 +91,13 @@ PartitionId History::partition_id(std::string_view topic, std::int32_t partition
   partitions_.push_back(std::make_unique<PartitionHistory>(name, partition));
   ids_.set(name, PartitionIndex{partition}, id);
   return id;
+}
+
+Instant History::group_intact_since(std::string_view group) const {
+  const auto stored = groups_.find(group);
+  const auto deleted = deleted_groups_.find(group);
+  return std::max(stored == groups_.end() ? Instant{} : partitions_[stored->second]->excused_until(),
+                  deleted == deleted_groups_.end() ? Instant{} : deleted->second);
 }
 
 const PartitionHistory* History::find(std::string_view topic, std::int32_t partition) const {

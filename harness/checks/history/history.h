@@ -105,9 +105,15 @@ class PartitionHistory {
     deleted_below_ = offset;
     deleted_at_ = at;
   }
+  // Likewise, but a replica has missed the deletion, so it is guaranteed only until a broker leads an epoch after `epoch`.
+  void note_deleted_by_leader(Instant at, std::int64_t offset, std::int32_t epoch) { leader_deletion_ = {offset, at, epoch}; }
   // Whether a read that was asked for at `begun` must not show `offset` any more.
   [[nodiscard]] bool deleted(Instant begun, std::int64_t offset) const {
-    return offset < deleted_below_ && begun > deleted_at_ && deleted_below_ <= std::min(floor_, deletion_floor_);
+    const auto covers = [&](std::int64_t below, Instant at) {
+      return offset < below && begun > at && below <= std::min(floor_, deletion_floor_);
+    };
+    return covers(deleted_below_, deleted_at_) ||
+           (covers(leader_deletion_.below, leader_deletion_.at) && superseded_at(leader_deletion_.epoch) == end_of_time);
   }
 
   // ---- what a fault may have cost ----
@@ -124,6 +130,8 @@ class PartitionHistory {
   void excuse_deletions(std::int64_t floor) { deletion_floor_ = std::min(deletion_floor_, floor); }
   // The lowest offset that a fault was ever excused for.
   [[nodiscard]] std::int64_t excused_from() const { return floor_; }
+  // When the last waiver ended: `end_of_time` while one is active, and zero if there was none.
+  [[nodiscard]] Instant excused_until() const;
   // With its records a partition may have lost what it knew of their producers. A broker takes any first sequence of a producer
   // that it does not know, so of what was under way by then a later batch may come before an earlier one that was refused.
   [[nodiscard]] bool order_excused(ClientId client, std::uint64_t sequence) const {
@@ -145,6 +153,11 @@ class PartitionHistory {
   struct Excuse {
     std::int64_t floor = 0;
     Instant until{};
+  };
+  struct LeaderDeletion {
+    std::int64_t below = 0;
+    Instant at{};
+    std::int32_t epoch = 0;
   };
   // Made at the first call.
   Sender& sender(ClientId client);
@@ -170,6 +183,7 @@ class PartitionHistory {
   std::int64_t producers_unknown_below_ = 0;
   std::int64_t deleted_below_ = 0;
   Instant deleted_at_{};
+  LeaderDeletion leader_deletion_;
   std::int64_t floor_ = INT64_MAX;  // the lowest that was ever excused
   std::int64_t deletion_floor_ = INT64_MAX;
   std::vector<Excuse> excuses_;
@@ -189,19 +203,16 @@ class History {
   // What the consumer group is and has committed stands in that partition. No client reads it, but faults may strike it.
   void place_group(std::string_view group, PartitionId in) { groups_.emplace(group, in); }
   // The coordinator has deleted the group, so its generations may start again.
-  void group_deleted(std::string_view group) { deleted_groups_.emplace(group); }
-  // Whether that is all still there: no fault may have cost any of it.
-  [[nodiscard]] bool keeps_group(std::string_view group) const {
-    if (deleted_groups_.contains(group)) return false;
-    const auto at = groups_.find(group);
-    return at == groups_.end() || partitions_[at->second]->excused_from() == INT64_MAX;
-  }
+  void group_deleted(std::string_view group, Instant at) { deleted_groups_[std::string{group}] = at; }
+  // The time since which the group has been neither deleted nor subject to a permitted loss. The group checks start again
+  // then, and ignore members that joined earlier, whose state may come from records that are gone.
+  [[nodiscard]] Instant group_intact_since(std::string_view group) const;
 
  private:
   std::vector<std::unique_ptr<PartitionHistory>> partitions_;  // references to them stay valid
   PartitionMap<std::string, std::optional<PartitionId>> ids_;
   std::map<std::string, PartitionId, std::less<>> groups_;
-  std::set<std::string, std::less<>> deleted_groups_;
+  std::map<std::string, Instant, std::less<>> deleted_groups_;
 };
 
 }  // namespace squall::scenarios

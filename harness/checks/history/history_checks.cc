@@ -74,13 +74,18 @@ void HistoryChecks::read(ReadBatch batch) {
     session = ReadSession{.position = session.position, .generation = partition.generation(), .last = {}};
   }
   if (!batch.records.empty() && partition.excused(batch.begun, batch.records.back().offset)) {
-    for (Check* check : record_checks_) check->on_excused_read(history_, batch);
     // The fetch started before the fault ended, so records above the guaranteed offset may be gone by now.
     const auto kept = std::ranges::find_if(
         batch.records, [&](const ObservedRecord& one) { return partition.excused(batch.begun, one.offset); });
+    ReadBatch guaranteed = batch;
+    guaranteed.records = {batch.records.begin(), kept};
+    guaranteed.high_watermark = guaranteed.log_start = -1;
+    if (!guaranteed.records.empty()) read(guaranteed);
+    batch.records = {kept, batch.records.end()};
+    for (Check* check : record_checks_) check->on_excused_read(history_, batch);
     session.position = batch.records.back().offset + 1;
     session.begun = batch.begun;
-    tally_.records_excused += static_cast<std::uint64_t>(batch.records.end() - kept);
+    tally_.records_excused += batch.records.size();
     return;
   }
   if (batch.high_watermark >= 0 && partition.excused(batch.begun, batch.high_watermark)) batch.high_watermark = -1;

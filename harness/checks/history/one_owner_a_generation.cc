@@ -5,9 +5,12 @@
 namespace squall::scenarios {
 
 void OneOwnerAGeneration::given(const History& history, std::string_view group, std::string_view member,
-                                std::int32_t generation, std::span<const PartitionId> partitions, Instant at) {
-  if (!history.keeps_group(group)) return;
-  auto& generations = groups_[std::string{group}];
+                                std::int32_t generation, std::span<const PartitionId> partitions, Instant at, Instant joined) {
+  const Instant intact_since = history.group_intact_since(group);
+  if (joined < intact_since) return;
+  Group& known = groups_[std::string{group}];
+  if (known.intact_since != intact_since) known = {.intact_since = intact_since};
+  auto& generations = known.generations;
   Owners& owners = generations[generation];
   for (const PartitionId partition : partitions) {
     count();

@@ -7,9 +7,11 @@
 namespace squall::scenarios {
 
 void ReleasedBeforeGiven::given(const History& history, std::string_view group, std::string_view member,
-                                std::int32_t generation, std::span<const PartitionId> partitions, Instant at) {
-  if (!history.keeps_group(group)) return;
+                                std::int32_t generation, std::span<const PartitionId> partitions, Instant at, Instant joined) {
+  const Instant intact_since = history.group_intact_since(group);
+  if (joined < intact_since) return;
   Group& known = groups_[std::string{group}];
+  if (known.intact_since != intact_since) known = {.intact_since = intact_since};
   if (const auto taken = known.taken.find(member); taken != known.taken.end()) {
     for (const Taken& one : taken->second) {
       if (one.generation > generation) continue;

@@ -20,9 +20,9 @@ class ReleasedBeforeGiven final : public Check {
       : Check("released_before_given",
               "A partition is assigned to a member only after it has been revoked from its previous owner.") {}
 
-  // All that the member has from now on.
+  // All that the member has from now on. `joined` is when it last asked to join as a new member.
   void given(const History& history, std::string_view group, std::string_view member, std::int32_t generation,
-             std::span<const PartitionId> partitions, Instant at);
+             std::span<const PartitionId> partitions, Instant at, Instant joined = {});
   // It had been thrown out, or passed over, and may have held on to what was its own until it heard of that.
   void joined_anew(std::string_view group, std::string_view member);
   void let_go(std::string_view group, std::string_view member, std::span<const PartitionId> partitions);
@@ -44,8 +44,9 @@ class ReleasedBeforeGiven final : public Check {
     std::string by;
   };
   struct Group {
-    std::map<PartitionId, Holder> holders;
-    std::map<std::string, std::vector<Taken>, std::less<>> taken;  // by who held it
+    Instant intact_since{};
+    std::map<PartitionId, Holder> holders{};
+    std::map<std::string, std::vector<Taken>, std::less<>> taken{};  // by who held it
   };
 
   std::map<std::string, Group, std::less<>> groups_;

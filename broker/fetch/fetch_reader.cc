@@ -84,7 +84,8 @@ void read_for_replica(FetchService& fetch, const FetchPartition& wanted, const F
                                             .log_start = wanted.follower_log_start,
                                             .broker_epoch = limits.replica_epoch,
                                             .stated_high_watermark = wanted.follower_high_watermark,
-                                            .leader_end = leader_end});
+                                            .leader_end = leader_end,
+                                            .leader_start = read.log_start});
   } else if (!partition.leads() || partition.leader_epoch() != read.epoch) {
     read.error = ErrorCode::not_leader_or_follower;
   }

@@ -10,6 +10,8 @@ namespace squall::broker {
 using protocol::ErrorCode;
 
 bool LeaderState::may_join(const ReplicaProgress& replica) const {
+  // As a leader it would serve records that may have diverged. The response to this fetch makes it delete them.
+  if (replica.has_unverified_records()) return false;
   const BrokerStanding* standing = brokers_->find(replica.id());
   if (standing == nullptr || standing->fenced || standing->shutting_down) return false;
   if (standing->epoch == no_broker_epoch) return true;

@@ -31,6 +31,7 @@ void ReplicaProgress::fetched(Instant now, const FollowerFetch& fetch) {
   if (fetch.fetch_offset >= fetch.leader_end) left_behind_.reset();
   log_end_ = fetch.fetch_offset;
   log_start_ = fetch.log_start;
+  has_unverified_records_ = log_start_ != no_offset && log_start_ < log_end_ && log_end_ <= fetch.leader_start;
   stated_high_watermark_ = fetch.stated_high_watermark;
   broker_epoch_ = fetch.broker_epoch;
   leader_end_at_fetch_ = std::max(leader_end_at_fetch_, fetch.leader_end);

@@ -36,6 +36,20 @@ TEST_F(LeaderIsr, AFollowerJoinsOnceItHasAllThatEarlierLeadersMayHaveCommitted) 
   EXPECT_EQ(effects.ask->tag.partition_epoch, PartitionEpoch{7});
 }
 
+TEST_F(LeaderIsr, FollowerJoinsOnlyAfterItDeletesRecordsThatTheLeaderCannotCompare) {
+  lead_alone();
+  const auto fetch_with_log_start = [&](std::int64_t start) {
+    const FollowerFetch request{.fetch_offset = Offset{10},
+                                .log_start = Offset{start},
+                                .broker_epoch = BrokerEpoch{12},
+                                .leader_end = Offset{10},
+                                .leader_start = Offset{10}};
+    return leader().step(at_ms(0), ReplicaFetched{leader().leader_epoch(), NodeId{2}, request});
+  };
+  EXPECT_FALSE(fetch_with_log_start(4).ask);
+  EXPECT_TRUE(fetch_with_log_start(10).ask);
+}
+
 TEST_F(LeaderIsr, OneAskIsInFlightAtATime) {
   lead_alone();
   const AskTag tag = ask_to_add(2);

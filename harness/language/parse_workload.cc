@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "harness/language/parse.h"
 #include "harness/language/parse_internal.h"
 
 namespace squall::scenarios {
@@ -178,6 +179,8 @@ void parse_znodes(Section& section, WorkloadSpec& into) {
 }
 
 }  // namespace
+
+bool needs_group(std::string_view key) { return std::ranges::find(group_keys, key) != group_keys.end(); }
 
 std::span<const std::string_view> admin_operation_names() { return operations; }
 std::span<const std::string_view> znode_operation_names() { return znode_operations; }

@@ -51,32 +51,10 @@ std::vector<std::string> table_spellings(const toml::table& document, const std:
 
 // The parser reads every consumer key of every consumer, and then rejects those that do not suit it.
 bool suits_consumer(const OverrideTarget& target) {
-  constexpr auto member_keys = std::to_array<std::string_view>({"protocol",
-                                                                "assignor",
-                                                                "instance_ids",
-                                                                "regex",
-                                                                "commit",
-                                                                "commit_interval",
-                                                                "session_timeout",
-                                                                "heartbeat_interval",
-                                                                "max_poll_interval",
-                                                                "metadata_max_age",
-                                                                "poll_records",
-                                                                "work",
-                                                                "partition_work",
-                                                                "poison",
-                                                                "stay",
-                                                                "away",
-                                                                "abandon",
-                                                                "lose_response",
-                                                                "zombie_commit",
-                                                                "resubscribe",
-                                                                "stray_request",
-                                                                "assign_time"});
   const toml::table& table = *target.table;
   const std::string& key = target.key;
   if (!table.contains("consume")) return true;
-  if (!table.contains("group")) return std::ranges::find(member_keys, key) == member_keys.end();
+  if (!table.contains("group")) return !needs_group(key);
   if (key == "session_timeout" || key == "heartbeat_interval") return table["protocol"] != "consumer";
   if (key == "assignor") return table["protocol"] != "cooperative";
   return key != "mode" && key != "rewind" && key != "think";

@@ -165,7 +165,8 @@ class EventChainBuilder {
       const bool leads = event.text("role") == "leader" || event.text("role") == "leading";
       const bool sets_state = leads || event.name == EventName::leader_elected || event.name == EventName::controller_elected ||
                               event.name == EventName::coordinator_loaded || event.name == EventName::group_stable ||
-                              event.name == EventName::topic_created || event.name == EventName::topic_deleted;
+                              event.name == EventName::topic_created || event.name == EventName::topic_deleted ||
+                              event.name == EventName::partitions_added;
       if (sets_state) state[{event.name, event.partition, ""}] = index;
       if (event.name == EventName::partitions_assigned) state[{event.name, "", event.node}] = index;
     }

@@ -32,6 +32,14 @@ std::string storage_of_group(std::string_view group, const Plan& plan) {
   return fmt::format("{}/{}", offsets_topic, plan.offsets_partition_of(group));
 }
 
+std::set<std::string, std::less<>> topics_of_group(std::string_view group, const Plan& plan) {
+  std::set<std::string, std::less<>> topics;
+  for (const WorkloadPlan& workload : plan.workloads) {
+    if (workload.group && workload.group->name == group) topics.insert(workload.topic);
+  }
+  return topics;
+}
+
 void find_named_things(std::string_view message, const ChainEvents& events, ChainSubject& subject) {
   for (const ChainEvent& event : events.all()) {
     if (subject.partition.empty() && event.partition != metadata_partition && names_word(message, event.partition)) {
@@ -80,6 +88,10 @@ Relevance relevance_to_group(const ChainEvent& event, const ChainSubject& subjec
       return Relevance::none;
     return lists_partitions || event.name == group_rebalancing || event.name == group_stable ? Relevance::important
                                                                                              : Relevance::context;
+  }
+  // Each change of a topic's partitions needs a new assignment.
+  if (event.name == partitions_added || event.name == topic_deleted) {
+    return subject.topics.contains(event.text("topic")) ? Relevance::important : Relevance::none;
   }
   const bool loses_data = event.name == log_truncated || event.name == log_quarantined || event.number("unclean") == 1;
   if (event.partition == subject.storage) {
@@ -165,6 +177,7 @@ ChainSubject find_subject(std::string_view message, std::string_view hints, cons
     case SubjectKind::group:
       subject.title = fmt::format("group \"{}\"", subject.name);
       subject.storage = storage_of_group(subject.name, plan);
+      subject.topics = topics_of_group(subject.name, plan);
       break;
     case SubjectKind::topic: subject.title = "topic " + subject.name; break;
     case SubjectKind::quorum: subject.title = plan.controller_count() > 0 ? "quorum" : "controller"; break;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -19,12 +20,13 @@ enum class Relevance : std::uint8_t { essential, important, context, none };
 struct ChainSubject {
   enum class Kind : std::uint8_t { partition, group, topic, quorum, ensemble, cluster };
   Kind kind = Kind::cluster;
-  std::string title;                  // see Chain::subject
-  std::string name;                   // of the group or topic
-  std::string partition;              // the one that the violation names, if any
-  std::string storage;                // the partition that stores the subject's state
-  std::set<std::string> named_nodes;  // in the violation
-  std::set<std::string> nodes;        // those, and the nodes that have events of the subject
+  std::string title;                          // see Chain::subject
+  std::string name;                           // of the group or topic
+  std::string partition;                      // the one that the violation names, if any
+  std::string storage;                        // the partition that stores the subject's state
+  std::set<std::string, std::less<>> topics;  // that the group consumes
+  std::set<std::string> named_nodes;          // in the violation
+  std::set<std::string> nodes;                // those, and the nodes that have events of the subject
 };
 
 // `message` is the violation. `hints` are searched for keywords if it names nothing: the check's name and guarantee.

@@ -30,6 +30,13 @@ class MadeUpRun {
   }
   void fault(std::string text) { result_.timeline.push_back({tick(), EntryKind::fault, std::move(text), {}, {}}); }
 
+  void group(const std::string& name, const std::string& topic) {
+    WorkloadPlan& workload = plan_.workloads.emplace_back();
+    workload.topic = topic;
+    workload.group = GroupPlan{};
+    workload.group->name = name;
+  }
+
   Chain chain() {
     result_.findings = {{"a_new_check", violation_, tick()}};
     return build_chain(result_, events_, plan_);
@@ -97,6 +104,15 @@ TEST(EventChain, FollowsAGroupAcrossCoordinators) {
                            "client-2 commits offset 2 for orders/0 in generation 1",
                            "client-2 commits offset 5 for orders/0 in generation 1", "broker-2 becomes the group coordinator",
                            testing::StartsWith("broker-2 evicts"), testing::StartsWith("a_new_check fails")));
+}
+
+TEST(EventChain, ShowsPartitionsAddedToTheTopicsOfAGroup) {
+  MadeUpRun run{"group \"billing\" has not settled"};
+  run.group("billing", "orders");
+  run.event("broker-1", group_stable, {{"group", "billing"sv}, {"generation", 1}, {"members", 1}});
+  run.event("broker-1", partitions_added, {{"topic", "other"sv}, {"partitions", 2}});
+  run.event("broker-1", partitions_added, {{"topic", "orders"sv}, {"partitions", 4}});
+  EXPECT_THAT(run.lines(), testing::ElementsAre(testing::_, "broker-1 learns that topic orders has 4 partitions", testing::_));
 }
 
 TEST(EventChain, FindsTheSubjectOfAViolationThatNamesNone) {

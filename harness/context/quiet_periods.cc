@@ -57,6 +57,10 @@ void QuietPeriods::fault(FaultKind kind, Instant now, Duration lasts) {
   data_destroyed_ = data_destroyed_ || (fault_info(kind).harm == Harm::stored && kind != FaultKind::wipe);
 }
 
+void QuietPeriods::fault_target(FaultKind kind, std::uint32_t node) {
+  if (fails_disk_requests(kind)) disk_error_nodes_.insert(node);
+}
+
 void QuietPeriods::disturb(Instant now, bool delays) { extend(now, now, delays); }
 
 void QuietPeriods::healed(Instant now) {

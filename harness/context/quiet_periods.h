@@ -9,8 +9,10 @@
 // its target does not know its hardware. All times are on the target's clock.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "base/time.h"
@@ -44,6 +46,7 @@ class QuietPeriods {
   [[nodiscard]] std::optional<Instant> interrupted_at() const { return interrupted_at_; }
   // Whether a fault has made disk requests fail, at any time so far.
   [[nodiscard]] bool had_disk_errors() const { return disk_errors_; }
+  [[nodiscard]] bool had_disk_errors(std::uint32_t node) const { return disk_error_nodes_.contains(node); }
   // Whether a fault has corrupted a disk, or wiped that of a controller or a ZooKeeper server, at any time so far.
   [[nodiscard]] bool had_data_destroyed() const { return data_destroyed_; }
   [[nodiscard]] const Allowances& allowances() const { return allowances_; }
@@ -54,6 +57,8 @@ class QuietPeriods {
   void set_probe(std::function<bool()> probe) { probe_ = std::move(probe); }
   // A fault is injected. With `lasts` zero it lasts until the heal, unless its kind is instantaneous.
   void fault(FaultKind kind, Instant now, Duration lasts);
+  // One of the nodes that a fault is injected on.
+  void fault_target(FaultKind kind, std::uint32_t node);
   // A controller or a ZooKeeper server was wiped. The wipe of a broker is only a disturbance.
   void metadata_wiped() { data_destroyed_ = true; }
   // Any other disturbance is active now. `delays`: it may delay live processes or their messages.
@@ -77,6 +82,7 @@ class QuietPeriods {
   std::optional<Instant> interrupted_at_;
   std::optional<Instant> healthy_since_;
   std::optional<Instant> silent_from_;  // the first fault since the last quiet period that may have dropped packets
+  std::set<std::uint32_t> disk_error_nodes_;
   Instant disturbed_until_{};
   Instant delayed_until_{};
   bool starting_ = true;  // no fault or operator step so far

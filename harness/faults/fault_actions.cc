@@ -124,6 +124,7 @@ void FaultScheduler::degrade_node(const FaultSpec& spec, NodeIndex node, Random&
   }
   std::optional<AppliedFault> fault = injector_->inject_on_node(spec, node, random);
   if (!fault) return;
+  run_.quiet.fault_target(spec.kind, node);
   if (delays_flushes(spec.kind, server != nullptr)) run_.atlas.slowed(run_.now(), run_.now() + fault->lasts);
   const bool fails_syncs =
       spec.kind == FaultKind::disk_eio || spec.kind == FaultKind::disk_fail_sync || spec.kind == FaultKind::fd_limit;

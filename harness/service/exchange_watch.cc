@@ -116,12 +116,16 @@ bool ExchangeWatch::wants_large_response(const Exchange& exchange) const {
          run_.quiet.covers(exchange.sent);
 }
 
-bool ExchangeWatch::is_explained(ErrorCause cause, KafkaError code) const {
+bool ExchangeWatch::is_explained(const Exchange& exchange, ErrorCause cause, KafkaError code) const {
   if (cause == ErrorCause::request || cause == ErrorCause::change) return true;
   if (code == KafkaError::invalid_record && may_compact_) return true;  // a compacted topic rejects records without a key
   if (cause == ErrorCause::server_defect) return run_.checks.metadata().destroyed() || !run_.atlas.damaged_servers().empty();
   if (run_.quiet.had_data_destroyed()) return true;
-  return cause == ErrorCause::disk && (run_.quiet.had_disk_errors() || run_.plan.disk_size.has_value());
+  // Other requests may be forwarded, and fail on the controller's disk.
+  const bool is_local =
+      exchange.api == ApiKey::produce || exchange.api == ApiKey::fetch || exchange.api == ApiKey::list_offsets;
+  const bool disk_failed = is_local ? run_.quiet.had_disk_errors(exchange.server) : run_.quiet.had_disk_errors();
+  return cause == ErrorCause::disk && (disk_failed || run_.plan.disk_size.has_value());
 }
 
 void ExchangeWatch::judge_errors(const Exchange& exchange, const ResponseSummary& summary, Route& route) {
@@ -130,9 +134,9 @@ void ExchangeWatch::judge_errors(const Exchange& exchange, const ResponseSummary
   for (const KafkaError code : summary.errors) {
     const ErrorCause cause = cause_of(exchange.api, code, sender_of(exchange));
     if (cause == ErrorCause::change) stale = code;
-    checks_.responses->expect(is_explained(cause, code), now, [&] {
+    checks_.responses->expect(is_explained(exchange, cause, code), now, [&] {
       return fmt::format("{} failed with {}, {}", subject(exchange), protocol::to_string(code),
-                         cause == ErrorCause::disk        ? "but no fault has made a disk fail"
+                         cause == ErrorCause::disk        ? "but no fault has made that disk fail"
                          : cause == ErrorCause::lost_data ? "but no fault has destroyed stored data"
                                                           : "which this request must never get");
     });

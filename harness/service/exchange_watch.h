@@ -52,7 +52,7 @@ class ExchangeWatch final : public ExchangeListener {
 
   [[nodiscard]] SenderKind sender_of(const Exchange& exchange) const;
   [[nodiscard]] std::string subject(const Exchange& exchange) const;
-  [[nodiscard]] bool is_explained(ErrorCause cause, protocol::ErrorCode code) const;
+  [[nodiscard]] bool is_explained(const Exchange& exchange, ErrorCause cause, protocol::ErrorCode code) const;
   void judge_errors(const Exchange& exchange, const ResponseSummary& summary, Route& route);
   void judge_producer_ids(const Exchange& exchange, const ResponseSummary& summary);
   void judge_duration(const Exchange& exchange);

@@ -263,9 +263,9 @@ class AdminClient {
     const auto start = admin_.delete_records(partition, Offset{before}, deadline());
     if (start) {
       if (run_.quiet.covers(sent) || !has_replica_before(history, *start)) {
-        history.note_deleted_below(run_.now(), start->value());
+        history.note_deletion({start->value(), sent, run_.now()});
       } else if (has_one_source) {
-        history.note_deleted_by_leader(run_.now(), start->value(), led->leader_epoch.value());
+        history.note_deletion_by_leader({start->value(), sent, run_.now()}, led->leader_epoch.value());
       }
       succeeded();
     } else {

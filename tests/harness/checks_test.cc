@@ -383,11 +383,19 @@ TEST_F(ChecksTest, ReadThatReachesIntoAWaiverIsCheckedBelowIt) {
 }
 
 TEST_F(ChecksTest, DeletionThatAReplicaMissedHoldsUntilTheNextLeader) {
-  history().note_deleted_by_leader(at(1), 5, 0);
+  history().note_deletion_by_leader({5, at(1), at(1)}, 0);
   EXPECT_TRUE(history().deleted(at(2), 4));
   EXPECT_FALSE(history().deleted(at(2), 5));
   history().note_leader(at(3), 1);
   EXPECT_FALSE(history().deleted(at(4), 4));
+}
+
+TEST_F(ChecksTest, LossMayUndoOnlyAnEarlierDeletion) {
+  history().note_deletion({5, at(1), at(1)});
+  history().excuse(0, at(2));
+  EXPECT_FALSE(history().deleted(at(3), 4));
+  history().note_deletion({6, at(3), at(3)});
+  EXPECT_TRUE(history().deleted(at(4), 4));
 }
 
 TEST_F(ChecksTest, WhatWasAskedForBeforeTheFaultEndedSaysNothing) {

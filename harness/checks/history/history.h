@@ -99,21 +99,27 @@ class PartitionHistory {
   void note_truncation(std::int64_t end);
   // A replica may not know the producers of the records below this offset.
   [[nodiscard]] std::int64_t producers_unknown_below() const { return producers_unknown_below_; }
-  // DeleteRecords was acknowledged at `at`: what lies below is gone for good, unless a fault may cost it (an excuse).
-  void note_deleted_below(Instant at, std::int64_t offset) {
-    if (offset <= deleted_below_) return;
-    deleted_below_ = offset;
-    deleted_at_ = at;
+  // An acknowledged DeleteRecords: the records below `below` are gone for good, unless a later loss is permitted.
+  struct Deletion {
+    std::int64_t below = 0;
+    Instant sent{};
+    Instant acknowledged{};
+  };
+  void note_deletion(const Deletion& deletion) {
+    if (deletion.below > deletion_.below) deletion_ = deletion;
   }
-  // Likewise, but a replica has missed the deletion, so it is guaranteed only until a broker leads an epoch after `epoch`.
-  void note_deleted_by_leader(Instant at, std::int64_t offset, std::int32_t epoch) { leader_deletion_ = {offset, at, epoch}; }
+  // Likewise, but a replica has missed it, so it is guaranteed only until a broker leads an epoch after `epoch`.
+  void note_deletion_by_leader(const Deletion& deletion, std::int32_t epoch) {
+    leader_deletion_ = deletion;
+    leader_deletion_epoch_ = epoch;
+  }
   // Whether a read that was asked for at `begun` must not show `offset` any more.
   [[nodiscard]] bool deleted(Instant begun, std::int64_t offset) const {
-    const auto covers = [&](std::int64_t below, Instant at) {
-      return offset < below && begun > at && below <= std::min(floor_, deletion_floor_);
+    const auto covers = [&](const Deletion& one) {
+      return offset < one.below && begun > one.acknowledged &&
+             (one.below <= std::min(floor_, deletion_floor_) || one.sent > excused_until());
     };
-    return covers(deleted_below_, deleted_at_) ||
-           (covers(leader_deletion_.below, leader_deletion_.at) && superseded_at(leader_deletion_.epoch) == end_of_time);
+    return covers(deletion_) || (covers(leader_deletion_) && superseded_at(leader_deletion_epoch_) == end_of_time);
   }
 
   // ---- what a fault may have cost ----
@@ -154,11 +160,6 @@ class PartitionHistory {
     std::int64_t floor = 0;
     Instant until{};
   };
-  struct LeaderDeletion {
-    std::int64_t below = 0;
-    Instant at{};
-    std::int32_t epoch = 0;
-  };
   // Made at the first call.
   Sender& sender(ClientId client);
   // Null: it has sent nothing here. Else `found_` is its place. The checks ask several times for each record.
@@ -181,9 +182,9 @@ class PartitionHistory {
   std::int64_t deletable_below_ = 0;
   std::int64_t highest_log_start_ = 0;
   std::int64_t producers_unknown_below_ = 0;
-  std::int64_t deleted_below_ = 0;
-  Instant deleted_at_{};
-  LeaderDeletion leader_deletion_;
+  Deletion deletion_;
+  Deletion leader_deletion_;
+  std::int32_t leader_deletion_epoch_ = 0;
   std::int64_t floor_ = INT64_MAX;  // the lowest that was ever excused
   std::int64_t deletion_floor_ = INT64_MAX;
   std::vector<Excuse> excuses_;

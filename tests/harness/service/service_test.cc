@@ -134,9 +134,13 @@ TEST_F(ServiceTest, StorageErrorNeedsADiskFault) {
   run.service->event(event(runtime::EventName::log_dir_failed));
   EXPECT_EQ(context.checks.named("responses_valid").violations(), 2U);
   context.quiet.fault(FaultKind::disk_full, context.now(), std::chrono::seconds{1});
+  context.quiet.fault_target(FaultKind::disk_full, 1);
+  fail_produce(protocol::ErrorCode::kafka_storage_error);
+  EXPECT_EQ(context.checks.named("responses_valid").violations(), 3U) << "the fault is on another server";
+  context.quiet.fault_target(FaultKind::disk_full, 0);
   fail_produce(protocol::ErrorCode::kafka_storage_error);
   run.service->event(event(runtime::EventName::log_dir_failed));
-  EXPECT_EQ(context.checks.named("responses_valid").violations(), 2U);
+  EXPECT_EQ(context.checks.named("responses_valid").violations(), 3U);
 }
 
 TEST_F(ServiceTest, ProducerIdBlocksMustNotOverlap) {

@@ -161,10 +161,10 @@ NodeResult<void> Store::recover_log(ServerRestored& restored) {
     }
   }
   last_ = std::max(previous, state);
+  // The last run may not have synced the directory. A new log must not outlive the snapshot that it follows.
+  if (auto synced = sync_directory(); !synced) return synced;
   // A log that was being begun, or one that a leader's snapshot has overtaken.
   if (end == 0 || previous < state) return begin_log(last_);
-  // Nor need the names that the last run made be durable.
-  if (auto synced = sync_directory(); !synced) return synced;
   return open_log(logs_.back(), salt, end);
 }
 

@@ -145,6 +145,48 @@ TEST(Store, SyncsADataDirectoryThatACrashedStartCreated) {
   EXPECT_TRUE(disk.root->durable_directories.contains("data"));
 }
 
+// The process dies after it has renamed a leader's snapshot, and before it has synced the directory.
+void crash_during_install(MemoryDisk& disk) {
+  MemoryWorld world{disk};
+  ASSERT_TRUE(world.run([&] {
+    ServerRestored restored;
+    auto store = Store::open(world, "/data", restored);
+    Story story;
+    ASSERT_TRUE(store && story.promise(**store, 3, 3) && story.append(**store, 1, 1, 5) && story.flush(**store));
+    auto received = (*store)->receive_snapshot(1);
+    ASSERT_TRUE(received);
+    ImageWriter writer{state_at(zxid_in(Epoch{3}, 1))};
+    for (ByteBuffer piece; writer.next(piece); piece.clear()) ASSERT_TRUE(received->add(piece));
+    ASSERT_TRUE(received->finish());
+    ASSERT_TRUE(world.rename(received->path(), "/data/snapshot.0000000300000001"));
+  }));
+}
+
+TEST(Store, SurvivesAPowerCutWhileItRecoversFromAnUnfinishedInstall) {
+  for (std::uint64_t cut = 0; cut < 50; ++cut) {
+    for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+      SCOPED_TRACE("cut after " + std::to_string(cut) + " calls, seed " + std::to_string(seed));
+      MemoryDisk disk;
+      crash_during_install(disk);
+      ServerRestored restored;
+      {
+        MemoryWorld world{disk, seed};
+        world.cut_after = cut;
+        world.run([&] { (void)Store::open(world, "/data", restored); });
+      }
+      Random fates{seed};
+      disk.cut_power(fates);
+      MemoryWorld world{disk, seed};
+      world.run([&] {
+        ServerRestored again;
+        const auto store = Store::open(world, "/data", again);
+        ASSERT_TRUE(store) << store.error().message;
+        EXPECT_GE(last_of(again), zxid_in(Epoch{1}, 5));
+      });
+    }
+  }
+}
+
 TEST(Store, TakesASnapshotWhileALeadersIsInstalled) {
   for (std::uint64_t seed = 1; seed <= 40; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));

@@ -181,6 +181,7 @@ Result<std::unique_ptr<runtime::File>> NodeWorld::open_on(Disk& disk, const std:
       return std::unexpected{failed(Crossing::open, IoError::not_found)};
     }
     if (disk.refuses_name(path)) return std::unexpected{failed(Crossing::open, IoError::io_failure)};
+    if (const EntryObserver& observer = node_.simulation().entry_observer()) observer(node_, {}, path);
     auto created = disk.names().create_file(path);
     if (!created) return std::unexpected{failed(Crossing::open, created.error())};
     inode = std::move(*created);
@@ -215,7 +216,7 @@ Result<void> NodeWorld::rename(const std::string& from, const std::string& to) {
   return on_names(from, Disk::Access::change, [&](Disk& disk) -> Result<void> {
     if (&disk != &node_.disk(to)) return std::unexpected{failed(Crossing::rename, IoError::invalid_argument)};
     if (disk.refuses_name(from)) return std::unexpected{failed(Crossing::rename, IoError::io_failure)};
-    if (const RenameObserver& observer = node_.simulation().rename_observer()) observer(node_, from, to);
+    if (const EntryObserver& observer = node_.simulation().entry_observer()) observer(node_, from, to);
     disk.name_removed();
     return names_changed(Crossing::rename, from + '\n' + to, disk.names().rename(from, to));
   });
@@ -226,6 +227,7 @@ Result<void> NodeWorld::remove(const std::string& path) {
   if (!is_path(path)) return std::unexpected{IoError::invalid_argument};
   return on_names(path, Disk::Access::change, [&](Disk& disk) -> Result<void> {
     if (disk.refuses_name(path)) return std::unexpected{failed(Crossing::remove, IoError::io_failure)};
+    if (const EntryObserver& observer = node_.simulation().entry_observer()) observer(node_, path, {});
     disk.name_removed();
     return names_changed(Crossing::remove, path, disk.names().remove(path));
   });

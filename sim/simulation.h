@@ -39,7 +39,8 @@ using ControlFunction = std::move_only_function<void()>;
 
 // The disk calls that change what is stored. `create` is an open that may create the file, or a new directory.
 enum class DiskCall : std::uint8_t { write, sync, rename, truncate, remove, create };
-using RenameObserver = std::function<void(Node&, const std::string& from, const std::string& to)>;
+// `from` is empty for a new file, and `to` for a removal.
+using EntryObserver = std::function<void(Node&, const std::string& from, const std::string& to)>;
 using DiskCallObserver = std::function<void(Node&, DiskCall, std::string_view path)>;
 
 class Simulation {
@@ -80,9 +81,9 @@ class Simulation {
 
   // ---- what happened ----
   void on_event(EventObserver observer) { trace_.observe(std::move(observer)); }
-  // Called just before a rename takes effect.
-  void on_rename(RenameObserver observer) { rename_observer_ = std::move(observer); }
-  [[nodiscard]] const RenameObserver& rename_observer() const { return rename_observer_; }
+  // Called just before a file is created, or a file or directory is renamed or removed.
+  void on_entry_change(EntryObserver observer) { entry_observer_ = std::move(observer); }
+  [[nodiscard]] const EntryObserver& entry_observer() const { return entry_observer_; }
   // At most one. It is called on the fiber's stack before the call has any effect, and must not wait.
   void on_disk_call(DiskCallObserver observer) { disk_call_observer_ = std::move(observer); }
   [[nodiscard]] const DiskCallObserver& disk_call_observer() const { return disk_call_observer_; }
@@ -116,7 +117,7 @@ class Simulation {
   Trace trace_;
   Ledger ledger_;
   DiskCallObserver disk_call_observer_;
-  RenameObserver rename_observer_;
+  EntryObserver entry_observer_;
   Scheduler scheduler_;
   std::unique_ptr<Network> network_;
   std::vector<std::unique_ptr<Node>> nodes_;

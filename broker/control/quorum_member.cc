@@ -283,8 +283,18 @@ std::unique_ptr<ControllerChannel> QuorumMember::open_channel(Duration request_t
 }
 
 void QuorumMember::open_lifecycle() {
-  lifecycle_ = std::make_unique<BrokerLifecycle>(setup_.world, LifecycleSurroundings::of(*lifecycle_channel_, loader()),
-                                                 lifecycle_options(setup_));
+  LifecycleSurroundings surroundings = LifecycleSurroundings::of(*lifecycle_channel_, loader());
+  if (NodeObserver* const observer = setup_.observer) {
+    const auto observed = [observer](auto send) {
+      return [observer, send = std::move(send)](const auto& request, Instant deadline) {
+        observer->sending(request);
+        return send(request, deadline);
+      };
+    };
+    surroundings.register_broker = observed(surroundings.register_broker);
+    surroundings.heartbeat = observed(surroundings.heartbeat);
+  }
+  lifecycle_ = std::make_unique<BrokerLifecycle>(setup_.world, std::move(surroundings), lifecycle_options(setup_));
   directories_.attach(loader(), *lifecycle_, *client_channel_);
 }
 

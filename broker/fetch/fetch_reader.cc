@@ -91,6 +91,10 @@ void read_for_replica(FetchService& fetch, const FetchPartition& wanted, const F
   }
   if (read.error != ErrorCode::none || !partition.online()) return;
   note_offsets(read);
+  if (limits.counts) {
+    partition.report_fetch({limits.replica, limits.replica_epoch.value(), wanted.current_leader_epoch,
+                            wanted.last_fetched_epoch, wanted.follower_log_start, wanted.fetch_offset});
+  }
   // What it has not fetched yet cannot be committed to it.
   const Offset stated = wanted.follower_high_watermark;
   if (stated != no_offset && stated < wanted.fetch_offset) read.owes_above = stated;

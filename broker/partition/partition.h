@@ -128,6 +128,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
   [[nodiscard]] protocol::ErrorCode admit_fetch(NodeId replica, LeaderEpoch leader_epoch, BrokerEpoch broker_epoch) const;
   // A follower's fetch, admitted in `leader_epoch`, was read and did not diverge.
   protocol::ErrorCode replica_fetched(LeaderEpoch leader_epoch, NodeId replica, const FollowerFetch& fetch);
+  // `replica_fetched` has succeeded for `fetch`.
+  void report_fetch(const ObservedFetch& fetch) const {
+    if (observer_ != nullptr) observer_->fetch_counted(*this, fetch);
+  }
   void alter_answered(const AlterPartitionAnswered& answer);
   // Whether a check could find anything.
   [[nodiscard]] bool needs_isr_check() const { return leads_ && !alone_ && core_.leader()->needs_isr_check(); }

@@ -55,8 +55,20 @@ void ControllerDriver::run() {
     }
     if (std::holds_alternative<zookeeper::ZnodeAnswered>(event)) world_.charge(runtime::Cost::znode_answer, 1);
     if (stopped_) return;  // meanwhile
-    carry_out(link_.step(core_, std::move(event)));
+    carry_out(step(std::move(event)));
   }
+}
+
+zookeeper::Effects ControllerDriver::step(Event event) {
+  zookeeper::ControllerObserver* const observer = options_.observer;
+  if (observer == nullptr) return link_.step(core_, std::move(event));
+  if (const auto* fired = std::get_if<zookeeper::WatchFired>(&event)) observer->received(*fired);
+  if (const auto* asked = std::get_if<zookeeper::AlterPartitionAsked>(&event)) observer->received(*asked);
+  if (const auto* asked = std::get_if<zookeeper::ControlledShutdownAsked>(&event)) observer->received(*asked);
+  zookeeper::Effects effects = link_.step(core_, std::move(event));
+  using enum zookeeper::ControllerActivity;
+  observer->stepped(core_.cluster(), effects, !core_.is_active() ? standby : core_.is_idle() ? idle : busy);
+  return effects;
 }
 
 void ControllerDriver::carry_out(zookeeper::Effects effects) {

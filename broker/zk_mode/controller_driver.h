@@ -15,6 +15,7 @@
 #include "runtime/news.h"
 #include "runtime/world.h"
 #include "zookeeper/controller/controller.h"
+#include "zookeeper/controller/controller_observer.h"
 
 namespace squall::broker {
 
@@ -22,6 +23,7 @@ struct ControllerDriverOptions {
   zookeeper::ControllerSettings controller;
   // What every fiber of the driver holds; null when there are to be no more.
   std::function<std::shared_ptr<void>()> life;
+  zookeeper::ControllerObserver* observer = nullptr;  // optional; outlives the driver
 };
 
 class ControllerDriver {
@@ -62,6 +64,7 @@ class ControllerDriver {
 
   void post(Event event);
   void run();
+  [[nodiscard]] zookeeper::Effects step(Event event);
   void carry_out(zookeeper::Effects effects);
   void tell(const zookeeper::PhaseReached& phase);
   template <class Asked, class Request>

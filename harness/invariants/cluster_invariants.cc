@@ -28,8 +28,13 @@ void ClusterInvariants::event(const runtime::ProductEvent& event) {
   }
 }
 
-void ClusterInvariants::renaming(sim::Node& machine, const std::string& from, const std::string& to) const {
-  if (cluster_->is_checked()) StorageClaims{cluster_->checks, machine.name()}.renaming(machine.disk(from), from, to);
+void ClusterInvariants::changing_entry(sim::Node& machine, const std::string& from, const std::string& to) const {
+  if (!from.empty() && !to.empty() && cluster_->is_checked()) {
+    StorageClaims{cluster_->checks, machine.name()}.renaming(machine.disk(from), from, to);
+  }
+  for (const auto& server : zookeepers_) {
+    if (server->node() == machine.index()) server->changing_entry(from, to);
+  }
 }
 
 }  // namespace squall::scenarios

@@ -33,8 +33,8 @@ class ClusterInvariants {
   ServerObserver& add_server(sim::Node& machine, NodeId id);
   ZabObserver& add_zookeeper(sim::Node& machine);
   void event(const runtime::ProductEvent& event);
-  // A process on `machine` is about to rename a file or directory.
-  void renaming(sim::Node& machine, const std::string& from, const std::string& to) const;
+  // A process on `machine` is about to rename `from` to `to`. `from` is empty for a new file, and `to` for a removal.
+  void changing_entry(sim::Node& machine, const std::string& from, const std::string& to) const;
 
  private:
   std::unique_ptr<ClusterState> cluster_;

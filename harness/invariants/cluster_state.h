@@ -30,6 +30,7 @@ class ClusterState {
   [[nodiscard]] PartitionMonitor& monitor(raft::PartitionKey key, std::string_view topic);
   // Updates the rules that the monitors refer to.
   void update_rules();
+  [[nodiscard]] const ReplicationRules& rules() const { return rules_; }
 
   void producer_ids_received(NodeId broker, std::int64_t first, std::int64_t count);
 

@@ -102,6 +102,7 @@ bool CommittedMetadata::commit(const BatchHeader& header, std::span<const protoc
       return false;
     }
     aborts = aborts || std::holds_alternative<protocol::AbortTransactionRecord>(record);
+    has_unregistered_broker_ = has_unregistered_broker_ || std::holds_alternative<protocol::UnregisterBrokerRecord>(record);
     ++offset;
   }
   const std::vector<raft::PartitionKey> touched = builder.touched_partitions();
@@ -156,7 +157,13 @@ void CommittedMetadata::check_brokers(const raft::MetadataImage& before, const r
     const raft::BrokerImage* is = after.brokers.get(id);
     const bool left = is == nullptr || is->epoch != broker.epoch || (is->fenced && !broker.fenced) ||
                       (is->in_controlled_shutdown && !broker.in_controlled_shutdown);
-    if (left) check_broker_left(*checks_.partition_changes, id, after);
+    if (left) {
+      check_broker_left(*checks_.partition_changes, id, after);
+    } else if (broker.fenced && !is->fenced) {
+      check_broker_unfenced(*checks_.partition_changes, id, after);
+    } else if (!is->fenced && is->log_dirs.size() < broker.log_dirs.size()) {
+      check_directory_failed(*checks_.partition_changes, id, after);
+    }
   }
 }
 

@@ -32,6 +32,7 @@ class CommittedMetadata {
   [[nodiscard]] raft::VoterSetPtr voters_at(Offset end) const;
   // Whether ELR has been enabled ever since the first partition existed.
   [[nodiscard]] bool always_had_elr() const { return always_had_elr_; }
+  [[nodiscard]] bool has_unregistered_broker() const { return has_unregistered_broker_; }
   // Nothing if the controllers' static configuration decides.
   [[nodiscard]] std::optional<std::size_t> min_in_sync(std::string_view topic) const;
 
@@ -58,6 +59,7 @@ class CommittedMetadata {
   std::vector<std::pair<Offset, raft::VoterSetPtr>> voters_;       // by the base offset of their batch
   std::int64_t broker_epoch_max_ = -1;
   bool always_had_elr_ = true;
+  bool has_unregistered_broker_ = false;
 };
 
 }  // namespace squall::scenarios

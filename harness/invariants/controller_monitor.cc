@@ -75,6 +75,32 @@ void ControllerMonitor::decided(const raft::MetadataImage& image, const protocol
                  "controller {} let broker {} shut down before its leaderships had moved", controller_, id);
 }
 
+void ControllerMonitor::check_offline_directories(const raft::MetadataImage& image,
+                                                  const protocol::BrokerHeartbeatRequest& request,
+                                                  const protocol::BrokerHeartbeatResponse& response,
+                                                  const raft::Records& records) {
+  const raft::BrokerImage* broker = image.brokers.get(NodeId{request.broker_id});
+  if (response.error_code != 0 || response.is_fenced || request.want_shut_down || broker == nullptr || !broker->is_active())
+    return;
+  std::vector<Uuid> expected = broker->log_dirs;
+  for (const Uuid& directory : request.offline_log_dirs) std::erase(expected, directory);
+  if (expected.empty()) return;  // a broker without any directory exits
+  const std::vector<Uuid>* online = &broker->log_dirs;
+  for (const protocol::MetadataRecord& record : records) {
+    const auto* change = std::get_if<protocol::BrokerRegistrationChangeRecord>(&record);
+    if (change != nullptr && !change->log_dirs.empty()) online = &change->log_dirs;
+  }
+  check_.require(*online == expected, "controller {} keeps {} log directories of broker {} online, but {} are", controller_,
+                 online->size(), broker->id, expected.size());
+}
+
+void ControllerMonitor::accepted(const raft::MetadataImage& image, NodeId broker, std::int64_t broker_epoch) {
+  const std::int64_t epoch = registered_epoch(image, broker.value());
+  check_.require(broker_epoch == epoch,
+                 "controller {} accepted a request from broker {} with broker epoch {}, but that broker has epoch {}",
+                 controller_, broker, broker_epoch, epoch);
+}
+
 void ControllerMonitor::contacted_by(NodeId broker, Instant now) { sessions_[broker] = {now, std::nullopt}; }
 
 void ControllerMonitor::ran_periodic_task(const raft::MetadataImage& image, const raft::Records& records, Instant now) {

@@ -21,6 +21,11 @@ class ControllerMonitor {
   void decided(const raft::MetadataImage& image, const protocol::AlterPartitionRequest& request, const raft::Records& records);
   void decided(const raft::MetadataImage& image, const protocol::BrokerHeartbeatRequest& request,
                const protocol::BrokerHeartbeatResponse& response, Instant now);
+  // A heartbeat of a serving broker takes the directories that it reports offline (KIP-858).
+  void check_offline_directories(const raft::MetadataImage& image, const protocol::BrokerHeartbeatRequest& request,
+                                 const protocol::BrokerHeartbeatResponse& response, const raft::Records& records);
+  // Another request with a broker epoch was accepted.
+  void accepted(const raft::MetadataImage& image, NodeId broker, std::int64_t broker_epoch);
   void contacted_by(NodeId broker, Instant now);
   void ran_periodic_task(const raft::MetadataImage& image, const raft::Records& records, Instant now);
 

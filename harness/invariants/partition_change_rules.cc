@@ -17,6 +17,13 @@ bool can_host_leader(const raft::MetadataImage& image, const raft::PartitionImag
          broker->has_online(partition.directory_of(node).value_or(Uuid{}));
 }
 
+// The ELR counts only while the ISR is empty.
+bool must_be_elected(const raft::MetadataImage& image, const raft::PartitionImage& partition, NodeId node) {
+  const raft::NodeList& candidates =
+      partition.in_sync_replicas.empty() ? partition.eligible_leader_replicas() : partition.in_sync_replicas;
+  return partition.leader == no_node && candidates.contains(node) && can_host_leader(image, partition, node);
+}
+
 void check_eligible_replicas(Invariant& check, const PartitionTransition& change, const raft::MetadataImage& before,
                              const raft::MetadataImage& after) {
   for (const NodeId node : change.after.eligible_leader_replicas()) {
@@ -75,6 +82,12 @@ void check_kraft_transition(Invariant& check, const PartitionTransition& change,
   check.require(keeps_replicas || change.after.leader_epoch > change.before.leader_epoch,
                 "{}-{} lost a replica without a new leader epoch", change.topic, change.index);
   check_eligible_replicas(check, change, before, after);
+  if (leader == no_node && change.before.leader != no_node) {
+    for (const NodeId node : change.after.replicas) {
+      check.require(node == change.before.leader || !must_be_elected(after, change.after, node),
+                    "{}-{} is left without a leader, but broker {} could lead", change.topic, change.index, node);
+    }
+  }
   if (!change.is_unclean_election()) return;
   for (const NodeId node : change.after.replicas) {
     check.require(!is_leader_candidate(change.before, node) || !can_host_leader(after, change.after, node),
@@ -91,6 +104,25 @@ void check_broker_left(Invariant& check, NodeId broker, const raft::MetadataImag
     check.require(partition.leader != broker && !has_elr && partition.in_sync_replicas.size() == 1,
                   "broker {} is fenced or shutting down, but remains the leader or an ISR member of {}-{}", broker,
                   image.find(key.topic)->name, key.partition);
+  });
+}
+
+void check_broker_unfenced(Invariant& check, NodeId broker, const raft::MetadataImage& image) {
+  image.index.for_each(raft::PartitionRole::leads, no_node, [&](raft::PartitionKey key) {
+    check.require(!must_be_elected(image, *image.find(key), broker),
+                  "broker {} was unfenced and could lead {}-{}, which remains without a leader", broker,
+                  image.find(key.topic)->name, key.partition);
+  });
+}
+
+void check_directory_failed(Invariant& check, NodeId broker, const raft::MetadataImage& image) {
+  const raft::BrokerImage& registration = *image.brokers.get(broker);
+  image.index.for_each(raft::PartitionRole::in_sync, broker, [&](raft::PartitionKey key) {
+    const raft::PartitionImage& partition = *image.find(key);
+    if (registration.has_online(partition.directory_of(broker).value_or(Uuid{}))) return;
+    check.require(partition.leader != broker && partition.in_sync_replicas.size() == 1,
+                  "the log directory of {}-{} on broker {} has failed, but that broker remains its leader or an ISR member",
+                  image.find(key.topic)->name, key.partition, broker);
   });
 }
 

@@ -40,5 +40,9 @@ void check_kraft_transition(Invariant& check, const PartitionTransition& change,
                             const raft::MetadataImage& after);
 // `broker` was fenced, began a controlled shutdown, registered again or was unregistered; `image` is the result.
 void check_broker_left(Invariant& check, NodeId broker, const raft::MetadataImage& image);
+// `broker` was unfenced, so it leads the offline partitions for which it is a candidate.
+void check_broker_unfenced(Invariant& check, NodeId broker, const raft::MetadataImage& image);
+// `broker` has lost a log directory, so its replicas there neither lead nor count as in sync (KIP-858).
+void check_directory_failed(Invariant& check, NodeId broker, const raft::MetadataImage& image);
 
 }  // namespace squall::scenarios

@@ -196,6 +196,18 @@ void PartitionMonitor::follows(NodeId node, LeaderEpoch epoch, Offset high_water
                        node, name_, epoch, high_watermark, high_watermark_max_);
 }
 
+void PartitionMonitor::fetch_counted(NodeId leader, LeaderEpoch epoch, const broker::ObservedFetch& fetch) {
+  checks_.server_messages->require(fetch.leader_epoch == epoch,
+                                   "broker {} leads {} in epoch {}, but counted a fetch of broker {} for epoch {}", leader,
+                                   name_, epoch, fetch.replica, fetch.leader_epoch);
+  if (fetch.offset <= fetch.log_start) return;  // the follower has no records
+  const LeaderEpoch own = replica(leader).log.prefix(fetch.offset).epoch;
+  checks_.divergence->require(
+      fetch.last_fetched_epoch != no_epoch && fetch.last_fetched_epoch >= own,
+      "broker {} counted a fetch of broker {} for {} from offset {} after epoch {}, but its own log has epoch {} there", leader,
+      fetch.replica, name_, fetch.offset, fetch.last_fetched_epoch, own);
+}
+
 void PartitionMonitor::high_watermark_advanced(const LeaderView& leader, Offset high_watermark) {
   high_watermark_max_ = std::max(high_watermark_max_, high_watermark);
   check_view(leader);

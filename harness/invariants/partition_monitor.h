@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/node/node_observer.h"
 #include "harness/checks/nodes/invariant_checks.h"
 #include "harness/invariants/log_shape.h"
 #include "raft/metadata/metadata_image.h"
@@ -63,6 +64,8 @@ class PartitionMonitor {
   // ---- decisions ----
   void leads(const LeaderView& leader, Offset high_watermark);
   void follows(NodeId node, LeaderEpoch epoch, Offset high_watermark);
+  // The leader of `epoch` has counted `fetch` as a follower's progress.
+  void fetch_counted(NodeId leader, LeaderEpoch epoch, const broker::ObservedFetch& fetch);
   void high_watermark_advanced(const LeaderView& leader, Offset high_watermark);
   // The leader acknowledges an acks=all append that it made in `epoch`.
   void acknowledging(const LeaderView& leader, Offset high_watermark, LeaderEpoch epoch, Offset end);

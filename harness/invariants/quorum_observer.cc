@@ -17,7 +17,9 @@ bool QuorumObserver::is_checked() const {
 
 void QuorumObserver::process_started(std::string log_path, Duration session_timeout) {
   sim::Disk& disk = machine_.disk(log_path);
-  process_.emplace(Process{.files = StoredLog{disk, std::move(log_path)}, .session_timeout = session_timeout});
+  process_.emplace(Process{.files = StoredLog{disk, std::move(log_path)},
+                           .session_timeout = session_timeout,
+                           .messages = {cluster_.checks, machine_.name()}});
 }
 
 // ---- the quorum's steps ----
@@ -49,6 +51,8 @@ void QuorumObserver::quorum_started(const raft::Quorum& quorum, Instant now) {
 void QuorumObserver::quorum_stepped(const raft::Quorum& quorum, const raft::Event& event, Instant now) {
   if (!is_checked()) return;
   Process& process = *process_;
+  process.messages.stepped(event, {process.epoch, process.last.offset, process.leadership.has_value()},
+                           {quorum.epoch(), quorum.log().end(), quorum.is_leader()});
   if (const auto* request = std::get_if<raft::RequestReceived>(&event)) received(quorum, *request, now);
   if (const auto* created = std::get_if<raft::SnapshotCreated>(&event)) check_snapshot(created->snapshot.id);
   if (const auto* ready = std::get_if<raft::SnapshotReady>(&event); ready != nullptr && ready->id == quorum.log().last()) {
@@ -204,7 +208,9 @@ void QuorumObserver::claims_log(LogPrefix prefix, std::string_view message) {
 }
 
 void QuorumObserver::sending(const raft::OutboundRequest& request) {
-  if (!is_checked() || !process_->may_vote) return;
+  if (!is_checked()) return;
+  process_->messages.sending(request);
+  if (!process_->may_vote) return;
   const raft::ReplicaKey self = process_->self;
   if (const auto* fetch = std::get_if<raft::FetchRequest>(&request.body)) {
     sent_epoch(fetch->epoch);
@@ -222,6 +228,7 @@ void QuorumObserver::sending(const raft::OutboundRequest& request) {
 
 void QuorumObserver::sending(const raft::OutboundResponse& response) {
   if (!is_checked()) return;
+  process_->messages.sending(response);
   const auto* vote = std::get_if<raft::VoteResponse>(&response.body);
   if (vote == nullptr) return;
   sent_epoch(vote->current.epoch);
@@ -312,8 +319,22 @@ void QuorumObserver::decided(const raft::MetadataImage& image, const protocol::A
 }
 
 void QuorumObserver::decided(const raft::MetadataImage& image, const protocol::BrokerHeartbeatRequest& request,
-                             const protocol::BrokerHeartbeatResponse& response, Instant now) {
-  if (is_checked() && process_->controller) process_->controller->decided(image, request, response, now);
+                             const protocol::BrokerHeartbeatResponse& response, const raft::Records& records, Instant now) {
+  if (!is_checked() || !process_->controller) return;
+  process_->controller->decided(image, request, response, now);
+  process_->controller->check_offline_directories(image, request, response, records);
+}
+
+void QuorumObserver::decided(const raft::MetadataImage& image, NodeId broker, std::int64_t broker_epoch, bool accepted) {
+  if (!is_checked() || !process_->controller) return;
+  // Only a migrating broker serves before it has registered with the quorum.
+  cluster_.checks.server_messages->require(broker_epoch >= 0 || cluster_.scope.migrates,
+                                           "broker {} sent a request to the controller without its broker epoch", broker);
+  if (accepted) process_->controller->accepted(image, broker, broker_epoch);
+}
+
+void QuorumObserver::resigned(const raft::MetadataImage& image) {
+  if (is_checked()) cluster_.metadata.compare(machine_.name(), "the state of the resigned controller", image, image.end_offset);
 }
 
 void QuorumObserver::registered(NodeId broker, Instant now) {

@@ -7,6 +7,7 @@
 
 #include "harness/invariants/cluster_state.h"
 #include "harness/invariants/controller_monitor.h"
+#include "harness/invariants/quorum_message_monitor.h"
 #include "harness/invariants/storage_claims.h"
 #include "runtime/product_event.h"
 #include "sim/node.h"
@@ -35,10 +36,12 @@ class QuorumObserver final : public raft::MetadataObserver {
   void sending(const raft::OutboundRequest& request) override;
   void sending(const raft::OutboundResponse& response) override;
   void activating(const raft::MetadataImage& image, Offset high_watermark, Instant now) override;
+  void resigned(const raft::MetadataImage& image) override;
   void decided(const raft::MetadataImage& image, const protocol::AlterPartitionRequest& request,
                const raft::Records& records) override;
   void decided(const raft::MetadataImage& image, const protocol::BrokerHeartbeatRequest& request,
-               const protocol::BrokerHeartbeatResponse& response, Instant now) override;
+               const protocol::BrokerHeartbeatResponse& response, const raft::Records& records, Instant now) override;
+  void decided(const raft::MetadataImage& image, NodeId broker, std::int64_t broker_epoch, bool accepted) override;
   void registered(NodeId broker, Instant now) override;
   void ran_periodic_task(const raft::MetadataImage& image, const raft::Records& records, Instant now) override;
   void responding(LeaderEpoch epoch, Offset end) override;
@@ -53,6 +56,7 @@ class QuorumObserver final : public raft::MetadataObserver {
   struct Process {
     StoredLog files;
     Duration session_timeout;
+    QuorumMessageMonitor messages;
     LogShape log{};  // on disk
     raft::ReplicaKey self{};
     bool is_started = false;

@@ -5,7 +5,10 @@
 
 #include "broker/broker.h"
 #include "broker/partition/partition.h"
+#include "harness/invariants/producer_state_rules.h"
+#include "log/checkpoint_text.h"
 #include "log/files.h"
+#include "log/log_dir.h"
 #include "raft/metadata/metadata_topic.h"
 #include "runtime/events.h"
 
@@ -44,6 +47,8 @@ void ServerObserver::process_started(const broker::Broker& broker) {
   if (config.text(unclean_election_key) == "true") cluster_.unclean.by_default = true;
   quorum_.process_started(broker.metadata_log_path(), config.milliseconds("broker.session.timeout.ms"));
   failed_directories_.clear();
+  lifecycle_.emplace(cluster_.checks, machine_.name(), marker_epoch().value_or(-1));
+  znode_controller_.reset();
   controller_epoch_ = -1;
   previous_broker_epoch_ = cluster_.znodes.broker_epoch(id_);
 }
@@ -56,6 +61,17 @@ void ServerObserver::process_ended() {
 }
 
 // ---- logs ----
+
+std::optional<std::int64_t> ServerObserver::marker_epoch() const {
+  std::optional<std::int64_t> common;
+  for (const std::string& directory : broker_->config().log_dirs) {
+    const auto bytes = machine_.disk(directory).peek(fmt::format("{}/{}", directory, log::clean_shutdown_name));
+    if (!bytes) return std::nullopt;
+    const std::int64_t epoch = log::parse_clean_shutdown(as_text(*bytes)).value_or(-1);
+    common = common.value_or(epoch) == epoch ? epoch : -1;
+  }
+  return common;
+}
 
 // A partition whose directory failed during recovery has a half-loaded log, and goes offline only when that is first used.
 bool ServerObserver::is_online(const broker::Partition& partition) const {
@@ -98,7 +114,11 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
       if (broker_ != nullptr && broker_->config().uses_znodes() && cluster_.metadata.image().topics.size() > 0)
         cluster_.lose_track();
       return;
-    case EventName::log_dir_failed: failed_directories_.emplace_back(event.text("dir").value_or("")); return;
+    case EventName::log_dir_failed:
+      failed_directories_.emplace_back(event.text("dir").value_or(""));
+      if (is_checked()) lifecycle_->directory_failed(failed_directories_.back() == broker_->config().metadata_log_dir);
+      return;
+    case EventName::log_recovered: return log_recovered(event);
     case EventName::log_removed:
       if (!is_checked() || !failed_directories_.empty()) return;
       for (const std::string& path : broker_->config().log_dirs) {
@@ -109,9 +129,20 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
       // A marker that this process found in a failed directory is not its claim.
       if (!is_checked() || !failed_directories_.empty()) return;
       for (const std::string& path : broker_->config().log_dirs) claims_.stopped(machine_.disk(path), path);
+      if (const auto epoch = marker_epoch(); epoch && !broker_->config().uses_znodes()) lifecycle_->stopped(*epoch);
       return;
     default: return;
   }
+}
+
+void ServerObserver::log_recovered(const runtime::ProductEvent& event) const {
+  if (!is_checked() || !failed_directories_.empty()) return;
+  std::vector<std::string> copies;
+  for (const std::string& directory : broker_->config().log_dirs) {
+    std::string path = fmt::format("{}/{}", directory, event.text("partition").value_or(""));
+    if (machine_.disk(path).names().find(path) != nullptr) copies.push_back(std::move(path));
+  }
+  if (copies.size() == 1) claims_.recovered(machine_.disk(copies[0]), copies[0], event.number("bytes_cut") > 0);
 }
 
 // Each of these events has the log's name as its first field and an offset as its second.
@@ -140,6 +171,7 @@ void ServerObserver::log_event(const runtime::ProductEvent& event) {
     claims_.truncated(replica->files, offset);
     replica->monitor.truncated(id_, replica->files.load(replica->partition.log().log_start_offset(), offset));
     check_epoch_cache(*replica);
+    check_producers(*replica);
   } else if (!replica->is_truncating) {
     claims_.flushed(replica->files, offset, "its recovery point");
     replica->monitor.flushed(id_, offset);
@@ -185,6 +217,29 @@ void ServerObserver::check_epoch_cache(Replica& replica) {
   }
 }
 
+// The state is rebuilt from a snapshot and the later batches when a log is loaded or truncated.
+void ServerObserver::check_producers(const Replica& replica) const {
+  const log::Log& log = replica.partition.log();
+  // Clock jumps are shorter than the default expiry of one day.
+  const bool may_have_expired = broker_->config().milliseconds("producer.id.expiration.ms") < std::chrono::days{1};
+  check_producer_state(*cluster_.checks.producer_state,
+                       {machine_.name(), log.path(), log.log_start_offset(), replica.files.last_batches(), may_have_expired},
+                       log.producers());
+}
+
+void ServerObserver::check_position(const Replica& replica) const {
+  const broker::Partition& partition = replica.partition;
+  const auto position = partition.position();
+  const LogShape& log = replica.monitor.log(id_);
+  if (!position) return;
+  cluster_.checks.divergence->require(
+      position->tag.leader_epoch == partition.leader_epoch() && position->tag.fetch_offset == log.end &&
+          position->last_fetched_epoch >= log.whole().epoch,
+      "{} fetches {} in leader epoch {} from offset {} after epoch {}, but follows epoch {} and its log ends at {} in epoch {}",
+      machine_.name(), replica.files.path(), position->tag.leader_epoch, position->tag.fetch_offset,
+      position->last_fetched_epoch, partition.leader_epoch(), log.end, log.whole().epoch);
+}
+
 // A broker publishes an image after its replicas have applied it.
 void ServerObserver::check_metadata(Replica& replica) {
   const broker::PartitionEpoch epoch = replica.partition.core().partition_epoch();
@@ -225,6 +280,7 @@ void ServerObserver::role_applied(const broker::Partition& partition) {
                                         machine_.name(), log.path(), log.log_end_offset(), stored);
     claims_.flushed(replica->files, log.recovery_point(), "its recovery point");
     replica->monitor.flushed(id_, log.recovery_point());
+    check_producers(*replica);
   }
   check_epoch_cache(*replica);
   check_metadata(*replica);
@@ -257,6 +313,19 @@ void ServerObserver::high_watermark_advanced(const broker::Partition& partition)
   check_flush_policy(*replica, partition.high_watermark());
 }
 
+void ServerObserver::fetch_counted(const broker::Partition& partition, const broker::ObservedFetch& fetch) {
+  Replica* replica = find(partition);
+  if (replica == nullptr) return;
+  replica->monitor.fetch_counted(id_, partition.leader_epoch(), fetch);
+  // A broker that was unregistered has no epoch until it has registered again.
+  if (!cluster_.rules().checks_broker_epochs || (fetch.broker_epoch < 0 && cluster_.metadata.has_unregistered_broker())) return;
+  const raft::BrokerImage* follower = broker_->image()->brokers.get(fetch.replica);
+  const std::int64_t known = follower == nullptr ? 0 : follower->epoch;
+  cluster_.checks.server_messages->require(fetch.broker_epoch >= known,
+                                           "{} counted a fetch of broker {} with broker epoch {}, but knows of epoch {}",
+                                           machine_.name(), fetch.replica, fetch.broker_epoch, known);
+}
+
 void ServerObserver::acknowledging(const broker::Partition& partition, LeaderEpoch epoch, Offset end) {
   Replica* replica = find(partition);
   if (replica == nullptr) return;
@@ -284,7 +353,16 @@ void ServerObserver::fetch_applied(const broker::Partition& partition) {
   if (replica == nullptr || partition.core().follower() == nullptr) return;
   replica->monitor.follows(id_, partition.leader_epoch(), partition.high_watermark());
   check_metadata(*replica);
+  check_position(*replica);
   if (partition.position()) check_flush_policy(*replica, partition.log().log_end_offset());
+}
+
+void ServerObserver::sending(const protocol::BrokerRegistrationRequest& request) {
+  if (is_checked()) lifecycle_->sending(request);
+}
+
+void ServerObserver::sending(const protocol::BrokerHeartbeatRequest& request) {
+  if (is_checked()) lifecycle_->sending(request);
 }
 
 void ServerObserver::producer_ids_received(std::int64_t first, std::int64_t count) {
@@ -296,8 +374,8 @@ void ServerObserver::control_request_accepted(std::int32_t controller_epoch, std
   Invariant& check = *cluster_.checks.stale_controller;
   check.require(controller_epoch >= controller_epoch_, "{} accepted a request of controller epoch {} after one of epoch {}",
                 machine_.name(), controller_epoch, controller_epoch_);
-  check.require(broker_epoch == -1 || broker_epoch > previous_broker_epoch_,
-                "{} accepted a request for broker epoch {}, which belongs to an earlier incarnation", machine_.name(),
+  check.require(broker_epoch > previous_broker_epoch_,
+                "{} accepted a request for broker epoch {}, which does not belong to this incarnation", machine_.name(),
                 broker_epoch);
   controller_epoch_ = std::max(controller_epoch_, controller_epoch);
 }

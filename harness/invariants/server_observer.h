@@ -9,7 +9,9 @@
 
 #include "broker/node/node_observer.h"
 #include "broker/partition/core/types.h"
+#include "harness/invariants/lifecycle_monitor.h"
 #include "harness/invariants/quorum_observer.h"
+#include "harness/invariants/znode_controller_observer.h"
 
 namespace squall::broker {
 class Broker;
@@ -31,12 +33,16 @@ class ServerObserver final : public broker::NodeObserver {
   void event(const runtime::ProductEvent& event);
 
   [[nodiscard]] raft::MetadataObserver& metadata() override { return quorum_; }
+  [[nodiscard]] zookeeper::ControllerObserver& znode_controller() override { return znode_controller_; }
   void role_applied(const broker::Partition& partition) override;
   void removing(const broker::Partition& partition) override;
   void high_watermark_advanced(const broker::Partition& partition) override;
+  void fetch_counted(const broker::Partition& partition, const broker::ObservedFetch& fetch) override;
   void acknowledging(const broker::Partition& partition, LeaderEpoch epoch, Offset end) override;
   void truncating(const broker::Partition& partition, Offset end) override;
   void fetch_applied(const broker::Partition& partition) override;
+  void sending(const protocol::BrokerRegistrationRequest& request) override;
+  void sending(const protocol::BrokerHeartbeatRequest& request) override;
   void producer_ids_received(std::int64_t first, std::int64_t count) override;
   void control_request_accepted(std::int32_t controller_epoch, std::int64_t broker_epoch) override;
 
@@ -59,13 +65,18 @@ class ServerObserver final : public broker::NodeObserver {
   };
 
   [[nodiscard]] bool is_checked() const;
+  // The broker epoch in the clean-shutdown markers, or -1 if they differ. Nothing if a log directory has none.
+  [[nodiscard]] std::optional<std::int64_t> marker_epoch() const;
   [[nodiscard]] bool is_online(const broker::Partition& partition) const;
   // Null if the replica is not tracked or offline.
   [[nodiscard]] Replica* find(const broker::Partition& partition);
   Replica& track(const broker::Partition& partition, Offset end);
+  void log_recovered(const runtime::ProductEvent& event) const;
   void log_event(const runtime::ProductEvent& event);
   void appended(Replica& replica, Offset end);
   void check_epoch_cache(Replica& replica);
+  void check_producers(const Replica& replica) const;
+  void check_position(const Replica& replica) const;
   void check_metadata(Replica& replica);
   void check_flush_policy(Replica& replica, Offset end);
 
@@ -74,6 +85,8 @@ class ServerObserver final : public broker::NodeObserver {
   NodeId id_;
   QuorumObserver quorum_;
   StorageClaims claims_{cluster_.checks, machine_.name()};
+  ZnodeControllerObserver znode_controller_{cluster_.checks, id_, [this] { return is_checked(); }};
+  std::optional<LifecycleMonitor> lifecycle_;
   const broker::Broker* broker_ = nullptr;  // null while there is no process
   int wipes_ = 0;                           // before the last process started
   std::vector<std::string> failed_directories_;

@@ -4,6 +4,8 @@
 #include "log/files.h"
 #include "log/log_dir.h"
 #include "log/meta_properties.h"
+#include "raft/metadata/metadata_topic.h"
+#include "raft/shell/format.h"
 
 namespace squall::scenarios {
 
@@ -23,6 +25,12 @@ void StorageClaims::renaming(sim::Disk& disk, const std::string& from, const std
   if (file == nullptr || file->is_directory || to.ends_with(log::deleted_suffix)) return;
   check_.require(file->image.durable_size() == file->image.size(), "{} renamed {} to {} before its content was durable", node_,
                  from, to);
+  if (!to.ends_with(raft::bootstrap_file_name)) return;
+  // This file marks the directory as formatted.
+  const std::string metadata = raft::metadata_log_path(log::parent_of(to));
+  for (const std::string& name : entries_of(disk, metadata)) {
+    if (name.ends_with(".checkpoint")) relies_on(disk, fmt::format("{}/{}", metadata, name), "finishes formatting");
+  }
 }
 
 void StorageClaims::removed(sim::Disk& disk, const std::string& path) const {
@@ -52,6 +60,21 @@ void StorageClaims::truncated(const StoredLog& log, Offset end) const {
   const Offset point{log::parse_number<std::int64_t>(text.substr(0, text.find('\n'))).value_or(0)};
   check_.require(point <= end, "{} truncated {} to {}, but its checkpoint still has the recovery point {}", node_, log.path(),
                  end, point);
+}
+
+void StorageClaims::recovered(sim::Disk& disk, const std::string& path, bool has_truncated) const {
+  check_.require(disk.names().is_durable(path), "{} recovered {}, but a power cut could remove it", node_, path);
+  if (!has_truncated) return;
+  // Either the last segment was truncated, or whole segments after it were deleted.
+  std::string last;
+  std::string deleted;
+  for (const std::string& name : entries_of(disk, path)) {
+    if (name.ends_with(".log")) last = name;
+    if (name.ends_with(".log.deleted")) deleted = name.substr(0, name.size() - log::deleted_suffix.size());
+  }
+  if (deleted > last) return removed(disk, fmt::format("{}/{}", path, deleted));
+  check_.require(last.empty() || disk.names().find(fmt::format("{}/{}", path, last))->image.is_synced(),
+                 "{} removed the torn end of {}, but a power cut could undo that", node_, path);
 }
 
 void StorageClaims::opened(const StoredLog& log) const {

@@ -21,6 +21,8 @@ class StorageClaims {
   // The log was truncated to `end`, so later records will not be the ones that were flushed.
   // `log` has not been loaded again since.
   void truncated(const StoredLog& log, Offset end) const;
+  // Recovery has checked the log in the directory `path`, and has removed its end if `has_truncated`.
+  void recovered(sim::Disk& disk, const std::string& path, bool has_truncated) const;
   // The node may write to the log from now on.
   void opened(const StoredLog& log) const;
   // The log in the directory `path` was removed.

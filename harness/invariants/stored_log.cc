@@ -116,6 +116,20 @@ bool StoredLog::are_removals_durable() const {
   return true;
 }
 
+LastBatches StoredLog::last_batches() const {
+  LastBatches last;
+  for (std::size_t i = 0; i < batches_.size(); ++i) {
+    const sim::InodeRef file = segments_[batches_[i].segment].file.lock();
+    if (file == nullptr) continue;
+    std::array<std::uint8_t, protocol::batch_header_bytes> bytes{};
+    file->image.read(bytes, position_of(i, batches_[i].segment));
+    const protocol::RecordBatchView header{bytes};
+    if (!header.has_producer_id() || header.is_control()) continue;
+    last[header.producer_id()] = {header.producer_epoch(), header.last_sequence(), header.last_offset()};
+  }
+  return last;
+}
+
 ByteBuffer StoredLog::batch_at(Offset offset) const {
   const auto batch = std::ranges::upper_bound(batches_, offset, {}, &Batch::end);
   const sim::InodeRef file = batch == batches_.end() || offset < first_ ? nullptr : segments_[batch->segment].file.lock();

@@ -2,6 +2,7 @@
 // the server's indexes or offsets.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -19,6 +20,16 @@ namespace squall::scenarios {
 [[nodiscard]] bool is_durable_file(sim::Disk& disk, const std::string& path);
 // The sorted entries of a directory; none if it does not exist.
 [[nodiscard]] std::vector<std::string> entries_of(sim::Disk& disk, const std::string& path);
+
+// A batch of an idempotent producer.
+struct SequencedBatch {
+  ProducerEpoch epoch;
+  std::int32_t last_sequence = 0;
+  Offset last_offset;
+
+  bool operator==(const SequencedBatch&) const = default;
+};
+using LastBatches = std::map<ProducerId, SequencedBatch>;
 
 // The segment files of one log. Each batch header is read once.
 class StoredLog {
@@ -42,6 +53,8 @@ class StoredLog {
   [[nodiscard]] bool are_removals_durable() const;
   // The bytes of the batch that holds `offset`; empty if there is none.
   [[nodiscard]] ByteBuffer batch_at(Offset offset) const;
+  // The last batch of each idempotent producer. Costs O(batches).
+  [[nodiscard]] LastBatches last_batches() const;
   // The base offsets of the control batches, ascending.
   [[nodiscard]] const std::vector<Offset>& control_batches() const { return control_batches_; }
 

@@ -20,6 +20,8 @@ std::optional<Zxid> zxid_in_name(std::string_view name, std::string_view prefix)
   return Zxid{zxid};
 }
 
+std::string_view file_name_of(std::string_view path) { return path.substr(path.rfind('/') + 1); }
+
 zookeeper::Epoch epoch_after(std::string_view text, std::string_view key) {
   std::int32_t epoch = 0;
   const std::size_t at = text.find(key);
@@ -41,6 +43,7 @@ bool ZabObserver::is_checked() const { return machine_.state() == sim::NodeState
 
 void ZabObserver::process_started(std::string data_dir) {
   data_dir_ = std::move(data_dir);
+  installed_snapshot_.clear();
   scan_ = {};
 }
 
@@ -94,11 +97,48 @@ bool ZabObserver::are_durable(zookeeper::Epochs epochs) {
 
 void ZabObserver::check_last_log(std::string_view moment) const {
   sim::Disk& disk = machine_.disk(data_dir_);
+  if (!removed_last_log_.empty()) StorageClaims{cluster_.checks, machine_.name()}.removed(disk, removed_last_log_);
   const std::vector<std::string> names = entries_of(disk, data_dir_);
   const auto last =
       std::find_if(names.rbegin(), names.rend(), [](const std::string& name) { return name.starts_with("log."); });
   if (last == names.rend()) return;
   StorageClaims{cluster_.checks, machine_.name()}.relies_on(disk, fmt::format("{}/{}", data_dir_, *last), moment);
+}
+
+// A power cut may keep any unsynced change of the directory and lose the others, so each must be safe alone.
+void ZabObserver::changing_entry(const std::string& from, const std::string& to) {
+  if (!is_checked()) return;
+  if (to.empty()) return check_removal(from);
+  if (file_name_of(from).starts_with("received.")) installed_snapshot_ = to;
+  const auto after = zxid_in_name(file_name_of(to), "log.");
+  if (!after) return;
+  if (to == removed_last_log_) removed_last_log_.clear();
+  const bool durable = is_durable(*after);
+  cluster_.checks.durability->require(durable, "{} creates {}, but the transactions before it are durable only up to {:#x}",
+                                      machine_.name(), to, scan_.zxid.value());
+  scan_ = {};  // recovery may not have truncated a torn end yet
+}
+
+void ZabObserver::check_removal(const std::string& path) {
+  const auto snapshot = zxid_in_name(file_name_of(path), "snapshot.");
+  const auto transactions = zxid_in_name(file_name_of(path), "log.");
+  if (!snapshot && !transactions) return;
+  sim::Disk& disk = machine_.disk(data_dir_);
+  std::optional<Zxid> newest_snapshot;  // that is durable
+  std::optional<Zxid> next_log;
+  for (const std::string& name : entries_of(disk, data_dir_)) {
+    if (const auto after = zxid_in_name(name, "log."); after > transactions && !next_log) next_log = after;
+    const auto zxid = zxid_in_name(name, "snapshot.");
+    if (zxid && is_durable_file(disk, fmt::format("{}/{}", data_dir_, name))) newest_snapshot = zxid;
+  }
+  if (snapshot || next_log) {
+    cluster_.checks.durability->require(snapshot ? newest_snapshot > snapshot : newest_snapshot >= next_log,
+                                        "{} removes {}, but no durable snapshot replaces it", machine_.name(), path);
+    return;
+  }
+  removed_last_log_ = path;
+  if (installed_snapshot_.empty()) return;
+  StorageClaims{cluster_.checks, machine_.name()}.relies_on(disk, installed_snapshot_, "removes its last log");
 }
 
 void ZabObserver::recovered() {

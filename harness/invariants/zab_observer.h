@@ -31,6 +31,8 @@ class ZabObserver final : public zookeeper::Observer {
   void process_started(std::string data_dir);
   // The server has read its files, and goes on from what it found.
   void recovered();
+  // The server is about to rename `from` to `to`. `from` is empty for a new file, and `to` for a removal.
+  void changing_entry(const std::string& from, const std::string& to);
 
   void applied(zookeeper::Zxid zxid, ByteView transaction) override;
   void leading(zookeeper::Epoch epoch, zookeeper::Zxid applied) override;
@@ -48,6 +50,7 @@ class ZabObserver final : public zookeeper::Observer {
   [[nodiscard]] bool is_checked() const;
   [[nodiscard]] bool is_durable(zookeeper::Zxid zxid);
   void check_last_log(std::string_view moment) const;
+  void check_removal(const std::string& path);
   void scan_log(const std::string& name);
   [[nodiscard]] bool are_durable(zookeeper::Epochs epochs);
 
@@ -56,6 +59,8 @@ class ZabObserver final : public zookeeper::Observer {
   sim::Node& machine_;
   std::string data_dir_;
   Scan scan_;
+  std::string installed_snapshot_;    // the path of the last one that this process received from a leader
+  std::string removed_last_log_;      // the path of the last log file that was removed from the end, across restarts
   zookeeper::Epochs durable_epochs_;  // as last found on disk
   zookeeper::Epoch promised_{};       // the last epoch that it accepted from a leader
   zookeeper::Zxid acknowledged_{};    // the highest, across restarts

@@ -38,7 +38,10 @@ void report_decision(MetadataObserver& observer, const MetadataImage& image, con
   if constexpr (std::is_same_v<Request, protocol::AlterPartitionRequest>) {
     observer.decided(image, request, decision.records);
   } else if constexpr (std::is_same_v<Request, protocol::BrokerHeartbeatRequest>) {
-    observer.decided(image, request, decision.response, now);
+    observer.decided(image, request, decision.response, decision.records, now);
+  } else if constexpr (std::is_same_v<Request, protocol::AllocateProducerIdsRequest> ||
+                       std::is_same_v<Request, protocol::AssignReplicasToDirsRequest>) {
+    observer.decided(image, NodeId{request.broker_id}, request.broker_epoch, decision.response.error_code == 0);
   } else if constexpr (std::is_same_v<Request, protocol::BrokerRegistrationRequest>) {
     if (decision.response.error_code == 0) observer.registered(NodeId{request.broker_id}, now);
   }
@@ -144,6 +147,7 @@ void ControllerNode::State::lose() {
   active.reset();
   core.resign();
   follower.go_on_from(core.image()->end_offset);
+  if (MetadataObserver* observer = quorum.observer()) observer->resigned(*core.image());
   quorum.resign(epoch);
   settled.notify_all();
   work.tell();

@@ -28,9 +28,13 @@ class MetadataObserver {
 
   // ---- the controller; `image` is its state before the decision ----
   virtual void activating(const MetadataImage& image, Offset high_watermark, Instant now) = 0;
+  // `image` is the state that it keeps as a standby.
+  virtual void resigned(const MetadataImage& image) = 0;
   virtual void decided(const MetadataImage& image, const protocol::AlterPartitionRequest& request, const Records& records) = 0;
   virtual void decided(const MetadataImage& image, const protocol::BrokerHeartbeatRequest& request,
-                       const protocol::BrokerHeartbeatResponse& response, Instant now) = 0;
+                       const protocol::BrokerHeartbeatResponse& response, const Records& records, Instant now) = 0;
+  // An AllocateProducerIds or AssignReplicasToDirs request.
+  virtual void decided(const MetadataImage& image, NodeId broker, std::int64_t broker_epoch, bool accepted) = 0;
   virtual void registered(NodeId broker, Instant now) = 0;
   virtual void ran_periodic_task(const MetadataImage& image, const Records& records, Instant now) = 0;
   // The controller of `epoch` responds with a decision that depends on the log below `end`.

@@ -87,6 +87,7 @@ TEST(Runner, AQuietRunHoldsAndComparesWithEveryRecordCheck) {
                                         "one_zab_leader_an_epoch",
                                         "stale_controller_rejected",
                                         "zab_commit_durable",
+                                        "producer_state_matches_log",
                                         "leaders_handed_over",
                                         "ensemble_recovers"};
   for (const CheckResult& check : result.checks) {

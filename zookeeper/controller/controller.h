@@ -72,6 +72,8 @@ class Controller {
   [[nodiscard]] Instant next_deadline() const { return balance_at_; }
 
   [[nodiscard]] bool is_active() const { return term_.has_value(); }
+  // Whether it has finished all its jobs.
+  [[nodiscard]] bool is_idle() const { return work_.idle() && jobs_.empty(); }
   [[nodiscard]] std::optional<ControllerEpoch> epoch() const { return term_ ? std::optional{term_->epoch} : std::nullopt; }
   // Who stood in /controller when this node looked last; no_node if nobody did.
   [[nodiscard]] NodeId seen_controller() const { return seen_controller_; }

@@ -26,11 +26,16 @@ InvariantChecks::InvariantChecks(CheckList& list)
       stale_controller{list.add<Invariant>("stale_controller_rejected",
                                            "In ZooKeeper mode, nothing from a stale controller or broker epoch takes effect.")},
       zab_commit{list.add<Invariant>("zab_commit_durable",
-                                     "A committed ZooKeeper transaction is durable on a majority of the ensemble.")} {}
+                                     "A committed ZooKeeper transaction is durable on a majority of the ensemble.")},
+      producer_state{
+          list.add<Invariant>("producer_state_matches_log",
+                              "After recovery or truncation, the producer state of a log equals a replay of its batches.")},
+      server_messages{list.add<Invariant>(
+          "server_messages_valid", "Messages between servers carry the sender's epochs, and succeed only in those epochs.")} {}
 
 void InvariantChecks::set_clock(const std::function<Instant()>& clock) const {
   for (Invariant* check : {quorum_commit, votes, quorum_leader, metadata_state, controller_decisions, partition_changes, ids,
-                           isr, divergence, durability, stale_controller, zab_commit}) {
+                           isr, divergence, durability, stale_controller, zab_commit, producer_state, server_messages}) {
     check->set_clock(clock);
   }
 }

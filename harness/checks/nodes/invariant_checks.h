@@ -51,6 +51,8 @@ struct InvariantChecks {
   Invariant* durability;
   Invariant* stale_controller;
   Invariant* zab_commit;
+  Invariant* producer_state;
+  Invariant* server_messages;
 };
 
 // The faults of a run that weaken the invariants.

@@ -36,7 +36,8 @@ NodeIndex SimulatedNodes::add(sim::Simulation& simulation, const TargetSetup& se
   sim::Node& added = simulation.add_node(machine_options(setup, spec));
   nodes_.push_back(
       {.machine = &added, .role = spec.role, .server = {.plan = spec.server}, .zookeeper = {.id = spec.zookeeper_id}});
-  if (invariants_ && added.index() == 0) simulation.on_rename(std::bind_front(&ClusterInvariants::renaming, invariants_.get()));
+  if (invariants_ && added.index() == 0)
+    simulation.on_entry_change(std::bind_front(&ClusterInvariants::changing_entry, invariants_.get()));
   if (invariants_ && spec.role == NodeRole::server)
     nodes_.back().server.observer = &invariants_->add_server(added, spec.server->id);
   if (invariants_ && spec.role == NodeRole::zookeeper) nodes_.back().zookeeper.observer = &invariants_->add_zookeeper(added);

@@ -90,6 +90,17 @@ TEST_F(MetadataInvariants, UncleanElectionIsTheLastResort) {
   expect_violation("partition_changes_valid", "broker 2 of the ISR or ELR could lead");
 }
 
+TEST_F(MetadataInvariants, AvailableIsrMemberIsElected) {
+  protocol::PartitionChangeRecord record = change({2});
+  record.leader = -1;
+  commit({record, fencing(1, 1)});
+  expect_violation("partition_changes_valid", "is left without a leader, but broker 2 could lead");
+  commit({fencing(2, 1)});
+  expect_none();
+  commit({fencing(2, -1)});
+  expect_violation("partition_changes_valid", "broker 2 was unfenced and could lead orders-0");
+}
+
 TEST_F(MetadataInvariants, BrokerEpochsAreNotReused) {
   commit({registration(4, 3)});
   expect_violation("ids_unique", "epoch 3 was used before");

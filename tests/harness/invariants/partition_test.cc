@@ -46,6 +46,16 @@ class PartitionInvariants : public InvariantTest {
   PartitionMonitor monitor{checks, rules, "orders-0"};
 };
 
+TEST_F(PartitionInvariants, CountedFetchHasTheLeadersEpochs) {
+  const LeaderEpoch epoch{0};
+  monitor.fetch_counted(one, epoch, {two, 2, epoch, epoch, Offset{0}, Offset{1}});
+  expect_none();
+  monitor.fetch_counted(one, epoch, {two, 2, no_epoch, epoch, Offset{0}, Offset{1}});
+  expect_violation("server_messages_valid", "for epoch -1");
+  monitor.fetch_counted(one, epoch, {two, 2, epoch, no_epoch, Offset{0}, Offset{1}});
+  expect_violation("logs_never_diverge", "after epoch -1");
+}
+
 TEST_F(PartitionInvariants, HighWatermarkNeedsEveryIsrMember) {
   monitor.follower_appended(two, batch(0, 0));
   monitor.high_watermark_advanced(view(), Offset{1});

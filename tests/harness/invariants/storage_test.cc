@@ -1,3 +1,4 @@
+#include "harness/invariants/producer_state_rules.h"
 #include "harness/invariants/storage_claims.h"
 #include "harness/invariants/zab_observer.h"
 #include "protocol/record_batch.h"
@@ -103,6 +104,17 @@ TEST_F(StorageInvariants, TruncationIsDurable) {
   expect_none();
 }
 
+TEST_F(StorageInvariants, RecoveryRemovesATornEndDurably) {
+  sim::FileImage& file = append_batch(0);
+  sync(file);
+  file.truncate(0, Instant{});
+  claims.recovered(disk, "/data/orders-0", true);
+  expect_violation("durability_claims_true", "removed the torn end");
+  sync(file);
+  claims.recovered(disk, "/data/orders-0", true);
+  expect_none();
+}
+
 TEST_F(StorageInvariants, FileIsDurableBeforeItIsRenamed) {
   sim::FileImage& file = append("/data/state.tmp", as_bytes("new"));
   claims.renaming(disk, "/data/state.tmp", "/data/state");
@@ -136,6 +148,23 @@ TEST_F(StorageInvariants, CleanShutdownMarkerIsDurablyGoneBeforeALogIsUsed) {
   expect_none();
 }
 
+TEST_F(StorageInvariants, ProducerStateIsThatOfTheLastBatch) {
+  const StoredProducers stored{"node-1", "/data/orders-0", Offset{0}, {{ProducerId{7}, {ProducerEpoch{0}, 0, Offset{0}}}}};
+  log::ProducerStateManager state;
+  const auto append_sequence = [&](std::int32_t sequence) {
+    state.update(log::ProducerBatch{ProducerId{7}, ProducerEpoch{0}, sequence, sequence, Offset{sequence}, Offset{sequence}},
+                 0);
+  };
+  check_producer_state(*checks.producer_state, stored, state);
+  expect_violation("producer_state_matches_log", "no state for that producer");
+  append_sequence(0);
+  check_producer_state(*checks.producer_state, stored, state);
+  expect_none();
+  append_sequence(1);
+  check_producer_state(*checks.producer_state, stored, state);
+  expect_violation("producer_state_matches_log", "that is not its last batch");
+}
+
 // Server 1 of an ensemble of two has written transaction 1 of epoch 1, and has not synced it.
 class ZabInvariants : public StorageInvariants {
  protected:
@@ -167,6 +196,24 @@ TEST_F(ZabInvariants, AcknowledgementNeedsADurableLog) {
   expect_violation("zab_commit_durable", "acknowledged zxid 0x100000001");
   sync(disk.names().find(transactions)->image);
   server.sending(zookeeper::Ack{zxid});
+  expect_none();
+}
+
+TEST_F(ZabInvariants, NewLogFollowsDurableTransactions) {
+  server.changing_entry("", "/data/log.0000000100000001");
+  expect_violation("durability_claims_true", "the transactions before it are durable only up to 0x0");
+  sync(disk.names().find(transactions)->image);
+  server.changing_entry("", "/data/log.0000000100000001");
+  expect_none();
+}
+
+TEST_F(ZabInvariants, OldLogIsRemovedOnlyAfterItsSnapshotIsDurable) {
+  append("/data/log.0000000100000001", as_bytes("log"));
+  sync(append("/data/snapshot.0000000100000001", as_bytes("tree")));
+  server.changing_entry(std::string{transactions}, "");
+  expect_violation("durability_claims_true", "no durable snapshot replaces it");
+  sync_names();
+  server.changing_entry(std::string{transactions}, "");
   expect_none();
 }
 

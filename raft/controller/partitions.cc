@@ -97,9 +97,12 @@ Verdict grow(const DecisionContext& context, const NewPartitions& wanted, Record
     return Refusal{ErrorCode::unknown_topic_or_partition, "This server does not host this topic-partition."};
   }
   if (auto wrong = check_count(wanted, topic->partitions.size(), made.size())) return wrong;
-  // While the first one moves, it also has the replicas that are to go.
-  const PartitionImage& first = topic->partitions.front();
-  const std::size_t factor = first.replicas.size() - first.removing_replicas().size();
+  // A partition that moves also has the replicas that are to go. In ZooKeeper mode, one that never had a leader has none here.
+  std::size_t factor = 0;
+  for (std::size_t i = 0; i < topic->partitions.size() && factor == 0; ++i) {
+    factor = topic->partitions[i].replicas.size() - topic->partitions[i].removing_replicas().size();
+  }
+  if (factor == 0) return Refusal{ErrorCode::unknown_topic_or_partition, "No partition of this topic is known yet."};
   ReplicaPlacer placer{context.image, context.random};
   if (!wanted.assignments && factor > placer.brokers()) {
     return Refusal{ErrorCode::invalid_replication_factor, "Not enough brokers are registered."};

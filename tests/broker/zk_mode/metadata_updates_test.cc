@@ -7,7 +7,10 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/messages/create_partitions.h"
+#include "raft/controller/topics.h"
 #include "raft/metadata/metadata_image.h"
+#include "tests/raft/controller/fixture.h"
 
 namespace squall::broker {
 namespace {
@@ -94,6 +97,18 @@ TEST(MetadataUpdates, APartitionMayBeKnownBeforeThoseInFrontOfIt) {
   EXPECT_EQ(first.image->find("orders")->partition(0)->leader, no_node);
   const ImageUpdate second = apply(*first.image, update({partition(0, 0, 0, 0)}));
   EXPECT_EQ(second.image->find("orders")->partition(0)->leader, NodeId{0});
+}
+
+TEST(MetadataUpdates, TopicGrowsWhileItsFirstPartitionIsUnknown) {
+  const ImageUpdate known = apply({}, update({partition(1, 1, 0, 0)}));
+  const raft::ControllerSettings settings;
+  const raft::TestSchema schema;
+  Random random{1};
+  protocol::CreatePartitionsRequest request;
+  request.topics.push_back({.name = "orders", .count = 3, .assignments = std::nullopt});
+  const auto decision = raft::decide_create_partitions({*known.image, settings, schema, random}, request);
+  ASSERT_EQ(decision.records.size(), 1U);
+  EXPECT_EQ(std::get<protocol::PartitionRecord>(decision.records[0]).replicas.size(), 2U);
 }
 
 TEST(MetadataUpdates, ATopicThatIsBeingDeletedIsGone) {

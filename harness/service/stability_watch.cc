@@ -126,7 +126,12 @@ void StabilityWatch::judge_idle_writes() {
       leader != nullptr ? run_.inspect(*leader)->status().applied.value() : run_.view().metadata_end().value();
   // New partitions, such as those of the offsets topic, and a leader rebalance need no admin client.
   const Instant busy_until = std::max(writes_until_, leader_changed_ + run_.quiet.allowances().replication);
-  if (!idle_ || idle_->at <= busy_until || !run_.quiet.covers(idle_->at)) idle_ = {.at = now, .position = position};
+  // The upper half of a zxid is the epoch, which changes only with the first write after an election.
+  const bool new_epoch =
+      idle_ && leader != nullptr &&
+      zookeeper::epoch_of(zookeeper::Zxid{position}) != zookeeper::epoch_of(zookeeper::Zxid{idle_->position});
+  if (!idle_ || new_epoch || idle_->at <= busy_until || !run_.quiet.covers(idle_->at))
+    idle_ = {.at = now, .position = position};
   const Duration no_op_period = leader != nullptr ? Duration{} : shortest_setting(run_, "metadata.max.idle.interval.ms");
   const std::int64_t no_ops = no_op_period > Duration{} ? (now - idle_->at) / no_op_period : 0;
   // Many new partitions are written before the first of them has a leader.

@@ -40,7 +40,11 @@ bool LivenessCore::is_settled(PartitionId partition) {
   const auto known = run_->view().partition(history.topic(), history.partition());
   if (!known) return false;
   const auto inside = [this](const std::vector<NodeId>& nodes) { return std::ssize(nodes) - std::ranges::count(nodes, id_); };
-  const std::int64_t replicas = inside(known->replicas);
+  // In ZooKeeper mode a broker's removal can miss the replica of a new partition.
+  const std::int64_t removed = std::ranges::count_if(run_->servers, [&](const ServerNode& server) {
+    return run_->znodes_decide && server.absent && std::ranges::count(known->replicas, server.plan->id) > 0;
+  });
+  const std::int64_t replicas = inside(known->replicas) - removed;
   if (known->leader == no_node) {
     return replicas < std::ssize(known->replicas) && inside(known->in_sync) + inside(known->eligible) == 0;
   }

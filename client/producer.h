@@ -50,6 +50,8 @@ struct ProducerOptions {
   Duration request_timeout = std::chrono::seconds{30};                     // request.timeout.ms
   Duration delivery_timeout = std::chrono::seconds{120};                   // delivery.timeout.ms
   Backoff retry{std::chrono::milliseconds{100}, std::chrono::seconds{1}};  // retry.backoff.ms, retry.backoff.max.ms
+  // The first sequence number in each partition. A high one imitates a producer that has run for long.
+  std::int32_t first_sequence = 0;
   // Called for each failed attempt to connect or to deliver a batch, also if it is retried. Must not wait.
   std::function<void(const Error&)> on_error = [](const Error&) {};
   // Called if a broker rejects the sequence of a batch that directly follows the last acknowledged one. That broker has lost

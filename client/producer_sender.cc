@@ -80,7 +80,7 @@ bool Producer::Core::may_send(PartitionQueue& queue) {
       return false;
     }
     queue.identity = identity_;
-    queue.next_sequence = 0;
+    queue.next_sequence = options_.first_sequence;
     queue.established = false;
   }
   // A broker takes any sequence as the first of a producer that it does not know: were the first batch refused or lost, one

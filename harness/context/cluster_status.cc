@@ -40,6 +40,12 @@ std::shared_ptr<const raft::MetadataImage> at_no_offset(const raft::MetadataImag
   return same;
 }
 
+std::optional<std::int64_t> RunContext::broker_epoch(NodeId broker) const {
+  const auto image = newest_image();
+  const raft::BrokerImage* registration = image == nullptr ? nullptr : image->brokers.get(broker);
+  return registration == nullptr ? std::nullopt : std::optional{registration->epoch};
+}
+
 std::shared_ptr<const raft::MetadataImage> RunContext::newest_image() const {
   return newest_image([this](const ServerNode& server) { return is_up(server); });
 }

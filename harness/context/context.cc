@@ -52,6 +52,10 @@ FaultId RunContext::record_effective_fault(std::string_view kind, std::string su
   return fault;
 }
 
+runtime::Endpoint RunContext::controller_endpoint(const ServerPlan& controller) {
+  return {.host = controller.name, .port = controller_port};
+}
+
 client::ClusterOptions RunContext::cluster_options(std::string client_id, Duration request_timeout) const {
   client::ClusterOptions options;
   // If the first brokers may all be removed, clients must know their replacements.

@@ -135,6 +135,7 @@ struct RunContext {
   [[nodiscard]] const ClusterView& view() const { return target.view(); }
   [[nodiscard]] runtime::World& control_world() const { return target.world(control); }
   [[nodiscard]] std::vector<runtime::Endpoint> ensemble_endpoints() const;
+  [[nodiscard]] static runtime::Endpoint controller_endpoint(const ServerPlan& controller);
   [[nodiscard]] client::ClusterOptions cluster_options(std::string client_id, Duration request_timeout) const;
 
   // Each is null if the node has another role.
@@ -154,6 +155,8 @@ struct RunContext {
   [[nodiscard]] std::shared_ptr<const raft::MetadataImage> newest_image() const;
   [[nodiscard]] std::shared_ptr<const raft::MetadataImage> newest_image(
       const std::function<bool(const ServerNode&)>& counts) const;
+  // The epoch of the broker's registration in the newest image; nothing if it is not registered.
+  [[nodiscard]] std::optional<std::int64_t> broker_epoch(NodeId broker) const;
   // Whether a majority of the voters is up, and so many in-sync replicas of each declared partition as it wants.
   [[nodiscard]] bool could_serve();
   // Whether the server runs, and is one of the voters.

@@ -19,7 +19,8 @@ std::vector<std::size_t> NodeRoles::brokers() const {
 }
 
 std::vector<std::size_t> NodeRoles::numbered_broker(std::int32_t number) const {
-  return servers_where([&](const ServerNode& one) { return one.plan->is_broker && one.plan->id == NodeId{number}; });
+  return servers_where(
+      [&](const ServerNode& one) { return one.plan->is_broker && one.plan->id == run_.plan.broker_id(number); });
 }
 
 std::vector<std::size_t> NodeRoles::numbered_controller(std::int32_t number) const {

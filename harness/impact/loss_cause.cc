@@ -23,7 +23,7 @@ LossCause cause_of(const LostRange& range, std::span<const FaultEntry> faults) {
   if (range.acks == AcksMode::none) return LossCause::acks0;
   // The question is why this broker led without the records.
   const NodeId leader = range.election ? range.election->leader : range.acked_by;
-  const std::string leader_name = fmt::format("broker-{}", leader.value());
+  const std::string leader_name = broker_name(leader);
   const Instant until = range.election ? range.election->at : range.loss.at;
   std::set<LossCause> on_leader;  // since the records were sent
   std::set<LossCause> anywhere;

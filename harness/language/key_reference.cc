@@ -10,6 +10,7 @@ constexpr auto cluster_key_help = std::to_array<KeyInfo>({
     {"controllers", "0",
      "up to 9, named controller-1 and so on, with ids from 101 and port 9093. With 0, the single broker is also the "
      "controller"},
+    {"first_broker_id", "1", "0 gives broker-1 the node id 0. Selectors and operator steps still refer to it as broker 1"},
     {"combined", "false", "the first brokers are also the controllers"},
     {"voters", R"("static")", R"("dynamic" allows voter changes (KIP-853))"},
     {"initial_voters", "", "with dynamic voters, the number of controllers that start as voters (default: all)"},
@@ -17,7 +18,8 @@ constexpr auto cluster_key_help = std::to_array<KeyInfo>({
      "up to 9 ZooKeeper servers, named zookeeper-1 and so on, with port 2181. Brokers without `controllers` then run in "
      "ZooKeeper mode"},
     {"ensemble_config", "",
-     "zoo.cfg keys: tickTime, initLimit, syncLimit, minSessionTimeout, maxSessionTimeout, snapCount, maxClientCnxns"},
+     "zoo.cfg keys: tickTime, initLimit, syncLimit, minSessionTimeout, maxSessionTimeout, snapCount, "
+     "autopurge.snapRetainCount, maxClientCnxns"},
     {"racks", "", "number of racks, named rack-1 and so on. Brokers and dedicated controllers are each assigned round-robin"},
     {"config", "",
      "server.properties settings for every node, except the ids, roles, listeners, directories, quorum and ZooKeeper addresses "
@@ -70,6 +72,7 @@ constexpr auto producer_key_help = std::to_array<KeyInfo>({
     {"linger", R"("0s")", "linger.ms"},
     {"in_flight", "5", "max.in.flight.requests.per.connection"},
     {"delivery_timeout", R"("30s")", "delivery.timeout.ms"},
+    {"first_sequence", "0", "an idempotent producer's first sequence number in each partition; they wrap after 2147483647"},
     {"headers", "0", "headers per record"},
     {"records", "0", "number of records to send; 0: unlimited"},
 });
@@ -123,7 +126,10 @@ constexpr auto admin_key_help = std::to_array<KeyInfo>({
      "required. On the clients' own topics: create-topic, delete-topic, add-partitions, alter-config, describe, recreate-topic "
      "(creates a deleted or existing topic). On the named topic: delete-records, list-offsets (at or near a record's "
      "timestamp), reassign (starts or cancels a random reassignment), elect-leader (preferred), widen-topic (adds a "
-     "partition)"},
+     "partition). Rare requests: replace-topic (deletes and creates an own topic while it is consumed), repeat-fetch (repeats "
+     "or "
+     "skips an epoch of a fetch session), wrong-epoch (a leader's request to a KRaft controller, with a wrong epoch), "
+     "large-assignment (up to 16 KiB, in a group of its own)"},
     {"rate", "", "mean rate of operations, with exponential intervals (default: 5/s)"},
     {"topics", "4", "maximum number of own topics, each with up to three replicas"},
 });

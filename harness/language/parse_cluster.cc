@@ -218,6 +218,7 @@ ConfigEntries parse_costs(Section& owner) {
 void parse_cluster(Section section, ClusterSpec& into) {
   parse_nodes(section, into);
   parse_voters(section, into);
+  into.first_broker_id = section.integer("first_broker_id", {0, 1}).value_or(1);
   if (const auto hardware = section.value("hardware", Unit::word, {}, hardware_profile_names())) {
     into.hardware = hardware->to_string();
   }

@@ -41,8 +41,9 @@ constexpr auto group_keys = std::to_array<std::string_view>({"protocol",
                                                              "stray_request",
                                                              "assign_time"});
 constexpr std::array<std::string_view, admin_operation_count> operations{
-    "create-topic", "delete-topic", "add-partitions", "delete-records", "alter-config", "describe",
-    "list-offsets", "reassign",     "elect-leader",   "recreate-topic", "widen-topic"};
+    "create-topic", "delete-topic",  "add-partitions", "delete-records", "alter-config",
+    "describe",     "list-offsets",  "reassign",       "elect-leader",   "recreate-topic",
+    "widen-topic",  "replace-topic", "repeat-fetch",   "wrong-epoch",    "large-assignment"};
 constexpr std::array<std::string_view, znode_operation_count> znode_operations{
     "create", "set", "delete", "multi", "read", "sync", "watch", "list", "sequential", "ephemeral"};
 
@@ -65,6 +66,7 @@ void parse_produce(Section& section, WorkloadSpec& into) {
   section.read("linger", Unit::duration, into.linger, {0, INT64_MAX});
   section.read("in_flight", Unit::count, into.in_flight, {1, 1'000});
   refuse_unordered(section, into);
+  section.read("first_sequence", Unit::count, into.first_sequence, {0, INT32_MAX});
   section.read("headers", Unit::count, into.headers, {0, 1'000});
   section.read("request_timeout", Unit::duration, into.request_timeout, {1'000'000, INT64_MAX});
   section.read("delivery_timeout", Unit::duration, into.delivery_timeout, {1'000'000, INT64_MAX});

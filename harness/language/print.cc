@@ -77,6 +77,7 @@ std::string cluster_text(const ClusterSpec& cluster) {
   if (cluster.combined) lines.add("combined", "true");
   if (cluster.dynamic_voters) lines.add("voters", "\"dynamic\"");
   lines.add("initial_voters", cluster.initial_voters, defaults.initial_voters);
+  lines.add("first_broker_id", cluster.first_broker_id, defaults.first_broker_id);
   lines.add("racks", cluster.racks, defaults.racks);
   if (cluster.hardware != defaults.hardware) lines.add("hardware", toml_string(cluster.hardware));
   lines.add("costs", cluster.costs);

@@ -33,10 +33,11 @@ struct ClusterSpec {
   std::int64_t brokers = 1;
   std::int64_t controllers = 0;
   bool combined = false;
-  bool dynamic_voters = false;      // the voters are kept in the log (KIP-853), not in the configuration
-  std::int64_t initial_voters = 0;  // of the controllers, the first ones; 0: all. The others can be added
-  std::int64_t racks = 0;           // over which nodes are spread; 0: they have none
-  std::int64_t ensemble = 0;        // servers of a ZooKeeper ensemble, nodes of their own
+  bool dynamic_voters = false;       // the voters are kept in the log (KIP-853), not in the configuration
+  std::int64_t initial_voters = 0;   // of the controllers, the first ones; 0: all. The others can be added
+  std::int64_t first_broker_id = 1;  // of broker-1 only: 0 or 1
+  std::int64_t racks = 0;            // over which nodes are spread; 0: they have none
+  std::int64_t ensemble = 0;         // servers of a ZooKeeper ensemble, nodes of their own
   // Where one of these is there, its number above is the least that it draws: what a scenario can rely on.
   std::optional<Value> drawn_brokers;
   std::optional<Value> drawn_controllers;
@@ -86,8 +87,12 @@ enum class AdminOperation : std::uint8_t {
   elect_leader,
   recreate_topic,
   widen_topic,
+  replace_topic,
+  repeat_fetch,
+  wrong_epoch,
+  large_assignment,
 };
-inline constexpr std::size_t admin_operation_count = 11;
+inline constexpr std::size_t admin_operation_count = 15;
 [[nodiscard]] std::span<const std::string_view> admin_operation_names();  // by their values
 
 // What a client of an ensemble does.
@@ -131,6 +136,7 @@ struct WorkloadSpec {
   Value batch_size = Value::fixed(16384, Unit::bytes);
   Value linger = Value::fixed(0, Unit::duration);
   Value in_flight = Value::fixed(5, Unit::count);
+  Value first_sequence = Value::fixed(0, Unit::count);
   Value headers = Value::fixed(0, Unit::count);
   Value request_timeout = Value::fixed(5'000'000'000, Unit::duration);
   Value delivery_timeout = Value::fixed(30'000'000'000, Unit::duration);

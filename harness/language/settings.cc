@@ -12,7 +12,7 @@ constexpr auto consume = WorkloadKind::consume;
 constexpr auto admin = WorkloadKind::admin;
 constexpr auto znodes = WorkloadKind::znodes;
 
-constexpr std::array<WorkloadSetting, 47> settings{{
+constexpr std::array<WorkloadSetting, 48> settings{{
     {"clients", &WorkloadSpec::clients, produce, true},
     {"start", &WorkloadSpec::start, produce, true},
     {"request_timeout", &WorkloadSpec::request_timeout, produce, true},
@@ -25,6 +25,7 @@ constexpr std::array<WorkloadSetting, 47> settings{{
     {"batch_size", &WorkloadSpec::batch_size, produce},
     {"linger", &WorkloadSpec::linger, produce},
     {"in_flight", &WorkloadSpec::in_flight, produce},
+    {"first_sequence", &WorkloadSpec::first_sequence, produce},
     {"headers", &WorkloadSpec::headers, produce},
     {"delivery_timeout", &WorkloadSpec::delivery_timeout, produce},
     {"records", &WorkloadSpec::records, produce},

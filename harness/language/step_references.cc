@@ -52,6 +52,8 @@ class StepReferences {
     if (scenario_.migration) return fail(fault, "", "cannot be combined with [migration]; remove one of them");
     if (cluster_.brokers == 0 && fault.kind != FaultKind::rolling_restart)
       return fail(fault, "", "needs `brokers` in [cluster]");
+    if (fault.kind == FaultKind::unregister_broker && cluster_.ensemble > 0)
+      return fail(fault, "", "needs KRaft; remove `ensemble` from [cluster]");
     const bool resizes = fault.kind == FaultKind::add_broker || fault.kind == FaultKind::remove_broker;
     if (resizes && (fault.every || fault.times)) return fail(fault, "", "cannot repeat; write one [[fault]] per broker");
     for (const PartitionChoice& choice : fault.step.partitions) {

@@ -127,6 +127,8 @@ constexpr std::array<std::string_view, 3> restart_waits{"isr", "started", "none"
 constexpr std::array add_broker_parameters{step_parameter("rack", "its rack (default: the next in turn)")};
 constexpr std::array remove_broker_parameters{
     ParameterInfo{"node", ParameterKind::broker, Unit::word, "any.broker", "the brokers to remove"}, copy_throttle};
+constexpr std::array unregister_broker_parameters{
+    ParameterInfo{"node", ParameterKind::broker, Unit::word, "any.broker", "the brokers to unregister"}};
 constexpr std::array reassign_parameters{
     step_parameter("partition", "a partition (orders/0), a topic, or an array of these"),
     step_parameter("to", "the new replicas as broker ids, preferred leader first; their number is the new replication factor"),
@@ -214,6 +216,8 @@ constexpr std::array<FaultInfo, fault_kind_count> faults{{
      alter_config_parameters},
     {FaultKind::rolling_restart, "rolling_restart", Harm::none, "an operator restarts servers one by one",
      rolling_restart_parameters},
+    {FaultKind::unregister_broker, "unregister_broker", Harm::none,
+     "an operator unregisters a running KRaft broker by mistake, and the broker registers again", unregister_broker_parameters},
 }};
 
 constexpr auto names = [] {

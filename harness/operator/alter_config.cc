@@ -33,13 +33,14 @@ std::string settings_text(const ConfigEntries& settings) {
 StepResult run_alter_config(RunningStep& step) {
   const StepSpec& spec = step.spec.step;
   const auto type = spec.topic.empty() ? client::ConfigResource::broker : client::ConfigResource::topic;
-  const std::string name = spec.broker > 0 ? std::to_string(spec.broker) : spec.topic;
+  const NodeId id = step.run.plan.broker_id(spec.broker);
+  const std::string name = spec.broker > 0 ? std::to_string(id.value()) : spec.topic;
   std::string subject = spec.topic.empty() ? "all brokers" : "topic " + name;
-  if (spec.broker > 0) subject = "broker-" + name;
+  if (spec.broker > 0) subject = broker_name(id);
   step.begin(fmt::format("set {} on {}", settings_text(spec.config), subject), spec.broker > 0 ? subject : "brokers");
   // A broker's own settings are sent to that broker.
   while (spec.broker > 0) {
-    const ServerNode* broker = step.find_broker(NodeId{spec.broker});
+    const ServerNode* broker = step.find_broker(id);
     if (broker == nullptr) return std::unexpected(subject + " is not in the cluster");
     if (broker->serving) break;
     step.wait(subject + " to start");

@@ -142,4 +142,32 @@ StepResult run_remove_broker(RunningStep& step, std::span<const NodeIndex> targe
   return evacuate(step, brokers, throttle);  // topics that were created during the shutdown
 }
 
+StepResult run_unregister_broker(RunningStep& step, std::span<const NodeIndex> targets) {
+  std::vector<const ServerNode*> brokers;
+  std::vector<std::string> names;
+  for (const NodeIndex node : targets) {
+    const ServerNode* server = step.run.server_at(node);
+    if (!stays_in_cluster(server)) continue;
+    brokers.push_back(server);
+    names.push_back(server->name);
+  }
+  if (brokers.empty()) return std::unexpected("`node` matches no broker");
+  step.begin(fmt::format("unregister {}", fmt::join(names, ", ")), names.front());
+  for (const ServerNode* server : brokers) {
+    const NodeId id = server->plan->id;
+    const auto active_epoch = [&]() -> std::int64_t {
+      const RunningStep::Image image = step.image();
+      return image->is_active(id) ? image->brokers.get(id)->epoch : -1;
+    };
+    const std::int64_t before = active_epoch();
+    const auto outcome =
+        step.request("UnregisterBroker", [&](Instant deadline) { return step.admin().unregister_broker(id, deadline); });
+    if (!outcome.done() && outcome.code != protocol::ErrorCode::broker_id_not_registered)
+      return std::unexpected(error_text(outcome));
+    const std::int64_t ended = outcome.done() ? before : -1;
+    step.wait_until(server->name + " to register again", [&] { return server->absent || active_epoch() > ended; });
+  }
+  return {};
+}
+
 }  // namespace squall::scenarios

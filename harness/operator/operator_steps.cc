@@ -14,6 +14,7 @@ StepResult run_procedure(RunningStep& step, const std::vector<NodeIndex>& target
   switch (step.spec.kind) {
     case FaultKind::add_broker: return run_add_broker(step);
     case FaultKind::remove_broker: return run_remove_broker(step, targets, step.spec.value("throttle").draw(random));
+    case FaultKind::unregister_broker: return run_unregister_broker(step, targets);
     case FaultKind::reassign: return run_reassign(step, step.spec.value("throttle").draw(random));
     case FaultKind::alter_config: return run_alter_config(step);
     default: return run_rolling_restart(step, targets, random);

@@ -64,7 +64,7 @@ StepResult submit_move(RunningStep& step, const client::TopicPartition& name, co
   const std::string what = fmt::format("the reassignment of {}/{}", name.topic, name.partition);
   for (bool first = true;; first = false) {
     for (const NodeId id : to) {
-      if (step.find_broker(id) == nullptr) return std::unexpected(fmt::format("broker-{} is not in the cluster", id));
+      if (step.find_broker(id) == nullptr) return std::unexpected(broker_name(id) + " is not in the cluster");
     }
     const client::Outcome outcome = step.request(what, [&](Instant deadline) -> client::Result<client::Outcome> {
       if (find_moved(*step.image(), name) == nullptr || step.shared.movers[name] != step.id) return client::Outcome{};
@@ -155,11 +155,11 @@ StepResult run_reassign(RunningStep& step, std::int64_t throttle) {
   std::vector<NodeId> to;
   std::vector<std::string> names;
   for (const std::int32_t id : step.spec.step.replicas) {
-    const ServerNode* broker = step.find_broker(NodeId{id});
+    const ServerNode* broker = step.find_broker(step.run.plan.broker_id(id));
     if (broker == nullptr || broker->leaving) {
       return std::unexpected(fmt::format("broker-{} is {}", id, broker == nullptr ? "not in the cluster" : "being removed"));
     }
-    to.emplace_back(id);
+    to.push_back(broker->plan->id);
     names.push_back(broker->plan->name);
   }
   ReplicaMoves moves;

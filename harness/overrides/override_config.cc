@@ -11,8 +11,9 @@
 namespace squall::scenarios {
 namespace {
 
-constexpr auto zoo_cfg_keys = std::to_array<std::string_view>(
-    {"tickTime", "initLimit", "syncLimit", "minSessionTimeout", "maxSessionTimeout", "snapCount", "maxClientCnxns"});
+constexpr auto zoo_cfg_keys =
+    std::to_array<std::string_view>({"tickTime", "initLimit", "syncLimit", "minSessionTimeout", "maxSessionTimeout",
+                                     "snapCount", "autopurge.snapRetainCount", "maxClientCnxns"});
 
 // Returns the topic setting that takes precedence over `broker_key`, or an empty name.
 std::string topic_setting_of(std::string_view broker_key) {

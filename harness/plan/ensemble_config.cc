@@ -23,6 +23,8 @@ constexpr auto ensemble_keys = std::to_array<EnsembleKey>({
     {"maxSessionTimeout", 1,
      [](zookeeper::NodeConfig& config, std::int32_t ms) { config.session_timeout_max = std::chrono::milliseconds{ms}; }},
     {"snapCount", 2, [](zookeeper::NodeConfig& config, std::int32_t count) { config.snap_count = count; }},
+    {"autopurge.snapRetainCount", 1,
+     [](zookeeper::NodeConfig& config, std::int32_t count) { config.snap_retain_count = count; }},
     {"maxClientCnxns", 0, [](zookeeper::NodeConfig& config, std::int32_t count) { config.client_connections_max = count; }},
 });
 

@@ -29,6 +29,7 @@ void plan_produce(const WorkloadSpec& spec, WorkloadPlan& plan) {
   plan.batch_size = spec.batch_size.least();
   plan.linger = Duration{spec.linger.least()};
   plan.in_flight = spec.in_flight.least();
+  plan.first_sequence = spec.first_sequence.least();
   plan.headers = spec.headers.least();
   plan.delivery_timeout = Duration{spec.delivery_timeout.least()};
   plan.records = spec.records.least();
@@ -130,8 +131,8 @@ std::vector<ServerPlan> lay_out(const ClusterSpec& cluster, const std::vector<Fa
     // Beside an ensemble it has the metadata, unless there are controllers.
     const bool alone = cluster.controllers == 0 && cluster.ensemble == 0;
     const bool controls = alone || (cluster.combined && index < cluster.controllers);
-    servers.push_back(
-        {NodeId{static_cast<std::int32_t>(index + 1)}, fmt::format("broker-{}", index + 1), true, controls, rack(index)});
+    servers.push_back({NodeId{static_cast<std::int32_t>(index == 0 ? cluster.first_broker_id : index + 1)},
+                       fmt::format("broker-{}", index + 1), true, controls, rack(index)});
   }
   for (const FaultSpec& fault : faults) {
     if (fault.kind != FaultKind::add_broker) continue;
@@ -161,6 +162,10 @@ bool is_changed_by_step(const Plan& plan, std::string_view topic, std::string_vi
 }  // namespace
 
 std::string rack_name(std::int64_t rack) { return rack > 0 ? fmt::format("rack-{}", rack) : ""; }
+
+std::string broker_name(NodeId id) { return fmt::format("broker-{}", id == NodeId{0} ? NodeId{1} : id); }
+
+NodeId Plan::broker_id(std::int32_t number) const { return number == 1 && has_brokers() ? servers.front().id : NodeId{number}; }
 
 std::int64_t Plan::broker_count() const {
   return std::ranges::count_if(servers, [](const ServerPlan& one) { return one.is_broker && !one.added; });

@@ -22,6 +22,8 @@ using DrawnConfig = std::vector<std::pair<std::string, std::string>>;
 
 // The value of `broker.rack` or `client.rack`; empty for rack 0.
 [[nodiscard]] std::string rack_name(std::int64_t rack);
+// broker-1 may have the id 0.
+[[nodiscard]] std::string broker_name(NodeId id);
 
 // A broker, a controller, or both. Brokers have the ids 1, 2, …; controllers that are nodes of their own 101, 102, …
 struct ServerPlan {
@@ -98,6 +100,7 @@ struct WorkloadPlan {
   std::int64_t batch_size = 0;
   Duration linger{};
   std::int64_t in_flight = 5;
+  std::int64_t first_sequence = 0;
   std::int64_t headers = 0;
   Duration delivery_timeout{};
   std::int64_t records = 0;
@@ -151,6 +154,8 @@ struct Plan {
 
   [[nodiscard]] bool is_cluster() const { return servers.size() > 1; }
   [[nodiscard]] bool has_brokers() const { return !servers.empty(); }
+  // The node id of the broker that a scenario refers to by `number`.
+  [[nodiscard]] NodeId broker_id(std::int32_t number) const;
   [[nodiscard]] std::int64_t broker_count() const;  // at the start
   [[nodiscard]] std::int64_t controller_count() const;
   // The controllers that vote from the beginning.

@@ -7,6 +7,7 @@
 
 #include "client/admin.h"
 #include "harness/targets/node_inspector.h"
+#include "harness/workloads/rare_requests.h"
 #include "harness/workloads/workloads.h"
 #include "protocol/error_code.h"
 
@@ -63,6 +64,10 @@ class AdminClient {
       case AdminOperation::elect_leader: return elect_leader();
       case AdminOperation::recreate_topic: return recreate();
       case AdminOperation::widen_topic: return widen();
+      case AdminOperation::replace_topic: return replace();
+      case AdminOperation::repeat_fetch: return send_rare(&RareRequests::fetch_out_of_order);
+      case AdminOperation::wrong_epoch: return send_rare(&RareRequests::send_wrong_epoch);
+      case AdminOperation::large_assignment: return rare_.sync_large_assignment(prefix_) ? succeeded() : failed();
     }
   }
 
@@ -148,9 +153,29 @@ class AdminClient {
     outcomes ? succeeded() : failed();
   }
 
-  void remove() {
-    if (topics_.empty()) return;
+  // Deletes a topic that has records and a consumer, and creates it again at once.
+  void replace() {
+    if (topics_.empty()) return create();
     const std::size_t at = random_.below(topics_.size());
+    const std::string name = topics_[at].name;
+    TopicUser user{world_, admin_.cluster().options(), name, plan_.request_timeout};
+    user.write_and_read();
+    remove(at);
+    if (gone_.empty() || gone_.back() != name) return;
+    gone_.pop_back();
+    make(name);
+    user.write_and_read();
+  }
+
+  void send_rare(bool (RareRequests::*send)(const client::TopicPartition&)) {
+    if (const auto chosen = declared_partition()) (rare_.*send)(named(*chosen)) ? succeeded() : failed();
+  }
+
+  void remove() {
+    if (!topics_.empty()) remove(random_.below(topics_.size()));
+  }
+
+  void remove(std::size_t at) {
     const std::string name = topics_[at].name;
     topics_.erase(topics_.begin() + static_cast<std::ptrdiff_t>(at));
     run_.checks.metadata().uncertain(name);
@@ -420,6 +445,7 @@ class AdminClient {
   std::uint64_t made_ = 0;
   std::int32_t width_ = 0;  // partitions of the declared topic, once it was widened
   client::Admin admin_;
+  RareRequests rare_{run_, admin_.cluster(), random_, plan_.request_timeout};
 };
 
 }  // namespace

@@ -5,6 +5,7 @@ harness_sources += files(
   'group_client.cc',
   'member_events.cc',
   'producer_client.cc',
+  'rare_requests.cc',
   'reader.cc',
   'start_clients.cc',
   'stray_requests.cc',

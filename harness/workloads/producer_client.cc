@@ -144,6 +144,7 @@ class ProducerClient final : public client::DeliveryListener {
     options.batch_bytes = static_cast<std::size_t>(plan_.batch_size);
     options.linger = plan_.linger;
     options.in_flight_max = static_cast<std::size_t>(plan_.in_flight);
+    options.first_sequence = static_cast<std::int32_t>(plan_.first_sequence);
     options.request_timeout = plan_.request_timeout;
     options.delivery_timeout = plan_.delivery_timeout;
     options.on_error = [&run = run_](const client::Error& error) { run.impact->error("producer", error); };

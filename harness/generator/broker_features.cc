@@ -9,6 +9,7 @@ namespace {
 
 enum class Range : std::uint8_t {
   number,  // `low` to `high`
+  bytes,   // likewise, of batches
   timer,   // `low` to `high` percent of the draft's time unit
   flag,
 };
@@ -29,7 +30,7 @@ constexpr auto broker_settings = std::to_array<Setting>({
     {"connections.max.idle.ms", 12, Range::timer, 300, 2000},
     {"queued.max.requests", 15, Range::number, 1, 50},
     {"queued.max.request.bytes", 10, Range::number, 4096, 1 << 20},
-    {"fetch.max.bytes", 20, Range::number, 1024, 1 << 16},
+    {"fetch.max.bytes", 20, Range::bytes, 1024, 1 << 16},
     {"max.incremental.fetch.session.cache.slots", 25, Range::number, 0, 8},
     {"max.request.partition.size.limit", 15, Range::number, 1, 10},
     {"num.recovery.threads.per.data.dir", 30, Range::number, 1, 8},
@@ -40,13 +41,17 @@ constexpr auto broker_settings = std::to_array<Setting>({
     {"log.segment.delete.delay.ms", 80, Range::timer, 0, 400},
     {"producer.id.expiration.check.interval.ms", 20, Range::timer, 100, 800},
     {"unclean.leader.election.interval.ms", 100, Range::timer, 100, 800},
+    // Defaults of topics, which also apply to the offsets topic and to those of admin clients.
+    {"log.index.interval.bytes", 20, Range::bytes, 0, 2048},
+    {"log.index.size.max.bytes", 8, Range::number, 24, 512},
+    {"log.roll.ms", 8, Range::timer, 100, 1000},
     {"auto.leader.rebalance.enable", 30, Range::flag},
     {"leader.imbalance.check.interval.seconds", 35, Range::number, 1, 10},
 });
 
 constexpr auto replication_settings = std::to_array<Setting>({
-    {"replica.fetch.max.bytes", 45, Range::number, 1, 8192},
-    {"replica.fetch.response.max.bytes", 20, Range::number, 1, 1 << 16},
+    {"replica.fetch.max.bytes", 45, Range::bytes, 1, 8192},
+    {"replica.fetch.response.max.bytes", 20, Range::bytes, 1, 1 << 16},
     {"replica.fetch.backoff.ms", 100, Range::timer, 3, 60},
     {"replica.socket.timeout.ms", 85, Range::timer, 100, 800},
     {"num.replica.fetchers", 20, Range::number, 1, 3},
@@ -55,7 +60,7 @@ constexpr auto replication_settings = std::to_array<Setting>({
 });
 
 constexpr auto topic_settings = std::to_array<Setting>({
-    {"index.interval.bytes", 60, Range::number, 0, 2048},
+    {"index.interval.bytes", 60, Range::bytes, 0, 2048},
     {"segment.index.bytes", 15, Range::number, 24, 512},
     {"segment.ms", 15, Range::timer, 100, 1000},
     {"segment.jitter.ms", 10, Range::timer, 0, 100},
@@ -71,6 +76,7 @@ void sample_settings(std::span<const Setting> settings, const Draft& draft, cons
     if (!choices.percent("changed", setting.percent)) continue;
     switch (setting.range) {
       case Range::number: into.number(setting.key, choices.scaled("value", setting.low, setting.high)); break;
+      case Range::bytes: into.number(setting.key, draft.size(choices, "value", setting.low, setting.high)); break;
       case Range::timer: into.millis(setting.key, draft.timer(choices, "value", setting.low, setting.high)); break;
       case Range::flag: into.flag(setting.key, choices.percent("value", 50)); break;
     }
@@ -83,9 +89,10 @@ void sample_storage(Draft& draft, Topic& topic, const Choices& choices) {
   sample_settings(topic_settings, draft, choices, config);
   if (choices.percent("small segments", focused ? 75 : 40)) {
     // A segment must hold the largest batch of the generated producers.
-    config.number("segment.bytes", choices.scaled("segment.bytes", 2048, 16'384));
+    config.number("segment.bytes", draft.size(choices, "segment.bytes", draft.record_bytes > 0 ? 128 : 2048, 16'384));
     if (choices.percent("preallocate", 10)) config.flag("preallocate", true);
-    if (choices.percent("size retention", 20)) config.number("retention.bytes", choices.scaled("retention.bytes", 1, 16'384));
+    if (choices.percent("size retention", 20))
+      config.number("retention.bytes", draft.size(choices, "retention.bytes", 0, 16'384));
     if (choices.percent("time retention", 10)) config.millis("retention.ms", draft.timer(choices, "retention.ms", 100, 1000));
   }
   if (choices.percent("flush by count", focused ? 55 : 30)) {
@@ -97,6 +104,10 @@ void sample_storage(Draft& draft, Topic& topic, const Choices& choices) {
   if (choices.percent("append time", 12)) config.word("message.timestamp.type", "LogAppendTime");
   if (choices.percent("recompress", 6)) {
     config.word("compression.type", choices.one_of("codec", {"uncompressed", "gzip", "snappy", "lz4", "zstd"}));
+    // A compressed batch may be larger than the original.
+    if (draft.record_bytes > 0) config.number("segment.bytes", choices.scaled("segment.bytes", 2048, 16'384));
+  } else if (draft.record_bytes > 0 && choices.percent("largest batch", 50)) {
+    config.number("max.message.bytes", draft.batch_bytes());
   }
 }
 
@@ -129,6 +140,11 @@ void add_broker_settings(Draft& draft, const Choices& choices) {
   if (!draft.has_brokers()) return;
   sample_settings(broker_settings, draft, choices, draft.config);
   if (draft.calm) draft.config.millis("squall.shutdown.grace.ms", draft.share(300));
+  if (draft.producer_ids_expire) {
+    // Longer than the producers' delivery timeout, or a retry could be appended twice.
+    draft.config.millis("producer.id.expiration.ms", draft.share(500));
+    draft.config.millis("producer.id.expiration.check.interval.ms", draft.timer(choices, "expiry check", 20, 100));
+  }
   draft.servers.push_back({"any.broker", 8});
   draft.servers.push_back({"all.brokers", 2});
 }
@@ -162,7 +178,7 @@ void add_replication(Draft& draft, const Choices& choices) {
   }
   if (choices.percent("min bytes", 10)) {
     // With lower limits than this, every fetch would wait, and followers would fall behind.
-    draft.config.number("replica.fetch.min.bytes", choices.scaled("min bytes value", 1, 4096));
+    draft.config.number("replica.fetch.min.bytes", draft.size(choices, "min bytes value", 1, 4096));
     for (const char* limit : {"replica.fetch.max.bytes", "replica.fetch.response.max.bytes", "fetch.max.bytes"})
       draft.config.number(limit, 1 << 16);
   }

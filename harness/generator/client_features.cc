@@ -1,5 +1,6 @@
 // Producers, consumers without a group, admin clients and ZooKeeper clients.
 #include <algorithm>
+#include <cstdint>
 
 #include "harness/generator/features.h"
 
@@ -27,6 +28,13 @@ void add_client_workload(Draft& draft, Table workload, const std::string& name, 
   draft.clients.push_back({"client(" + name + ")", 2});
 }
 
+// Overrides what the draft requires of every producer.
+void fit_producer(const Draft& draft, Table& producer) {
+  if (draft.record_bytes > 0) producer.number("record_size", draft.record_bytes).number("batch_size", 1);
+  // A broker accepts any sequence from an expired producer, so a second request in flight could overtake a rejected one.
+  if (draft.producer_ids_expire) producer.time("delivery_timeout", draft.share(300)).number("in_flight", 1);
+}
+
 Table sample_producer(const Draft& draft, const Topic& topic, const Choices& choices) {
   const bool busy = draft.focus == Focus::replication || draft.focus == Focus::storage;
   Table producer;
@@ -41,13 +49,17 @@ Table sample_producer(const Draft& draft, const Topic& topic, const Choices& cho
   producer.number("batch_size", choices.scaled("batch size", 64, 1024)).number("in_flight", choices.between("in flight", 1, 5));
   producer.time("delivery_timeout", draft.timer(choices, "delivery timeout", 600, 6000));
   if (choices.percent("lingers", 30)) producer.time("linger", draft.timer(choices, "linger", 1, 40));
-  if (choices.percent("compresses", 10))
+  if (choices.percent("sequences wrap", 30))
+    producer.number("first_sequence", INT32_MAX - choices.scaled("before wrap", 0, 40));
+  if (draft.record_bytes == 0 && choices.percent("compresses", 12))
     producer.word("compression", choices.one_of("codec", {"gzip", "snappy", "lz4", "zstd"}));
-  if (choices.percent("keyed", 15)) producer.word("keys", "uniform(1, 8)").word("partition", "key").number("headers", 1);
+  if (draft.record_bytes == 0 && choices.percent("keyed", 18))
+    producer.word("keys", "uniform(1, 8)").word("partition", "key").number("headers", 1);
   // Some bugs are hidden by the next write.
-  if (choices.percent("stops", draft.focus == Focus::groups ? 35 : 15)) {
+  if (choices.percent("stops", draft.focus == Focus::groups || draft.producer_ids_expire ? 35 : 15)) {
     producer.time("stop", draft.duration * choices.between("stop", 15, 80) / 100);
   }
+  fit_producer(draft, producer);
   return producer;
 }
 
@@ -77,6 +89,7 @@ void add_producers(Draft& draft, const Choices& choices) {
   late.word("produce", "orders").number("clients", own.between("clients", 1, 3)).word("rate", rate_text(draft, 3));
   late.time("start", draft.duration * own.between("start", 10, 90) / 100);
   late.time("delivery_timeout", draft.timer(own, "delivery timeout", 600, 6000));
+  fit_producer(draft, late);
   add_client_workload(draft, std::move(late), "late producers", own);
 }
 
@@ -85,9 +98,9 @@ void add_consumers(Draft& draft, const Choices& choices) {
   Table consumer;
   consumer.word("consume", "orders").time("max_wait", draft.timer(choices, "max wait", 20, 70));
   if (choices.percent("from the end", 10)) consumer.word("from", "latest");
-  if (choices.percent("small fetches", 35)) consumer.number("max_bytes", choices.scaled("max bytes", 1, 4096));
+  if (choices.percent("small fetches", 35)) consumer.number("max_bytes", draft.size(choices, "max bytes", 1, 4096));
   if (choices.percent("waits", 10))
-    consumer.number("min_bytes", choices.scaled("min bytes", 1, 1024)).number("max_bytes", 1 << 16);
+    consumer.number("min_bytes", draft.size(choices, "min bytes", 1, 1024)).number("max_bytes", 1 << 16);
   if (choices.percent("thinks", 25)) consumer.time("think", draft.timer(choices, "think", 2, 30));
   if (choices.percent("rewinds", 25)) consumer.word("rewind", std::to_string(choices.scaled("rewind", 1, 5)) + "%");
   if (draft.racks > 0) consumer.word("rack", "rack-" + std::to_string(choices.between("rack", 1, draft.racks)));
@@ -101,6 +114,7 @@ void add_admin_clients(Draft& draft, const Choices& choices) {
     std::vector<std::string> operations =
         some_of(churn, {"delete-topic", "recreate-topic", "add-partitions", "alter-config", "describe"}, 65);
     operations.emplace_back("create-topic");
+    if (churn.percent("topics in use", 35)) operations.emplace_back("replace-topic");
     add_admin_workload(draft, "topic admins", operations, churn.scaled("rate", 1, on_metadata ? 6 : 2), churn);
     draft.transitions.push_back({{"topic-created"}, draft.weight(Focus::metadata, 1)});
     draft.transitions.push_back({{"topic-deleted"}, draft.weight(Focus::metadata, 1)});
@@ -113,6 +127,12 @@ void add_admin_clients(Draft& draft, const Choices& choices) {
     if (draft.focus == Focus::groups && data.percent("more partitions", 50)) operations = {"widen-topic", "list-offsets"};
     add_admin_workload(draft, "partition admins", operations, 1, data);
     draft.transitions.push_back({{"partitions-added"}, 1});
+  }
+  if (const Choices rare = choices.in("rare"); rare.percent("present", draft.limits_group_records ? 100 : 15)) {
+    std::vector<std::string> operations{"repeat-fetch"};
+    if (draft.mode == Mode::kraft) operations.insert(operations.end(), 2, "wrong-epoch");
+    if (draft.limits_group_records) operations.insert(operations.end(), 2, "large-assignment");
+    add_admin_workload(draft, "rare requests", operations, 1, rare);
   }
 }
 

@@ -47,6 +47,12 @@ struct Draft {
   // Some checks apply only while the cluster is healthy and its timeouts leave room. A calm scenario has such settings, and
   // few faults that are far apart.
   bool calm = false;
+  // In some calm scenarios, faults only stop servers. No request is then delayed for long, and no disk loses data.
+  bool only_stops = false;
+  bool producer_ids_expire = false;
+  bool limits_group_records = false;  // to a few KB; set by the groups
+  // If not 0, every batch has one record of this size, and limits are multiples of the batch size, so they are met exactly.
+  std::int64_t record_bytes = 0;
   // The broker session timeout. Other timers, rates and fault durations are multiples of it, so the cost of a run hardly
   // depends on it.
   Duration unit{};
@@ -80,6 +86,13 @@ struct Draft {
   // Likewise, and registers it in `timeouts`.
   [[nodiscard]] Duration timeout(const Choices& choices, std::string_view name, std::int64_t low, std::int64_t high) {
     return timeouts.emplace_back(timer(choices, name, low, high));
+  }
+  // The batch header and the record's own fields take 70 bytes, for values of 64 bytes to 8 KB.
+  [[nodiscard]] std::int64_t batch_bytes() const { return record_bytes + 70; }
+  // Samples a limit on the bytes of batches. It is at least `low`.
+  [[nodiscard]] std::int64_t size(const Choices& choices, std::string_view name, std::int64_t low, std::int64_t high) const {
+    const std::int64_t bytes = choices.scaled(name, low, high);
+    return record_bytes == 0 ? bytes : (bytes + batch_bytes() - 1) / batch_bytes() * batch_bytes();
   }
   // The weight of a target or transition of this subsystem.
   [[nodiscard]] std::int64_t weight(Focus subsystem, std::int64_t base) const { return focus == subsystem ? 6 * base : base; }

@@ -29,6 +29,9 @@ class FaultSchedule {
     for (const Action& action : all_actions()) usual.push_back(action.weight(draft));
     const std::size_t sure = choices.weighted_index("sure kind", usual);
     weights_[sure] = usual[sure];
+    if (!draft.only_stops) return;
+    std::ranges::transform(all_actions(), weights_.begin(),
+                           [](const Action& one) { return one.name == "crash" || one.name == "restart" ? 1 : 0; });
   }
 
   // Slow links or disks for the whole run widen the windows in which other faults matter.
@@ -67,6 +70,17 @@ class FaultSchedule {
       const std::string_view some = choices.one_of("slow nodes", {"all.servers", "any.server"});
       add("slow-disks", "disk_slow", Table{}.word("node", some).number("factor", choices.scaled("disk factor", 3, 30)));
     }
+  }
+
+  // A process that dies between two disk calls leaves unsynced changes, which its recovery must not take for durable.
+  void add_interrupted_writes(const Choices& choices) {
+    if (!choices.percent("present", draft_.focus == Focus::znodes || draft_.focus == Focus::storage ? 35 : 5)) return;
+    const std::string_view call = choices.one_of("call", {"sync", "sync", "rename", "create", "delete"});
+    Table fault;
+    fault.word("name", "interrupted-write").number("times", choices.between("times", 2, 6));
+    fault.table("on", Table{}.word("disk", call).number("count", choices.scaled("count", 1, call == "sync" ? 30 : 4)));
+    draft_.faults.push_back(
+        fault.table("crash", Table{}.word("node", "event.node").time("for", draft_.timer(choices, "downtime", 1, 60))));
   }
 
   void add_sampled(std::int64_t number, const Choices& choices) {
@@ -167,7 +181,10 @@ class FaultSchedule {
 void add_faults(Draft& draft, const Choices& choices, std::span<const Recipe::ExtraFault> extra) {
   const Choices common = choices.in("faults");
   FaultSchedule schedule{draft, common};
-  if (!draft.calm) schedule.add_background(common.in("background"));
+  if (!draft.calm) {
+    schedule.add_background(common.in("background"));
+    schedule.add_interrupted_writes(common.in("interrupted writes"));
+  }
   const std::int64_t count =
       draft.calm ? common.one_of("count", {0, 1, 1, 1, 2}) : common.scaled("count", 3, sampled_faults_max);
   for (std::int64_t number = 1; number <= count; ++number) {

@@ -29,6 +29,12 @@ void sample_coordinator(Draft& draft, const Choices& choices) {
     config.number("offsets.retention.minutes", 1);
   }
   config.millis("offsets.retention.check.interval.ms", draft.timer(choices, "expiry check", 10, 200));
+  // The generated groups and the producers' batches fit.
+  draft.limits_group_records = choices.percent("small records", 10);
+  if (draft.limits_group_records) config.number("message.max.bytes", choices.between("record limit", 4096, 8000));
+  // Without a downgrade, classic members stay in a group of the consumer protocol.
+  if (choices.percent("no downgrade", 15)) config.word("group.consumer.migration.policy", "upgrade");
+  if (draft.brokers > 1 && choices.percent("min ISR", 25)) config.number("min.insync.replicas", 2);
   if (choices.percent("flush", 30)) config.number("log.flush.interval.messages", 1);
 }
 
@@ -64,7 +70,8 @@ void sample_misbehaviour(const Draft& draft, Table& members, const Choices& choi
   }
 }
 
-Table sample_members(Draft& draft, const std::string& topic, std::string_view protocol, const Choices& choices) {
+Table sample_members(Draft& draft, const std::string& topic, std::string_view protocol, const Choices& choices,
+                     std::vector<Duration>& classic_sessions) {
   Table members;
   members.word("consume", topic).word("group", "billing").word("protocol", protocol);
   if (protocol == "eager") members.word("assignor", choices.one_of("assignor", {"range", "roundrobin", "sticky"}));
@@ -75,6 +82,7 @@ Table sample_members(Draft& draft, const std::string& topic, std::string_view pr
     Duration session = member_timeout(draft, choices, "session", 100, 400);
     // Static members can miss a whole rebalance if their session outlasts its timeout.
     if (is_static && session < poll_interval && choices.percent("long session", 40)) std::swap(session, poll_interval);
+    classic_sessions.push_back(session);
     members.time("session_timeout", session)
         .time("heartbeat_interval", std::min(session, poll_interval) * choices.between("heartbeat", 10, 30) / 100);
   }
@@ -105,11 +113,13 @@ void add_groups(Draft& draft, const Choices& choices) {
   const std::int64_t consumer_percent = on_kraft ? choices.one_of("protocols", {0, 0, 0, 100, 100, 50}) : 0;
   const std::int64_t workloads = choices.one_of("workloads", {1, 2, 2});
   std::int64_t all_clients = 0;
+  std::vector<Duration> classic_sessions;
   for (std::int64_t number = 1; number <= workloads; ++number) {
     const Choices own = choices.in(std::to_string(number));
     const std::string name = "members " + std::to_string(number);
     const std::string& topic = (number == 1 ? draft.topics.front() : draft.topics.back()).name;
-    Table members = sample_members(draft, topic, own.percent("KIP-848", consumer_percent) ? "consumer" : classic, own);
+    Table members =
+        sample_members(draft, topic, own.percent("KIP-848", consumer_percent) ? "consumer" : classic, own, classic_sessions);
     const std::int64_t clients = own.one_of("clients", {1, 2, 2, 3, 3});
     members.word("name", name).number("clients", clients);
     all_clients += clients;
@@ -123,6 +133,10 @@ void add_groups(Draft& draft, const Choices& choices) {
     draft.clients.push_back({"clients(" + name + ")", draft.weight(Focus::groups, 1)});
   }
 
+  if (!classic_sessions.empty() && !draft.limits_group_records && choices.percent("exact session limits", 30)) {
+    draft.config.millis("group.min.session.timeout.ms", std::ranges::min(classic_sessions));
+    draft.config.millis("group.max.session.timeout.ms", std::ranges::max(classic_sessions));
+  }
   // All clients fit, but the group is full while it still has the earlier member of one of them.
   if (!draft.calm && choices.percent("size limit", 15)) {
     draft.config.number("group.max.size", all_clients).number("group.consumer.max.size", all_clients);

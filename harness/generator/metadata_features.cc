@@ -25,6 +25,16 @@ void add_snapshot_settings(Draft& draft, const Choices& choices) {
   if (choices.percent("by age", 30)) config.millis("metadata.max.retention.ms", draft.timer(choices, "retention", 0, 800));
 }
 
+// A snapshot follows every batch and replaces the log, so that readers which are delayed find their position deleted.
+void add_constant_snapshots(Draft& draft, const Choices& choices) {
+  draft.config.number("metadata.log.max.record.bytes.between.snapshots", 1).number("metadata.max.retention.bytes", 0);
+  draft.config.millis("metadata.max.idle.interval.ms", draft.timer(choices, "idle", 10, 30));
+  Table delays;
+  delays.word("node", "all.controllers").word("rate", std::to_string(choices.between("rate", 3, 8)) + "%");
+  delays.time("max", draft.timer(choices, "max", 15, 40)).time("for", draft.duration);
+  draft.faults.push_back(Table{}.word("name", "slow-readers").word("at", "0s").table("fiber_delay", delays));
+}
+
 }  // namespace
 
 void add_quorum(Draft& draft, const Choices& choices) {
@@ -43,6 +53,8 @@ void add_quorum(Draft& draft, const Choices& choices) {
                 choices.percent("no-ops", 40) ? draft.timer(choices, "idle", 30, 300) : Duration{});
   if (choices.percent("snapshots", draft.focus == Focus::metadata ? 70 : 25))
     add_snapshot_settings(draft, choices.in("snapshot"));
+  if (draft.focus == Focus::metadata && draft.controllers > 1 && !draft.calm && choices.percent("constant snapshots", 15))
+    add_constant_snapshots(draft, choices.in("constant"));
   if (draft.dynamic_voters) {
     draft.cluster.word("voters", "dynamic").number("initial_voters", choices.between("initial voters", 2, draft.controllers));
     draft.voters_join = choices.percent("auto join", 20);
@@ -75,6 +87,15 @@ void add_ensemble(Draft& draft, const Choices& choices) {
   draft.ensemble_config.millis("tickTime", tick).number("syncLimit", sync_limit);
   draft.ensemble_config.number("initLimit", choices.between("initLimit", 4, 10));
   if (choices.percent("snapshots", 70)) draft.ensemble_config.number("snapCount", choices.scaled("snapCount", 4, 200));
+  if (choices.percent("few snapshots", 50))
+    draft.ensemble_config.number("autopurge.snapRetainCount", choices.one_of("retained", {1, 1, 2}));
+  if (choices.percent("any connections", 10)) draft.ensemble_config.number("maxClientCnxns", 0);
+  if (!draft.has_brokers() && choices.percent("session limits", 25)) {
+    const std::int64_t least = choices.between("shortest session", 2, 8);
+    draft.ensemble_config.millis("minSessionTimeout", tick * least);
+    draft.ensemble_config.millis("maxSessionTimeout",
+                                 tick * choices.scaled("longest session", std::max<std::int64_t>(least, 6), 20));
+  }
   draft.timeouts.push_back(tick * sync_limit);
 
   const auto weight = [&](std::int64_t base) { return draft.weight(Focus::znodes, base); };

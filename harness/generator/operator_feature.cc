@@ -52,9 +52,14 @@ Table sample_reassignment(const Draft& draft, const Choices& choices) {
   return parameters;
 }
 
-Table sample_topic_change(const Draft& draft, const Choices& choices) {
+Table sample_config_change(const Draft& draft, const Choices& choices) {
   const Topic& topic = draft.topics.front();
   Table config;
+  if (choices.percent("cluster default", 20)) {
+    // It applies to the offsets topic, which has two replicas or more, and to the topics of admin clients.
+    config.number("min.insync.replicas", choices.between("default min ISR", 1, std::min<std::int64_t>(draft.brokers, 2)));
+    return Table{}.table("config", config);
+  }
   switch (choices.between("setting", 0, 3)) {
     case 0: config.number("min.insync.replicas", choices.between("min ISR", 1, topic.replication)); break;
     case 1: config.number("flush.messages", choices.one_of("flush", {1, 1000})); break;
@@ -69,16 +74,18 @@ Table sample_topic_change(const Draft& draft, const Choices& choices) {
 void add_operator_steps(Draft& draft, const Choices& choices) {
   if (draft.mode == Mode::migration) return;
   if (draft.dynamic_voters && !draft.calm) add_voter_changes(draft, choices);
+  StepWriter steps{draft, choices};
+  // An unregistered broker is no longer eligible to lead, so the other replicas must not lose data.
+  if (draft.only_stops && draft.mode == Mode::kraft) steps.maybe("unregister_broker", 40, {});
   // A step must finish within a fixed time after the heal.
   if (draft.unit > std::chrono::seconds{2}) return;
-  StepWriter steps{draft, choices};
   Table restart;
   restart.word("node", draft.has_brokers() && choices.percent("only brokers", 60) ? "all.brokers" : "all.servers");
   restart.time("for", draft.timer(choices, "downtime", 1, 150))
       .word("wait", choices.one_of("wait", {"isr", "started", "none"}));
   steps.maybe("rolling_restart", 8, restart);
   if (!draft.has_brokers()) return;
-  steps.maybe("alter_config", 8, sample_topic_change(draft, choices.in("topic change")));
+  steps.maybe("alter_config", 8, sample_config_change(draft, choices.in("topic change")));
   if (draft.mode == Mode::single_node) return;
   steps.maybe("add_broker", 3, {});
   // A reassignment may name any broker, so none is removed with it.

@@ -54,6 +54,8 @@ void sample_time_scale(Draft& draft, const Choices& choices) {
       slow ? milliseconds{choices.between("unit", 5000, 15'000)} : milliseconds{choices.scaled("unit", shortest, 2000)};
   draft.calm = draft.mode != Mode::migration && choices.percent("calm", 12);
   if (draft.calm) draft.unit = std::max<Duration>(draft.unit, milliseconds{choices.between("calm unit", 1500, 3000)});
+  draft.only_stops = draft.calm && choices.percent("only stops", 45);
+  draft.producer_ids_expire = draft.only_stops && choices.percent("producer ids expire", 50);
   draft.duration = draft.unit * choices.scaled("duration", draft.calm ? 10 : 5, draft.mode == Mode::migration ? 30 : 16);
   const Duration heal = seconds{40} + draft.unit * 40;
   draft.run.time("duration", draft.duration).time("heal", heal);
@@ -92,6 +94,8 @@ void add_topology(Draft& draft, const Choices& choices) {
   if (draft.controllers > 0) draft.cluster.number("controllers", draft.controllers);
   if (draft.ensemble > 0) draft.cluster.number("ensemble", draft.ensemble);
   if (draft.combined) draft.cluster.flag("combined", true);
+  if (draft.has_brokers() && choices.percent("id 0", 25)) draft.cluster.number("first_broker_id", 0);
+  if (choices.percent("equal batches", 20)) draft.record_bytes = choices.scaled("record bytes", 64, 400);
   sample_time_scale(draft, choices);
   sample_hardware(draft, choices);
   draft.timeouts.push_back(draft.unit);

@@ -82,11 +82,8 @@ TEST(Generator, SamplesEveryNumericSetting) {
       "node.id", "broker.id", "zookeeper.metadata.migration.enable", "squall.metrics.port", "num.partitions",
       "default.replication.factor", "auto.create.topics.enable", "delete.topic.enable",
       // A low value makes the broker reject correct clients.
-      "socket.request.max.bytes", "max.connections", "max.connections.per.ip", "max.message.bytes",
-      "message.timestamp.before.max.ms", "message.timestamp.after.max.ms", "offset.metadata.max.bytes",
-      "group.max.session.timeout.ms",
-      // A low value permits duplicates.
-      "producer.id.expiration.ms"};
+      "socket.request.max.bytes", "max.connections", "max.connections.per.ip", "message.timestamp.before.max.ms",
+      "message.timestamp.after.max.ms", "offset.metadata.max.bytes"};
   EXPECT_THAT(unregistered(names, exempt), IsEmpty());
 }
 

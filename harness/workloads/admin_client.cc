@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -84,6 +85,7 @@ class AdminClient {
   // Tells what became of a change of a topic. An answer to a request that was sent once is the answer to that one.
   void tell(const std::string& name, TopicChange change, const client::Result<std::vector<client::Outcome>>& outcomes,
             Instant begun) {
+    changed_at_[name] = run_.now();
     MetadataLinearizable& check = run_.checks.linearizable();
     const auto refusal = change == TopicChange::create ? protocol::ErrorCode::topic_already_exists
                                                        : protocol::ErrorCode::unknown_topic_or_partition;
@@ -203,6 +205,7 @@ class AdminClient {
     const std::int32_t total = topic.partitions + 1;
     run_.checks.metadata().uncertain(topic.name);
     const auto outcome = admin_.create_partitions(topic.name, total, deadline());
+    changed_at_[topic.name] = run_.now();
     if (!outcome || !outcome->done()) {
       may_grow_late_.insert(topic.name);
       return failed();  // the next listing says how many there are
@@ -383,15 +386,40 @@ class AdminClient {
     }
   }
 
-  // Compares what the cluster lists with what was acknowledged. False if it did not answer. A broker among several may not
-  // have heard of a change yet: there, what it lists is compared at the end.
+  // Whether every broker has replayed all the metadata that the active controller has written.
+  [[nodiscard]] bool are_brokers_current() const {
+    if (!run_.plan.is_cluster() || run_.znodes_decide || !run_.quiet.since()) return false;
+    const std::optional<Offset> end = run_.metadata_written();
+    return end && run_.brokers_have_heard(*end);
+  }
+
+  // Brokers serve metadata from their own images. So during the run, a listing must show a change only if no fault is active,
+  // and if the brokers were current at `sent` or the change has had time to reach them.
+  void compare_propagated(const std::vector<client::TopicInfo>& listed, Instant sent, bool were_current) {
+    const Instant changed_by = were_current ? sent : sent - run_.quiet.allowances().settle;
+    if (run_.plan.migration || !run_.quiet.covers(changed_by)) return;
+    for (const auto& [name, at] : changed_at_) {
+      const bool may_change =
+          may_come_late(name, TopicChange::create) || may_come_late(name, TopicChange::remove) || may_grow_late_.contains(name);
+      if (at > changed_by || may_change) continue;
+      const auto found = std::ranges::find(listed, name, &client::TopicInfo::name);
+      std::optional<std::int32_t> partitions;
+      if (found != listed.end()) partitions = static_cast<std::int32_t>(found->partitions.size());
+      run_.checks.metadata().listed_during_run(name, partitions, run_.now());
+    }
+  }
+
+  // Compares what the cluster lists with what was acknowledged. False if it did not answer.
   [[nodiscard]] bool describe() {
+    const Instant sent = run_.now();
+    const bool were_current = are_brokers_current();
     const auto listed = admin_.list_topics(deadline());
     if (!listed) {
       failed();
       return false;
     }
     if (run_.plan.is_cluster() && run_.sending) {
+      compare_propagated(*listed, sent, were_current);
       succeeded();
       return true;
     }
@@ -439,6 +467,7 @@ class AdminClient {
   std::int16_t replication_;  // of its own topics
   std::vector<Owned> topics_;
   std::set<std::string> may_grow_late_;
+  std::map<std::string, Instant> changed_at_;  // when the last request to create, delete or grow a topic ended
   std::vector<std::string> gone_;
   std::vector<std::string> unknown_;
   std::set<std::pair<std::string, TopicChange>> unanswered_;

@@ -355,6 +355,18 @@ struct NodeHas {
   std::string retention;
   bool right;
 };
+
+TEST_F(ClusterChecksTest, ListingDuringTheRunSettlesNoUncertainChange) {
+  MetadataDurable& check = set.metadata();
+  check.uncertain("orders");
+  check.listed_during_run("orders", std::nullopt, now);
+  check.listed_during_run("orders", 3, now);
+  EXPECT_TRUE(broken().empty()) << what();
+  check.created("orders", 3);
+  check.listed_during_run("orders", std::nullopt, now);
+  EXPECT_FALSE(broken().empty());
+}
+
 class DurableOnNodesTest : public ClusterChecksTest, public testing::WithParamInterface<NodeHas> {};
 
 TEST_P(DurableOnNodesTest, AcknowledgedChangesAreOnEveryNode) {

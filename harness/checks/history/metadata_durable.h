@@ -28,6 +28,10 @@ class MetadataDurable final : public Check {
   void deleted(const std::string& topic) { known_gone(topic); }
   // A listing that was asked for after all of the above said this. What it says holds from now on.
   void listed(const std::string& topic, std::optional<std::int32_t> partitions, Instant at);
+  // The same, while other changes may still take effect: the listing is compared, but settles no uncertain outcome.
+  void listed_during_run(const std::string& topic, std::optional<std::int32_t> partitions, Instant at) {
+    if (topics_[topic].certain) listed(topic, partitions, at);
+  }
   // A change of a config is under way, or its outcome was not told; the last change that was acknowledged.
   void config_uncertain(const std::string& topic, const std::string& key) { configs_.erase({topic, key}); }
   void configured(const std::string& topic, const std::string& key, std::string value) {

@@ -1,9 +1,11 @@
 #include "harness/invariants/controller_monitor.h"
 
 #include <algorithm>
+#include <map>
 
 #include "protocol/messages/alter_partition.h"
 #include "protocol/messages/broker_heartbeat.h"
+#include "raft/metadata/image_builder.h"
 
 namespace squall::scenarios {
 namespace {
@@ -25,6 +27,29 @@ void ControllerMonitor::decided(const raft::MetadataImage& image, const protocol
   for (const protocol::MetadataRecord& record : records) {
     if (const auto* change = std::get_if<protocol::PartitionChangeRecord>(&record)) {
       check_isr_change(image, request, {change->topic_id, change->partition_id});
+    }
+  }
+}
+
+void ControllerMonitor::check_response(const raft::MetadataImage& image, const protocol::AlterPartitionResponse& response,
+                                       const raft::Records& records) {
+  std::map<raft::PartitionKey, const protocol::PartitionChangeRecord*> changes;
+  for (const protocol::MetadataRecord& record : records) {
+    if (const auto* change = std::get_if<protocol::PartitionChangeRecord>(&record)) {
+      changes[{change->topic_id, change->partition_id}] = change;
+    }
+  }
+  for (const auto& topic : response.topics) {
+    for (const auto& result : topic.partitions) {
+      const raft::PartitionKey key{topic.topic_id, result.partition_index};
+      const raft::PartitionImage* before = image.find(key);
+      if (result.error_code != 0 || before == nullptr) continue;
+      const auto change = changes.find(key);
+      const raft::PartitionImage after = change == changes.end() ? *before : raft::changed_by(*before, *change->second);
+      check_.require(LeaderEpoch{result.leader_epoch} == after.leader_epoch && result.partition_epoch == after.partition_epoch,
+                     "controller {} responds with leader epoch {} and partition epoch {} for {}-{}, which has {} and {}",
+                     controller_, result.leader_epoch, result.partition_epoch, image.find(key.topic)->name, key.partition,
+                     after.leader_epoch, after.partition_epoch);
     }
   }
 }

@@ -21,6 +21,9 @@ class ControllerMonitor {
   void decided(const raft::MetadataImage& image, const protocol::AlterPartitionRequest& request, const raft::Records& records);
   void decided(const raft::MetadataImage& image, const protocol::BrokerHeartbeatRequest& request,
                const protocol::BrokerHeartbeatResponse& response, Instant now);
+  // The leader continues with the epochs in a successful response.
+  void check_response(const raft::MetadataImage& image, const protocol::AlterPartitionResponse& response,
+                      const raft::Records& records);
   // A heartbeat of a serving broker takes the directories that it reports offline (KIP-858).
   void check_offline_directories(const raft::MetadataImage& image, const protocol::BrokerHeartbeatRequest& request,
                                  const protocol::BrokerHeartbeatResponse& response, const raft::Records& records);

@@ -314,8 +314,10 @@ void QuorumObserver::activating(const raft::MetadataImage& image, Offset high_wa
 }
 
 void QuorumObserver::decided(const raft::MetadataImage& image, const protocol::AlterPartitionRequest& request,
-                             const raft::Records& records) {
-  if (is_checked() && process_->controller) process_->controller->decided(image, request, records);
+                             const protocol::AlterPartitionResponse& response, const raft::Records& records) {
+  if (!is_checked() || !process_->controller) return;
+  process_->controller->decided(image, request, records);
+  process_->controller->check_response(image, response, records);
 }
 
 void QuorumObserver::decided(const raft::MetadataImage& image, const protocol::BrokerHeartbeatRequest& request,

@@ -38,7 +38,7 @@ class QuorumObserver final : public raft::MetadataObserver {
   void activating(const raft::MetadataImage& image, Offset high_watermark, Instant now) override;
   void resigned(const raft::MetadataImage& image) override;
   void decided(const raft::MetadataImage& image, const protocol::AlterPartitionRequest& request,
-               const raft::Records& records) override;
+               const protocol::AlterPartitionResponse& response, const raft::Records& records) override;
   void decided(const raft::MetadataImage& image, const protocol::BrokerHeartbeatRequest& request,
                const protocol::BrokerHeartbeatResponse& response, const raft::Records& records, Instant now) override;
   void decided(const raft::MetadataImage& image, NodeId broker, std::int64_t broker_epoch, bool accepted) override;

@@ -109,6 +109,7 @@ void ZabObserver::check_last_log(std::string_view moment) const {
 void ZabObserver::changing_entry(const std::string& from, const std::string& to) {
   if (!is_checked()) return;
   if (to.empty()) return check_removal(from);
+  if (!from.empty() && file_name_of(to) == "epochs") return check_new_epochs(from, to);
   if (file_name_of(from).starts_with("received.")) installed_snapshot_ = to;
   const auto after = zxid_in_name(file_name_of(to), "log.");
   if (!after) return;
@@ -117,6 +118,17 @@ void ZabObserver::changing_entry(const std::string& from, const std::string& to)
   cluster_.checks.durability->require(durable, "{} creates {}, but the transactions before it are durable only up to {:#x}",
                                       machine_.name(), to, scan_.zxid.value());
   scan_ = {};  // recovery may not have truncated a torn end yet
+}
+
+// A server follows or leads only the last epoch that it has accepted.
+void ZabObserver::check_new_epochs(const std::string& from, const std::string& to) const {
+  const sim::Disk& disk = machine_.disk(data_dir_);
+  const zookeeper::Epochs before = epochs_in(as_text(disk.peek(to).value_or(ByteBuffer{})));
+  const zookeeper::Epochs after = epochs_in(as_text(disk.peek(from).value_or(ByteBuffer{})));
+  cluster_.checks.zab_commit->require(
+      after.accepted >= before.accepted && (after.current == before.current || after.current == after.accepted),
+      "{} changes its accepted and current epochs from {} and {} to {} and {}", machine_.name(), before.accepted,
+      before.current, after.accepted, after.current);
 }
 
 void ZabObserver::check_removal(const std::string& path) {
@@ -199,7 +211,8 @@ void ZabObserver::leading(zookeeper::Epoch epoch, Zxid applied) {
                 applied.value(), ensemble_.committed.value());
   // Another server may be replacing its file with a later epoch at this moment, so its visible content counts.
   const auto followers = std::ranges::count_if(ensemble_.servers, [&](const ZabObserver* server) {
-    if (server == this || server->data_dir_.empty()) return server == this;
+    if (server == this) return are_durable({.current = epoch});
+    if (server->data_dir_.empty()) return false;
     const auto bytes = server->machine_.disk(server->data_dir_).peek(server->data_dir_ + "/epochs");
     return bytes && epochs_in(as_text(*bytes)).current >= epoch;
   });

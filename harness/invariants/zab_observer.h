@@ -50,6 +50,7 @@ class ZabObserver final : public zookeeper::Observer {
   [[nodiscard]] bool is_checked() const;
   [[nodiscard]] bool is_durable(zookeeper::Zxid zxid);
   void check_last_log(std::string_view moment) const;
+  void check_new_epochs(const std::string& from, const std::string& to) const;
   void check_removal(const std::string& path);
   void scan_log(const std::string& name);
   [[nodiscard]] bool are_durable(zookeeper::Epochs epochs);

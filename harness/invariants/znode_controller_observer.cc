@@ -46,6 +46,7 @@ void ZnodeControllerObserver::stepped(const zookeeper::Cluster& cluster, const z
     }
   }
   for (const zookeeper::Answer& answer : effects.answers) check_response(cluster, answer);
+  check_control_requests(effects);
   if (activity == zookeeper::ControllerActivity::idle) check_idle(cluster);
 }
 
@@ -108,10 +109,40 @@ void ZnodeControllerObserver::check_response(const zookeeper::Cluster& cluster, 
         "controller {} accepted {} from broker {} with broker epoch {}, but that broker has epoch {}", controller_, api,
         request.broker_id, request.broker_epoch, epoch);
   };
+  if (const auto* response = std::get_if<protocol::AlterPartitionResponse>(&answer.response)) check_epochs(cluster, *response);
   check_epoch(term_.isr_requests.extract(answer.tag), "AlterPartition");
   // A broker whose session has expired has no epoch to send.
   const auto shutdown = term_.shutdown_requests.extract(answer.tag);
   if (!shutdown.empty() && shutdown.mapped().broker_epoch != -1) check_epoch(shutdown, "ControlledShutdown");
+}
+
+void ZnodeControllerObserver::check_epochs(const zookeeper::Cluster& cluster,
+                                           const protocol::AlterPartitionResponse& response) const {
+  for (const auto& results : response.topics) {
+    const zookeeper::Topic* topic = cluster.find(results.topic_id);
+    if (topic == nullptr) continue;
+    for (const auto& result : results.partitions) {
+      const zookeeper::Partition* partition =
+          cluster.find(zookeeper::PartitionRef{topic->number, PartitionIndex{result.partition_index}});
+      if (result.error_code != 0 || partition == nullptr || !partition->state) continue;
+      const zookeeper::LeaderAndIsr& state = *partition->state;
+      checks_.controller_decisions->require(
+          LeaderEpoch{result.leader_epoch} == state.leader_epoch && result.partition_epoch == state.partition_epoch,
+          "controller {} responds with leader epoch {} and partition epoch {} for {}-{}, which has {} and {}", controller_,
+          result.leader_epoch, result.partition_epoch, topic->name, result.partition_index, state.leader_epoch,
+          state.partition_epoch);
+    }
+  }
+}
+
+void ZnodeControllerObserver::check_control_requests(const zookeeper::Effects& effects) {
+  if (!effects.phases.empty()) term_.epoch = effects.phases.back().epoch;
+  for (const zookeeper::ControlRequest& request : effects.controls) {
+    const std::int32_t epoch = std::visit([](const auto& body) { return body.controller_epoch; }, *request.body);
+    checks_.server_messages->require(epoch == term_.epoch.value(),
+                                     "controller {} of epoch {} sends broker {} a request with epoch {}", controller_,
+                                     term_.epoch, request.broker, epoch);
+  }
 }
 
 void ZnodeControllerObserver::check_idle(const zookeeper::Cluster& cluster) {

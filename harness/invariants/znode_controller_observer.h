@@ -36,6 +36,7 @@ class ZnodeControllerObserver final : public zookeeper::ControllerObserver {
   // The id, the epoch and the number of offline replicas of each live broker.
   using BrokerStates = std::vector<std::tuple<NodeId, zookeeper::Zxid, std::size_t>>;
   struct Term {
+    zookeeper::ControllerEpoch epoch{};
     // The requests without a response.
     std::map<zookeeper::AskTag, protocol::AlterPartitionRequest> isr_requests;
     std::map<zookeeper::AskTag, protocol::ControlledShutdownRequest> shutdown_requests;
@@ -46,6 +47,8 @@ class ZnodeControllerObserver final : public zookeeper::ControllerObserver {
   void check_write(const zookeeper::Cluster& cluster, const zookeeper::SetDataRequest& write) const;
   [[nodiscard]] bool was_requested(Uuid topic, std::int32_t index, const zookeeper::LeaderAndIsr& state) const;
   void check_response(const zookeeper::Cluster& cluster, const zookeeper::Answer& answer);
+  void check_epochs(const zookeeper::Cluster& cluster, const protocol::AlterPartitionResponse& response) const;
+  void check_control_requests(const zookeeper::Effects& effects);
   void check_idle(const zookeeper::Cluster& cluster);
 
   const InvariantChecks& checks_;

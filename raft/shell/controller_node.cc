@@ -36,7 +36,7 @@ template <class Request, class Response>
 void report_decision(MetadataObserver& observer, const MetadataImage& image, const Request& request,
                      const Decision<Response>& decision, Instant now) {
   if constexpr (std::is_same_v<Request, protocol::AlterPartitionRequest>) {
-    observer.decided(image, request, decision.records);
+    observer.decided(image, request, decision.response, decision.records);
   } else if constexpr (std::is_same_v<Request, protocol::BrokerHeartbeatRequest>) {
     observer.decided(image, request, decision.response, decision.records, now);
   } else if constexpr (std::is_same_v<Request, protocol::AllocateProducerIdsRequest> ||

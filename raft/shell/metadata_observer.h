@@ -9,6 +9,7 @@
 
 namespace squall::protocol {
 struct AlterPartitionRequest;
+struct AlterPartitionResponse;
 struct BrokerHeartbeatRequest;
 struct BrokerHeartbeatResponse;
 }  // namespace squall::protocol
@@ -30,7 +31,8 @@ class MetadataObserver {
   virtual void activating(const MetadataImage& image, Offset high_watermark, Instant now) = 0;
   // `image` is the state that it keeps as a standby.
   virtual void resigned(const MetadataImage& image) = 0;
-  virtual void decided(const MetadataImage& image, const protocol::AlterPartitionRequest& request, const Records& records) = 0;
+  virtual void decided(const MetadataImage& image, const protocol::AlterPartitionRequest& request,
+                       const protocol::AlterPartitionResponse& response, const Records& records) = 0;
   virtual void decided(const MetadataImage& image, const protocol::BrokerHeartbeatRequest& request,
                        const protocol::BrokerHeartbeatResponse& response, const Records& records, Instant now) = 0;
   // An AllocateProducerIds or AssignReplicasToDirs request.

@@ -145,6 +145,16 @@ TEST_F(MetadataInvariants, ControllerRejectsStaleAlterPartition) {
   expect_violation("controller_decisions_valid", "but broker 1 leads it with 0 and 1");
 }
 
+TEST_F(MetadataInvariants, AlterPartitionResponseHasTheNewEpochs) {
+  protocol::AlterPartitionResponse response;
+  response.topics.emplace_back().topic_id = topic;
+  response.topics[0].partitions.emplace_back().partition_epoch = 1;
+  controller.check_response(image(), response, {change({1})});
+  expect_none();
+  controller.check_response(image(), response, {});
+  expect_violation("controller_decisions_valid", "partition epoch 1 for orders-0, which has 0 and 0");
+}
+
 TEST_F(MetadataInvariants, LeaderMayNotShutDown) {
   protocol::BrokerHeartbeatRequest request;
   request.broker_id = 1;

@@ -217,6 +217,15 @@ TEST_F(ZabInvariants, OldLogIsRemovedOnlyAfterItsSnapshotIsDurable) {
   expect_none();
 }
 
+TEST_F(ZabInvariants, ServerFollowsOnlyTheLastEpochThatItAccepted) {
+  append("/data/right.tmp", as_bytes("accepted=3\ncurrent=3\n"));
+  server.changing_entry("/data/right.tmp", "/data/epochs");
+  expect_none();
+  append("/data/wrong.tmp", as_bytes("accepted=3\ncurrent=2\n"));
+  server.changing_entry("/data/wrong.tmp", "/data/epochs");
+  expect_violation("zab_commit_durable", "from 1 and 1 to 3 and 2");
+}
+
 TEST_F(ZabInvariants, CommitNeedsAMajority) {
   sync(disk.names().find(transactions)->image);
   server.applied(zxid, {});

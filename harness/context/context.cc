@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "harness/plan/node_config.h"
 #include "harness/targets/node_inspector.h"
 
 namespace squall::scenarios {

@@ -29,6 +29,9 @@ void add_znode_clients(Draft& draft, const Choices& choices);
 // group_feature.cc
 void add_groups(Draft& draft, const Choices& choices);
 
+// stale_replica_feature.cc
+void add_stale_replica(Draft& draft, const Choices& choices);
+
 // operator_feature.cc
 void add_operator_steps(Draft& draft, const Choices& choices);
 

@@ -28,6 +28,7 @@ constexpr auto features = std::to_array<Feature>({
     {"groups", add_groups},
     {"admin", add_admin_clients},
     {"znodes", add_znode_clients},
+    {"stale replica", add_stale_replica},
     {"operator", add_operator_steps},
 });
 

@@ -33,6 +33,16 @@ void add_voter_changes(Draft& draft, const Choices& choices) {
       step->time("every", draft.timer(choices.in(action), "every", 50, 400));
     }
   }
+  // A new leader must not change the voters before it has committed a record of its own epoch.
+  if (!draft.voters_join && choices.percent("at an election", 40)) {
+    const Table on = Table{}.word("event", "quorum-role-changed").table("where", Table{}.word("role", "leader"));
+    draft.faults.push_back(
+        Table{}
+            .word("name", "early-voter-change")
+            .table("on", on)
+            .number("times", 4)
+            .table(choices.one_of("early change", {"add_voter", "remove_voter"}), Table{}.word("node", "any.controller")));
+  }
   if (draft.combined) return;
   if (Table* step = steps.maybe("replace_voter", 15, Table{}.time("for", draft.timer(choices, "replacement", 10, 300)))) {
     step->flag("spare_last_copy", true);

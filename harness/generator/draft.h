@@ -50,6 +50,7 @@ struct Draft {
   // In some calm scenarios, faults only stop servers. No request is then delayed for long, and no disk loses data.
   bool only_stops = false;
   bool producer_ids_expire = false;
+  bool offsets_age = false;           // the coordinator's clock jumps; set by the groups
   bool limits_group_records = false;  // to a few KB; set by the groups
   // If not 0, every batch has one record of this size, and limits are multiples of the batch size, so they are met exactly.
   std::int64_t record_bytes = 0;

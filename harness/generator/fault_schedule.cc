@@ -72,17 +72,6 @@ class FaultSchedule {
     }
   }
 
-  // A process that dies between two disk calls leaves unsynced changes, which its recovery must not take for durable.
-  void add_interrupted_writes(const Choices& choices) {
-    if (!choices.percent("present", draft_.focus == Focus::znodes || draft_.focus == Focus::storage ? 35 : 5)) return;
-    const std::string_view call = choices.one_of("call", {"sync", "sync", "rename", "create", "delete"});
-    Table fault;
-    fault.word("name", "interrupted-write").number("times", choices.between("times", 2, 6));
-    fault.table("on", Table{}.word("disk", call).number("count", choices.scaled("count", 1, call == "sync" ? 30 : 4)));
-    draft_.faults.push_back(
-        fault.table("crash", Table{}.word("node", "event.node").time("for", draft_.timer(choices, "downtime", 1, 60))));
-  }
-
   void add_sampled(std::int64_t number, const Choices& choices) {
     Table fault;
     fault.word("name", fault_name(number));
@@ -181,10 +170,7 @@ class FaultSchedule {
 void add_faults(Draft& draft, const Choices& choices, std::span<const Recipe::ExtraFault> extra) {
   const Choices common = choices.in("faults");
   FaultSchedule schedule{draft, common};
-  if (!draft.calm) {
-    schedule.add_background(common.in("background"));
-    schedule.add_interrupted_writes(common.in("interrupted writes"));
-  }
+  if (!draft.calm) schedule.add_background(common.in("background"));
   const std::int64_t count =
       draft.calm ? common.one_of("count", {0, 1, 1, 1, 2}) : common.scaled("count", 3, sampled_faults_max);
   for (std::int64_t number = 1; number <= count; ++number) {

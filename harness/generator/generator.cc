@@ -29,6 +29,7 @@ constexpr auto features = std::to_array<Feature>({
     {"admin", add_admin_clients},
     {"znodes", add_znode_clients},
     {"stale replica", add_stale_replica},
+    {"patterns", add_fault_patterns},
     {"operator", add_operator_steps},
 });
 

@@ -20,12 +20,12 @@ void sample_coordinator(Draft& draft, const Choices& choices) {
   if (choices.percent("small segments", 30))
     config.number("offsets.topic.segment.bytes", choices.scaled("segment", 8192, 65'536));
   // The shortest retention is a minute, which is longer than most runs. Jumps of the wall clock let offsets age.
-  const bool offsets_age = !draft.calm && choices.percent("offsets age", 20);
-  if (offsets_age) {
+  draft.offsets_age = !draft.calm && choices.percent("offsets age", 20);
+  if (draft.offsets_age) {
     const Table jump = Table{}.word("node", "coordinator(billing)").time("by", std::chrono::seconds{61});
     draft.faults.push_back(Table{}.word("name", "offsets-age").time("every", draft.duration / 5).table("clock_jump", jump));
   }
-  if (offsets_age || draft.duration > std::chrono::minutes{1} || choices.percent("short retention", 30)) {
+  if (draft.offsets_age || draft.duration > std::chrono::minutes{1} || choices.percent("short retention", 30)) {
     config.number("offsets.retention.minutes", 1);
   }
   config.millis("offsets.retention.check.interval.ms", draft.timer(choices, "expiry check", 10, 200));
@@ -45,7 +45,7 @@ Duration member_timeout(Draft& draft, const Choices& choices, std::string_view n
 
 void sample_processing(const Draft& draft, Table& members, const Choices& choices) {
   members.time("max_wait", draft.timer(choices, "max wait", 25, 60));
-  if (choices.percent("manual commits", 40)) {
+  if (choices.percent("manual commits", draft.offsets_age ? 75 : 40)) {
     members.word("commit", "manual");
   } else {
     members.time("commit_interval", draft.timer(choices, "commit interval", 20, 300));
@@ -58,7 +58,8 @@ void sample_processing(const Draft& draft, Table& members, const Choices& choice
 // Legal behaviour that well-behaved clients rarely show.
 void sample_misbehaviour(const Draft& draft, Table& members, const Choices& choices) {
   const auto maybe = [&](std::string_view key, std::int64_t low, std::int64_t high) {
-    if (choices.in(key).percent("present", 30)) members.word(key, std::to_string(choices.scaled(key, low, high)) + "%");
+    if (choices.in(key).percent("present", key == "stray_request" ? 55 : 30))
+      members.word(key, std::to_string(choices.scaled(key, low, high)) + "%");
   };
   maybe("abandon", 2, 15);
   maybe("lose_response", 2, 25);
@@ -93,10 +94,10 @@ Table sample_members(Draft& draft, const std::string& topic, std::string_view pr
   members.time("metadata_max_age", draft.timer(choices, "metadata age", 100, 600));
   sample_processing(draft, members, choices);
   if (choices.percent("misbehave", 60)) sample_misbehaviour(draft, members, choices.in("misbehaviour"));
-  if (choices.percent("come and go", 65)) {
+  if (choices.percent("come and go", draft.offsets_age ? 90 : 65)) {
     // With a fixed stay, all members leave together.
     const std::string stay = time_text(draft.timer(choices, "stay", 100, 600));
-    members.word("stay", choices.percent("together", 25) ? stay : "exponential(" + stay + ")");
+    members.word("stay", choices.percent("together", draft.offsets_age ? 80 : 25) ? stay : "exponential(" + stay + ")");
     members.word("away", "uniform(1ms, " + time_text(draft.timer(choices, "away", 10, 400)) + ")");
   }
   return members;
@@ -111,7 +112,7 @@ void add_groups(Draft& draft, const Choices& choices) {
   const std::string_view classic = choices.one_of("classic", {"eager", "cooperative"});
   const bool on_kraft = draft.ensemble == 0;
   const std::int64_t consumer_percent = on_kraft ? choices.one_of("protocols", {0, 0, 0, 100, 100, 50}) : 0;
-  const std::int64_t workloads = choices.one_of("workloads", {1, 2, 2});
+  const std::int64_t workloads = choices.percent("two workloads", draft.offsets_age ? 30 : 67) ? 2 : 1;
   std::int64_t all_clients = 0;
   std::vector<Duration> classic_sessions;
   for (std::int64_t number = 1; number <= workloads; ++number) {

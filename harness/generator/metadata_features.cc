@@ -56,7 +56,7 @@ void add_quorum(Draft& draft, const Choices& choices) {
   if (draft.focus == Focus::metadata && draft.controllers > 1 && !draft.calm && choices.percent("constant snapshots", 15))
     add_constant_snapshots(draft, choices.in("constant"));
   if (draft.dynamic_voters) {
-    draft.cluster.word("voters", "dynamic").number("initial_voters", choices.between("initial voters", 2, draft.controllers));
+    draft.cluster.word("voters", "dynamic").number("initial_voters", choices.between("initial voters", 1, draft.controllers));
     draft.voters_join = choices.percent("auto join", 20);
     if (draft.voters_join) config.flag("controller.quorum.auto.join.enable", true);
   }

@@ -31,6 +31,12 @@ void add_voter_changes(Draft& draft, const Choices& choices) {
     const std::string_view node = choices.in(action).one_of("node", {"any.controller", "any.controller", "controller.active"});
     if (Table* step = steps.maybe(action, 80, Table{}.word("node", action == "add_voter" ? "any.controller" : node))) {
       step->time("every", draft.timer(choices.in(action), "every", 50, 400));
+      if (!choices.in(action).percent("then an election", 40)) continue;
+      Table election;
+      election.word("name", "election-after-" + std::string{action}).word("after", action).number("times", 3);
+      election.word("delay", "uniform(1ms, " + time_text(draft.unit) + ")");
+      const Table stop = Table{}.word("node", "controller.active").time("for", draft.timer(choices, "downtime", 10, 200));
+      draft.faults.push_back(election.table("crash", stop));
     }
   }
   // A new leader must not change the voters before it has committed a record of its own epoch.

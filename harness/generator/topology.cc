@@ -94,7 +94,7 @@ void add_topology(Draft& draft, const Choices& choices) {
   if (draft.controllers > 0) draft.cluster.number("controllers", draft.controllers);
   if (draft.ensemble > 0) draft.cluster.number("ensemble", draft.ensemble);
   if (draft.combined) draft.cluster.flag("combined", true);
-  if (draft.has_brokers() && choices.percent("id 0", 25)) draft.cluster.number("first_broker_id", 0);
+  if (draft.has_brokers() && choices.percent("id 0", draft.combined ? 60 : 25)) draft.cluster.number("first_broker_id", 0);
   if (choices.percent("equal batches", 20)) draft.record_bytes = choices.scaled("record bytes", 64, 400);
   sample_time_scale(draft, choices);
   sample_hardware(draft, choices);

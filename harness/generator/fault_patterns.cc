@@ -1,0 +1,70 @@
+// Faults that repeat in a pattern which independent faults rarely form. They are added to the sampled faults.
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "harness/generator/features.h"
+
+namespace squall::generator {
+namespace {
+
+// A process that dies between two disk calls leaves unsynced changes, which its recovery must not take for durable.
+void add_interrupted_writes(Draft& draft, const Choices& choices) {
+  if (!choices.percent("present", draft.focus == Focus::znodes || draft.focus == Focus::storage ? 35 : 5)) return;
+  const std::string_view call = choices.one_of("call", {"sync", "sync", "rename", "create", "delete"});
+  Table fault;
+  fault.word("name", "interrupted-write").number("times", choices.between("times", 2, 6));
+  fault.table("on", Table{}.word("disk", call).number("count", choices.scaled("count", 1, call == "sync" ? 30 : 4)));
+  const Table crash = Table{}.word("node", "event.node").time("for", draft.timer(choices, "downtime", 1, 60));
+  draft.faults.push_back(fault.table("crash", crash));
+}
+
+// The controller fails before it has handled another fault, so its successor must find out what changed.
+void add_failover_races(Draft& draft, const Choices& choices) {
+  const std::int64_t percent = draft.focus == Focus::groups ? 5 : draft.mode == Mode::zookeeper_mode ? 35 : 10;
+  if (draft.brokers < 2 || !choices.percent("present", percent)) return;
+  const std::string_view action = choices.one_of("action", {"crash", "power_cut", "restart", "partition", "partition"});
+  Table parameters;
+  if (action == "partition") {
+    // Its session survives, but it misses the controller's updates.
+    parameters.word("from", "any.broker").word("to", draft.ensemble > 0 ? "all.brokers" : "all.controllers");
+    parameters.time("for", draft.timer(choices, "isolation", 100, 250));
+  } else {
+    parameters.word("node", choices.one_of("broker", {"leader(orders/0)", "any.broker"}));
+    parameters.time("for", draft.timer(choices, "downtime", 1, 80));
+  }
+  Table first;
+  first.word("name", "before-failover").time("at", draft.timer(choices, "at", 50, 200));
+  draft.faults.push_back(first.time("every", draft.timer(choices, "every", 300, 500)).table(action, parameters));
+
+  Table second;
+  second.word("name", "failover").word("after", "before-failover").number("times", 6);
+  second.word("delay", "uniform(1ms, " + time_text(draft.unit) + ")");
+  const Table stop = Table{}.word("node", "controller.active").time("for", draft.timer(choices, "failover", 50, 200));
+  draft.faults.push_back(second.table(choices.one_of("stop", {"crash", "crash", "pause"}), stop));
+}
+
+// A client loses its connections again and again, mostly for less than a session. It must catch up with what it missed.
+void add_flaky_client(Draft& draft, const Choices& choices) {
+  if (!choices.percent("present", draft.focus == Focus::znodes ? 30 : 5)) return;
+  Table parameters;
+  parameters.word("from", choices.weighted("client", draft.clients)).word("to", "all.servers").word("mode", "refuse");
+  parameters.time("for", draft.timer(choices, "downtime", 10, 80));
+  Table fault;
+  fault.word("name", "flaky-client").time("every", draft.timer(choices, "every", 100, 200));
+  draft.faults.push_back(fault.table("partition", parameters));
+  Table reset;
+  reset.word("name", "flaky-client-reset").word("after", "flaky-client").number("times", 16);
+  draft.faults.push_back(reset.table("reset", Table{}.word("from", "all.clients").word("to", "all.servers")));
+}
+
+}  // namespace
+
+void add_fault_patterns(Draft& draft, const Choices& choices) {
+  if (draft.calm) return;
+  add_interrupted_writes(draft, choices.in("interrupted writes"));
+  add_failover_races(draft, choices.in("failover races"));
+  add_flaky_client(draft, choices.in("flaky client"));
+}
+
+}  // namespace squall::generator

@@ -105,7 +105,11 @@ void Supervisor::fatal_error(NodeIndex node, const std::string& reason) {
 }
 
 void Supervisor::exited(NodeIndex node) {
-  run_.target.after(restart_delay, [this, node] { restart_if_wanted(node); });
+  run_.target.after(restart_delay, [this, node, incarnation = run_.target.incarnation(node)] {
+    // A pause or delayed fibers can keep a process alive after its main function has returned.
+    if (run_.target.has_process(node) && run_.target.incarnation(node) == incarnation) return exited(node);
+    restart_if_wanted(node);
+  });
 }
 
 void Supervisor::restart_if_wanted(NodeIndex node) {

@@ -183,6 +183,13 @@ duration = "4s"
   EXPECT_GT(bytes_cut, 0);
 }
 
+TEST(Supervisor, RestartsAServerWhoseExitIsDelayedUntilTheHeal) {
+  const ObservedRun run = run_with_faults(
+      "[[fault]]\nat = '500ms'\ndisk_fail_sync = { node = 'broker.1', syncs = 1 }\n"
+      "[[fault]]\non = { event = 'node-stopped' }\npause = { node = 'event.node', for = '20s' }\n");
+  EXPECT_EQ(run.result.verdict, Verdict::held);
+}
+
 class TimedFaultInSwarm : public testing::TestWithParam<std::string_view> {};
 
 // The resets make nodes connect again, which look-up and descriptor faults need.

@@ -11,6 +11,7 @@
 #include "log/files.h"
 #include "log/log_state.h"
 #include "log/manager_state.h"
+#include "log/replaced_logs.h"
 #include "runtime/events.h"
 #include "runtime/together.h"
 
@@ -225,6 +226,9 @@ std::expected<std::shared_ptr<Log>, LogError> ManagerState::create_log(const Top
     ~Making() { --dir->in_the_making; }
   };
   const Making making{place};
+  if (!std::ranges::all_of(dirs, [](const auto& dir) { return dir->online(); })) {
+    if (auto marked = mark_new_log(world, *place, partition, topic_id); !marked) return std::unexpected(marked.error());
+  }
   auto made = make_log(place, partition, topic_id, files);
   if (made) logs.set(partition.topic, partition.partition, *made);
   return made;
@@ -243,12 +247,7 @@ std::expected<std::string, LogError> ManagerState::take_out(const TopicPartition
     logs.erase(partition.topic, partition.partition);
     return std::string{};
   }
-  const Uuid id = Uuid::random(ids_);
-  constexpr std::size_t name_bytes_max = 255;
-  const std::string ending =
-      fmt::format("-{}.{:016x}{:016x}-{}", partition.partition, id.most_significant, id.least_significant, kind);
-  const std::string topic = partition.topic.substr(0, name_bytes_max - ending.size());
-  std::string path = state.dir->path() + "/" + topic + ending;
+  std::string path = state.dir->path() + "/" + retired_directory_name(partition, Uuid::random(ids_), kind);
   auto renamed = world.rename(state.path, path);
   if (renamed) renamed = world.sync_dir(state.dir->path());
   if (!renamed) return std::unexpected(state.dir->fail(renamed.error(), "remove log"));

@@ -13,6 +13,7 @@
 #include "log/log_state.h"
 #include "log/manager_state.h"
 #include "log/recovery.h"
+#include "log/replaced_logs.h"
 #include "runtime/cost.h"
 #include "runtime/events.h"
 #include "runtime/together.h"
@@ -191,15 +192,20 @@ std::expected<void, OpenError> ManagerState::take_clean_mark(LogDir& dir) {
 }
 
 // A directory that failed while a log was made in it keeps an empty one; its partition may have been made in another directory
-// since.
-void ManagerState::remove_half_made() {
+// since. It may also keep the log of a topic that was deleted and created again.
+void ManagerState::resolve_duplicates() {
   std::map<std::string, std::vector<LogDir*>> places;
+  std::vector<std::pair<LogDir*, std::string>> markers;
   for (const auto& dir : dirs) {
     if (dirs.size() == 1 || !dir->online()) continue;
     const auto entries = world.list(dir->path());
-    if (!entries) continue;  // as it is loaded, that is told
+    if (!entries) {
+      (void)dir->fail(entries.error(), "list");
+      continue;
+    }
     for (const auto& entry : *entries) {
       if (entry.is_directory && parse_directory_name(entry.name)) places[entry.name].push_back(dir.get());
+      if (entry.name.ends_with(new_log_suffix)) markers.emplace_back(dir.get(), dir->path() + "/" + entry.name);
     }
   }
   const auto is_empty = [&](const std::string& path) {
@@ -214,6 +220,13 @@ void ManagerState::remove_half_made() {
       --left;
       if (auto removed = remove_directory(world, path); !removed) (void)dir->fail(removed.error(), "remove half-made log");
     }
+    if (left > 1) set_replaced_logs_aside(world, places_of_one, *parse_directory_name(name), ids_);
+  }
+  if (!std::ranges::all_of(dirs, [](const auto& dir) { return dir->online(); })) return;
+  for (const auto& [dir, path] : markers) {
+    auto removed = world.remove(path);
+    if (removed) removed = world.sync_dir(dir->path());
+    if (!removed) (void)dir->fail(removed.error(), "remove new-log marker");
   }
 }
 
@@ -311,7 +324,7 @@ std::expected<void, OpenError> ManagerState::open() {
   for (const auto& dir : dirs) {
     if (dir->online() && dir->previous_broker_epoch != previous_broker_epoch) previous_broker_epoch = -1;
   }
-  remove_half_made();
+  resolve_duplicates();
   for (const auto& dir : dirs) {
     if (!dir->online()) continue;
     if (auto loaded = load_dir(dir); !loaded) return loaded;

@@ -66,7 +66,7 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   void identify(LogDir& dir, const std::optional<MetaProperties>& theirs);
   std::expected<void, OpenError> take_clean_mark(LogDir& dir);
   std::expected<void, OpenError> load_dir(const std::shared_ptr<LogDir>& dir);
-  void remove_half_made();
+  void resolve_duplicates();
   // The directories of the logs that could not be closed.
   std::vector<std::shared_ptr<LogDir>> close_logs();
   std::expected<std::shared_ptr<Log>, LogError> make_log(const std::shared_ptr<LogDir>& dir, const TopicPartition& partition,

@@ -409,6 +409,29 @@ TEST_F(ManagerTest, OneFailedDirectoryDoesNotStopTheOthers) {
   boot([&](LogManager& manager) { EXPECT_EQ(manager.logs().size(), 3U); });
 }
 
+TEST_F(ManagerTest, RecreatedTopicReplacesItsOldLogInADirectoryThatWasOffline) {
+  dirs_ = {"/d1", "/d2"};
+  const Uuid recreated{0x4000, 0x8000'0000'0000'0077U};
+  boot([&](LogManager& manager) { ASSERT_TRUE(append(*manager.create_log(orders, orders_id).value()).has_value()); });
+  boot(
+      [&](LogManager& manager) {
+        const auto made = manager.create_log(orders, recreated, PartitionAge::made_now);
+        ASSERT_TRUE(made.has_value());
+        ASSERT_TRUE(append(**made).has_value());
+      },
+      End::crash, 1,
+      [](tests::MemoryWorld& world) {
+        world.fault = [](std::string_view, const std::string& file) {
+          return file.starts_with("/d1") ? std::optional{runtime::IoError::io_failure} : std::nullopt;
+        };
+      });
+  Uuid loaded;
+  boot([&](LogManager& manager) { loaded = manager.find(orders)->topic_id(); });
+  EXPECT_EQ(loaded, recreated);
+  EXPECT_EQ(disk_.directory("/d1/orders-0"), nullptr);
+  EXPECT_EQ(disk_.file("/d2/" + recreated.to_string() + "-0.new-log"), nullptr);
+}
+
 TEST_F(ManagerTest, ALogThatMayBeInAFailedDirectoryIsNotMadeAnew) {
   dirs_ = {"/d1", "/d2"};
   const TopicPartition there{"t", PartitionIndex{0}};

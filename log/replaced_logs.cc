@@ -1,0 +1,74 @@
+#include "log/replaced_logs.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include "log/checkpoint_text.h"
+#include "log/files.h"
+
+namespace squall::log {
+namespace {
+
+struct LogCopy {
+  LogDir* dir = nullptr;
+  Uuid topic_id;
+  bool is_marked = false;
+};
+
+std::string new_log_marker_path(const LogDir& dir, const TopicPartition& partition, Uuid topic_id) {
+  return fmt::format("{}/{}-{}{}", dir.path(), topic_id.to_string(), partition.partition, new_log_suffix);
+}
+
+// Nothing if the log has no readable topic id.
+std::optional<LogCopy> inspect_copy(runtime::World& world, LogDir& dir, const TopicPartition& partition) {
+  const auto read = [&](const std::string& path) -> std::optional<ByteBuffer> {
+    auto bytes = read_file(world, path);
+    if (bytes) return std::move(*bytes);
+    (void)dir.fail(bytes.error(), "compare logs");
+    return std::nullopt;
+  };
+  const auto metadata = read(fmt::format("{}/{}/{}", dir.path(), directory_name(partition), partition_metadata_name));
+  const auto text = metadata ? parse_partition_metadata(as_text(*metadata)) : std::nullopt;
+  const auto id = text ? Uuid::parse(*text) : std::nullopt;
+  if (!id) return std::nullopt;
+  return LogCopy{.dir = &dir, .topic_id = *id, .is_marked = read(new_log_marker_path(dir, partition, *id)).has_value()};
+}
+
+}  // namespace
+
+std::expected<void, LogError> mark_new_log(runtime::World& world, LogDir& dir, const TopicPartition& partition, Uuid topic_id) {
+  const auto written = write_file_atomically(world, new_log_marker_path(dir, partition, topic_id), {});
+  if (!written) return std::unexpected(dir.fail(written.error(), "mark new log"));
+  return {};
+}
+
+void set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> copies, const TopicPartition& partition,
+                             Random& ids) {
+  std::vector<LogCopy> found;
+  for (LogDir* const dir : copies) {
+    if (const auto copy = inspect_copy(world, *dir, partition)) found.push_back(*copy);
+  }
+  const bool all_read = std::ranges::all_of(copies, [](const LogDir* dir) { return dir->online(); });
+  if (!all_read || std::ranges::count(found, true, &LogCopy::is_marked) != 1) return;
+  const Uuid current = std::ranges::find(found, true, &LogCopy::is_marked)->topic_id;
+  for (const LogCopy& copy : found) {
+    if (copy.topic_id == current) continue;
+    const std::string& parent = copy.dir->path();
+    const std::string stray = retired_directory_name(partition, Uuid::random(ids), "stray");
+    auto renamed = world.rename(parent + "/" + directory_name(partition), parent + "/" + stray);
+    if (renamed) renamed = world.sync_dir(parent);
+    if (!renamed) (void)copy.dir->fail(renamed.error(), "set log aside");
+  }
+}
+
+std::string retired_directory_name(const TopicPartition& partition, Uuid id, std::string_view kind) {
+  constexpr std::size_t name_bytes_max = 255;
+  const std::string ending =
+      fmt::format("-{}.{:016x}{:016x}-{}", partition.partition, id.most_significant, id.least_significant, kind);
+  return partition.topic.substr(0, name_bytes_max - ending.size()) + ending;
+}
+
+}  // namespace squall::log

@@ -269,7 +269,12 @@ Result<void> Connection::negotiate(Instant deadline) {
     }
     if (!stepped_down && code != protocol::ErrorCode::none) return std::unexpected{refused_with(code, "ApiVersions")};
     if (!stepped_down) {
-      for (const auto& api : response.api_keys) state_->versions.set(api.api_key_, api.min_version, api.max_version);
+      const std::vector<VersionLimit>& limits = state_->options.version_limits;
+      for (const auto& api : response.api_keys) {
+        const auto limit = std::ranges::find(limits, api.api_key_, &VersionLimit::api_key);
+        const std::int16_t highest = limit == limits.end() ? api.max_version : std::min(api.max_version, limit->version);
+        state_->versions.set(api.api_key_, api.min_version, highest);
+      }
       return {};
     }
     std::int16_t known = 0;

@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/time.h"
@@ -29,6 +30,7 @@ struct ConnectionOptions {
   Duration setup_timeout = std::chrono::seconds{10};    // socket.connection.setup.timeout.ms, and ApiVersions
   Duration request_timeout = std::chrono::seconds{30};  // request.timeout.ms of blocking calls
   std::size_t response_bytes_max = std::size_t{256} << 20;
+  std::vector<VersionLimit> version_limits{};  // to behave like an older client
 };
 
 // The bytes of one answer, after its header, and the memory that holds them. Reuse one for many answers: its memory is kept.

@@ -11,6 +11,12 @@ namespace squall::client {
 // From this version on Produce and Fetch name topics by id alone (KIP-516).
 inline constexpr std::int16_t topic_ids_from = 13;
 
+// The highest version of an API that a client uses.
+struct VersionLimit {
+  std::int16_t api_key = 0;
+  std::int16_t version = 0;
+};
+
 // What the peer said in its ApiVersions answer.
 class ApiVersions {
  public:

@@ -6,7 +6,8 @@ subdir('overrides')
 subdir('operator')
 subdir('faults')
 subdir('shrink')
-# The folders above do no work per request or record, so they are optimised less.
+subdir('conformance')
+# The folders above do little or no work per request or record, so they are optimised less.
 harness_cold_sources = harness_sources
 harness_sources = []
 subdir('checks/history')

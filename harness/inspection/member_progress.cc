@@ -41,6 +41,7 @@ void MemberProgress::membership_work(const std::string& group) {
     cause = std::max(cause, client->unsteady_until);
     ++members;
   }
+  if (members == 0) return;  // the group belongs to the operation test-groups, which is fenced on purpose
   Work& work = work_[group];
   if (cause != work.since || cause >= run_.now()) work = {.since = cause};
   // One cause can involve every member. Each may cost a few generations, in each of which every member joins.

@@ -52,6 +52,9 @@ constexpr auto workload_key_help = std::to_array<KeyInfo>({
     {"start", R"("0s")", "when the workload starts"},
     {"stop", "", "when it stops (default: never)"},
     {"request_timeout", R"("5s")", "request.timeout.ms"},
+    {"api_versions", R"("latest")",
+     "\"random\" limits each Kafka client to a random version of each API, but none that lacks leader epochs or a feature that "
+     "the workload uses"},
     {"rack", "",
      "the clients' rack, such as \"rack-2\". Consumers send it as client.rack. With RackAwareReplicaSelector they fetch from "
      "that rack's replica until an error, a leader change or `metadata_max_age`"},
@@ -129,7 +132,8 @@ constexpr auto admin_key_help = std::to_array<KeyInfo>({
      "partition). Rare requests: replace-topic (deletes and creates an own topic while it is consumed), repeat-fetch (repeats "
      "or "
      "skips an epoch of a fetch session), wrong-epoch (a leader's request to a KRaft controller, with a wrong epoch), "
-     "large-assignment (up to 16 KiB, in a group of its own)"},
+     "large-assignment (up to 16 KiB, in a group of its own). Rounds of boundary and invalid requests for the check "
+     "`api_conforms`, on own topics and groups: test-records, test-topics, test-cluster, test-groups"},
     {"rate", "", "mean rate of operations, with exponential intervals (default: 5/s)"},
     {"topics", "4", "maximum number of own topics, each with up to three replicas"},
 });

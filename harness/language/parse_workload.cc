@@ -12,6 +12,7 @@ constexpr std::array<std::string_view, 3> acks{"all", "1", "0"};
 constexpr std::array<std::string_view, 5> codecs{"none", "gzip", "snappy", "lz4", "zstd"};
 constexpr std::array<std::string_view, 4> partitioning{"round-robin", "random", "key", "sticky"};
 constexpr std::array<std::string_view, 2> starts{"earliest", "latest"};
+constexpr std::array<std::string_view, 2> version_choices{"latest", "random"};
 constexpr std::array<std::string_view, 1> modes{"assign"};
 constexpr std::array<std::string_view, 3> protocols{"eager", "cooperative", "consumer"};
 constexpr std::array<std::string_view, 3> assignors{"range", "roundrobin", "sticky"};
@@ -41,9 +42,9 @@ constexpr auto group_keys = std::to_array<std::string_view>({"protocol",
                                                              "stray_request",
                                                              "assign_time"});
 constexpr std::array<std::string_view, admin_operation_count> operations{
-    "create-topic", "delete-topic",  "add-partitions", "delete-records", "alter-config",
-    "describe",     "list-offsets",  "reassign",       "elect-leader",   "recreate-topic",
-    "widen-topic",  "replace-topic", "repeat-fetch",   "wrong-epoch",    "large-assignment"};
+    "create-topic",     "delete-topic", "add-partitions", "delete-records", "alter-config",  "describe",     "list-offsets",
+    "reassign",         "elect-leader", "recreate-topic", "widen-topic",    "replace-topic", "repeat-fetch", "wrong-epoch",
+    "large-assignment", "test-records", "test-topics",    "test-cluster",   "test-groups"};
 constexpr std::array<std::string_view, znode_operation_count> znode_operations{
     "create", "set", "delete", "multi", "read", "sync", "watch", "list", "sequential", "ephemeral"};
 
@@ -214,6 +215,7 @@ WorkloadSpec parse_workload(Section section) {
   if (const toml::node* start = section.node("start")) workload.start_place = place_of(*start);
   if (const toml::node* stop = section.node("stop")) workload.stop_place = place_of(*stop);
   workload.rack = parse_rack(section);
+  section.read("api_versions", Unit::word, workload.api_versions, {}, version_choices);
   workload.places = key_places(section);
   switch (workload.kind) {
     case WorkloadKind::produce: parse_produce(section, workload); break;

@@ -91,8 +91,13 @@ enum class AdminOperation : std::uint8_t {
   repeat_fetch,
   wrong_epoch,
   large_assignment,
+  // From here on: harness/conformance/
+  test_records,
+  test_topics,
+  test_cluster,
+  test_groups,
 };
-inline constexpr std::size_t admin_operation_count = 15;
+inline constexpr std::size_t admin_operation_count = 19;
 [[nodiscard]] std::span<const std::string_view> admin_operation_names();  // by their values
 
 // What a client of an ensemble does.
@@ -122,6 +127,7 @@ struct WorkloadSpec {
   Place start_place;  // of `start` and `stop`; line 0: not given
   Place stop_place;
   std::int64_t rack = 0;  // from 1; 0: none
+  Value api_versions = Value::word("latest");
   KeyPlaces places;
 
   // produce

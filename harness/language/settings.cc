@@ -12,10 +12,11 @@ constexpr auto consume = WorkloadKind::consume;
 constexpr auto admin = WorkloadKind::admin;
 constexpr auto znodes = WorkloadKind::znodes;
 
-constexpr std::array<WorkloadSetting, 48> settings{{
+constexpr std::array<WorkloadSetting, 49> settings{{
     {"clients", &WorkloadSpec::clients, produce, true},
     {"start", &WorkloadSpec::start, produce, true},
     {"request_timeout", &WorkloadSpec::request_timeout, produce, true},
+    {"api_versions", &WorkloadSpec::api_versions, produce, true},
     {"acks", &WorkloadSpec::acks, produce},
     {"idempotence", &WorkloadSpec::idempotence, produce},
     {"compression", &WorkloadSpec::compression, produce},

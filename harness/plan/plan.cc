@@ -91,6 +91,7 @@ WorkloadPlan plan_workload(const WorkloadSpec& spec, std::size_t index) {
     plan.interval_ns = plan.schedule->final_interval().count();
   }
   plan.rack = spec.rack;
+  plan.random_versions = spec.api_versions.to_string() == "random";
   switch (spec.kind) {
     case WorkloadKind::produce: plan_produce(spec, plan); break;
     case WorkloadKind::consume: plan_consume(spec, plan); break;

@@ -2,6 +2,7 @@
 // in it. What is drawn when a fault fires stays a distribution.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -87,6 +88,7 @@ struct WorkloadPlan {
   std::optional<Duration> stop;
   std::int64_t interval_ns = 0;  // of one client, between two records or operations; 0: as fast as it goes
   Duration request_timeout{};
+  bool random_versions = false;
   std::int64_t rack = 0;                 // from 1; 0: none
   std::optional<RateSchedule> schedule;  // if the rate varies; `interval_ns` is then the final interval
 
@@ -121,6 +123,10 @@ struct WorkloadPlan {
   Value data_size;  // drawn for each write
   Duration session_timeout{};
 
+  // Whether its clients send invalid requests on purpose, and validate the responses themselves.
+  [[nodiscard]] bool tests_api() const {
+    return std::ranges::any_of(operations, [](AdminOperation one) { return one >= AdminOperation::test_records; });
+  }
   // The time to a client's next record, after one that was due `elapsed` after the workload's start.
   [[nodiscard]] Duration interval_after(Duration elapsed) const {
     return schedule ? schedule->interval_at(start + elapsed) : Duration{interval_ns};

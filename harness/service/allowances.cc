@@ -26,7 +26,7 @@ std::int64_t partitions_in(const RunContext& run) {
   bool has_groups = false;
   for (const WorkloadPlan& workload : run.plan.workloads) {
     if (workload.kind == WorkloadKind::admin) partitions += 4 * workload.topics * static_cast<std::int64_t>(workload.clients);
-    has_groups = has_groups || workload.group.has_value();
+    has_groups = has_groups || workload.group || std::ranges::count(workload.operations, AdminOperation::test_groups) > 0;
   }
   if (has_groups && !run.servers.empty()) partitions += run.servers.front().config->integer("offsets.topic.num.partitions");
   return partitions;

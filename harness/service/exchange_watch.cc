@@ -99,12 +99,20 @@ void ExchangeWatch::answered(const Exchange& exchange) {
   if (summary != nullptr) {
     checks_.responses->expect(summary->defect.empty() || run_.quiet.had_data_destroyed(), run_.now(),
                               [&] { return fmt::format("{} got a response with {}", subject(exchange), summary->defect); });
-    if (!summary->errors.empty()) judge_errors(exchange, *summary, route);
+    if (!summary->errors.empty() && !may_be_invalid(exchange)) judge_errors(exchange, *summary, route);
     if (summary->producer_ids > 0) judge_producer_ids(exchange, *summary);
     if (!summary->records.empty()) judge_fetch_wait(exchange, *summary);
   }
   judge_duration(exchange);
-  judge_repetition(exchange, summary, route);
+  if (!may_be_invalid(exchange)) judge_repetition(exchange, summary, route);
+}
+
+// In ZooKeeper mode, a broker forwards elections and reassignments as its own requests.
+bool ExchangeWatch::may_be_invalid(const Exchange& exchange) const {
+  if (const ClientNode* client = run_.client_at(exchange.client)) return run_.plan.workloads[client->workload].tests_api();
+  return sender_of(exchange) == SenderKind::server &&
+         (exchange.api == ApiKey::elect_leaders || exchange.api == ApiKey::alter_partition_reassignments) &&
+         std::ranges::any_of(run_.plan.workloads, &WorkloadPlan::tests_api);
 }
 
 void ExchangeWatch::abandoned(const Exchange& exchange) {

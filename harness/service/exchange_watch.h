@@ -50,6 +50,8 @@ class ExchangeWatch final : public ExchangeListener {
   };
   using ProgressByPartition = std::map<std::string, Progress, std::less<>>;
 
+  // Whether a client may have sent the request to test the API. `api_conforms` then validates the response.
+  [[nodiscard]] bool may_be_invalid(const Exchange& exchange) const;
   [[nodiscard]] SenderKind sender_of(const Exchange& exchange) const;
   [[nodiscard]] std::string subject(const Exchange& exchange) const;
   [[nodiscard]] bool is_explained(const Exchange& exchange, ErrorCause cause, protocol::ErrorCode code) const;

@@ -80,10 +80,11 @@ void collect_details(const protocol::ProduceResponse& response, ResponseSummary&
 }
 
 void collect_details(const protocol::MetadataResponse& response, ResponseSummary& summary) {
+  constexpr std::int16_t first_with_epochs = 7;
   for (const auto& topic : response.topics) {
     for (const auto& partition : topic.partitions) {
       if (partition.leader_id < 0) continue;
-      if (partition.leader_epoch < 0) summary.defect = "a leader that has no epoch";
+      if (partition.leader_epoch < 0 && summary.version >= first_with_epochs) summary.defect = "a leader that has no epoch";
       if (std::ranges::count(partition.isr_nodes, partition.leader_id) != 1) summary.defect = "a leader that is not in its ISR";
     }
   }
@@ -125,6 +126,7 @@ void collect_details(const protocol::AllocateProducerIdsResponse& response, Resp
 
 template <class Response>
 const ResponseSummary* summarise(const Exchange& exchange, Response& response, ResponseSummary& summary) {
+  summary.version = exchange.version;
   summary.errors.clear();
   summary.records.clear();
   summary.producer_ids = 0;

@@ -20,6 +20,7 @@ struct FetchedRecords {
 };
 
 struct ResponseSummary {
+  std::int16_t version = 0;
   std::string_view defect;                  // completes "a response with ..."; empty if it is well formed
   std::vector<protocol::ErrorCode> errors;  // of the response, and of its topics and partitions
   std::vector<FetchedRecords> records;

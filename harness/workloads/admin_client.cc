@@ -7,7 +7,9 @@
 #include <utility>
 
 #include "client/admin.h"
+#include "harness/conformance/conformance.h"
 #include "harness/targets/node_inspector.h"
+#include "harness/workloads/client_versions.h"
 #include "harness/workloads/rare_requests.h"
 #include "harness/workloads/workloads.h"
 #include "protocol/error_code.h"
@@ -25,7 +27,9 @@ class AdminClient {
         random_{world.fork_random("workload")},
         prefix_{fmt::format("{}-{}-{}", plan_.topic, node.number + 1, node.incarnations)},
         replication_{static_cast<std::int16_t>(std::min<std::int64_t>(3, run.plan.broker_count()))},
-        admin_{world, run.cluster_options(node.name, plan_.request_timeout)} {}
+        admin_{world, client_options(run, node)} {
+    if (plan_.tests_api()) conformance_.emplace(run, node, world);
+  }
 
   void run() {
     while (run_.sending && run_.now() < run_.begun + plan_.start) pause(std::chrono::milliseconds{500});
@@ -65,6 +69,10 @@ class AdminClient {
       case AdminOperation::elect_leader: return elect_leader();
       case AdminOperation::recreate_topic: return recreate();
       case AdminOperation::widen_topic: return widen();
+      case AdminOperation::test_records: return conformance_->test_records();
+      case AdminOperation::test_topics: return conformance_->test_topics();
+      case AdminOperation::test_cluster: return conformance_->test_cluster();
+      case AdminOperation::test_groups: return conformance_->test_groups();
       case AdminOperation::replace_topic: return replace();
       case AdminOperation::repeat_fetch: return send_rare(&RareRequests::fetch_out_of_order);
       case AdminOperation::wrong_epoch: return send_rare(&RareRequests::send_wrong_epoch);
@@ -474,6 +482,7 @@ class AdminClient {
   std::uint64_t made_ = 0;
   std::int32_t width_ = 0;  // partitions of the declared topic, once it was widened
   client::Admin admin_;
+  std::optional<ConformanceClient> conformance_;
   RareRequests rare_{run_, admin_.cluster(), random_, plan_.request_timeout};
 };
 

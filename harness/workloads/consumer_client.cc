@@ -2,6 +2,7 @@
 
 #include "client/consumer.h"
 #include "harness/impact/meter.h"
+#include "harness/workloads/client_versions.h"
 #include "harness/workloads/reader.h"
 #include "harness/workloads/workloads.h"
 
@@ -18,7 +19,7 @@ class ConsumerClient {
         world_{world},
         plan_{run.plan.workloads[node.workload]},
         random_{world.fork_random("workload")},
-        consumer_{world, run.cluster_options(node.name, plan_.request_timeout), options()},
+        consumer_{world, client_options(run, node), options()},
         reader_{run, consumer_, &node} {
     for (const TopicPlan& topic : run_.plan.topics) {
       if (topic.name != plan_.topic) continue;

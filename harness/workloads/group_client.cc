@@ -8,6 +8,7 @@
 
 #include "client/group_consumer.h"
 #include "harness/impact/meter.h"
+#include "harness/workloads/client_versions.h"
 #include "harness/workloads/member_events.h"
 #include "harness/workloads/member_misbehaviour.h"
 #include "harness/workloads/reader.h"
@@ -214,7 +215,7 @@ class GroupClient final : public client::RebalanceListener {
   void join() {
     const std::string seat = fmt::format("{}#{}.{}", node_.name, node_.incarnations, ++stays_);
     name_ = group_.static_members ? node_.name : seat;
-    client::ClusterOptions cluster = run_.cluster_options(node_.name, plan_.request_timeout);
+    client::ClusterOptions cluster = client_options(run_, node_);
     cluster.metadata_max_age = group_.metadata_max_age;
     consumer_.emplace(world_, std::move(cluster), options(), this);
     reader_.emplace(run_, consumer_->consumer(), &node_);

@@ -1,5 +1,6 @@
 harness_sources += files(
   'admin_client.cc',
+  'client_versions.cc',
   'consumer_client.cc',
   'control_client.cc',
   'group_client.cc',

@@ -7,6 +7,7 @@
 #include "client/producer.h"
 #include "harness/checks/history/payload.h"
 #include "harness/impact/meter.h"
+#include "harness/workloads/client_versions.h"
 #include "harness/workloads/workloads.h"
 
 namespace squall::scenarios {
@@ -50,7 +51,7 @@ class ProducerClient final : public client::DeliveryListener {
         plan_{run.plan.workloads[node.workload]},
         random_{world.fork_random("workload")},
         id_{run.next_client++},
-        producer_{world, run.cluster_options(node.name, plan_.request_timeout), options()} {
+        producer_{world, client_options(run, node), options()} {
     for (const TopicPlan& topic : run_.plan.topics) {
       if (topic.name != plan_.topic) continue;
       for (std::int32_t index = 0; index < topic.partitions; ++index) {

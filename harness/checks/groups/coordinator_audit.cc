@@ -137,7 +137,11 @@ void CoordinatorAudit::audit_request(const broker::GroupStep& step, const broker
   const bool is_join = audited.request<protocol::JoinGroupRequest>() != nullptr;
   const bool may_wait = !group.log.is_consumer_group() && (is_join || audited.request<protocol::SyncGroupRequest>() != nullptr);
   audited.expect(checks_.answered, is_answered || may_wait, "does not respond to a request of {}", request.call->client_id);
-  const ErrorCode error = audited.error == ErrorCode::group_id_not_found ? ErrorCode::unknown_member_id : audited.error;
+  ErrorCode error = audited.error == ErrorCode::group_id_not_found ? ErrorCode::unknown_member_id : audited.error;
+  // Before version 9, a commit for a group that does not exist fails as if its generation were over.
+  const bool is_old_commit = audited.request<protocol::OffsetCommitRequest>() != nullptr && request.call->version < 9 &&
+                             error == ErrorCode::illegal_generation && !step.coordinator.groups().contains(entry.first);
+  if (is_old_commit) error = ErrorCode::unknown_member_id;
   if (expected && !(error == ErrorCode::unknown_server_error && audited.record_may_not_fit())) {
     const std::string_view name = std::visit(
         []<class Request>(const Request*) -> std::string_view {

@@ -16,6 +16,7 @@ class ErrorOracle {
   [[nodiscard]] std::optional<Code> operator()(const protocol::JoinGroupRequest* request) const {
     const Duration session = std::chrono::milliseconds{request->session_timeout_ms};
     if (session < config.min_session_timeout || session > config.max_session_timeout) return Code::invalid_session_timeout;
+    if (request->protocol_type.empty()) return Code::inconsistent_group_protocol;
     return log.members.empty() ? join_classic_group(*request) : join_consumer_group(*request);
   }
 
@@ -47,11 +48,14 @@ class ErrorOracle {
   }
 
   [[nodiscard]] std::optional<Code> operator()(const protocol::OffsetCommitRequest* request) const {
-    const std::int32_t generation = request->generation_id_or_member_epoch;
-    if (log.is_consumer_group()) return check_epoch(request->member_id, generation);
-    if (generation < 0 && classic.state == broker::ClassicState::empty) return Code::none;
-    const Code fenced = check_generation(request->member_id, request->group_instance_id, generation);
-    return fenced != Code::none || classic.has_assignment ? fenced : Code::rebalance_in_progress;
+    if (const Code fenced = check_committer(*request); fenced != Code::none) return fenced;
+    for (const auto& topic : request->topics) {
+      for (const auto& partition : topic.partitions) {
+        const auto& metadata = partition.committed_metadata;
+        if (metadata && metadata->size() > config.offset_metadata_max_bytes) return Code::offset_metadata_too_large;
+      }
+    }
+    return Code::none;
   }
 
   [[nodiscard]] std::optional<Code> operator()(const broker::FetchGroupOffsets* request) const {
@@ -60,6 +64,7 @@ class ErrorOracle {
   }
 
   [[nodiscard]] std::optional<Code> operator()(const protocol::ConsumerGroupHeartbeatRequest* request) const {
+    if (const Code invalid = check_arguments(*request); invalid != Code::none) return invalid;
     if (request->member_epoch == 0) return join_by_heartbeat(*request);
     const Code unknown = check_identity(log.members, request->member_id, request->instance_id);
     if (unknown != Code::none || request->member_epoch < 0) return unknown;
@@ -124,6 +129,36 @@ class ErrorOracle {
     if (member == nullptr) return Code::unknown_member_id;
     if (member->epoch == epoch) return Code::none;
     return member->is_classic() ? Code::illegal_generation : Code::stale_member_epoch;
+  }
+
+  [[nodiscard]] Code check_committer(const protocol::OffsetCommitRequest& request) const {
+    const std::int32_t generation = request.generation_id_or_member_epoch;
+    if (log.is_consumer_group()) {
+      constexpr std::int16_t kip_848_version = 9;
+      const LoggedMember* const member = log.find(request.member_id);
+      if (member != nullptr && !member->is_classic() && call.version < kip_848_version) return Code::unsupported_version;
+      return check_epoch(request.member_id, generation);
+    }
+    if (generation < 0 && classic.state == broker::ClassicState::empty) return Code::none;
+    const Code fenced = check_generation(request.member_id, request.group_instance_id, generation);
+    return fenced != Code::none || classic.has_assignment ? fenced : Code::rebalance_in_progress;
+  }
+
+  [[nodiscard]] Code check_arguments(const protocol::ConsumerGroupHeartbeatRequest& request) const {
+    const std::int32_t epoch = request.member_epoch;
+    const bool is_complete = request.rebalance_timeout_ms >= 0 && request.topic_partitions &&
+                             request.topic_partitions->empty() &&
+                             (request.subscribed_topic_names || request.subscribed_topic_regex);
+    const bool is_identified = !request.member_id.empty() || (epoch == 0 && call.version == 0);
+    const std::int32_t lowest_epoch = request.instance_id ? broker::static_leaving_epoch : -1;
+    if (!is_identified || request.instance_id == "" || request.rack_id == "" || epoch < lowest_epoch ||
+        (epoch == 0 && !is_complete)) {
+      return Code::invalid_request;
+    }
+    const std::string assignor = request.server_assignor.value_or("uniform");
+    if (assignor != "uniform" && assignor != "range") return Code::unsupported_assignor;
+    const std::string regex = request.subscribed_topic_regex.value_or("");
+    return regex.empty() || call.at.topics->matching(regex) ? Code::none : Code::invalid_regular_expression;
   }
 
   [[nodiscard]] bool needs_member_id(const protocol::JoinGroupRequest& request) const {

@@ -38,13 +38,17 @@ struct ServiceChecks {
                                        "no more metadata than its no-op records.")},
         handed_over{list.add<ServiceCheck>("leaders_handed_over",
                                            "A dead broker is fenced after its session timeout, and a controlled shutdown "
-                                           "moves the broker's partitions before its own timeout.")} {}
+                                           "moves the broker's partitions before its own timeout.")},
+        conforms{list.add<ServiceCheck>("api_conforms",
+                                        "Requests with boundary or invalid arguments get the responses that Kafka specifies, "
+                                        "in every API version.")} {}
 
   ServiceCheck* responses = nullptr;
   ServiceCheck* timely = nullptr;
   ServiceCheck* stable = nullptr;
   ServiceCheck* bounded = nullptr;
   ServiceCheck* handed_over = nullptr;
+  ServiceCheck* conforms = nullptr;
 };
 
 }  // namespace squall::scenarios

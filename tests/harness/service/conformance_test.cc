@@ -1,0 +1,129 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <functional>
+#include <string>
+
+#include "harness/conformance/api_client.h"
+#include "harness/runner/phases.h"
+#include "harness/targets/sim/run_scenario.h"
+#include "harness/targets/sim/simulator_target.h"
+#include "harness/workloads/client_versions.h"
+#include "protocol/messages/metadata.h"
+
+namespace squall::scenarios {
+namespace {
+
+Scenario conformance_scenario(const std::string& cluster, const std::string& rest) {
+  const std::string text = "title = 't'\n[cluster]\n" + cluster + R"toml(
+[cluster.config]
+"broker.session.timeout.ms" = 1000
+"broker.heartbeat.interval.ms" = 200
+"replica.fetch.wait.max.ms" = 100
+"replica.fetch.backoff.ms" = 100
+"offsets.topic.num.partitions" = 2
+"group.initial.rebalance.delay.ms" = 0
+[[topic]]
+name = "orders"
+partitions = 2
+[[workload]]
+produce = "orders"
+rate = "20/s"
+api_versions = "random"
+)toml" + rest;
+  auto scenario = parse_scenario(text, "t.toml", "t");
+  EXPECT_TRUE(scenario.has_value()) << (scenario ? "" : scenario.error().to_string());
+  return scenario.value_or(Scenario{});
+}
+
+TEST(Conformance, BrokersPassInEveryMetadataMode) {
+  const std::string clients = R"toml(
+[[workload]]
+admin = "orders"
+operations = ["test-records", "test-topics", "test-cluster", "test-groups"]
+[[workload]]
+consume = "orders"
+group = "billing"
+api_versions = "random"
+[run]
+duration = "15s"
+)toml";
+  for (const char* cluster : {"brokers = 1", "brokers = 3\ncontrollers = 1", "brokers = 3\nensemble = 1"}) {
+    const auto result = run_scenario(conformance_scenario(cluster, clients), {});
+    ASSERT_TRUE(result.has_value());
+    for (const Finding& finding : result->findings) ADD_FAILURE() << cluster << ": " << finding.what;
+    const auto check = std::ranges::find(result->checks, "api_conforms", &CheckResult::name);
+    ASSERT_NE(check, result->checks.end());
+    EXPECT_GT(check->compared, 1'000U) << cluster;
+  }
+}
+
+struct ApiClientTest : testing::Test {
+  ApiClientTest() {
+    EXPECT_TRUE(set_up(run).has_value());
+    run_under_faults(run);
+    run.driver.run_until("test", context.now() + std::chrono::seconds{1}, nullptr);
+  }
+
+  // Runs `body` in a round that has sent one request, and returns the number of violations so far.
+  std::uint64_t violations_after(const std::function<void(conformance::ApiClient&)>& body) {
+    run.driver.run_control_task("test", std::chrono::seconds{5}, [this, body](runtime::World& world, Instant) {
+      conformance::ApiClient api{context, *context.clients.front(), world};
+      ASSERT_TRUE(api.connect_to_any());
+      ASSERT_TRUE(api.call(protocol::MetadataRequest{}, api.version<protocol::MetadataRequest>()).has_value());
+      body(api);
+    });
+    return context.checks.named("api_conforms").violations();
+  }
+  std::uint64_t violations_after_code(protocol::ErrorCode code, protocol::ErrorCode expected) {
+    return violations_after([=](conformance::ApiClient& api) {
+      EXPECT_FALSE(api.expect_code(protocol::to_wire(code), expected, "a test"));
+      EXPECT_FALSE(api.is_active());
+    });
+  }
+
+  Scenario scenario = conformance_scenario("brokers = 3\ncontrollers = 1", "[run]\nduration = '1s'\n");
+  RunOptions options;
+  SimulatorTarget target{options};
+  ActiveRun run{scenario, target, options};
+  RunContext& context = run.context;
+};
+
+TEST_F(ApiClientTest, RetriableErrorIsAViolationInAQuietPeriod) {
+  ASSERT_TRUE(context.quiet.since());
+  EXPECT_EQ(violations_after_code(protocol::ErrorCode::not_leader_or_follower, protocol::ErrorCode::none), 1U);
+}
+
+TEST_F(ApiClientTest, FaultExplainsARetriableErrorButNotAWrongSuccess) {
+  context.quiet.fault(FaultKind::partition, context.now(), std::chrono::seconds{10});
+  EXPECT_EQ(violations_after_code(protocol::ErrorCode::not_leader_or_follower, protocol::ErrorCode::none), 0U);
+  EXPECT_EQ(violations_after_code(protocol::ErrorCode::none, protocol::ErrorCode::invalid_record), 1U);
+}
+
+TEST_F(ApiClientTest, HeldViolationCountsOnlyIfConfirmed) {
+  for (const bool confirmed : {false, true}) {
+    const std::uint64_t violations = violations_after([confirmed](conformance::ApiClient& api) {
+      api.hold_violations();
+      api.expect(false, "is wrong");
+      api.release_violations(confirmed);
+    });
+    EXPECT_EQ(violations, confirmed ? 1U : 0U);
+  }
+}
+
+TEST_F(ApiClientTest, ConnectionKeepsToTheVersionLimitsOfItsWorkload) {
+  const client::ClusterOptions limited = client_options(context, *context.clients.front());
+  const auto& limits = limited.connection.version_limits;
+  const auto limit = std::ranges::find(limits, protocol::MetadataRequest::api_key, &client::VersionLimit::api_key);
+  ASSERT_NE(limit, limits.end());
+  std::optional<std::int16_t> chosen;
+  ASSERT_TRUE(run.driver.run_control_task("test", std::chrono::seconds{5}, [&](runtime::World& world, Instant) {
+    const auto connection = client::Connection::open(world, limited.bootstrap.front(), limited.connection);
+    if (connection) chosen = (*connection)->versions().choose<protocol::MetadataRequest>();
+  }));
+  EXPECT_EQ(chosen, limit->version);
+}
+
+}  // namespace
+}  // namespace squall::scenarios

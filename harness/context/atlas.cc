@@ -92,7 +92,10 @@ bool Atlas::is_controller(NodeId server) const {
 
 bool Atlas::has_deposed_leader(PartitionId id) const {
   const PartitionHistory& history = checks_.history().partition(id);
-  return view_ != nullptr && view_->has_deposed_leader(history.topic(), history.partition());
+  if (view_ == nullptr) return false;
+  const auto started = started_epochs_.find(id);
+  return view_->has_deposed_leader(history.topic(), history.partition()) ||
+         (started != started_epochs_.end() && view_->has_leader_before(history.topic(), history.partition(), started->second));
 }
 
 void Atlas::waive_corrupt(PartitionId id) {

@@ -71,6 +71,8 @@ class Atlas {
   // in ZooKeeper mode the view does not show it. `high_watermark` gives the leader's own; without it, 0 is assumed.
   void leads(PartitionId partition, NodeId leader, Instant now, bool unclean = false,
              const std::function<std::int64_t()>& high_watermark = nullptr);
+  // Call before `leads`. In ZooKeeper mode a leader starts its epoch before any metadata image shows it.
+  void starts_epoch(PartitionId partition, LeaderEpoch epoch) { started_epochs_[partition] = epoch; }
   // Takes note of who is in sync again. Called often.
   void look(Instant now);
   // Whether a fault of this harm would take the last clean copy of acknowledged records with it, or a majority's metadata.
@@ -138,7 +140,8 @@ class Atlas {
   std::vector<std::optional<PartitionView>> last_seen_;  // by id, for when nobody is left to ask
   std::map<Replica, Unclean> unclean_;                   // until they are in sync again
   std::map<Replica, Instant> electable_since_;
-  std::set<PartitionId> damaged_;                          // excused for good
+  std::set<PartitionId> damaged_;  // excused for good
+  std::map<PartitionId, LeaderEpoch> started_epochs_;
   std::set<PartitionId> unclean_elections_;                // excused until the leader of before knows
   std::map<NodeId, std::set<PartitionId>> excused_until_;  // whose return ends the excuse
   std::map<std::string, std::int64_t> flush_policy_from_;  // by partition name

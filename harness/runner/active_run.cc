@@ -68,6 +68,9 @@ void ActiveRun::on_leader_elected(const runtime::ProductEvent& event) {
   if (!partition) return;
   const std::optional<PartitionId> tracked = tracked_partitions.get(partition->topic, partition->partition);
   if (!tracked) return;
+  if (context.znodes_decide) {
+    context.atlas.starts_epoch(*tracked, LeaderEpoch{static_cast<std::int32_t>(event.number("epoch").value_or(-1))});
+  }
   context.atlas.leads(
       *tracked, NodeId{static_cast<std::int32_t>(event.number("leader").value_or(-1))}, context.now(),
       event.number("unclean") == 1, [&]() -> std::int64_t {

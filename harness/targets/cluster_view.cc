@@ -56,10 +56,13 @@ std::optional<PartitionView> NewestView::partition(std::string_view topic, std::
 
 bool NewestView::has_deposed_leader(std::string_view topic, std::int32_t index) const {
   const auto now = partition(topic, index);
-  if (!now) return false;
+  return now && has_leader_before(topic, index, now->leader_epoch);
+}
+
+bool NewestView::has_leader_before(std::string_view topic, std::int32_t index, LeaderEpoch epoch) const {
   return std::ranges::any_of(live_(), [&](const NodeInsight* node) {
     const auto own = node->partition(topic, index);
-    return own && own->leader_epoch < now->leader_epoch && node->leads(*own);
+    return own && own->leader_epoch < epoch && node->leads(*own);
   });
 }
 

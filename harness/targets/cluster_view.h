@@ -63,6 +63,8 @@ class ClusterView {
   [[nodiscard]] virtual std::optional<PartitionView> partition(std::string_view topic, std::int32_t index) const = 0;
   // Whether a node that is up still takes itself for the leader of an epoch that is over.
   [[nodiscard]] virtual bool has_deposed_leader(std::string_view, std::int32_t) const { return false; }
+  // Whether a node that is up believes that it leads in an earlier epoch than the given one.
+  [[nodiscard]] virtual bool has_leader_before(std::string_view, std::int32_t, LeaderEpoch) const { return false; }
 };
 
 // The insights of all nodes that are up, in the order of their ids.
@@ -81,6 +83,7 @@ class NewestView final : public ClusterView {
   [[nodiscard]] Offset metadata_end() const override;
   [[nodiscard]] std::optional<PartitionView> partition(std::string_view topic, std::int32_t index) const override;
   [[nodiscard]] bool has_deposed_leader(std::string_view topic, std::int32_t index) const override;
+  [[nodiscard]] bool has_leader_before(std::string_view topic, std::int32_t index, LeaderEpoch epoch) const override;
 
  private:
   [[nodiscard]] const NodeInsight* newest() const;  // null: none is up

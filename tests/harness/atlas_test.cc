@@ -20,6 +20,9 @@ class FakeView final : public ClusterView {
   NodeId active_controller() const override { return NodeId{101}; }
   std::optional<PartitionView> partition(std::string_view, std::int32_t) const override { return view; }
   bool has_deposed_leader(std::string_view, std::int32_t) const override { return deposed; }
+  bool has_leader_before(std::string_view, std::int32_t, LeaderEpoch epoch) const override {
+    return view && view->leader_epoch < epoch;
+  }
   bool deposed = false;
   std::optional<PartitionView> view = PartitionView{.leader = NodeId{1},
                                                     .replicas = {NodeId{1}, NodeId{2}, NodeId{3}},
@@ -162,6 +165,19 @@ TEST_F(AtlasTest, ElectionWaiverLastsUntilADeposedLeaderStepsDown) {
   atlas.leads(id, NodeId{2}, at_second(20));
   EXPECT_TRUE(excused(21));
   view.deposed = false;
+  atlas.look(at_second(22));
+  EXPECT_FALSE(excused(22));
+}
+
+TEST_F(AtlasTest, ElectionWaiverSeesADeposedLeaderBeforeTheViewShowsTheElection) {
+  cut(2, 2);
+  view.view->in_sync = {NodeId{2}};
+  view.view->leader_epoch = LeaderEpoch{1};
+  atlas.starts_epoch(id, LeaderEpoch{4});
+  atlas.leads(id, NodeId{2}, at_second(20));
+  atlas.look(at_second(21));
+  EXPECT_TRUE(excused(21));
+  view.view->leader_epoch = LeaderEpoch{4};
   atlas.look(at_second(22));
   EXPECT_FALSE(excused(22));
 }

@@ -16,6 +16,12 @@ namespace {
 
 [[nodiscard]] Error closed_error() { return {.failure = Failure::closed}; }
 
+// A call waits for a reconnect backoff only until this time. Otherwise a caller that retries often would always connect just
+// before its deadline, time out, and start the next backoff.
+[[nodiscard]] Instant backoff_wait_limit(Instant now, Instant deadline) {
+  return deadline <= now ? deadline : now + (deadline - now) / 2;
+}
+
 }  // namespace
 
 Cluster::Cluster(runtime::World& world, ClusterOptions options)
@@ -288,6 +294,7 @@ Result<std::shared_ptr<Connection>> Cluster::open_link(Link& link, runtime::Endp
 }
 
 Result<std::shared_ptr<Connection>> Cluster::connection_to(NodeId node, Instant deadline) {
+  const Instant wait_limit = backoff_wait_limit(world_.now(), deadline);
   for (;;) {
     if (closed_) return std::unexpected{closed_error()};
     Link& link = links_[node];
@@ -302,7 +309,7 @@ Result<std::shared_ptr<Connection>> Cluster::connection_to(NodeId node, Instant 
       }
     } else if (world_.now() >= link.not_before) {
       return open_link(link, info->second.endpoint, deadline);
-    } else if (link.not_before >= deadline) {
+    } else if (link.not_before >= wait_limit) {
       return std::unexpected{Error{.failure = Failure::disconnected, .detail = "waiting for the node's reconnect backoff"}};
     } else {
       (void)changed_.wait_until(link.not_before);
@@ -335,6 +342,7 @@ std::vector<std::pair<Cluster::Link*, runtime::Endpoint>> Cluster::candidates() 
 }
 
 Result<std::shared_ptr<Connection>> Cluster::any_connection(Instant deadline) {
+  const Instant wait_limit = backoff_wait_limit(world_.now(), deadline);
   for (;;) {
     if (closed_) return std::unexpected{closed_error()};
     if (Link* const link = connected_link()) return link->connection;
@@ -353,7 +361,7 @@ Result<std::shared_ptr<Connection>> Cluster::any_connection(Instant deadline) {
       }
       soonest = std::min(soonest, link->not_before);
     }
-    if (world_.now() >= deadline || (!opening && soonest >= deadline)) {
+    if (world_.now() >= deadline || (!opening && soonest >= wait_limit)) {
       return std::unexpected{Error{.failure = Failure::disconnected, .detail = "no server can be reached"}};
     }
     (void)changed_.wait_until(std::min(soonest, deadline));

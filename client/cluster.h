@@ -98,7 +98,7 @@ class Cluster {
   [[nodiscard]] bool wait_before_retry(std::uint32_t attempts, Instant deadline);
 
   // ---- connections; may wait ----
-  // The connection to `node`, opened if need be: after the rest of its back-off, if that ends before the deadline.
+  // The connection to `node`, opened if need be: after the rest of its backoff, if that leaves half of the time to connect.
   [[nodiscard]] Result<std::shared_ptr<Connection>> connection_to(NodeId node, Instant deadline);
   // To any node, connected ones first; to a bootstrap server while no node is known or none can be reached.
   [[nodiscard]] Result<std::shared_ptr<Connection>> any_connection(Instant deadline);

@@ -266,6 +266,20 @@ TEST_F(ProducerTest, RefreshesMetadataWhileBatchesExpireFasterThanTheResponseArr
   });
 }
 
+TEST_F(ProducerTest, ReconnectsWhenRetriesAreFrequentAndTheBackoffExceedsTheTimeout) {
+  run([&](runtime::World& world) {
+    Cluster nodes{world, options()};
+    ASSERT_TRUE(nodes.refresh(world.now() + 5s));
+    brokers[0]->crash();
+    world.sleep_until(world.now() + 1s);
+    for (int attempt = 0; attempt < 10; ++attempt) EXPECT_FALSE(nodes.connection_to(NodeId{0}, world.now() + 5s));
+    brokers[0]->restart();
+    const Instant limit = world.now() + 3s;
+    while (world.now() < limit && !nodes.connection_to(NodeId{0}, world.now() + 50ms)) world.sleep_until(world.now() + 20us);
+    EXPECT_LT(world.now(), limit);
+  });
+}
+
 TEST_F(ProducerTest, WaitsForMemoryAndThenForNoLongerThanItMay) {
   run([&](runtime::World& world) {
     ProducerOptions tight = eager();

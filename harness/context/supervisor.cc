@@ -121,11 +121,11 @@ void Supervisor::restart_if_wanted(NodeIndex node) {
   run_.target.restart(node);
 }
 
-// A server does not start with a corrupt metadata log. If a fault corrupted its disk, an operator would remove the log
+// A server does not start with a corrupt metadata log. If a fault corrupted or wiped its disk, an operator would remove the log
 // directories. Otherwise the corruption is the server's own bug, and it stays down.
 void Supervisor::remove_corrupt_metadata(ServerNode& server) {
-  const bool is_explained = run_.atlas.damaged_servers().contains(server.plan->id) || run_.atlas.controller_corrupted() ||
-                            run_.checks.metadata().destroyed();
+  const bool is_explained = run_.atlas.wipes(server.plan->id) > 0 || run_.atlas.damaged_servers().contains(server.plan->id) ||
+                            run_.atlas.controller_corrupted() || run_.checks.metadata().destroyed();
   if (!std::exchange(server.metadata_damaged, false) || !is_explained) return;
   run_.settle_clients();
   run_.timeline.add(run_.now(), EntryKind::event, "log directories removed because the metadata log is corrupt", server.name);

@@ -381,6 +381,7 @@ class GroupClient final : public client::RebalanceListener {
     const auto where = plan_.from_earliest ? client::OffsetSpec::earliest() : client::OffsetSpec::latest();
     const auto found = consumer_->consumer().seek_to(partition, where, world_.now() + plan_.request_timeout);
     if (!found) return;
+    checks_.commits->position_reset(id(partition), found->value());
     checks_.delivered->begins(group_.name, id(partition), found->value());
     // Only what a broker really deleted is waived, whatever offset the lookup returned.
     PartitionHistory& history = run_.checks.history().partition(id(partition));

@@ -234,6 +234,16 @@ TEST_F(GroupChecksTest, DeliveryIsWaivedOnlyWhileALossIsPermitted) {
   EXPECT_THAT(broken(), ElementsAre("delivered_at_least_once"));
 }
 
+TEST_F(GroupChecksTest, CommitMayReachAResetPositionButNotExceedIt) {
+  checks.groups().commits->position_reset(first, 10);
+  commit(10, 1, 2);
+  found(10, 3);
+  EXPECT_THAT(broken(), IsEmpty());
+  commit(11, 5, 6);
+  found(11, 7);
+  EXPECT_THAT(broken(), ElementsAre("commits_kept"));
+}
+
 TEST_F(GroupChecksTest, ACommitOfAGenerationThatIsOverIsNoticed) {
   write(30);
   commit(10, 1, 2, 3);

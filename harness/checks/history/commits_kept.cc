@@ -57,12 +57,16 @@ Instant CommitsKept::overwritten_until(const Register& writes, std::int32_t gene
   return latest;
 }
 
+void CommitsKept::position_reset(PartitionId partition, std::int64_t offset) {
+  highest_reset_[partition] = std::max(highest_reset_[partition], offset);
+}
+
 void CommitsKept::found(const History& history, const CommitFound& found) {
   const Instant intact_since = history.group_intact_since(found.group);
   if (std::min(found.joined, found.asked) < intact_since) return;
   count();
   const PartitionHistory& partition = history.partition(found.partition);
-  if (found.offset > partition.end() && partition.excused_from() == INT64_MAX) {
+  if (found.offset > std::max(partition.end(), highest_reset_[found.partition]) && partition.excused_from() == INT64_MAX) {
     violated(found.at,
              fmt::format("group \"{}\" resumes at offset {} of {}, which is beyond every offset that a client has seen",
                          found.group, found.offset, partition.name()));

@@ -49,6 +49,8 @@ class CommitsKept final : public Check {
   void refused(const GroupCommit& commit);
   // The coordinator deletes the offset on request, or because its retention has ended (KIP-211).
   void expired(std::string_view group, PartitionId partition, Instant at) { expired_[{std::string{group}, partition}] = at; }
+  // A member has reset its position. No client may have seen the records before it, for example with acks=1.
+  void position_reset(PartitionId partition, std::int64_t offset);
   void found(const History& history, const CommitFound& found);
 
  private:
@@ -67,6 +69,7 @@ class CommitsKept final : public Check {
 
   std::map<std::string, std::map<PartitionId, Register>, std::less<>> groups_;
   std::map<std::pair<std::string, PartitionId>, Instant> expired_;
+  std::map<PartitionId, std::int64_t> highest_reset_;
 };
 
 }  // namespace squall::scenarios

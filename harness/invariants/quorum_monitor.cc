@@ -75,6 +75,28 @@ void LeadershipMonitor::fetched(const raft::ReplicaKey& replica, Offset acknowle
   if (follower == followers_.end()) follower = followers_.insert(follower, {.key = replica});
   follower->acknowledged = std::max(follower->acknowledged, acknowledged);
   follower->last_fetch = now;
+  // Without directory ids, the leader keeps one position for each node id.
+  for (Follower& one : followers_) {
+    if (one.key.id == replica.id) one.position = no_offset;
+  }
+  follower->position = acknowledged;
+}
+
+void LeadershipMonitor::forget_positions() {
+  for (Follower& follower : followers_) follower.position = no_offset;
+}
+
+void LeadershipMonitor::check_progress(const raft::VoterSet& voters, Offset epoch_start, Offset flushed_end) const {
+  const Offset committed = std::max(high_watermark_, epoch_start);
+  const std::size_t ahead = count_voters(voters, [&](const raft::Voter& voter) {
+    if (is_replica_of(voter, leader_)) return flushed_end > committed;
+    return std::ranges::any_of(followers_,
+                               [&](const Follower& one) { return is_replica_of(voter, one.key) && one.position > committed; });
+  });
+  checks_.quorum_commit->require(
+      2 * ahead <= voters.size(),
+      "node {} has not committed offset {} in epoch {}, although {} of {} voters have acknowledged it", leader_.id, committed,
+      epoch_, ahead, voters.size());
 }
 
 void LeadershipMonitor::committed(LogPrefix prefix, const raft::VoterSet& voters, bool leader_has_it) {

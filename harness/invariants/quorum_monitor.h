@@ -60,6 +60,10 @@ class LeadershipMonitor {
   void fetched(const raft::ReplicaKey& replica, Offset acknowledged, Instant now);
   // The high watermark has moved to the end of `prefix`. `leader_has_it` says whether that is durable on the leader's disk.
   void committed(LogPrefix prefix, const raft::VoterSet& voters, bool leader_has_it);
+  // The leader has handled a valid Fetch. Its epoch starts at `epoch_start`, and its own log is flushed up to `flushed_end`.
+  void check_progress(const raft::VoterSet& voters, Offset epoch_start, Offset flushed_end) const;
+  // Any property of a voter has changed, so the leader may have forgotten the positions of replicas.
+  void forget_positions();
   // The leader has appended a change of the voters. `previous` is the offset of the change before, or `no_offset`.
   void voters_changed(Offset previous, Instant now);
   // The node is still the leader after a step.
@@ -69,6 +73,7 @@ class LeadershipMonitor {
   struct Follower {
     raft::ReplicaKey key;
     Offset acknowledged = no_offset;
+    Offset position = no_offset;  // of its last fetch, which may have been overtaken
     Instant last_fetch{};
   };
 

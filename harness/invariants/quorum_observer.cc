@@ -62,6 +62,7 @@ void QuorumObserver::quorum_stepped(const raft::Quorum& quorum, const raft::Even
     cluster_.elections.became_candidate(process.self, quorum.epoch(), quorum.voters());
   }
   if (process.leadership) check_leadership(quorum, now);
+  if (process.leadership) check_progress(quorum, event);
   if (!process.leadership && quorum.is_leader()) check_election(quorum, now);
   if (quorum.high_watermark() > process.high_watermark && cluster_.is_checked()) {
     const Offset end = quorum.high_watermark();
@@ -110,6 +111,7 @@ void QuorumObserver::check_leadership(const raft::Quorum& quorum, Instant now) {
   Process& process = *process_;
   LeadershipMonitor& leadership = *process.leadership;
   const auto& voters = quorum.voter_history().sets.last();
+  if (voters.value != process.voters) leadership.forget_positions();
   if (voters.value != process.voters && !same_voters(*voters.value, *process.voters)) {
     leadership.voters_changed(process.voters_offset, now);
   }
@@ -119,6 +121,15 @@ void QuorumObserver::check_leadership(const raft::Quorum& quorum, Instant now) {
   cluster_.checks.quorum_leader->require(quorum.is_voter() || voters.offset >= quorum.high_watermark(),
                                          "{} still leads the quorum, although its removal from the voters is committed",
                                          machine_.name());
+}
+
+void QuorumObserver::check_progress(const raft::Quorum& quorum, const raft::Event& event) const {
+  const auto* request = std::get_if<raft::RequestReceived>(&event);
+  const auto* fetch = request == nullptr ? nullptr : std::get_if<raft::FetchRequest>(&request->body);
+  // The leader recomputes its high watermark when a voter acknowledges more.
+  if (fetch == nullptr || fetch->epoch != quorum.epoch() || fetch->position.offset <= quorum.high_watermark()) return;
+  if (!quorum.voters().is_voter(fetch->replica) || !process_->log.has(fetch->position)) return;
+  process_->leadership->check_progress(quorum.voters(), *quorum.epoch_start(), quorum.log().flushed_end());
 }
 
 // The voters according to the node's log on disk. Null if they are static, or come from the bootstrap snapshot.

@@ -83,6 +83,7 @@ class QuorumObserver final : public raft::MetadataObserver {
   void claims_log(LogPrefix prefix, std::string_view message);
   void received(const raft::Quorum& quorum, const raft::RequestReceived& request, Instant now);
   void check_leadership(const raft::Quorum& quorum, Instant now);
+  void check_progress(const raft::Quorum& quorum, const raft::Event& event) const;
   void check_election(const raft::Quorum& quorum, Instant now);
   [[nodiscard]] raft::VoterSetPtr stored_voters() const;
   void commit(const raft::Quorum& quorum);

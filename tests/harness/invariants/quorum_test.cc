@@ -84,6 +84,17 @@ TEST_F(QuorumInvariants, CommitNeedsADurableMajority) {
   expect_violation("quorum_commit_durable", "durable on 1 of 3");
 }
 
+TEST_F(QuorumInvariants, LeaderCommitsWhatAMajorityAcknowledged) {
+  leadership.fetched(key(two), Offset{10}, at_ms(1));
+  leadership.check_progress(voters, Offset{9}, Offset{9});
+  expect_none();
+  leadership.check_progress(voters, Offset{9}, Offset{10});
+  expect_violation("quorum_commit_durable", "has not committed offset 9");
+  leadership.committed(prefix(4, 10), voters, true);
+  leadership.check_progress(voters, Offset{9}, Offset{10});
+  expect_none();
+}
+
 TEST_F(QuorumInvariants, CommitNeedsARecordOfTheLeadersEpoch) {
   leadership.fetched(key(two), Offset{10}, at_ms(1));
   leadership.committed(prefix(3, 10), voters, true);

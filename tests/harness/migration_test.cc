@@ -87,5 +87,35 @@ duration = "2s"
   EXPECT_THAT(result->findings.front().what, HasSubstr("its last step: "));
 }
 
+// The new controller renews the old incarnation's session, so the broker is back in ZooKeeper before it is fenced.
+TEST(MigrationRun, LeaderThatLosesPowerDuringAControllerOutageDoesNotLeadAgain) {
+  const std::string cluster = R"(ensemble = 1
+brokers = 3
+controllers = 1
+config = { "zookeeper.session.timeout.ms" = 4000, "broker.session.timeout.ms" = 3000, "broker.heartbeat.interval.ms" = 500 })";
+  const auto scenario = parsed(cluster, "at = \"100ms\"", R"toml([[topic]]
+name = "orders"
+partitions = 3
+replication = 3
+[[workload]]
+produce = "orders"
+rate = "100/s"
+[[fault]]
+name = "a"
+on = { event = "controller-phase", where = { phase = "mirrored" } }
+power_cut = { node = "leader(orders/0)", for = "200ms" }
+[[fault]]
+after = "a"
+crash = { node = "controller-1", for = "5s" }
+[run]
+duration = "30s"
+)toml");
+  ASSERT_TRUE(scenario) << scenario.error().to_string();
+  const auto result = run_scenario(*scenario, {});
+  ASSERT_TRUE(result) << result.error().to_string();
+  EXPECT_THAT(result->findings, testing::IsEmpty()) << result->findings.front().what;
+  EXPECT_EQ(result->verdict, Verdict::held);
+}
+
 }  // namespace
 }  // namespace squall::scenarios

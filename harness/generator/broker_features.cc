@@ -88,8 +88,9 @@ void sample_storage(Draft& draft, Topic& topic, const Choices& choices) {
   const bool focused = draft.focus == Focus::storage;
   sample_settings(topic_settings, draft, choices, config);
   if (choices.percent("small segments", focused ? 75 : 40)) {
-    // A segment must hold the largest batch of the generated producers.
-    config.number("segment.bytes", draft.size(choices, "segment.bytes", draft.record_bytes > 0 ? 128 : 2048, 16'384));
+    // A segment must hold the largest batch of the generated producers. A roll takes several syncs.
+    const bool may_roll_every_batch = draft.record_bytes > 0 && draft.hardware == "nvme-10g";
+    config.number("segment.bytes", draft.size(choices, "segment.bytes", may_roll_every_batch ? 128 : 2048, 16'384));
     if (choices.percent("preallocate", 10)) config.flag("preallocate", true);
     if (choices.percent("size retention", 20))
       config.number("retention.bytes", draft.size(choices, "retention.bytes", 0, 16'384));
@@ -175,6 +176,11 @@ void add_replication(Draft& draft, const Choices& choices) {
   draft.config.millis("replica.fetch.wait.max.ms", std::min(lag / 3, draft.timer(choices, "fetch wait", 20, 60)));
   if (draft.calm) {
     draft.config.millis("replica.fetch.wait.max.ms", draft.share(12)).millis("replica.fetch.backoff.ms", draft.share(6));
+  }
+  if (draft.hardware == "laptop" && draft.unit < std::chrono::seconds{1}) {
+    // With one batch per round trip, a follower would never catch up.
+    for (const char* limit : {"replica.fetch.max.bytes", "replica.fetch.response.max.bytes"})
+      draft.config.number(limit, draft.size(choices, limit, 2048, 1 << 16));
   }
   if (choices.percent("min bytes", 10)) {
     // With lower limits than this, every fetch would wait, and followers would fall behind.

@@ -41,6 +41,7 @@ struct Draft {
   std::int64_t ensemble = 0;
   std::int64_t racks = 0;
   std::int64_t disks = 1;  // of each broker
+  std::string_view hardware;
   bool combined = false;
   bool dynamic_voters = false;
   bool voters_join = false;  // by themselves; set by the quorum

@@ -69,9 +69,9 @@ void sample_time_scale(Draft& draft, const Choices& choices) {
 void sample_hardware(Draft& draft, const Choices& choices) {
   // Timeouts leave room for some syncs, or the cluster would never be stable.
   const std::int64_t slow_disks = draft.unit >= seconds{1} && !draft.calm ? 2 : 0;
-  draft.cluster.word(
-      "hardware", choices.weighted<std::string_view>(
-                      "hardware", {{"nvme-10g", 3}, {"squall", 3}, {"cloud-ssd", 3}, {"laptop", 3}, {"hdd-1g", slow_disks}}));
+  draft.hardware = choices.weighted<std::string_view>(
+      "hardware", {{"nvme-10g", 3}, {"squall", 3}, {"cloud-ssd", 3}, {"laptop", 3}, {"hdd-1g", slow_disks}});
+  draft.cluster.word("hardware", draft.hardware);
   if (!draft.has_brokers()) return;
   if (choices.percent("disks", 30)) draft.disks = choices.between("disk count", 2, 3);
   if (draft.disks > 1) draft.cluster.number("disks", draft.disks);

@@ -12,7 +12,7 @@ from interfaces import key_paths, options, query, run, run_json, table_queries
 FIXTURES = Path(__file__).resolve().parent / "fixtures"
 # Timing is per commit, but must not change by accident. These are the intended differences from the release: shifts in
 # microseconds, and counts. A node now has one core and four threads for blocking calls, as on Linux, and a ZooKeeper-mode broker
-# reads its dynamic settings before it serves.
+# reads its dynamic settings before it serves, and syncs with ZooKeeper before it reads the config of a new topic.
 CHANGES = {
     "own/failed.toml@1#b2371be9": {"end": -161, "findings": -41, "counts": {"records_acked": 51, "records_read": 54}},
     "own/inconclusive.toml@1#e4917a86": {"end": 44, "counts": {"batches_acked": 109}},
@@ -22,7 +22,7 @@ CHANGES = {
     "dense/group@1#c38e2994": {"end": 464},
     "dense/one_node@1#3feb40c5": {"end": 19},
     "dense/three_nodes@1#3d686361": {"end": -8},
-    "dense/zookeeper_mode@1#d69d0073": {"end": 148, "faults": 30},
+    "dense/zookeeper_mode@1#d69d0073": {"end": 644, "faults": 505},
 }
 
 

@@ -10,4 +10,6 @@ harness_sources += files(
   'produce_requests.cc',
   'record_round.cc',
   'topic_requests.cc',
+  'znode_model.cc',
+  'znode_round.cc',
 )

@@ -142,7 +142,8 @@ constexpr auto znode_key_help = std::to_array<KeyInfo>({
     {"operations", "",
      "on the shared znodes: create, set, delete, read, watch (getData or exists), sync (then a read). Also sequential and "
      "ephemeral (create a client's own znodes), list (all ephemeral ones) and multi (like a controller, writes conditionally "
-     "on the version of the znode `epoch`, or increments it). Listing one twice doubles its frequency (default: all)"},
+     "on the version of the znode `epoch`, or increments it). test-znodes sends a round of random requests on an own subtree, "
+     "for the check `api_conforms`. Listing one twice doubles its frequency (default: all but test-znodes)"},
     {"rate", "", "mean rate of operations, with exponential intervals (default: 100/s)"},
     {"paths", "8", "number of shared znodes"},
     {"data_size", "64", "bytes, at least 40; sampled per write"},

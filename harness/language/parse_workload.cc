@@ -46,7 +46,7 @@ constexpr std::array<std::string_view, admin_operation_count> operations{
     "reassign",         "elect-leader", "recreate-topic", "widen-topic",    "replace-topic", "repeat-fetch", "wrong-epoch",
     "large-assignment", "test-records", "test-topics",    "test-cluster",   "test-groups"};
 constexpr std::array<std::string_view, znode_operation_count> znode_operations{
-    "create", "set", "delete", "multi", "read", "sync", "watch", "list", "sequential", "ephemeral"};
+    "create", "set", "delete", "multi", "read", "sync", "watch", "list", "sequential", "ephemeral", "test-znodes"};
 
 // As the producer of Kafka does: what is asked for in so many words is not taken back in silence.
 void refuse_unordered(Section& section, const WorkloadSpec& produce) {
@@ -178,7 +178,7 @@ void parse_znodes(Section& section, WorkloadSpec& into) {
   section.read("in_flight", Unit::count, into.znode_requests, {1, 1'000});
   section.read("session_timeout", Unit::duration, into.znode_session, {1'000'000, INT32_MAX * 1'000'000LL});
   if (section.has("operations")) return parse_operations(section, znode_operations, into.znode_operations);
-  for (std::size_t at = 0; at < znode_operation_count; ++at) into.znode_operations.push_back(static_cast<ZnodeOperation>(at));
+  into.znode_operations = default_znode_operations();
 }
 
 }  // namespace
@@ -187,6 +187,11 @@ bool needs_group(std::string_view key) { return std::ranges::find(group_keys, ke
 
 std::span<const std::string_view> admin_operation_names() { return operations; }
 std::span<const std::string_view> znode_operation_names() { return znode_operations; }
+
+std::vector<ZnodeOperation> default_znode_operations() {
+  using enum ZnodeOperation;
+  return {create, set, remove, multi, read, sync, watch, list, sequential, ephemeral};
+}
 
 WorkloadSpec parse_workload(Section section) {
   constexpr std::array<std::string_view, 4> kinds{"produce", "consume", "admin", "znodes"};

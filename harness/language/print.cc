@@ -151,7 +151,7 @@ std::string workload_text(const WorkloadSpec& workload) {
   if (workload.kind == WorkloadKind::admin) {
     lines.add("operations", operations_text(workload.operations, admin_operation_names()));
   }
-  const bool some = workload.kind == WorkloadKind::znodes && workload.znode_operations.size() < znode_operation_count;
+  const bool some = workload.kind == WorkloadKind::znodes && workload.znode_operations != default_znode_operations();
   if (some) lines.add("operations", operations_text(workload.znode_operations, znode_operation_names()));
   if (!workload.group.empty()) lines.add("group", toml_string(workload.group));
   lines.add("rate", workload.rate);

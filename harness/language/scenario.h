@@ -101,8 +101,22 @@ inline constexpr std::size_t admin_operation_count = 19;
 [[nodiscard]] std::span<const std::string_view> admin_operation_names();  // by their values
 
 // What a client of an ensemble does.
-enum class ZnodeOperation : std::uint8_t { create, set, remove, multi, read, sync, watch, list, sequential, ephemeral };
-inline constexpr std::size_t znode_operation_count = 10;
+enum class ZnodeOperation : std::uint8_t {
+  create,
+  set,
+  remove,
+  multi,
+  read,
+  sync,
+  watch,
+  list,
+  sequential,
+  ephemeral,
+  test_znodes
+};
+inline constexpr std::size_t znode_operation_count = 11;
+// All but test_znodes.
+[[nodiscard]] std::vector<ZnodeOperation> default_znode_operations();
 [[nodiscard]] std::span<const std::string_view> znode_operation_names();  // by their values
 
 // A change of a producer's rate: a step, or a linear ramp if `over` is not zero.

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "harness/conformance/znode_round.h"
 #include "harness/workloads/workloads.h"
 #include "harness/workloads/znode_reporter.h"
 #include "runtime/deadline.h"
@@ -97,6 +98,9 @@ class ZnodeClient {
       case ZnodeOperation::list: return list();
       case ZnodeOperation::sequential: return sequential();
       case ZnodeOperation::ephemeral: return ephemeral();
+      case ZnodeOperation::test_znodes:
+        return conformance::run_znode_round(run_, *session_, random_,
+                                            fmt::format("{}/api-{}-{}", plan_.topic, id_ + 1, ++written_));
     }
   }
 

@@ -41,7 +41,7 @@ TEST(Ensemble, IsThereWithoutBrokersUnlessTheyAreAskedFor) {
   const Scenario scenario = ensemble_scenario(std::string{ensemble_of_three});
   EXPECT_EQ(scenario.cluster.ensemble, 3);
   EXPECT_EQ(scenario.cluster.brokers, 0);
-  EXPECT_EQ(scenario.workloads[0].znode_operations.size(), znode_operation_count);
+  EXPECT_EQ(scenario.workloads[0].znode_operations.size(), 10U);
   EXPECT_EQ(ensemble_scenario("title = \"t\"\n[cluster]\nensemble = 3\nbrokers = 1\n").cluster.brokers, 1);
   EXPECT_EQ(print_scenario(ensemble_scenario(print_scenario(scenario))), print_scenario(scenario));
 }

@@ -40,8 +40,8 @@ struct ServiceChecks {
                                            "A dead broker is fenced after its session timeout, and a controlled shutdown "
                                            "moves the broker's partitions before its own timeout.")},
         conforms{list.add<ServiceCheck>("api_conforms",
-                                        "Requests with boundary or invalid arguments get the responses that Kafka specifies, "
-                                        "in every API version.")} {}
+                                        "Requests with boundary or invalid arguments get the responses that Kafka or "
+                                        "ZooKeeper specifies, in every API version.")} {}
 
   ServiceCheck* responses = nullptr;
   ServiceCheck* timely = nullptr;

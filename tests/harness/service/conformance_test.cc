@@ -59,6 +59,17 @@ duration = "15s"
   }
 }
 
+TEST(Conformance, EnsemblePasses) {
+  const std::string rest =
+      "[[workload]]\nznodes = '/app'\noperations = ['test-znodes']\nrate = '10/s'\n[run]\nduration = '5s'\n";
+  const auto result = run_scenario(conformance_scenario("brokers = 1\nensemble = 3", rest), {});
+  ASSERT_TRUE(result.has_value());
+  for (const Finding& finding : result->findings) ADD_FAILURE() << finding.what;
+  const auto check = std::ranges::find(result->checks, "api_conforms", &CheckResult::name);
+  ASSERT_NE(check, result->checks.end());
+  EXPECT_GT(check->compared, 500U);
+}
+
 struct ApiClientTest : testing::Test {
   ApiClientTest() {
     EXPECT_TRUE(set_up(run).has_value());

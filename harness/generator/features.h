@@ -35,6 +35,9 @@ void add_stale_replica(Draft& draft, const Choices& choices);
 // fault_patterns.cc
 void add_fault_patterns(Draft& draft, const Choices& choices);
 
+// api_feature.cc
+void add_api_clients(Draft& draft, const Choices& choices);
+
 // operator_feature.cc
 void add_operator_steps(Draft& draft, const Choices& choices);
 

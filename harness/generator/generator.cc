@@ -31,6 +31,7 @@ constexpr auto features = std::to_array<Feature>({
     {"stale replica", add_stale_replica},
     {"patterns", add_fault_patterns},
     {"operator", add_operator_steps},
+    {"API", add_api_clients},
 });
 
 // By the value of Mode.

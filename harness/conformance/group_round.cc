@@ -14,6 +14,18 @@ namespace {
 
 constexpr std::int16_t first_offsets_by_id = 10;
 
+bool find_topic_id(GroupRound& round) {
+  protocol::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  request.topics.emplace().emplace_back().name = round.topic.name;
+  constexpr std::int16_t first_with_topic_ids = 10;
+  const auto response = round.api.call(request, round.api.version<protocol::MetadataRequest>(first_with_topic_ids));
+  const auto* const topic = response ? round.api.only(response->topics) : nullptr;
+  if (topic == nullptr || !round.api.expect_code(topic->error_code, Code::none, "a declared topic")) return false;
+  round.topic_id = topic->topic_id;
+  return true;
+}
+
 bool connect_to_coordinator(GroupRound& round) {
   ApiClient& api = round.api;
   protocol::FindCoordinatorRequest request;
@@ -27,23 +39,14 @@ bool connect_to_coordinator(GroupRound& round) {
   const auto response = api.call(request, version);
   if (!response) return false;
   const auto connect = [&](const auto& found) {
-    return api.expect_code(found.error_code, Code::none, "a group") && api.connect_to(NodeId{found.node_id});
+    if (!api.expect_code(found.error_code, Code::none, "a group")) return false;
+    // Any other broker must return an error, in the place that the version has for it.
+    if (found.node_id != api.broker().plan->id.value() && find_topic_id(round)) test_offset_fetch(round);
+    return api.connect_to(NodeId{found.node_id});
   };
   if (version < first_with_keys) return connect(*response);
   return api.expect(response->coordinators.size() == 2 && response->coordinators.back().key == round.group, "left out a key") &&
          connect(response->coordinators.back());
-}
-
-bool find_topic_id(GroupRound& round) {
-  protocol::MetadataRequest request;
-  request.allow_auto_topic_creation = false;
-  request.topics.emplace().emplace_back().name = round.topic.name;
-  constexpr std::int16_t first_with_topic_ids = 10;
-  const auto response = round.api.call(request, round.api.version<protocol::MetadataRequest>(first_with_topic_ids));
-  const auto* const topic = response ? round.api.only(response->topics) : nullptr;
-  if (topic == nullptr || !round.api.expect_code(topic->error_code, Code::none, "a declared topic")) return false;
-  round.topic_id = topic->topic_id;
-  return true;
 }
 
 std::int32_t sample_partition(GroupRound& round) { return round.api.between(0, round.topic.partitions - 1); }
@@ -60,8 +63,9 @@ void check_offsets(GroupRound& round, const Topics& topics, const std::vector<st
     }
     api.expect(version >= first_offsets_by_id || topic.name == round.topic.name, "returned the topic \"{}\"", topic.name);
     for (const auto& partition : topic.partitions) {
-      if (!round.expect_code(partition.error_code, Code::none, "an offset") || !round.is_exact()) return;
+      if (!round.expect_code(partition.error_code, Code::none, "an offset")) return;
       ++returned;
+      if (!round.is_exact()) continue;
       const auto known = round.commits.find(partition.partition_index);
       GroupRound::Commit expected = known == round.commits.end() ? GroupRound::Commit{} : known->second;
       if (version < first_with_epochs) expected.leader_epoch = -1;
@@ -72,7 +76,7 @@ void check_offsets(GroupRound& round, const Topics& topics, const std::vector<st
     }
   }
   const std::size_t count = wanted.empty() ? round.commits.size() : wanted.size();
-  api.expect(returned == count || !round.is_exact(), "returned {} offsets instead of {}", returned, count);
+  api.expect(returned == count || (wanted.empty() && !round.is_exact()), "returned {} offsets instead of {}", returned, count);
 }
 
 void test_unknown_topic_commit(GroupRound& round) {
@@ -157,7 +161,7 @@ void test_commit(GroupRound& round, const GroupIdentity& as, Code error, std::in
   request.generation_id_or_member_epoch = as.generation;
   request.member_id = as.member_id;
   request.group_instance_id = as.instance_id;
-  request.retention_time_ms = api.one_of({-1, 3'600'000});
+  request.retention_time_ms = round.retention_ms;
   const std::int32_t index = sample_partition(round);
   const bool is_null = commit.metadata.empty() && api.random.chance(1, 2);
   request.topics.push_back(
@@ -264,6 +268,7 @@ void run_group_round(ApiClient& api) {
   if (topic == api.run.plan.topics.end()) return;
   GroupRound round{api, api.new_name(), *topic};
   if (!connect_to_coordinator(round) || !find_topic_id(round)) return;
+  round.retention_ms = api.one_of({-1, 3'600'000});
   round.exact_until = api.run.now() + std::chrono::seconds{30};  // half of the shortest offset retention
   for (std::int32_t left = api.between(0, 4); left > 0; --left) test_missing_group(round);
   switch (api.random.below(3)) {
@@ -276,6 +281,11 @@ void run_group_round(ApiClient& api) {
   test_offset_fetch(round);
   test_delete_group(round, Code::none);
   test_offset_fetch(round);
+  if (!api.random.chance(1, 3)) return;
+  // The coordinator checks validate the expiry of this offset.
+  constexpr std::int16_t last_with_retention = 4;
+  round.retention_ms = api.one_of({0, 1, api.timeout_ms()});
+  test_commit(round, {}, Code::none, last_with_retention);
 }
 
 }  // namespace squall::scenarios::conformance

@@ -36,6 +36,7 @@ struct GroupRound {
   const TopicPlan& topic;
   Uuid topic_id{};
   Instant exact_until{};                     // a session or an offset may expire after this
+  std::int64_t retention_ms = -1;            // for OffsetCommit up to version 4
   std::map<std::int32_t, Commit> commits{};  // acknowledged, by partition
 
   [[nodiscard]] bool is_exact() const { return api.is_quiet() && api.run.now() < exact_until; }

@@ -6,6 +6,7 @@ harness_sources += files(
   'fetch_requests.cc',
   'group_members.cc',
   'group_round.cc',
+  'misrouted_requests.cc',
   'offset_requests.cc',
   'produce_requests.cc',
   'record_round.cc',

@@ -39,27 +39,53 @@ std::optional<RecordTopic> create_record_topic(ApiClient& api, UnusedTopics& unu
   const auto* const result = response ? api.only(response->topics) : nullptr;
   if (result != nullptr && api.expect_code(result->error_code, Code::none, "a new topic",
                                            {Code::topic_already_exists, Code::invalid_replication_factor})) {
+    api.await_metadata();
     return topic;
   }
   unused.push_back(topic.name);
   return std::nullopt;
 }
 
-// Connects to the leader of a random partition, and reads the logs that it leads.
-void open_logs(RecordRound& round) {
-  ApiClient& api = round.api;
+using DescribedPartitions = std::vector<protocol::MetadataResponse::MetadataResponsePartition>;
+
+// Also sets the topic's id. Empty if the broker does not know the topic.
+DescribedPartitions describe_partitions(RecordRound& round) {
   protocol::MetadataRequest request;
   request.allow_auto_topic_creation = false;
   request.topics.emplace().emplace_back().name = round.topic.name;
   constexpr std::int16_t first_with_topic_ids = 10;
-  auto response = api.call(request, api.version<protocol::MetadataRequest>(first_with_topic_ids));
-  if (!response || api.only(response->topics) == nullptr || response->topics.front().partitions.empty()) return;
-  auto& described = response->topics.front();
-  round.topic.id = described.topic_id;
-  const std::int32_t leader = api.one_of(described.partitions).leader_id;
+  auto response = round.api.call(request, round.api.version<protocol::MetadataRequest>(first_with_topic_ids));
+  if (!response || round.api.only(response->topics) == nullptr) return {};
+  round.topic.id = response->topics.front().topic_id;
+  return std::move(response->topics.front().partitions);
+}
+
+// The responses are certain if the partition has had only its first leader, and every broker has had time to learn of it.
+void test_other_leader(RecordRound& round, const DescribedPartitions& partitions) {
+  ApiClient& api = round.api;
+  const std::int32_t self = api.broker().plan->id.value();
+  const auto& partition = partitions[api.random.below(partitions.size())];
+  if (!api.is_quiet() || partition.leader_epoch != 0 || partition.leader_id < 0 || partition.leader_id == self) return;
+  api.await_metadata();
+  api.hold_violations();
+  const bool has_replica = std::ranges::count(partition.replica_nodes, self) > 0;
+  test_misrouted_requests(round, {partition.partition_index, partition.leader_id, 0, has_replica});
+  api.resume_round();
+  const bool is_unchanged = describe_partitions(round) == partitions;
+  api.release_violations(is_unchanged && api.is_quiet());
+}
+
+// Connects to the leader of a random partition, and reads the logs that it leads.
+void open_logs(RecordRound& round) {
+  ApiClient& api = round.api;
+  DescribedPartitions partitions = describe_partitions(round);
+  if (partitions.empty()) return;
+  if (api.random.chance(1, 2)) test_other_leader(round, partitions);
+  if (round.topic.has_unanswered_write) return;
+  const std::int32_t leader = api.one_of(partitions).leader_id;
   if (!api.connect_to(NodeId{leader})) return;
   api.hold_violations();
-  for (const auto& partition : described.partitions) {
+  for (const auto& partition : partitions) {
     PartitionLog log{.index = partition.partition_index, .epoch = partition.leader_epoch};
     if (partition.leader_id != leader || !find_log_range(round, log)) continue;
     read_log(round, round.logs.emplace_back(std::move(log)));

@@ -81,6 +81,16 @@ void read_log(RecordRound& round, PartitionLog& log);
 void test_fetch(RecordRound& round);
 void test_fetch_session(RecordRound& round);
 
+// misrouted_requests.cc
+// A partition that another broker leads.
+struct RemotePartition {
+  std::int32_t index = 0;
+  std::int32_t leader = -1;
+  std::int32_t epoch = 0;
+  bool has_replica = false;  // on the round's broker
+};
+void test_misrouted_requests(RecordRound& round, const RemotePartition& partition);
+
 // offset_requests.cc
 // Sets `log.start` and `log.end`. False if the broker does not lead in `log.epoch`, or has uncommitted records.
 [[nodiscard]] bool find_log_range(RecordRound& round, PartitionLog& log);

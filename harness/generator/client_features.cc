@@ -68,6 +68,8 @@ void add_admin_workload(Draft& draft, const std::string& name, const std::vector
   Table admin;
   admin.word("admin", "orders").words("operations", operations).word("rate", rate_text(draft, per_unit));
   admin.number("clients", choices.one_of("clients", {1, 1, 2})).number("topics", choices.between("topics", 1, 4));
+  // A broker learns only from the cluster's metadata of a topic that it has no replica of.
+  admin.number("topic_replication", choices.one_of("replication", {1, 1, 2, 2, 3, 3}));
   // Partitions that are added without end would make the recovery expensive.
   admin.time("stop", draft.duration);
   add_client_workload(draft, std::move(admin), name, choices);

@@ -24,6 +24,9 @@ void sample_coordinator(Draft& draft, const Choices& choices) {
   if (draft.offsets_age) {
     const Table jump = Table{}.word("node", "coordinator(billing)").time("by", std::chrono::seconds{61});
     draft.faults.push_back(Table{}.word("name", "offsets-age").time("every", draft.duration / 5).table("clock_jump", jump));
+    // Without new records, members stop committing. The first workload is a producer.
+    if (choices.percent("idle topic", 60))
+      draft.workloads.front().time("stop", draft.duration * choices.between("stop", 15, 40) / 100);
   }
   if (draft.offsets_age || draft.duration > std::chrono::minutes{1} || choices.percent("short retention", 30)) {
     config.number("offsets.retention.minutes", 1);

@@ -135,7 +135,8 @@ constexpr auto admin_key_help = std::to_array<KeyInfo>({
      "large-assignment (up to 16 KiB, in a group of its own). Rounds of boundary and invalid requests for the check "
      "`api_conforms`, on own topics and groups: test-records, test-topics, test-cluster, test-groups"},
     {"rate", "", "mean rate of operations, with exponential intervals (default: 5/s)"},
-    {"topics", "4", "maximum number of own topics, each with up to three replicas"},
+    {"topics", "4", "maximum number of own topics"},
+    {"topic_replication", "3", "replication factor of own topics, limited to the number of brokers"},
 });
 
 constexpr auto znode_key_help = std::to_array<KeyInfo>({

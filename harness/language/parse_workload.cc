@@ -164,6 +164,7 @@ void parse_operations(Section& section, std::span<const std::string_view> known,
 void parse_admin(Section& section, WorkloadSpec& into) {
   section.read("rate", Unit::rate, into.rate, {1, INT64_MAX});
   section.read("topics", Unit::count, into.topics, {1, 1'000});
+  section.read("topic_replication", Unit::count, into.topic_replication, {1, 64});
   section.read("request_timeout", Unit::duration, into.request_timeout, {1'000'000, INT64_MAX});
   parse_operations(section, operations, into.operations);
 }

@@ -199,6 +199,7 @@ struct WorkloadSpec {
   // admin
   std::vector<AdminOperation> operations;
   Value topics = Value::fixed(4, Unit::count);  // how many topics of its own it keeps at most
+  Value topic_replication = Value::fixed(3, Unit::count);
 
   // znodes
   std::vector<ZnodeOperation> znode_operations;

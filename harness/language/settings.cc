@@ -12,7 +12,7 @@ constexpr auto consume = WorkloadKind::consume;
 constexpr auto admin = WorkloadKind::admin;
 constexpr auto znodes = WorkloadKind::znodes;
 
-constexpr std::array<WorkloadSetting, 49> settings{{
+constexpr std::array<WorkloadSetting, 50> settings{{
     {"clients", &WorkloadSpec::clients, produce, true},
     {"start", &WorkloadSpec::start, produce, true},
     {"request_timeout", &WorkloadSpec::request_timeout, produce, true},
@@ -58,6 +58,7 @@ constexpr std::array<WorkloadSetting, 49> settings{{
     {"stray_request", &WorkloadSpec::stray_request, consume},
     {"assign_time", &WorkloadSpec::assign_time, consume, false, true},
     {"topics", &WorkloadSpec::topics, admin},
+    {"topic_replication", &WorkloadSpec::topic_replication, admin},
     {"paths", &WorkloadSpec::znodes, znodes},
     {"data_size", &WorkloadSpec::data_size, znodes, false, true},
     {"in_flight", &WorkloadSpec::znode_requests, znodes},

@@ -98,6 +98,7 @@ WorkloadPlan plan_workload(const WorkloadSpec& spec, std::size_t index) {
     case WorkloadKind::admin:
       plan.operations = spec.operations;
       plan.topics = spec.topics.least();
+      plan.topic_replication = spec.topic_replication.least();
       if (plan.interval_ns == 0) plan.interval_ns = 200'000'000 * static_cast<std::int64_t>(plan.clients);
       break;
     case WorkloadKind::znodes:

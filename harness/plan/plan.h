@@ -117,6 +117,7 @@ struct WorkloadPlan {
 
   std::vector<AdminOperation> operations;
   std::int64_t topics = 4;
+  std::int64_t topic_replication = 3;
 
   std::vector<ZnodeOperation> znode_operations;
   std::int64_t znodes = 8;

@@ -26,7 +26,7 @@ class AdminClient {
         plan_{run.plan.workloads[node.workload]},
         random_{world.fork_random("workload")},
         prefix_{fmt::format("{}-{}-{}", plan_.topic, node.number + 1, node.incarnations)},
-        replication_{static_cast<std::int16_t>(std::min<std::int64_t>(3, run.plan.broker_count()))},
+        replication_{static_cast<std::int16_t>(std::min(plan_.topic_replication, run.plan.broker_count()))},
         admin_{world, client_options(run, node)} {
     if (plan_.tests_api()) conformance_.emplace(run, node, world);
   }

@@ -106,7 +106,8 @@ void Node::launch() {
       if (world.dead()) throw;
     }
     if (!world.dead()) main_state_ = MainState::returned;
-    stop_handler_ = nullptr;  // it may refer to the function's stack
+    if (!world.dead()) leaks_ = {};  // a kill may come before they are counted
+    stop_handler_ = nullptr;         // it may refer to the function's stack
     // A fiber that a fault holds back has not had its chance to end.
     for (bool delayed = true; delayed;) {
       delayed = holds_fibers_;

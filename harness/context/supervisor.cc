@@ -5,9 +5,11 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "harness/checks/nodes/node_checks.h"
 #include "harness/plan/ensemble_config.h"
 #include "harness/plan/server_config.h"
 #include "harness/targets/fault_injector.h"
+#include "harness/targets/node_inspector.h"
 
 namespace squall::scenarios {
 namespace {
@@ -79,8 +81,15 @@ void Supervisor::permit_loss_by_failed_syncs(ServerNode& server) {
   run_.atlas.struck(Harm::unsynced, server.plan->id, run_.now());
 }
 
+// A broker does not wait for background work on a failed log directory before it exits.
+void Supervisor::check_last_exit(const ServerNode& server) {
+  if (exited_.erase(server.node) == 0 || server.dir_failed || run_.inspector == nullptr) return;
+  run_.checks.nodes().leaks->stopped(server.name, run_.inspector->leftovers(server.node), run_.now());
+}
+
 ServerLaunch Supervisor::launching(NodeIndex node) {
   ServerNode& server = run_.servers[node];
+  check_last_exit(server);
   permit_loss_by_failed_syncs(server);
   server.runs_in = server.mode;
   server.dir_failed = false;
@@ -105,6 +114,7 @@ void Supervisor::fatal_error(NodeIndex node, const std::string& reason) {
 }
 
 void Supervisor::exited(NodeIndex node) {
+  exited_.insert(node);
   run_.target.after(restart_delay, [this, node, incarnation = run_.target.incarnation(node)] {
     // A pause or delayed fibers can keep a process alive after its main function has returned.
     if (run_.target.has_process(node) && run_.target.incarnation(node) == incarnation) return exited(node);

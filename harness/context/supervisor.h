@@ -2,6 +2,7 @@
 #pragma once
 
 #include <expected>
+#include <set>
 
 #include "harness/context/context.h"
 
@@ -29,10 +30,12 @@ class Supervisor final : public ProcessListener {
   void add_clients();
   [[nodiscard]] std::expected<void, LanguageError> add_ensemble();
   void restart_if_wanted(NodeIndex node);
+  void check_last_exit(const ServerNode& server);
   void permit_loss_by_failed_syncs(ServerNode& server);
   void remove_corrupt_metadata(ServerNode& server);
 
   RunContext& run_;
+  std::set<NodeIndex> exited_;  // the servers whose last process was not killed
 };
 
 // Starts a broker or controller for the first time. It is part of the cluster from now on.

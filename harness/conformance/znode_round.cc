@@ -35,7 +35,9 @@ class ZnodeRound {
     // A znode without the permission to delete its children stays.
     const std::map<std::string, ModelZnode> remaining = model_.znodes;
     for (auto znode = remaining.rbegin(); znode->first != root_; ++znode) test_write(zk::DeleteRequest{znode->first});
-    if (is_active_) static_cast<void>(session_.call(zk::DeleteRequest{root_}));
+    if (!is_active_) return;
+    ++run_.checks.tally().operations;
+    static_cast<void>(session_.call(zk::DeleteRequest{root_}));
   }
 
  private:

@@ -4,8 +4,20 @@
 #include "harness/generator/features.h"
 
 namespace squall::generator {
+namespace {
+
+void add_znode_tests(Draft& draft, const Choices& choices) {
+  if (draft.mode != Mode::ensemble || !choices.percent("present", 30)) return;
+  Table clients;
+  clients.word("znodes", "/api").words("operations", {"test-znodes", "create"}).word("name", "API clients");
+  clients.word("rate", "2/" + time_text(draft.unit)).time("session_timeout", draft.timer(choices, "session", 100, 600));
+  draft.workloads.push_back(std::move(clients));
+}
+
+}  // namespace
 
 void add_api_clients(Draft& draft, const Choices& choices) {
+  add_znode_tests(draft, choices.in("znodes"));
   if (!draft.has_brokers()) return;
   for (std::size_t index = 0; index < draft.workloads.size(); ++index) {
     if (choices.in("old versions", index).percent("present", 20)) draft.workloads[index].word("api_versions", "random");

@@ -134,7 +134,8 @@ void ClusterWatch::log_truncated(const runtime::ProductEvent& event) {
     checks_.never_truncated->truncated(event.node_name, cut.end, event.at);
   } else if (const auto partition = log::parse_directory_name(name)) {
     const PartitionHistory* history = run_.checks.history().find(partition->topic, partition->partition.value());
-    if (history != nullptr) cut.excused_from = history->excused_from();
+    // The fault atlas knows only partitions with a history. On the admin clients' own topics, isr_has_committed decides.
+    cut.excused_from = history != nullptr ? history->excused_from() : 0;
     if (run_.atlas.damaged_servers().contains(server(event)->plan->id)) cut.excused_from = 0;
   }
   high_watermarks(event).truncated(event.node, event.node_name, name, cut, event.at);

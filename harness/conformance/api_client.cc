@@ -80,7 +80,13 @@ bool ApiClient::expect_code(std::int16_t code, Code expected, std::string_view s
   const auto got = static_cast<Code>(code);
   if (got == expected) return passed();
   ended_ = true;
-  const bool is_explained = may_be_transient(got) || (std::ranges::count(if_stale, got) > 0 && !is_quiet());
+  // A leader returns these errors only after the controller has confirmed it, which may take two long polls of the metadata
+  // log.
+  const bool is_unconfirmed = got == Code::not_leader_or_follower &&
+                              (expected == Code::out_of_order_sequence_number || expected == Code::offset_out_of_range) &&
+                              broker_->config->milliseconds("controller.quorum.request.timeout.ms") <
+                                  std::chrono::seconds{1} + run.quiet.allowances().response;
+  const bool is_explained = is_unconfirmed || may_be_transient(got) || (std::ranges::count(if_stale, got) > 0 && !is_quiet());
   expect(is_explained, "for {} returned {} instead of {}", subject, protocol::to_string(got), protocol::to_string(expected));
   return false;
 }

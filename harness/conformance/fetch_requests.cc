@@ -149,7 +149,8 @@ void test_fetch_position(RecordRound& round, const PartitionLog& log) {
                    response->node_endpoints.size() == 1 && response->node_endpoints.front().node_id == self,
                "for {} did not return the current leader (KIP-951)", subject);
   }
-  if (!api.is_quiet()) return;
+  // An offset beyond the end waits until the controller has confirmed the leader.
+  if (!api.is_quiet() || offset > log.end) return;
   const Duration took = api.run.now() - sent;
   api.expect(must_wait ? took >= wait / 2 : took < std::max(wait, api.run.quiet.allowances().response),
              "for {} took {} ms with min_bytes {} and max_wait_ms {}", subject, to_ms(took), request.min_bytes, to_ms(wait));

@@ -183,7 +183,9 @@ void ExchangeWatch::judge_duration(const Exchange& exchange) {
   const Allowances& allowances = run_.quiet.allowances();
   const bool needs_followers = exchange.api == ApiKey::produce || exchange.api == ApiKey::delete_records;
   // Other requests may wait for a long poll of the metadata log.
-  const Duration limit = allowances.response + (needs_followers ? allowances.replication : std::chrono::seconds{1});
+  Duration limit = allowances.response + (needs_followers ? allowances.replication : std::chrono::seconds{1});
+  // A leader confirms its leadership by that log before it reports a sequence gap.
+  if (exchange.api == ApiKey::produce && may_be_invalid(exchange)) limit += std::chrono::seconds{1};
   const Duration waited = run_.now() - exchange.first_in_line;
   checks_.timely->expect(waited <= limit, run_.now(), [&] {
     return fmt::format("{} had no response for {} with no fault active; this run's settings and hardware explain at most {}",

@@ -1,6 +1,7 @@
 #include "harness/conformance/api_client.h"
 
 #include "base/assert.h"
+#include "broker/config/config.h"
 #include "protocol/api.h"
 
 namespace squall::scenarios::conformance {

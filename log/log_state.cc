@@ -112,6 +112,7 @@ void Log::set_config(LogConfigRef config) { state_->config = std::move(config); 
 LogConfigRef Log::shared_config() const { return state_->config; }
 bool Log::lacks_files() const { return state_->lacks_files; }
 bool Log::quarantined() const { return state_->quarantined; }
+bool Log::is_offline() const { return state_->quarantined || !state_->dir->online(); }
 const std::string& Log::quarantined_why() const { return *state_->quarantined_why; }
 Offset Log::log_start_offset() const { return state_->log_start; }
 Offset Log::log_end_offset() const { return state_->log_end; }

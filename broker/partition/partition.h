@@ -69,7 +69,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   [[nodiscard]] const log::TopicPartition& name() const { return name_; }
   [[nodiscard]] Uuid topic_id() const { return topic_id_; }
   [[nodiscard]] ReplicaKey key() const { return {topic_id_, name_.partition}; }
-  [[nodiscard]] bool online() const { return log_ != nullptr && !failed_ && !log_->quarantined() && !removed_; }
+  [[nodiscard]] bool online() const { return log_ != nullptr && !failed_ && !log_->is_offline() && !removed_; }
   // Its directory failed: it leads and follows nothing any more; wakes all waiters.
   void fail();
   // Set once, when the replica goes from this broker; wakes all waiters.

@@ -73,15 +73,9 @@ std::optional<std::int64_t> ServerObserver::marker_epoch() const {
   return common;
 }
 
-// A partition whose directory failed during recovery has a half-loaded log, and goes offline only when that is first used.
-bool ServerObserver::is_online(const broker::Partition& partition) const {
-  const auto holds_it = [&](const std::string& directory) { return log::parent_of(partition.log().path()) == directory; };
-  return partition.online() && std::ranges::none_of(failed_directories_, holds_it);
-}
-
 ServerObserver::Replica* ServerObserver::find(const broker::Partition& partition) {
   const auto found = tracked_.find(&partition);
-  return found == tracked_.end() || !is_checked() || !is_online(partition) ? nullptr : &found->second;
+  return found == tracked_.end() || !is_checked() || !partition.online() ? nullptr : &found->second;
 }
 
 ServerObserver::Replica& ServerObserver::track(const broker::Partition& partition, Offset end) {
@@ -157,7 +151,7 @@ void ServerObserver::log_event(const runtime::ProductEvent& event) {
   if (replica == nullptr) {
     const auto parsed = log::parse_directory_name(name);
     const broker::Partition* partition = parsed ? broker_->partition(parsed->topic, parsed->partition.value()) : nullptr;
-    if (partition == nullptr || !is_online(*partition)) return;
+    if (partition == nullptr || !partition->online()) return;
     replica = &track(*partition, offset);
     if (partition->core().leader() != nullptr) replica->monitor.leads(leader_view_of(id_, *partition), Offset{0});
   }
@@ -268,7 +262,7 @@ void ServerObserver::check_flush_policy(Replica& replica, Offset end) {
 // ---- decisions ----
 
 void ServerObserver::role_applied(const broker::Partition& partition) {
-  if (!is_checked() || !is_online(partition)) return;
+  if (!is_checked() || !partition.online()) return;
   const log::Log& log = partition.log();
   Replica* replica = find(partition);
   if (replica == nullptr) {
@@ -347,7 +341,7 @@ void ServerObserver::truncating(const broker::Partition& partition, Offset end) 
 void ServerObserver::fetch_applied(const broker::Partition& partition) {
   Replica* replica = find(partition);
   // A follower can append before its broker has opened the whole topic. `log_event` cannot find it by name until then.
-  if (replica == nullptr && is_checked() && is_online(partition) && partition.log().log_end_offset() > Offset{0}) {
+  if (replica == nullptr && is_checked() && partition.online() && partition.log().log_end_offset() > Offset{0}) {
     replica = &track(partition, partition.log().log_end_offset());
   }
   if (replica == nullptr || partition.core().follower() == nullptr) return;

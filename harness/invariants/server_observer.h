@@ -67,7 +67,6 @@ class ServerObserver final : public broker::NodeObserver {
   [[nodiscard]] bool is_checked() const;
   // The broker epoch in the clean-shutdown markers, or -1 if they differ. Nothing if a log directory has none.
   [[nodiscard]] std::optional<std::int64_t> marker_epoch() const;
-  [[nodiscard]] bool is_online(const broker::Partition& partition) const;
   // Null if the replica is not tracked or offline.
   [[nodiscard]] Replica* find(const broker::Partition& partition);
   Replica& track(const broker::Partition& partition, Offset end);

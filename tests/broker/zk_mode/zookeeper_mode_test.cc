@@ -383,6 +383,22 @@ TEST(ZookeeperMode, OthersLeadWhatStoodInADirectoryThatFailed) {
   EXPECT_THAT(cluster.wrongs, IsEmpty());
 }
 
+TEST(ZookeeperMode, ReplicaIsOfflineIfItsDirectoryFailsDuringRecovery) {
+  ZnodeCluster cluster{1, 2, {{"log.dirs", "/one,/two"}}};
+  cluster.wait_until_started();
+  cluster.create_topic("orders", 4, 2);
+  cluster.produce("orders", 20);
+  sim::Node& broker = cluster.node("b1");
+  broker.crash();
+  static_cast<void>(broker.disks().front()->fail({.operation = sim::DiskOperation::read, .path_prefix = "/two/orders"}));
+  broker.restart();
+  cluster.wait_until_started();
+  cluster.simulation.run_for(5s);
+  const auto replicas = cluster.process(1)->replicas();
+  EXPECT_EQ(replicas.size(), 2U);
+  for (const Broker::ReplicaStanding& replica : replicas) EXPECT_TRUE(replica.path.starts_with("/one/")) << replica.path;
+}
+
 TEST(ZookeeperMode, AClusterKeepsToItsChroot) {
   ZnodeCluster cluster{1, 2, {}, "/kafka/a"};
   cluster.wait_until_started();

@@ -28,13 +28,26 @@ TEST(RareStates, ControllerRejectsWrongEpochs) {
       run_reaches({.rest = admin_doing("wrong-epoch")}, "controller: a leader knows more than the controller that it asks"));
 }
 
-TEST(RareStates, ConsumerFollowsAReplacedTopic) {
-  EXPECT_TRUE(run_reaches({.rest = admin_doing("replace-topic")}, "client: a topic is made anew while it is consumed"));
+TEST(RareStates, ReplacedTopicHadRecords) {
+  const Played run{{.rest = admin_doing("replace-topic")}};
+  EXPECT_FALSE(run.emitters(runtime::EventName::records_appended, "orders-1-1-1-0", "the workloads start").empty());
+  EXPECT_FALSE(run.emitters(runtime::EventName::topic_deleted, "orders-1-1-1", "the workloads start").empty());
 }
 
 TEST(RareStates, CoordinatorRejectsAnOversizedAssignment) {
   const std::string cluster = kraft_mode + "\nconfig.message.max.bytes = 4096\nconfig.group.initial.rebalance.delay.ms = 0";
   EXPECT_TRUE(run_reaches({.cluster = cluster, .rest = admin_doing("large-assignment")},
+                          "groups: an assignment is larger than a record may be"));
+}
+
+// The member's LeaveGroup arrives after the session that its JoinGroup started would have ended.
+TEST(RareStates, OversizedAssignmentRenewsTheSession) {
+  const std::string cluster = kraft_mode +
+                              "\nconfig.message.max.bytes = 4096\nconfig.group.initial.rebalance.delay.ms = "
+                              "0\nconfig.offsets.retention.check.interval.ms = 100";
+  const std::string rest = admin_doing("large-assignment") + "request_timeout = '20s'\n" +
+                           fault_at("0s", "latency = { from = 'all.clients', to = 'all.servers', add = '2s', for = '150s' }");
+  EXPECT_TRUE(run_reaches({.cluster = cluster, .producer = "rate = '1/s'", .rest = rest, .seconds = 150},
                           "groups: an assignment is larger than a record may be"));
 }
 

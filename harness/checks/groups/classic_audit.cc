@@ -218,8 +218,11 @@ ClassicAudit::Member& ClassicAudit::admit(const AuditStep& step, const protocol:
 }
 
 void ClassicAudit::follow_sync(const AuditStep& step, Causes& causes) {
-  if (step.error == protocol::ErrorCode::unknown_server_error) causes.permits_rebalance = true;  // the record did not fit
-  const auto* const request = step.accepted<protocol::SyncGroupRequest>();
+  const bool record_did_not_fit = step.error == protocol::ErrorCode::unknown_server_error;
+  if (record_did_not_fit) causes.permits_rebalance = true;
+  // Such a SyncGroup fails, but still renews the session.
+  const auto* const request =
+      record_did_not_fit ? step.request<protocol::SyncGroupRequest>() : step.accepted<protocol::SyncGroupRequest>();
   const auto found = request == nullptr ? model_.members.end() : model_.members.find(request->member_id);
   if (found == model_.members.end()) return;
   Member& member = found->second;
@@ -230,7 +233,7 @@ void ClassicAudit::follow_sync(const AuditStep& step, Causes& causes) {
   member.sync = step.call().request;
   member.owes_sync = false;
   member.last_request = step.now();
-  if (model_.state != ClassicState::completing_rebalance || model_.leader != found->first) return;
+  if (record_did_not_fit || model_.state != ClassicState::completing_rebalance || model_.leader != found->first) return;
   causes.leader_assigned = true;
   for (auto& [id, one] : model_.members) one.assignment.clear();
   for (const auto& given : request->assignments) {

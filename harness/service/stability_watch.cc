@@ -10,6 +10,7 @@
 #include "harness/targets/node_inspector.h"
 #include "log/topic_partition.h"
 #include "raft/metadata/metadata_image.h"
+#include "raft/metadata/metadata_topic.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {
@@ -82,6 +83,9 @@ void StabilityWatch::event(const runtime::ProductEvent& event) {
       if (!may_move && run_.quiet.since() && !elected_preferred_replica(event)) forbid_when_quiet(event);
       return;
     case log_truncated:
+      // A node that lags behind the metadata log's start replaces its log by a snapshot. Any other truncation of that log
+      // follows an election, which is reported itself.
+      if (event.text("partition") == raft::metadata_log_name) return;
       if (!may_move && event.at > leader_changed_ + run_.quiet.allowances().replication) forbid_when_quiet(event);
       return;
     case log_dir_failed:

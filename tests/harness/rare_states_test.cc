@@ -51,6 +51,17 @@ TEST(RareStates, OversizedAssignmentRenewsTheSession) {
                           "groups: an assignment is larger than a record may be"));
 }
 
+// A controller backs off while another one joins the voters, and the leader deletes the record that it needs next.
+TEST(RareStates, FetchingASnapshotNeedsNoFault) {
+  const Played run{{.cluster = "controllers = 7\nvoters = 'dynamic'\ninitial_voters = 3\n"
+                               "config.controller.quorum.auto.join.enable = true\n"
+                               "config.controller.quorum.retry.backoff.ms = 100\n"
+                               "config.metadata.log.max.record.bytes.between.snapshots = 1\n"
+                               "config.metadata.max.retention.bytes = 0",
+                    .seconds = 20}};
+  EXPECT_FALSE(run.emitters(runtime::EventName::log_truncated, "__cluster_metadata-0", "the workloads start").empty());
+}
+
 TEST(RareStates, UnregisteredBrokerWithIdZeroRegistersAgain) {
   EXPECT_TRUE(run_reaches(
       {.cluster = kraft_mode + "\nfirst_broker_id = 0", .rest = fault_at("1s", "unregister_broker = { node = 'broker.1' }")},

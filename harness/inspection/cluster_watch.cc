@@ -212,20 +212,28 @@ bool ClusterWatch::settled() const {
   return true;
 }
 
-void ClusterWatch::compare() {
+Offset ClusterWatch::newest_offset() const {
+  Offset newest = no_offset;
+  for (const ServerNode& server : run_.servers) {
+    if (const Image image = image_of(run_, server)) newest = std::max(newest, image->end_offset);
+  }
+  return newest;
+}
+
+void ClusterWatch::compare(Offset required) {
   const auto is_there = [this](const ServerNode& server) { return server.absent || image_of(run_, server) != nullptr; };
-  const bool all_told = run_.znodes_decide && std::ranges::all_of(run_.servers, is_there);
-  if (!settled() && !all_told) {
-    Offset newest = no_offset;
-    for (const ServerNode& server : run_.servers) {
-      if (const Image image = image_of(run_, server)) newest = std::max(newest, image->end_offset);
-    }
+  const bool all_there = std::ranges::all_of(run_.servers, is_there);
+  if (!settled() && !(run_.znodes_decide && all_there)) {
+    // Frequent no-op records can keep a healthy follower behind at every moment.
+    bool lags = false;
     for (const ServerNode& server : run_.servers) {
       const Image image = image_of(run_, server);
       const Offset end = image == nullptr ? no_offset : image->end_offset;
-      if (end < newest && !server.absent) checks_.recovers->lags(server.name, end, newest, run_.now());
+      if (end >= required || server.absent) continue;
+      checks_.recovers->lags(server.name, end, newest_offset(), run_.now());
+      lags = true;
     }
-    return;
+    if (lags || !all_there) return;
   }
   if (!metadata_destroyed()) compare_metadata();
   compare_replicas();

@@ -27,7 +27,10 @@ class ClusterWatch {
   // All nodes are up and have replayed the metadata up to the same offset; in ZooKeeper mode, have been told the same.
   [[nodiscard]] bool settled() const;
   // The workloads have ended and nodes had time to settle: images, files and acknowledged changes are compared.
-  void compare();
+  // Nodes that never settle must have replayed the metadata up to `required`.
+  void compare(Offset required);
+  // The highest offset up to which a running node has replayed the metadata.
+  [[nodiscard]] Offset newest_offset() const;
 
  private:
   [[nodiscard]] bool metadata_destroyed() const { return run_.checks.metadata().destroyed(); }

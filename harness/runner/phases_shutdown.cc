@@ -54,8 +54,12 @@ void compare_nodes(ActiveRun& run) {
     if (!run.stopped()) run.ensemble->compare();
   }
   if (run.stopped() || !run.cluster) return;
-  run.driver.run_until("settling", run.context.now() + settle_limit, [&] { return run.cluster->settled(); });
-  if (!run.stopped()) run.cluster->compare();
+  const auto settled = [&] { return run.cluster->settled(); };
+  const bool is_settled = run.driver.run_until("settling", run.context.now() + settle_limit / 2, settled);
+  if (run.stopped()) return;
+  const Offset required = run.cluster->newest_offset();
+  if (!is_settled) run.driver.run_until("settling", run.context.now() + settle_limit / 2, settled);
+  if (!run.stopped()) run.cluster->compare(required);
 }
 
 // Brokers stop first, because a controlled shutdown needs the controllers or ZooKeeper.

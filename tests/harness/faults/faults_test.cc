@@ -190,6 +190,34 @@ TEST(Supervisor, RestartsAServerWhoseExitIsDelayedUntilTheHeal) {
   EXPECT_EQ(run.result.verdict, Verdict::held);
 }
 
+// After the pause, broker-1 needs longer to install each snapshot than the leader needs to write the next one.
+TEST(Recovery, FollowerMayStayBehindAStreamOfNoOpRecords) {
+  const auto scenario = parse_scenario(R"toml(title = "x"
+[cluster]
+brokers = 2
+controllers = 3
+hardware = "cloud-ssd"
+[cluster.config]
+"metadata.max.idle.interval.ms" = 24
+"metadata.log.max.record.bytes.between.snapshots" = 1
+"metadata.max.retention.bytes" = 0
+[[topic]]
+name = "orders"
+[[workload]]
+produce = "orders"
+rate = "10/s"
+[[fault]]
+at = "100ms"
+pause = { node = "broker.1", for = "300ms" }
+[run]
+duration = "1s"
+)toml",
+                                       "x.toml", "x");
+  ASSERT_TRUE(scenario.has_value()) << scenario.error().to_string();
+  const RunResult result = run_scenario(*scenario, {}).value();
+  EXPECT_EQ(result.verdict, Verdict::held) << (result.findings.empty() ? "" : result.findings[0].what);
+}
+
 class TimedFaultInSwarm : public testing::TestWithParam<std::string_view> {};
 
 // The resets make nodes connect again, which look-up and descriptor faults need.

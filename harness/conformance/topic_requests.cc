@@ -117,6 +117,11 @@ bool send_creation(ApiClient& api, const std::vector<NewTopic>& topics, bool val
   request.topics = topics;
   const std::int16_t version = api.version<protocol::CreateTopicsRequest>();
   const auto response = api.call(request, version);
+  // As in Kafka, an error of the whole request, such as a timeout, has one result per entry even if a name is repeated.
+  if (response && topics.size() > 1 && response->topics.size() == topics.size() &&
+      !api.expect_code(response->topics.front().error_code, expected.error, expected.subject)) {
+    return false;
+  }
   const auto* const result = response ? api.only(response->topics) : nullptr;
   if (result == nullptr || !api.expect_code(result->error_code, expected.error, expected.subject,
                                             {Code::invalid_replication_factor, Code::invalid_replica_assignment,

@@ -25,6 +25,7 @@ struct VoterChange {
   ServerNode* server = nullptr;
   bool adds = false;
   std::optional<VoterView> former;  // to be removed
+  bool direct = false;              // requests go to the quorum's leader
 };
 
 class Operator {
@@ -78,12 +79,18 @@ class Operator {
     call(request);
   }
 
-  // Another broker each time.
+  // The leader for a direct request, if there is one. Otherwise another broker each time.
+  [[nodiscard]] runtime::Endpoint next_endpoint(const client::ClusterOptions& brokers) {
+    const auto leader = std::ranges::find(run_.plan.servers, run_.view().active_controller(), &ServerPlan::id);
+    if (change_.direct && leader != run_.plan.servers.end()) return RunContext::controller_endpoint(*leader);
+    return brokers.bootstrap[turn_++ % brokers.bootstrap.size()];
+  }
+
   template <class Request>
   void call(const Request& request) {
     const client::ClusterOptions brokers = run_.cluster_options("operator", patience);
     const Instant deadline = runtime::deadline_in(world_, patience);
-    const runtime::Endpoint& at = brokers.bootstrap[turn_++ % brokers.bootstrap.size()];
+    const runtime::Endpoint at = next_endpoint(brokers);
     auto connection = client::Connection::open(world_, at, brokers.connection, deadline);
     if (!connection) return;
     (void)(*connection)->call(request, deadline);
@@ -122,6 +129,7 @@ void FaultScheduler::change_voters(const FaultSpec& spec, NodeIndex node, Random
   if (spec.kind == FaultKind::replace_voter) {
     lose_voter_disk(*server, spec.value("for").draw_duration(random), into);
   } else {
+    change.direct = spec.value("direct").draw_word(random) == "true";
     AppliedFault strike{.id = run_.record_effective_fault(adds ? "add-voter" : "remove-voter", server->name)};
     strike.description =
         fmt::format("{} will be {}", server->name, change.adds ? "added to the voters" : "removed from the voters");

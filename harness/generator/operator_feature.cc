@@ -29,7 +29,10 @@ void add_voter_changes(Draft& draft, const Choices& choices) {
   for (const std::string_view action : {"add_voter", "remove_voter"}) {
     if (draft.voters_join && action == "remove_voter") continue;  // it would join again at once
     const std::string_view node = choices.in(action).one_of("node", {"any.controller", "any.controller", "controller.active"});
-    if (Table* step = steps.maybe(action, 80, Table{}.word("node", action == "add_voter" ? "any.controller" : node))) {
+    Table parameters;
+    parameters.word("node", action == "add_voter" ? "any.controller" : node)
+        .flag("direct", choices.in(action).percent("direct", 40));
+    if (Table* step = steps.maybe(action, 80, parameters)) {
       step->time("every", draft.timer(choices.in(action), "every", 50, 400));
       if (!choices.in(action).percent("then an election", 40)) continue;
       Table election;
@@ -42,12 +45,12 @@ void add_voter_changes(Draft& draft, const Choices& choices) {
   // A new leader must not change the voters before it has committed a record of its own epoch.
   if (!draft.voters_join && choices.percent("at an election", 40)) {
     const Table on = Table{}.word("event", "quorum-role-changed").table("where", Table{}.word("role", "leader"));
-    draft.faults.push_back(
-        Table{}
-            .word("name", "early-voter-change")
-            .table("on", on)
-            .number("times", 4)
-            .table(choices.one_of("early change", {"add_voter", "remove_voter"}), Table{}.word("node", "any.controller")));
+    draft.faults.push_back(Table{}
+                               .word("name", "early-voter-change")
+                               .table("on", on)
+                               .number("times", 4)
+                               .table(choices.one_of("early change", {"add_voter", "remove_voter"}),
+                                      Table{}.word("node", "any.controller").flag("direct", true)));
   }
   if (draft.combined) return;
   if (Table* step = steps.maybe("replace_voter", 15, Table{}.time("for", draft.timer(choices, "replacement", 10, 300)))) {

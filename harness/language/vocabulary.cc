@@ -114,8 +114,12 @@ constexpr std::array fd_limit{node, weight("spare", "0", "descriptors allowed in
                               lasts("2s")};
 
 constexpr ParameterInfo standby{"node", ParameterKind::broker, Unit::word, "controller.standby", "target controller"};
-constexpr std::array newcomer{ParameterInfo{"node", ParameterKind::broker, Unit::word, "any.controller", "target controller"}};
-constexpr std::array voter{standby};
+constexpr ParameterInfo direct_request{
+    "direct", ParameterKind::flag, Unit::word, "false",
+    "send the request to the quorum's leader, not through a broker (--bootstrap-controller)"};
+constexpr std::array newcomer{ParameterInfo{"node", ParameterKind::broker, Unit::word, "any.controller", "target controller"},
+                              direct_request};
+constexpr std::array voter{standby, direct_request};
 constexpr std::array lost_voter{standby, down("1s")};
 
 constexpr ParameterInfo step_parameter(std::string_view name, std::string_view help) {

@@ -62,6 +62,16 @@ TEST(RareStates, FetchingASnapshotNeedsNoFault) {
   EXPECT_FALSE(run.emitters(runtime::EventName::log_truncated, "__cluster_metadata-0", "the workloads start").empty());
 }
 
+TEST(RareStates, NewLeaderPostponesADirectVoterChange) {
+  const std::string rest =
+      fault_at("0s", "latency = { from = 'all.controllers', to = 'all.controllers', add = '50ms', for = '8s' }") +
+      fault_at("1s", "crash = { node = 'controller.active' }") +
+      "[[fault]]\non = { event = 'quorum-role-changed', where = { role = 'leader' } }\nremove_voter = { node = "
+      "'controller.active', direct = true }\n";
+  EXPECT_TRUE(run_reaches({.cluster = "controllers = 3\nvoters = 'dynamic'", .rest = rest},
+                          "quorum: voters are to change before the epoch has committed"));
+}
+
 TEST(RareStates, UnregisteredBrokerWithIdZeroRegistersAgain) {
   EXPECT_TRUE(run_reaches(
       {.cluster = kraft_mode + "\nfirst_broker_id = 0", .rest = fault_at("1s", "unregister_broker = { node = 'broker.1' }")},

@@ -58,12 +58,32 @@ void add_flaky_client(Draft& draft, const Choices& choices) {
   draft.faults.push_back(reset.table("reset", Table{}.word("from", "all.clients").word("to", "all.servers")));
 }
 
+// Leadership moves several times per session timeout, while delayed fibers still read and write in the old role.
+void add_leader_churn(Draft& draft, const Choices& choices) {
+  if (draft.focus != Focus::replication || draft.topics.front().replication < 2 || !choices.percent("present", 12)) return;
+  Table admin;
+  admin.word("admin", "orders").words("operations", {"reassign", "elect-leader"}).word("name", "leader churn");
+  admin.word("rate", std::to_string(choices.between("rate", 2, 4)) + "/" + time_text(draft.unit));
+  draft.workloads.push_back(admin.time("request_timeout", draft.share(200)).time("stop", draft.duration));
+  // The first workload writes to that topic. If it does not wait for followers, an old leader has more to truncate.
+  if (choices.percent("weak acks", 50)) draft.workloads.front().word("acks", "1").word("rate", "24/" + time_text(draft.unit));
+  // Old batches are not in memory, so reading them waits for the disk.
+  Table reader;
+  reader.word("consume", "orders").word("name", "rereader").word("rewind", "5%").number("max_bytes", 1);
+  draft.workloads.push_back(reader.time("max_wait", draft.share(30)).time("stop", draft.duration));
+  Table delays;
+  delays.word("node", "all.brokers").word("rate", std::to_string(choices.between("delayed", 4, 10)) + "%");
+  delays.time("max", draft.timer(choices, "max", 15, 40)).time("for", draft.duration);
+  draft.faults.push_back(Table{}.word("name", "delayed-role-changes").word("at", "0s").table("fiber_delay", delays));
+}
+
 }  // namespace
 
 void add_fault_patterns(Draft& draft, const Choices& choices) {
   if (draft.calm) return;
   add_interrupted_writes(draft, choices.in("interrupted writes"));
   add_failover_races(draft, choices.in("failover races"));
+  add_leader_churn(draft, choices.in("leader churn"));
   add_flaky_client(draft, choices.in("flaky client"));
 }
 

@@ -63,6 +63,8 @@ struct ReadResult {
   // What the limits admit, a cut batch at the end included: at least the bytes of the range. This is what counts as available
   // to who waits for a number of bytes.
   std::uint64_t readable_bytes = 0;
+  // Later segments have readable records, so waiting would add nothing to this read.
+  bool has_later_segment = false;
   Offset log_start_offset = no_offset;
   Offset high_watermark = no_offset;
   Offset last_stable_offset = no_offset;

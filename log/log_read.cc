@@ -111,6 +111,8 @@ std::expected<ReadResult, LogError> Log::read(Offset from, const ReadLimits& lim
     const std::uint64_t room = limits.min_one_message ? std::max(limits.max_bytes, first.bytes) : limits.max_bytes;
     result.readable_bytes = std::min(*end - first.position, room);
     const std::uint64_t bytes = whole_batches(*(*place)->segment, first, result.readable_bytes, *end);
+    const auto next = segment_after(log, *(*place)->segment);
+    result.has_later_segment = bytes > 0 && next != nullptr && next->base_offset() < bound;
     if (bytes > 0) result.range = {(*place)->segment->file(), first.position, bytes};
     return result;
   }

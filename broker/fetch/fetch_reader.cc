@@ -55,6 +55,7 @@ void read_records(const FetchPartition& wanted, const FetchLimits& limits, std::
   read.range = std::move(result->range);
   pass.bytes += static_cast<std::int64_t>(read.range.bytes);
   pass.readable_bytes += static_cast<std::int64_t>(result->readable_bytes);
+  pass.answer_at_once = pass.answer_at_once || result->has_later_segment;
   if (!limits.read_committed || read.range.bytes == 0) return;
   auto aborted = log.aborted_transactions(wanted.fetch_offset, read.seen_end);
   if (aborted) {

@@ -66,7 +66,7 @@ struct FetchPass {
   std::int64_t bytes = 0;
   // With the batches that the limits cut: what counts for min_bytes. 0: nothing that was read has any.
   std::int64_t readable_bytes = 0;
-  bool answer_at_once = false;            // an error, or a divergence: not worth waiting
+  bool answer_at_once = false;            // an error, a divergence or an older segment: not worth waiting
   FetchSessionCache::SessionRef session;  // null: none
   std::int32_t session_epoch = 0;
 

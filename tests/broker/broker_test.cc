@@ -139,6 +139,24 @@ TEST_F(BrokerTest, AFullResponseIsNotWaitedFor) {  // although the batch that di
   });
 }
 
+TEST_F(BrokerTest, FetchFromAnOlderSegmentDoesNotWaitForMinBytes) {
+  start();
+  talk([](Caller& caller) {
+    const ByteBuffer one = batch_of(400);
+    create(caller, "t", {{"segment.bytes", std::to_string(one.size() + 100)}});
+    for (int i = 0; i < 2; ++i) EXPECT_EQ(produce(caller, "t", one).error_code, 0);
+    const auto time_to_fetch = [&](std::int64_t offset) {
+      FetchRequest request = fetch_request("t", offset, 2000);
+      request.min_bytes = static_cast<std::int32_t>(one.size() + 1);
+      const Instant before = caller.world().now();
+      EXPECT_TRUE(caller.ask<FetchResponse>(request, 12));
+      return caller.world().now() - before;
+    };
+    EXPECT_LT(time_to_fetch(0), 1s);
+    EXPECT_GT(time_to_fetch(400), 1s) << "the active segment may still grow";
+  });
+}
+
 TEST_F(BrokerTest, ALongPollEndsWithAnAppendOrWithItsTime) {
   start();
   talk([](Caller& caller) {

@@ -62,7 +62,7 @@ void HandoverWatch::find_shutdown() {
   if (server == run_.servers.end()) return;
   shutdown_ = {.server = &*server,
                .faults = faults.size(),
-               .incarnation = run_.target.incarnation(server->node),
+               .incarnation = incarnations_[server->node],
                .requested = fault.injected_at,
                .stopped = std::nullopt};
 }
@@ -119,6 +119,7 @@ void HandoverWatch::sample() {
   if (!run_.plan.is_cluster() || !run_.quiet.allowances().has_room || run_.quiet.had_data_destroyed()) return;
   if (!run_.plan.migration) judge_dead_brokers();
   find_shutdown();
+  for (const ServerNode& server : run_.servers) incarnations_[server.node] = run_.target.incarnation(server.node);
   if (shutdown_ && judge_shutdown(*shutdown_)) shutdown_.reset();
 }
 

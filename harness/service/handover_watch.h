@@ -13,7 +13,10 @@ class HandoverWatch {
  public:
   // The servers are configured. Needs an inspector.
   explicit HandoverWatch(RunContext& run)
-      : run_{run}, check_{*run.checks.service().handed_over}, alive_at_(run.servers.size()) {}
+      : run_{run},
+        check_{*run.checks.service().handed_over},
+        alive_at_(run.servers.size()),
+        incarnations_(run.servers.size()) {}
 
   void event(const runtime::ProductEvent& event);
   // About every 100 ms.
@@ -37,8 +40,9 @@ class HandoverWatch {
 
   RunContext& run_;
   ServiceCheck& check_;
-  std::vector<Instant> alive_at_;  // by server: when it last had a process
-  Instant control_changed_{};      // a new controller or ZooKeeper leader starts all sessions again
+  std::vector<Instant> alive_at_;            // by server: when it last had a process
+  std::vector<std::uint32_t> incarnations_;  // by server, at the last sample: a restart can complete before the next one
+  Instant control_changed_{};                // a new controller or ZooKeeper leader starts all sessions again
   std::size_t faults_seen_ = 0;
   std::optional<Shutdown> shutdown_;
 };

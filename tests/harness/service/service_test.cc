@@ -237,6 +237,12 @@ TEST(ServiceRun, DeadBrokerMustBeFenced) {
   EXPECT_THAT(late.findings(), HasSubstr("leaders_handed_over: broker-1 has had no process for"));
 }
 
+TEST(ServiceRun, RestartBetweenTwoSamplesIsNoSlowShutdown) {
+  CalmRun calm{{.faults = "[[fault]]\nat = '910ms'\nrestart = { node = 'controller.active', for = '10ms' }"}};
+  calm.pass(std::chrono::seconds{6});
+  EXPECT_EQ(calm.findings(), "");
+}
+
 TEST(ServiceRun, ControlledShutdownMustMoveThePartitions) {
   const std::string restart = "[[fault]]\nat = '900ms'\nrestart = { node = 'leader(orders/0)', for = '1h' }";
   CalmRun correct{{.faults = restart}};

@@ -374,6 +374,7 @@ class AdminClient {
     lookup.offset = found->offset.value();
     lookup.timestamp_ms = found->timestamp_ms;
     lookup.leader_epoch = found->responder_epoch.value();
+    lookup.one_leader = before->responder_epoch == found->responder_epoch && after->responder_epoch == found->responder_epoch;
     lookup.start_before = before->offset.value();
     lookup.start_after = after->offset.value();
     lookup.at = run_.now();

@@ -161,6 +161,18 @@ TEST_F(ChecksTest, DeposedLeaderMayOnlyMissWhatItsSuccessorAcknowledged) {
   EXPECT_THAT(broken(), ElementsAre("offsets_for_times", "offsets_for_times"));
 }
 
+TEST_F(ChecksTest, LookupIsComparedOnlyWithTheLogStartOfItsOwnLeader) {
+  static_cast<void>(history().next_sequence(0, 10));
+  ack(0, 1, 0, 1);
+  TimeLookup lookup{.partition = partition, .offset = 0, .timestamp_ms = 10, .start_before = 1, .begun = at(4), .at = at(4)};
+  lookup.one_leader = false;
+  checks.looked_up(lookup);
+  EXPECT_THAT(broken(), IsEmpty());
+  lookup.one_leader = true;
+  checks.looked_up(lookup);
+  EXPECT_THAT(broken(), ElementsAre("offsets_for_times"));
+}
+
 TEST_F(ChecksTest, AnAcknowledgedRecordThatTheSweepDoesNotMeetIsLost) {
   send(2);
   ack(0, 2, 0);

@@ -82,6 +82,7 @@ struct TimeLookup {
   Instant at{};
   bool create_time = true;                // the topic keeps the producer's timestamps
   std::int32_t leader_epoch = INT32_MAX;  // of the broker that responded
+  bool one_leader = true;                 // the same leader returned both log starts; another leader's may be higher or lower
 };
 
 // A consumer whose position was outside the log, and where the log began when it looked.

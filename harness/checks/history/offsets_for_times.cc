@@ -33,7 +33,7 @@ class OffsetsForTimes final : public Check {
       wrong(partition, lookup, fmt::format("whose timestamp is {}", lookup.timestamp_ms));
       return false;
     }
-    if (lookup.offset < lookup.start_before) {
+    if (lookup.one_leader && lookup.offset < lookup.start_before) {
       wrong(partition, lookup, fmt::format("but the log starts at {}", lookup.start_before));
       return false;
     }
@@ -51,7 +51,8 @@ class OffsetsForTimes final : public Check {
     const Instant deposed = lookup.offset < 0 ? partition.superseded_at(lookup.leader_epoch) : end_of_time;
     const std::int64_t acknowledged = partition.acknowledged_until(std::min(lookup.begun, deposed));
     const std::int64_t end = lookup.offset < 0 ? acknowledged : std::min(lookup.offset, acknowledged);
-    for (std::int64_t offset = lookup.start_after; offset < end; ++offset) {
+    const std::int64_t start = lookup.one_leader ? lookup.start_after : partition.highest_log_start();
+    for (std::int64_t offset = std::max(start, lookup.start_after); offset < end; ++offset) {
       const Slot* slot = partition.slot(offset);
       if (slot == nullptr) return;
       if (!slot->known() || partition.excused(lookup.begun, offset)) continue;

@@ -44,6 +44,13 @@ bool ApiClient::connect_to(NodeId broker) {
 
 void ApiClient::disconnect() { connection_.reset(); }
 
+// A round can take minutes if each write waits for a follower's long poll, but a workload must exit when the run ends.
+bool ApiClient::is_out_of_time() {
+  if (run.sending) return false;
+  if (!stop_by_) stop_by_ = run.now() + std::chrono::seconds{10};
+  return run.now() > *stop_by_;
+}
+
 void ApiClient::await_metadata() {
   if (is_active() && is_quiet()) world.sleep_until(world.now() + run.quiet.allowances().response);
 }

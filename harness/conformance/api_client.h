@@ -61,6 +61,7 @@ class ApiClient {
   // May wait. Records in the response are valid until the next call.
   template <class Request>
   [[nodiscard]] std::optional<typename Request::Response> call(const Request& request, std::int16_t version) {
+    if (is_out_of_time()) disconnect();
     if (!is_active() || version < 0) return std::nullopt;
     api_ = Request::api_key;
     version_ = version;
@@ -110,6 +111,7 @@ class ApiClient {
   [[nodiscard]] std::vector<std::int32_t> broker_ids();
 
  private:
+  [[nodiscard]] bool is_out_of_time();
   bool passed();
   void violated(std::string_view problem);
   void note_failure(const client::Error& error);
@@ -123,7 +125,8 @@ class ApiClient {
   client::ResponseBody body_;
   const ServerNode* broker_ = nullptr;
   Instant round_start_{};
-  std::int16_t api_ = 0;  // of the last request
+  std::optional<Instant> stop_by_;  // set once the workloads have been asked to stop
+  std::int16_t api_ = 0;            // of the last request
   std::int16_t version_ = 0;
   bool ended_ = false;
   bool holding_ = false;

@@ -67,7 +67,7 @@ void PartitionTable::apply(const MetadataImage& image, const ImageChange& change
   }
   if (!change.all) {
     for (const std::string& name : change.topics) agree(image, name, log::PartitionAge::made_now);
-    return;
+    return configure_deferred();
   }
   std::vector<std::string> held;
   for (const auto& [name, topic] : ordered_) held.push_back(name);
@@ -76,6 +76,7 @@ void PartitionTable::apply(const MetadataImage& image, const ImageChange& change
   for (const auto& [name, topic] : image.topics) {
     if (!ordered_.contains(name)) agree(image, name, log::PartitionAge::known);
   }
+  configure_deferred();
 }
 
 void PartitionTable::agree(const MetadataImage& image, const std::string& name, log::PartitionAge age) {
@@ -154,10 +155,21 @@ void PartitionTable::put(const MetadataImage::Topic& topic, log::PartitionAge ag
 void PartitionTable::configure(Topic& held) {
   TopicConfig config = config_of_(held.name);
   if (held.applied != nullptr && held.config == config) return;
+  const bool lowers_min_isr = held.applied != nullptr && config.min_insync_replicas < held.config.min_insync_replicas;
   held.config = std::move(config);
   logs_.config_changed(held.name);
+  // The same image may depose a leader in favour of an ELR member. That leader must not commit under the lower minimum.
+  if (lowers_min_isr) return deferred_.push_back(ordered_.at(held.name));
   for (const PartitionRef& partition : held.partitions) {
     if (partition != nullptr) partition->configure(held.config);
+  }
+}
+
+void PartitionTable::configure_deferred() {
+  for (const TopicRef& topic : std::exchange(deferred_, {})) {
+    for (const PartitionRef& partition : topic->partitions) {
+      if (partition != nullptr && partition->online()) partition->configure(topic->config);
+    }
   }
 }
 

@@ -96,6 +96,7 @@ class PartitionTable {
   [[nodiscard]] bool is_long(const Topic& held, const raft::TopicImage& topic, std::size_t index) const;
   void put(Topic& held, const raft::TopicImage& topic, std::size_t index, log::PartitionAge age);
   void configure(Topic& held);
+  void configure_deferred();
   PartitionRef opened(const raft::TopicImage& topic, std::size_t index, log::PartitionAge age);
 
   runtime::World& world_;
@@ -107,6 +108,7 @@ class PartitionTable {
   std::unordered_map<std::string, TopicRef, NameHash, std::equal_to<>> by_name_;  // looked up only, never walked
   std::unordered_map<Uuid, TopicRef, IdHash> by_id_;
   std::map<std::string, TopicRef, std::less<>> ordered_;
+  std::vector<TopicRef> deferred_;  // their partitions get the new settings once they have their new roles
 };
 
 }  // namespace squall::broker

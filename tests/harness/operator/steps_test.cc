@@ -28,6 +28,50 @@ run.duration = "5s")",
   EXPECT_THAT(result.timeline, Contains(Field(&TimelineEntry::text, HasSubstr("done after"))));
 }
 
+// Broker 2 has uncommitted records, and learns from one metadata image that it is deposed and that the minimum is lower.
+TEST(AlterConfigStep, DeposedLeaderDoesNotCommitUnderALowerMinIsr) {
+  const auto scenario = parse_scenario(R"toml(title = "a deposed leader learns of a lower min ISR"
+[cluster]
+brokers = 2
+controllers = 1
+[cluster.config]
+"broker.session.timeout.ms" = 1000
+"broker.heartbeat.interval.ms" = 200
+"replica.lag.time.max.ms" = 1000
+"replica.fetch.wait.max.ms" = 100
+[[topic]]
+name = "orders"
+partitions = 2
+replication = 2
+config = { "min.insync.replicas" = 2 }
+[[workload]]
+produce = "orders"
+rate = "20/s"
+[[fault]]
+at = "1s"
+partition = { from = "broker.1", to = "broker.2", for = "8s" }
+[[fault]]
+at = "3.5s"
+partition = { from = "broker.2", to = "all.controllers", for = "4s" }
+[[fault]]
+at = "5.5s"
+alter_config = { topic = "orders", config = { "min.insync.replicas" = 1 } }
+[expect]
+read_min = 0
+full_isr_after_heal = "< 10s"
+[run]
+duration = "12s"
+)toml",
+                                       "test", "test");
+  ASSERT_TRUE(scenario) << scenario.error().to_string();
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    RunOptions options;
+    options.seed = seed;
+    const RunResult result = run_scenario(*scenario, options).value();
+    for (const Finding& finding : result.findings) ADD_FAILURE() << "seed " << seed << ": " << finding.what;
+  }
+}
+
 TEST_P(OperatorStep, AddedBrokerTakesOverAPartition) {
   const Played run{{.cluster = GetParam(),
                     .rest = fault_at("1s", "add_broker = {}") +

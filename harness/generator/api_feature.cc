@@ -25,6 +25,7 @@ void add_api_clients(Draft& draft, const Choices& choices) {
   // More of their checks apply in a quiet period.
   if (!choices.percent("present", draft.calm ? 50 : 12)) return;
   std::vector<std::string> operations{"test-records", "test-records", "test-topics", "test-cluster"};
+  if (draft.removes_zookeeper_broker) std::erase(operations, "test-topics");  // it creates partitions with a single replica
   // Without a group, the offsets topic has its default of 50 partitions.
   const auto has_group = [](const Table& workload) { return workload.lines().contains("\ngroup = "); };
   if (std::ranges::any_of(draft.workloads, has_group)) operations.insert(operations.end(), 3, "test-groups");

@@ -69,7 +69,9 @@ void add_admin_workload(Draft& draft, const std::string& name, const std::vector
   admin.word("admin", "orders").words("operations", operations).word("rate", rate_text(draft, per_unit));
   admin.number("clients", choices.one_of("clients", {1, 1, 2})).number("topics", choices.between("topics", 1, 4));
   // A broker learns only from the cluster's metadata of a topic that it has no replica of.
-  admin.number("topic_replication", choices.one_of("replication", {1, 1, 2, 2, 3, 3}));
+  const auto replication = choices.one_of("replication", {1, 1, 2, 2, 3, 3});
+  admin.number("topic_replication", replication);
+  if (replication == 1) draft.creates_single_replicas = true;
   // Partitions that are added without end would make the recovery expensive.
   admin.time("stop", draft.duration);
   add_client_workload(draft, std::move(admin), name, choices);

@@ -51,8 +51,10 @@ struct Draft {
   // In some calm scenarios, faults only stop servers. No request is then delayed for long, and no disk loses data.
   bool only_stops = false;
   bool producer_ids_expire = false;
-  bool offsets_age = false;           // the coordinator's clock jumps; set by the groups
-  bool limits_group_records = false;  // to a few KB; set by the groups
+  bool creates_single_replicas = false;   // set by the admin clients
+  bool removes_zookeeper_broker = false;  // set by the operator
+  bool offsets_age = false;               // the coordinator's clock jumps; set by the groups
+  bool limits_group_records = false;      // to a few KB; set by the groups
   // If not 0, every batch has one record of this size, and limits are multiples of the batch size, so they are met exactly.
   std::int64_t record_bytes = 0;
   // The broker session timeout. Other timers, rates and fault durations are multiples of it, so the cost of a run hardly

@@ -112,7 +112,12 @@ void add_operator_steps(Draft& draft, const Choices& choices) {
   const bool has_spare_broker =
       draft.brokers > 3 && !(draft.combined && draft.controllers >= draft.brokers) &&
       std::ranges::all_of(draft.topics, [&](const Topic& one) { return one.replication < draft.brokers; });
-  if (has_spare_broker) steps.maybe("remove_broker", 10, Table{}.word("node", "broker." + std::to_string(draft.brokers)));
+  // ZooKeeper mode hides a new partition until it has a leader, so the operator cannot see that a stopped broker is its only
+  // replica.
+  const bool has_zookeeper = draft.mode != Mode::kraft;
+  if (!has_spare_broker || (has_zookeeper && draft.creates_single_replicas)) return;
+  const Table last_broker = Table{}.word("node", "broker." + std::to_string(draft.brokers));
+  draft.removes_zookeeper_broker = steps.maybe("remove_broker", 10, last_broker) != nullptr && has_zookeeper;
 }
 
 }  // namespace squall::generator

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <tuple>
 
 #include "harness/context/supervisor.h"
@@ -82,13 +83,38 @@ StepResult evacuate(RunningStep& step, std::span<ServerNode* const> brokers, std
   }
 }
 
-StepResult stop_and_unregister(RunningStep& step, ServerNode& server) {
-  const NodeId id = server.plan->id;
+void stop_broker(RunningStep& step, ServerNode& server) {
   step.note(server.plan->name + " has no replicas left and stops");
   server.absent = true;
   while (step.run.target.has_process(server.node)) {
     if (server.serving) step.run.target.request_stop(server.node);
     step.wait(server.plan->name + " to stop");
+  }
+  while (step.image()->is_active(server.plan->id)) step.wait(server.plan->name + " to be unregistered");
+}
+
+// Whether a partition on `broker` has no other in-sync replica to copy from.
+bool has_last_replica(const raft::MetadataImage& image, NodeId broker) {
+  for (const auto& [name, topic] : image.topics) {
+    for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
+      const raft::PartitionImage& partition = topic->partitions[index];
+      const bool has_other = std::ranges::any_of(partition.in_sync_replicas, [&](NodeId one) { return one != broker; });
+      if (partition.replicas.contains(broker) && !has_other) return true;
+    }
+  }
+  return false;
+}
+
+StepResult stop_and_unregister(RunningStep& step, ServerNode& server, std::int64_t throttle) {
+  const NodeId id = server.plan->id;
+  stop_broker(step, server);
+  while (has_last_replica(*step.image(), id)) {
+    step.note(server.plan->name + " starts again, because it has the only in-sync replica of a new partition");
+    server.absent = false;
+    start_again(step.run, server.node);
+    step.wait_until(server.plan->name + " to serve", [&] { return server.serving; });
+    if (auto emptied = evacuate(step, std::array{&server}, throttle); !emptied) return emptied;
+    stop_broker(step, server);
   }
   // In ZooKeeper mode the registration ends with the broker's session.
   while (step.image()->brokers.contains(id)) {
@@ -137,7 +163,7 @@ StepResult run_remove_broker(RunningStep& step, std::span<const NodeIndex> targe
     return emptied;
   }
   for (ServerNode* server : brokers) {
-    if (auto gone = stop_and_unregister(step, *server); !gone) return gone;
+    if (auto gone = stop_and_unregister(step, *server, throttle); !gone) return gone;
   }
   return evacuate(step, brokers, throttle);  // topics that were created during the shutdown
 }

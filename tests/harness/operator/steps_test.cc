@@ -126,6 +126,19 @@ TEST_P(OperatorStep, DeadBrokerCanBeReplaced) {
   EXPECT_THAT(run.emitters(runtime::EventName::node_started, "", "crash#1"), ElementsAre("broker-4"));
 }
 
+// The pause keeps the broker registered after the step has found it empty.
+TEST_P(OperatorStep, RemovedBrokerStartsAgainForTheOnlyReplicaOfANewPartition) {
+  const std::string admins =
+      "[[workload]]\nadmin = 'orders'\noperations = ['create-topic']\nrate = '20/s'\ntopics = 50\nclients = 4\n"
+      "topic_replication = 1\nstart = '3s'\nstop = '3600ms'\n";
+  const Played run{{.cluster = GetParam(),
+                    .topic = "replication = 2",
+                    .rest = admins + fault_at("1s", "reassign = { partition = 'orders/0', to = [1, 2] }") +
+                            fault_at("2900ms", "pause = { node = 'broker.3', for = '2s' }") +
+                            fault_at("3s", "remove_broker = { node = 'broker.3' }")}};
+  EXPECT_LT(run.entry("broker-3 starts again").at, run.entry("remove_broker#3: done").at);
+}
+
 TEST_P(OperatorStep, OnlyAHastyRollingRestartBlocksWrites) {
   const auto silent_seconds = [](const std::string& wait) {
     const Played run{{.cluster = GetParam(),

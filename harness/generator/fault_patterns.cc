@@ -77,6 +77,21 @@ void add_leader_churn(Draft& draft, const Choices& choices) {
   draft.faults.push_back(Table{}.word("name", "delayed-role-changes").word("at", "0s").table("fiber_delay", delays));
 }
 
+// A running broker is isolated for longer than its session while topics come and go. It must catch up without a restart.
+void add_missed_metadata(Draft& draft, const Choices& choices) {
+  if (draft.brokers < 2 || !choices.percent("present", draft.ensemble > 0 ? 20 : 3)) return;
+  Table admin;
+  admin.word("admin", "passing").words("operations", {"create-topic", "delete-topic"}).word("name", "passing topics");
+  // A deletion in ZooKeeper mode waits for every replica, so the isolated broker must not have one.
+  admin.word("rate", "4/" + time_text(draft.unit)).number("topics", 3).number("topic_replication", 1);
+  draft.workloads.push_back(admin.time("request_timeout", draft.unit).time("stop", draft.duration));
+  Table isolation;
+  isolation.word("from", "any.broker").word("to", "all.servers").time("for", draft.timer(choices, "isolation", 150, 250));
+  Table fault;
+  fault.word("name", "missed-metadata").time("at", draft.timer(choices, "at", 100, 200)).time("every", draft.share(400));
+  draft.faults.push_back(fault.table("partition", isolation));
+}
+
 }  // namespace
 
 void add_fault_patterns(Draft& draft, const Choices& choices) {
@@ -84,6 +99,7 @@ void add_fault_patterns(Draft& draft, const Choices& choices) {
   add_interrupted_writes(draft, choices.in("interrupted writes"));
   add_failover_races(draft, choices.in("failover races"));
   add_leader_churn(draft, choices.in("leader churn"));
+  add_missed_metadata(draft, choices.in("missed metadata"));
   add_flaky_client(draft, choices.in("flaky client"));
 }
 

@@ -20,12 +20,12 @@ void sample_coordinator(Draft& draft, const Choices& choices) {
   if (choices.percent("small segments", 30))
     config.number("offsets.topic.segment.bytes", choices.scaled("segment", 8192, 65'536));
   // The shortest retention is a minute, which is longer than most runs. Jumps of the wall clock let offsets age.
-  draft.offsets_age = !draft.calm && choices.percent("offsets age", 20);
+  draft.offsets_age = !draft.calm && choices.percent("offsets age", 25);
   if (draft.offsets_age) {
     const Table jump = Table{}.word("node", "coordinator(billing)").time("by", std::chrono::seconds{61});
     draft.faults.push_back(Table{}.word("name", "offsets-age").time("every", draft.duration / 5).table("clock_jump", jump));
     // Without new records, members stop committing. The first workload is a producer.
-    if (choices.percent("idle topic", 60))
+    if (choices.percent("idle topic", 80))
       draft.workloads.front().time("stop", draft.duration * choices.between("stop", 15, 40) / 100);
   }
   if (draft.offsets_age || draft.duration > std::chrono::minutes{1} || choices.percent("short retention", 30)) {
@@ -48,7 +48,7 @@ Duration member_timeout(Draft& draft, const Choices& choices, std::string_view n
 
 void sample_processing(const Draft& draft, Table& members, const Choices& choices) {
   members.time("max_wait", draft.timer(choices, "max wait", 25, 60));
-  if (choices.percent("manual commits", draft.offsets_age ? 75 : 40)) {
+  if (choices.percent("manual commits", draft.offsets_age ? 85 : 40)) {
     members.word("commit", "manual");
   } else {
     members.time("commit_interval", draft.timer(choices, "commit interval", 20, 300));
@@ -80,7 +80,7 @@ Table sample_members(Draft& draft, const std::string& topic, std::string_view pr
   members.word("consume", topic).word("group", "billing").word("protocol", protocol);
   if (protocol == "eager") members.word("assignor", choices.one_of("assignor", {"range", "roundrobin", "sticky"}));
   if (protocol == "consumer") members.word("assignor", choices.one_of("assignor", {"uniform", "range"}));
-  const bool is_static = choices.percent("static", 40);
+  const bool is_static = choices.percent("static", draft.offsets_age ? 15 : 40);
   Duration poll_interval = member_timeout(draft, choices, "poll interval", 200, 1200);
   if (protocol != "consumer") {
     Duration session = member_timeout(draft, choices, "session", 100, 400);

@@ -74,9 +74,16 @@ void end_workloads(ActiveRun& run) {
       return context.plan.workloads[client->workload].kind != kind || client->finished;
     });
   };
-  run.driver.run_until("workloads end", context.now() + stop_limit, [&] {
-    return finished(WorkloadKind::produce) && finished(WorkloadKind::admin) && finished(WorkloadKind::znodes);
-  });
+  // A producer with a backlog gets more time for as long as its records are acknowledged.
+  for (bool progressed = true; progressed;) {
+    const std::uint64_t acknowledged = context.checks.tally().records_acked;
+    run.driver.run_until("workloads end", context.now() + stop_limit, [&] {
+      return finished(WorkloadKind::produce) && finished(WorkloadKind::admin) && finished(WorkloadKind::znodes);
+    });
+    if (run.stopped() || finished(WorkloadKind::produce)) break;
+    context.settle_clients();
+    progressed = context.checks.tally().records_acked > acknowledged;
+  }
   if (!run.stopped()) context.impact->producers_finished();
   if (!run.stopped()) await_replication(run);
   if (!run.stopped() && run.groups.has_groups()) drain_groups(run);

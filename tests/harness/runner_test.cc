@@ -497,5 +497,20 @@ TEST(ShippedScenarios, HoldWithTheSeedsThatOnceFailed) {
   }
 }
 
+// Each batch has one record, and waits for a long poll of the follower.
+TEST(Drain, WaitsForAProducerThatWorksOffItsBacklog) {
+  const auto scenario = parse_scenario(R"toml(title = "backlog"
+cluster = { brokers = 2, controllers = 1, config = { "replica.fetch.min.bytes" = 4096, "replica.fetch.wait.max.ms" = 3000 } }
+topic = [{ name = "orders", replication = 2 }]
+workload = [{ produce = "orders", rate = "3/s", batch_size = 96, delivery_timeout = "300s" }]
+run = { duration = "10s", heal = "300s" }
+expect = { read_min = 0 }
+)toml",
+                                       "x.toml", "x");
+  ASSERT_TRUE(scenario) << scenario.error().to_string();
+  const RunResult result = run_scenario(*scenario, {}).value();
+  for (const Finding& finding : result.findings) ADD_FAILURE() << finding.check << ": " << finding.what;
+}
+
 }  // namespace
 }  // namespace squall::scenarios

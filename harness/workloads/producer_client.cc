@@ -61,7 +61,7 @@ class ProducerClient final : public client::DeliveryListener {
     }
     payload_.resize(static_cast<std::size_t>(std::max<std::int64_t>(plan_.record_size_max, payload_bytes_min)));
     streams_.resize(partitions_.size());
-    last_acknowledged_sent_.resize(partitions_.size());
+    last_acknowledged_.resize(partitions_.size());
     node_.settle = [this] { report_pending(); };
   }
   ~ProducerClient() {
@@ -112,7 +112,7 @@ class ProducerClient final : public client::DeliveryListener {
       return;
     }
     if (run_.healed) node_.goes_on = true;
-    last_acknowledged_sent_[static_cast<std::size_t>(delivery.partition.value())] = record.sent;
+    last_acknowledged_[static_cast<std::size_t>(delivery.partition.value())] = {record.sent, delivery.offset.value()};
     const Instant now = run_.now();
     const std::int64_t offset = delivery.offset.value();
     run_.impact->acknowledged(record.stream, record.sequence, record.bytes,
@@ -156,11 +156,13 @@ class ProducerClient final : public client::DeliveryListener {
     return options;
   }
 
-  // Only the permitted loss of the last acknowledged batch explains it.
+  // Only the permitted loss of the last acknowledged batch explains it, or its deletion before a change of leader.
   void sequence_lost(PartitionIndex index, const client::Error& error) {
     const auto at = static_cast<std::size_t>(index.value());
     const PartitionHistory& history = run_.checks.history().partition(partitions_[at]);
-    const bool permitted = history.excused(last_acknowledged_sent_[at], INT64_MAX - 1) || run_.inspector == nullptr;
+    const auto [sent, offset] = last_acknowledged_[at];
+    const bool permitted = history.excused(sent, INT64_MAX - 1) || history.may_have_missed_deleted_record(sent, offset) ||
+                           run_.inspector == nullptr;
     run_.checks.service().responses->expect(permitted, run_.now(), [&] {
       return fmt::format("{} got {} from {} for the batch that follows its last acknowledged one, but no loss is permitted",
                          node_.name, protocol::to_string(error.code), history.name());
@@ -253,8 +255,9 @@ class ProducerClient final : public client::DeliveryListener {
   Random random_;
   ClientId id_;
   std::vector<PartitionId> partitions_;
-  std::vector<ImpactMeter::Stream> streams_;     // opened with the first record
-  std::vector<Instant> last_acknowledged_sent_;  // by partition index
+  std::vector<ImpactMeter::Stream> streams_;  // opened with the first record
+  // By partition index: when the last acknowledged record was sent, and its offset.
+  std::vector<std::pair<Instant, std::int64_t>> last_acknowledged_;
   std::vector<Outstanding> outstanding_;
   std::vector<std::uint32_t> free_;
   std::vector<protocol::RecordHeader> headers_;

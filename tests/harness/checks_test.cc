@@ -349,6 +349,16 @@ TEST_F(ChecksTest, BoundsOnTimeAreJudged) {
   EXPECT_THAT(broken(), ElementsAre("stays_available", "stays_available", "stays_available", "stays_available"));
 }
 
+TEST_F(ChecksTest, OnlyANewLeaderMayHaveMissedADeletedRecord) {
+  PartitionHistory& records = checks.history().partition(checks.history().partition_id("retained", 0));
+  records.note_log_start(5);
+  EXPECT_FALSE(records.may_have_missed_deleted_record(at(1), 4));
+  records.note_leader(at(2), 1);
+  EXPECT_TRUE(records.may_have_missed_deleted_record(at(1), 4));
+  EXPECT_FALSE(records.may_have_missed_deleted_record(at(1), 5));
+  EXPECT_FALSE(records.may_have_missed_deleted_record(at(3), 4));
+}
+
 TEST_F(ChecksTest, WhatAStoppedProcessLeavesBehindIsALeak) {
   checks.nodes().leaks->stopped("broker-1", {}, at(1));
   EXPECT_THAT(broken(), IsEmpty());

@@ -183,8 +183,10 @@ void add_replication(Draft& draft, const Choices& choices) {
       draft.config.number(limit, draft.size(choices, limit, 2048, 1 << 16));
   }
   if (choices.percent("min bytes", 10)) {
+    // Batches of one record cannot grow, so a producer would fall behind if each of them waited for the fetch's timeout.
+    const std::int64_t min_bytes = draft.record_bytes > 0 ? draft.batch_bytes() : choices.scaled("min bytes value", 1, 4096);
+    draft.config.number("replica.fetch.min.bytes", min_bytes);
     // With lower limits than this, every fetch would wait, and followers would fall behind.
-    draft.config.number("replica.fetch.min.bytes", draft.size(choices, "min bytes value", 1, 4096));
     for (const char* limit : {"replica.fetch.max.bytes", "replica.fetch.response.max.bytes", "fetch.max.bytes"})
       draft.config.number(limit, 1 << 16);
   }

@@ -55,6 +55,14 @@ bool LivenessCore::is_settled(PartitionId partition) {
   return true;
 }
 
+bool LivenessCore::has_left_core(const PartitionHistory& partition) const {
+  const auto known = run_->view().partition(partition.topic(), partition.partition());
+  if (!known || std::ranges::count(known->replicas, id_) == 0) return false;
+  constexpr std::string_view key = "min.insync.replicas";
+  const auto wanted = parse_quantity(run_->plan.topic_value(partition.topic(), key, key).value_or("1"), Unit::count);
+  return wanted && std::ssize(known->replicas) - 1 < *wanted;
+}
+
 std::optional<std::string> LivenessCore::lacks() {
   for (const ServerNode& server : run_->servers) {
     if (server.absent) continue;

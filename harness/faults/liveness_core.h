@@ -22,6 +22,9 @@ class LivenessCore {
   [[nodiscard]] std::optional<std::string> lacks();
   // Of the partitions that have come so far, those with min.insync.replicas in the core.
   [[nodiscard]] const std::vector<PartitionId>& writable() const { return writable_; }
+  // Whether too few of the partition's replicas are in the core by now. A reassignment that was in flight at the isolation can
+  // complete afterwards, and move a writable partition to the isolated broker.
+  [[nodiscard]] bool has_left_core(const PartitionHistory& partition) const;
   // Reports a finding of `core_recovers`.
   void fail(std::string_view what) const;
 

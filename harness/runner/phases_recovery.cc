@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <memory>
 
 #include "broker/config/config.h"
 #include "harness/checks/nodes/node_checks.h"
@@ -87,12 +88,23 @@ void recover_core(ActiveRun& run) {
     run.driver.run_until(phase, context.now() + RunDriver::step, nullptr);
     if (run.stopped()) return;
   }
-  const auto task = [&context, core](runtime::World& world, Instant deadline) {
-    probe_partitions(context, world, core->writable(), deadline, [&](const PartitionHistory& partition, bool worked) {
-      if (!worked) core->fail(fmt::format("{}/{} is not writable", partition.topic(), partition.partition()));
+  // A partition that has left the core uses up the time of those after it, so they are probed again.
+  const auto pending = std::make_shared<std::vector<PartitionId>>(core->writable());
+  const auto task = [&context, core, pending](runtime::World& world, Instant deadline) {
+    std::vector<const PartitionHistory*> failed;
+    probe_partitions(context, world, *pending, deadline, [&](const PartitionHistory& partition, bool worked) {
+      if (!worked) failed.push_back(&partition);
     });
+    pending->clear();
+    const auto moved = std::erase_if(failed, [&](const PartitionHistory* one) { return core->has_left_core(*one); });
+    for (const PartitionHistory* partition : failed) {
+      if (moved == 0) core->fail(fmt::format("{}/{} is not writable", partition->topic(), partition->partition()));
+      if (moved > 0) pending->push_back(context.checks.history().partition_id(partition->topic(), partition->partition()));
+    }
   };
-  if (!run.driver.run_control_task(phase, context.scenario.run.heal, task) && !run.stopped()) core->fail("a write hangs");
+  do {
+    if (!run.driver.run_control_task(phase, context.scenario.run.heal, task) && !run.stopped()) core->fail("a write hangs");
+  } while (!pending->empty() && !run.stopped());
 }
 
 void recover_cluster(ActiveRun& run) {

@@ -113,6 +113,10 @@ void FaultScheduler::follow(const std::string& name, bool end) {
 void FaultScheduler::event(const runtime::ProductEvent& event) {
   if (event.name == runtime::EventName::node_started) filter_.node_started(event.node);
   if (awaits_events_) count(event);
+  // A disk call that failed before the heal may return after it. The server then gets the restart that the heal gave others.
+  const bool fails_late = over_ && event.name == runtime::EventName::log_dir_failed && run_.quiet.had_disk_errors(event.node);
+  if (fails_late && restarted_after_heal_.insert(event.node).second)
+    run_.target.after(Duration{}, [this, node = event.node] { run_.target.request_stop(node); });
 }
 
 template <class Occurrence>

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -81,6 +82,7 @@ class FaultScheduler final {
   Firing firing_;  // the one under way
   bool started_ = false;
   bool over_ = false;
+  std::set<NodeIndex> restarted_after_heal_;
   bool awaits_events_ = false;
 };
 

@@ -72,6 +72,31 @@ TEST(RareStates, NewLeaderPostponesADirectVoterChange) {
                           "quorum: voters are to change before the epoch has committed"));
 }
 
+// The delay holds back the result of the failed sync until the heal.
+TEST(RareStates, DirectoryThatFailsAtTheHealComesBack) {
+  const std::string at_sync = "[[fault]]\non = { disk = 'sync', where = { file = 'producer snapshot' } }\ntimes = 3\n";
+  std::string rest;
+  for (int nth = 0; nth < 4; ++nth) rest += at_sync + "disk_fail_sync = { node = 'event.node' }\n";  // each picks a disk
+  rest += at_sync + "disk_delay = { node = 'event.node', rate = '100%', max = '10m', for = '60s' }\n";
+  const auto scenario = Incident{.cluster = kraft_mode + "\ndisks = 2",
+                                 .topic = "replication = 3\nconfig.segment.bytes = 2048",
+                                 .rest = rest,
+                                 .seconds = 4}
+                            .parse();
+  ASSERT_TRUE(scenario);
+  std::int64_t failed_directories = 0;
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    RunOptions options;
+    options.seed = seed;
+    options.keep_events = true;
+    const auto run = run_scenario(*scenario, options);
+    ASSERT_TRUE(run);
+    EXPECT_TRUE(run->findings.empty()) << run->findings.front().what;
+    failed_directories += std::ranges::count(run->traced, runtime::EventName::log_dir_failed, &TracedEvent::name);
+  }
+  EXPECT_GT(failed_directories, 0);
+}
+
 TEST(RareStates, UnregisteredBrokerWithIdZeroRegistersAgain) {
   EXPECT_TRUE(run_reaches(
       {.cluster = kraft_mode + "\nfirst_broker_id = 0", .rest = fault_at("1s", "unregister_broker = { node = 'broker.1' }")},

@@ -35,17 +35,22 @@ void fit_producer(const Draft& draft, Table& producer) {
   if (draft.producer_ids_expire) producer.time("delivery_timeout", draft.share(300)).number("in_flight", 1);
 }
 
-Table sample_producer(const Draft& draft, const Topic& topic, const Choices& choices) {
+Table sample_producer(Draft& draft, const Topic& topic, const Choices& choices) {
   const bool busy = draft.focus == Focus::replication || draft.focus == Focus::storage;
   Table producer;
   producer.word("produce", topic.name).number("clients", choices.one_of("clients", {1, 1, 2, 2, 3}));
-  producer.word("rate", rate_text(draft, busy ? choices.scaled("rate", 4, 24) : choices.scaled("rate", 2, 8)));
+  const std::int64_t rate = busy ? choices.scaled("rate", 4, 24) : choices.scaled("rate", 2, 8);
+  producer.word("rate", rate_text(draft, rate));
   if (choices.percent("weak acks", 12)) {
     producer.word("acks", choices.one_of("acks", {"1", "1", "1", "0"}));
   } else if (choices.percent("not idempotent", 10)) {
     producer.flag("idempotence", false);
   }
-  producer.word("record_size", "uniform(40, " + std::to_string(choices.scaled("record size", 40, 600)) + ")");
+  const std::int64_t size_max = choices.scaled("record size", 40, 600);
+  producer.word("record_size", "uniform(40, " + std::to_string(size_max) + ")");
+  // With the late producers' records, and a batch header for each record.
+  if (&topic == &draft.topics.front())
+    draft.produced_bytes = (rate + 3) * (std::max(draft.record_bytes, 20 + size_max / 2) + 100);
   producer.number("batch_size", choices.scaled("batch size", 64, 1024)).number("in_flight", choices.between("in flight", 1, 5));
   producer.time("delivery_timeout", draft.timer(choices, "delivery timeout", 600, 6000));
   if (choices.percent("lingers", 30)) producer.time("linger", draft.timer(choices, "linger", 1, 40));

@@ -57,6 +57,7 @@ struct Draft {
   bool limits_group_records = false;      // to a few KB; set by the groups
   // If not 0, every batch has one record of this size, and limits are multiples of the batch size, so they are met exactly.
   std::int64_t record_bytes = 0;
+  std::int64_t produced_bytes = 0;  // per `unit`, to the first topic, roughly; set by the producers
   // The broker session timeout. Other timers, rates and fault durations are multiples of it, so the cost of a run hardly
   // depends on it.
   Duration unit{};

@@ -66,7 +66,10 @@ void add_leader_churn(Draft& draft, const Choices& choices) {
   admin.word("rate", std::to_string(choices.between("rate", 2, 4)) + "/" + time_text(draft.unit));
   draft.workloads.push_back(admin.time("request_timeout", draft.share(200)).time("stop", draft.duration));
   // The first workload writes to that topic. If it does not wait for followers, an old leader has more to truncate.
-  if (choices.percent("weak acks", 50)) draft.workloads.front().word("acks", "1").word("rate", "24/" + time_text(draft.unit));
+  if (choices.percent("weak acks", 50)) {
+    draft.workloads.front().word("acks", "1").word("rate", "24/" + time_text(draft.unit));
+    draft.produced_bytes *= 4;  // the rate was at least 4
+  }
   // Old batches are not in memory, so reading them waits for the disk.
   Table reader;
   reader.word("consume", "orders").word("name", "rereader").word("rewind", "5%").number("max_bytes", 1);

@@ -67,7 +67,11 @@ Table sample_reassignment(const Draft& draft, const Choices& choices) {
   }
   Table parameters;
   parameters.word("partition", choices.percent("whole topic", 50) ? topic.name : topic.name + "/0").raw("to", replicas + "]");
-  if (choices.percent("throttled", 40)) parameters.number("throttle", choices.scaled("throttle", 16'384, 1 << 20));
+  if (choices.percent("throttled", 40)) {
+    // Fetches of in-sync followers count against the throttle (KIP-73), so it must exceed what all followers need.
+    const std::int64_t needed = draft.produced_bytes * draft.brokers * 1000 / (draft.unit / std::chrono::milliseconds{1});
+    parameters.number("throttle", needed + choices.scaled("throttle", 16'384, 1 << 20));
+  }
   return parameters;
 }
 

@@ -211,6 +211,10 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
 
   void group_deleted(const std::string& group) override { run_.checks.history().group_deleted(group, run_.now()); }
 
+  void classic_member_evicted(const std::string& group, const std::string& client_id) override {
+    run_.checks.groups().released->evicted(group, client_id);
+  }
+
   void group_upgraded(const std::string& group, std::int32_t generation) override {
     run_.checks.groups().released->upgraded(group, generation);
   }

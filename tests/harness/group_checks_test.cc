@@ -134,6 +134,17 @@ TEST_F(GroupChecksTest, UpgradeExemptsOnlyOwnersFromEarlierGenerations) {
   EXPECT_THAT(broken(), ElementsAre("released_before_given"));
 }
 
+TEST_F(GroupChecksTest, OnlyAnEvictedOwnerNeedNotRevoke) {
+  given("a#1.1", 1, {first});
+  given("b#1.1", 1, {second});
+  checks.groups().released->evicted(billing, "a");
+  given("c#1.1", 2, {first, second});
+  given("a#1.1", 2, {});
+  EXPECT_THAT(broken(), IsEmpty());
+  given("b#1.1", 2, {});
+  EXPECT_THAT(broken(), ElementsAre("released_before_given"));
+}
+
 TEST_F(GroupChecksTest, AGenerationThatFallsIsNoticed) {
   given("a", 7, {});
   checks.groups().generations->asks(billing, "b");

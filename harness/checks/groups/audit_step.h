@@ -30,6 +30,8 @@ class AuditHost {
   virtual void offset_expired(const std::string& group, const CommitKey& key) = 0;
   // The group's generations may start again at 0.
   virtual void group_deleted(const std::string& group) = 0;
+  // A consumer group evicted a member that uses the classic protocol.
+  virtual void classic_member_evicted(const std::string& /*group*/, const std::string& /*client_id*/) {}
   // A classic group in this generation was converted to a consumer group.
   virtual void group_upgraded(const std::string& /*group*/, std::int32_t /*generation*/) {}
   // Not called for a member that this coordinator knows only from its log.

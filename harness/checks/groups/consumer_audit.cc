@@ -135,6 +135,7 @@ void ConsumerAudit::check_removal(const AuditStep& step, const std::string& id, 
   step.expect(step.checks.membership, step.is_tick() && (session_ended || rebalance_ended),
               "evicts {} although no timeout has expired: its session of {} ms was renewed {} ms ago", id,
               to_ms(timers.session_timeout), to_ms(step.now() - timers.renewed));
+  if (member.is_classic()) step.host.classic_member_evicted(step.group_id, member.metadata.client_id);
   if (!timers.last_request) return;
   step.host.member_timed_out(
       step.group_id, member.metadata.client_id,

@@ -53,6 +53,16 @@ void ReleasedBeforeGiven::upgraded(std::string_view group, std::int32_t generati
   std::erase_if(known->second.holders, [&](const auto& one) { return one.second.generation < generation; });
 }
 
+void ReleasedBeforeGiven::evicted(std::string_view group, std::string_view client_id) {
+  const auto known = groups_.find(group);
+  if (known == groups_.end()) return;
+  // A member's name is its client id, followed by '#' and its incarnation.
+  std::erase_if(known->second.holders, [&](const auto& one) {
+    const std::string_view member = one.second.member;
+    return member.substr(0, member.find('#')) == client_id;
+  });
+}
+
 void ReleasedBeforeGiven::gone(std::string_view group, std::string_view member) {
   const auto known = groups_.find(group);
   if (known == groups_.end()) return;

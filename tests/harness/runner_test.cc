@@ -88,6 +88,7 @@ TEST(Runner, AQuietRunHoldsAndComparesWithEveryRecordCheck) {
                                         "stale_controller_rejected",
                                         "zab_commit_durable",
                                         "producer_state_matches_log",
+                                        "api_conforms",
                                         "leaders_handed_over",
                                         "ensemble_recovers"};
   for (const CheckResult& check : result.checks) {

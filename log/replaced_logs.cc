@@ -58,7 +58,7 @@ void set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> cop
     if (copy.topic_id == current) continue;
     const std::string& parent = copy.dir->path();
     const std::string stray = retired_directory_name(partition, Uuid::random(ids), "stray");
-    auto renamed = world.rename(parent + "/" + directory_name(partition), parent + "/" + stray);
+    auto renamed = world.rename(fmt::format("{}/{}", parent, directory_name(partition)), fmt::format("{}/{}", parent, stray));
     if (renamed) renamed = world.sync_dir(parent);
     if (!renamed) (void)copy.dir->fail(renamed.error(), "set log aside");
   }

@@ -115,6 +115,11 @@ std::expected<void, LogError> LogDir::checkpoint_high_watermarks(Shortage shorta
   return write(high_watermarks_, shortage);
 }
 
+void LogDir::release_lock() {
+  const std::lock_guard turn{checkpointing_};
+  lock.reset();
+}
+
 void LogDir::delete_later(std::vector<std::string> paths, std::int64_t delay_ms) {
   const Instant due = world_.now() + std::chrono::milliseconds{delay_ms};
   for (std::string& path : paths) deletions_.emplace(due, std::move(path));

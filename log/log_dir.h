@@ -78,6 +78,8 @@ class LogDir {
   // The body of the fiber that does it, until `stop`. What is left over is deleted by the next start.
   void run_deletions();
   void stop();
+  // Waits for a checkpoint in flight, which may have started before the directory failed, then releases the lock file.
+  void release_lock();
   [[nodiscard]] bool stopping() const { return stopping_; }
   // Until `until`, or the stop if that comes first.
   void wait_until(Instant until);

@@ -156,7 +156,7 @@ void ManagerState::shutdown(std::int64_t broker_epoch) {
       (void)dir->fail(marked.error(), clean_shutdown_name);
     }
   }
-  for (const auto& dir : dirs) dir->lock.reset();
+  for (const auto& dir : dirs) dir->release_lock();
 }
 
 // Logs of one topic have the same.

@@ -435,5 +435,25 @@ TEST_F(LogTest, FlushMsFlushesInTime) {
   });
 }
 
+TEST_F(LogTest, ShutdownWaitsForACheckpointInFlightInAFailedDirectory) {
+  bool finished = false;
+  boot([&](LogManager& manager) {
+    const auto log = *manager.create_log(orders, orders_id);
+    world_->fault = [this](std::string_view call, const std::string& file) -> std::optional<runtime::IoError> {
+      if (call == "rename" && file.contains("recovery-point")) world_->sleep_until(world_->now() + std::chrono::seconds{1});
+      return std::nullopt;
+    };
+    world_->spawn("checkpoint", [log, &finished] {
+      (void)log->checkpoint_recovery_point();
+      finished = true;
+    });
+    world_->sleep_until(world_->now() + std::chrono::milliseconds{100});
+    EXPECT_FALSE(finished);
+    (void)log->state().dir->fail(runtime::IoError::io_failure, "append");
+    manager.shutdown();
+    EXPECT_TRUE(finished);
+  });
+}
+
 }  // namespace
 }  // namespace squall::log

@@ -33,6 +33,7 @@ struct Resolver {
     SQUALL_ASSERT(number.has_value(), "topic numbers are checked before they are stored");
     return *number;
   }
+  std::string word(std::string_view key) const { return std::string{trim(text(key).value_or(""))}; }
   bool boolean(std::string_view key) const { return parse_boolean(text(key).value_or("false")).value_or(false); }
 };
 
@@ -76,7 +77,7 @@ log::LogConfig resolve_log_config(const Resolver& from) {
   log.flush_ms = from.integer("flush.ms");
   log.file_delete_delay_ms = from.integer("file.delete.delay.ms");
   log.preallocate = from.boolean("preallocate");
-  const bool append_time = from.text("message.timestamp.type") == "LogAppendTime";
+  const bool append_time = from.word("message.timestamp.type") == "LogAppendTime";
   log.timestamp_type = append_time ? log::TimestampType::log_append_time : log::TimestampType::create_time;
   log.timestamp_before_max_ms = from.integer("message.timestamp.before.max.ms");
   log.timestamp_after_max_ms = from.integer("message.timestamp.after.max.ms");
@@ -112,7 +113,7 @@ EffectiveValue effective_value(const TopicConfigKey& row, const ConfigValues& ov
 TopicConfig resolve_topic_config(const ConfigValues& overrides, const BrokerConfig& broker, const ConfigValues& cluster) {
   const Resolver from{overrides, broker, cluster};
   TopicConfig config;
-  config.compression = compression_named(from.text("compression.type").value_or(""));
+  config.compression = compression_named(from.word("compression.type"));
   config.compression_level = static_cast<std::int32_t>(compression_level(from, config.compression));
   config.min_insync_replicas = from.integer("min.insync.replicas");
   const auto throttled = [&](std::string_view key) {

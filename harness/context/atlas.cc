@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/config_text.h"
 #include "harness/checks/nodes/node_checks.h"
 
 namespace squall::scenarios {
@@ -64,7 +65,7 @@ const PartitionView* Atlas::seen(PartitionId id) {
 
 bool Atlas::may_elect_uncleanly(std::string_view topic) const {
   constexpr std::string_view key = "unclean.leader.election.enable";
-  return plan_.topic_value(topic, key, key) == "true";
+  return config_text::parse_boolean(plan_.topic_value(topic, key, key).value_or("")).value_or(false);
 }
 
 bool Atlas::another_is_clean(PartitionId id, const PartitionView& partition, NodeId struck, Instant now) const {

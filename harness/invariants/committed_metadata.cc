@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "log/checkpoint_text.h"
+#include "base/config_text.h"
 #include "protocol/framing.h"
 #include "raft/metadata/image_builder.h"
 #include "raft/metadata/record_version.h"
@@ -74,7 +74,10 @@ std::optional<std::size_t> CommittedMetadata::min_in_sync(std::string_view topic
   for (const raft::ConfigValues* values :
        {&image().config_of(raft::ConfigResource::topic, topic), &image().config_of(raft::ConfigResource::broker, "")}) {
     const auto found = values->find("min.insync.replicas");
-    if (found != values->end()) return log::parse_number<std::size_t>(found->second);
+    if (found == values->end()) continue;
+    const auto number = config_text::parse_integer(found->second);
+    if (!number || *number < 0) return std::nullopt;
+    return static_cast<std::size_t>(*number);
   }
   return std::nullopt;
 }
@@ -132,7 +135,8 @@ void CommittedMetadata::note_voters(Offset base, raft::VoterSetPtr voters) {
 void CommittedMetadata::note_configuration(std::span<const protocol::MetadataRecord> records) {
   for (const protocol::MetadataRecord& record : records) {
     const auto* config = std::get_if<protocol::ConfigRecord>(&record);
-    if (config == nullptr || config->name != unclean_election_key || config->value != "true") continue;
+    if (config == nullptr || config->name != unclean_election_key) continue;
+    if (!config_text::parse_boolean(config->value.value_or("")).value_or(false)) continue;
     if (config->resource_type == static_cast<std::int8_t>(raft::ConfigResource::topic)) {
       unclean_.topics.insert(config->resource_name);
     } else {

@@ -1,5 +1,6 @@
 #include "harness/invariants/committed_znodes.h"
 
+#include "base/config_text.h"
 #include "zookeeper/controller/znodes.h"
 #include "zookeeper/ensemble/tree/transaction.h"
 
@@ -10,7 +11,7 @@ bool enables_unclean_elections(ByteView data) {
   const auto config = zookeeper::decode_config(data);
   if (!config) return false;
   const auto found = config->find(unclean_election_key);
-  return found != config->end() && found->second == "true";
+  return found != config->end() && config_text::parse_boolean(found->second).value_or(false);
 }
 
 ByteView znode_bytes(const zookeeper::Data& data) { return data ? ByteView{*data} : ByteView{}; }

@@ -44,7 +44,7 @@ void ServerObserver::process_started(const broker::Broker& broker) {
     quorum_.wiped();
   }
   const broker::BrokerConfig& config = broker.config();
-  if (config.text(unclean_election_key) == "true") cluster_.unclean.by_default = true;
+  if (config.boolean(unclean_election_key)) cluster_.unclean.by_default = true;
   quorum_.process_started(broker.metadata_log_path(), config.milliseconds("broker.session.timeout.ms"));
   failed_directories_.clear();
   lifecycle_.emplace(cluster_.checks, machine_.name(), marker_epoch().value_or(-1));

@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 
+#include "base/config_text.h"
 #include "base/quote.h"
 #include "protocol/reader.h"
 #include "raft/metadata/record_version.h"
@@ -27,20 +28,6 @@ std::string joined(const std::vector<std::string>& words) {
   std::string text;
   for (const std::string& word : words) text += (text.empty() ? "" : ",") + word;
   return text;
-}
-
-// The parts of a comma-separated list, trimmed, without empty ones.
-std::vector<std::string> parts_of(std::string_view text) {
-  std::vector<std::string> parts;
-  while (!text.empty()) {
-    const std::size_t comma = std::min(text.find(','), text.size());
-    std::string_view part = text.substr(0, comma);
-    text.remove_prefix(std::min(comma + 1, text.size()));
-    while (!part.empty() && part.front() == ' ') part.remove_prefix(1);
-    while (!part.empty() && part.back() == ' ') part.remove_suffix(1);
-    if (!part.empty()) parts.emplace_back(part);
-  }
-  return parts;
 }
 
 // What is not set can be removed, be the key known or not: Kafka's tools take away all that they may once have set.
@@ -65,8 +52,8 @@ Verdict edit_list(const Target& target, const Alteration& change, std::string& v
   }
   const auto now = target.context.schema.effective(target.resource, change.name, target.set,
                                                    target.context.image.config_of(ConfigResource::broker, ""));
-  std::vector<std::string> words = parts_of(now.value_or(""));
-  for (const std::string& word : parts_of(change.value.value_or(""))) {
+  std::vector<std::string> words = config_text::parse_list(now.value_or(""));
+  for (const std::string& word : config_text::parse_list(change.value.value_or(""))) {
     if (!append) {
       std::erase(words, word);
     } else if (std::ranges::find(words, word) == words.end()) {

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/config_text.h"
 #include "raft/metadata/record_version.h"
 
 namespace squall::raft {
@@ -32,16 +32,15 @@ std::size_t min_in_sync_replicas(const ConfigSchema& schema, const MetadataImage
   const auto text =
       schema.effective(ConfigResource::topic, "min.insync.replicas", image.config_of(ConfigResource::topic, topic),
                        image.config_of(ConfigResource::broker, ""));
-  std::size_t number = 1;
-  if (text) std::from_chars(text->data(), text->data() + text->size(), number);
-  return std::max<std::size_t>(number, 1);
+  const std::int64_t number = config_text::parse_integer(text.value_or("")).value_or(1);
+  return static_cast<std::size_t>(std::max<std::int64_t>(number, 1));
 }
 
 bool unclean_election_enabled(const ConfigSchema& schema, const MetadataImage& image, std::string_view topic) {
   const auto text =
       schema.effective(ConfigResource::topic, "unclean.leader.election.enable", image.config_of(ConfigResource::topic, topic),
                        image.config_of(ConfigResource::broker, ""));
-  return text == "true";
+  return config_text::parse_boolean(text.value_or("")).value_or(false);
 }
 
 }  // namespace squall::raft

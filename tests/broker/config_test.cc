@@ -352,6 +352,14 @@ TEST(TopicConfigs, OverridesWinOverTheBrokerAndTheBrokerOverDefaults) {
   EXPECT_EQ(resolve_topic_config({{"compression.type", "lz4"}, {"compression.lz4.level", "10"}}, broker).compression_level, 10);
 }
 
+TEST(TopicConfigs, ValuesWithSurroundingSpacesTakeEffect) {
+  const BrokerConfig broker = parsed("").config;
+  EXPECT_FALSE(check_topic_config("compression.type", " zstd ").has_value());
+  EXPECT_TRUE(resolve_topic_config({{"compression.type", " zstd "}}, broker).compression == TopicCompression::zstd);
+  const TopicConfig config = resolve_topic_config({{"message.timestamp.type", "LogAppendTime "}}, broker);
+  EXPECT_TRUE(config.log.timestamp_type == log::TimestampType::log_append_time);
+}
+
 TEST(TopicConfigs, AListGrowsNoLongerThanAStringMayBe) {
   const auto made = parsed("");
   raft::MetadataImage image;

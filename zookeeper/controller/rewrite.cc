@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/config_text.h"
 #include "base/reached.h"
 #include "zookeeper/controller/controller.h"
 #include "zookeeper/controller/znodes.h"
@@ -38,9 +39,9 @@ void Controller::read_unclean(const std::vector<PartitionRef>& partitions) {
     const auto* const znode = std::get_if<GetDataResponse>(&response);
     const auto config = znode == nullptr ? std::nullopt : decode_config(znode->data.value_or(ByteBuffer{}));
     const bool overrides = config && config->contains("unclean.leader.election.enable");
-    if (overrides ? config->at("unclean.leader.election.enable") == "true" : settings_.unclean_elections) {
-      unclean_.insert(topics[i]);
-    }
+    const bool enabled = overrides ? config_text::parse_boolean(config->at("unclean.leader.election.enable")).value_or(false)
+                                   : settings_.unclean_elections;
+    if (enabled) unclean_.insert(topics[i]);
   };
   work_.ask({.count = topics.size(), .request = path, .answer = read});
 }

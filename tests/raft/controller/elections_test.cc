@@ -233,6 +233,27 @@ TEST(UncleanElection, IsTakenAtOnceWhereATopicAllowsIt) {
   EXPECT_EQ(told(cluster.partition("t")), "leader 1 isr[1] replicas[0,1] recovering");
 }
 
+TEST(UncleanElection, SettingIgnoresCaseAndSurroundingSpaces) {
+  Cluster cluster;
+  cluster.start_brokers(2);
+  cluster.create("t", {{0, 1}}, {{"unclean.leader.election.enable", " True "}});
+  cluster.change_isr("t", {0});
+  cluster.fence(0);
+  EXPECT_EQ(told(cluster.partition("t")), "leader 1 isr[1] replicas[0,1] recovering");
+}
+
+TEST(MinInSyncReplicas, SettingMayHaveSpacesAndAPlusSign) {
+  const TestSchema schema;
+  for (const char* text : {"2", " 2 ", "+2"}) {
+    ConfigValues values;
+    values["min.insync.replicas"] = text;
+    MetadataImage image;
+    image.configs.set(MetadataImage::ConfigName{ConfigResource::topic, "t"},
+                      std::make_shared<const ConfigValues>(std::move(values)));
+    EXPECT_EQ(min_in_sync_replicas(schema, image, "t"), 2U) << text;
+  }
+}
+
 TEST(UncleanElection, ComesWithThePeriodicCheckWhenItIsAllowedLater) {
   Cluster cluster;
   cluster.start_brokers(2);

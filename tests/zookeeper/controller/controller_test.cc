@@ -165,6 +165,18 @@ TEST(ZnodeController, AnUncleanElectionIsHeldWhereTheTopicAllowsIt) {
   EXPECT_EQ(cluster.state("careless")->recovery, LeaderRecovery::recovering);
 }
 
+TEST(ZnodeController, UncleanElectionSettingIgnoresCaseAndSurroundingSpaces) {
+  Cluster3 cluster;
+  cluster.create_topic("orders", {ids({1, 2})});
+  cluster.tree().create(child_path(topic_configs_path, "orders"),
+                        encode_config({{"unclean.leader.election.enable", " True "}}));
+  cluster.settle();
+  cluster.kill(1);
+  cluster.kill(2);
+  cluster.restart(1);
+  EXPECT_EQ(cluster.state("orders")->leader, NodeId{1});
+}
+
 TEST(ZnodeController, TopicCanDisableUncleanElectionsThatTheBrokerEnables) {
   ControllerSettings settings;
   settings.unclean_elections = true;

@@ -58,6 +58,9 @@ bool LivenessCore::is_settled(PartitionId partition) {
 bool LivenessCore::has_left_core(const PartitionHistory& partition) const {
   const auto known = run_->view().partition(partition.topic(), partition.partition());
   if (!known || std::ranges::count(known->replicas, id_) == 0) return false;
+  // A later reassignment may list replicas in the core again, but they have no leader to copy from.
+  const auto is_in_core = [this](NodeId replica) { return replica != id_; };
+  if (std::ranges::none_of(known->in_sync, is_in_core) && std::ranges::none_of(known->eligible, is_in_core)) return true;
   constexpr std::string_view key = "min.insync.replicas";
   const auto wanted = parse_quantity(run_->plan.topic_value(partition.topic(), key, key).value_or("1"), Unit::count);
   return wanted && std::ssize(known->replicas) - 1 < *wanted;

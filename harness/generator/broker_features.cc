@@ -182,7 +182,8 @@ void add_replication(Draft& draft, const Choices& choices) {
     for (const char* limit : {"replica.fetch.max.bytes", "replica.fetch.response.max.bytes"})
       draft.config.number(limit, draft.size(choices, limit, 2048, 1 << 16));
   }
-  if (choices.percent("min bytes", 10)) {
+  draft.followers_wait_for_bytes = choices.percent("min bytes", 10);
+  if (draft.followers_wait_for_bytes) {
     // Batches of one record cannot grow, so a producer would fall behind if each of them waited for the fetch's timeout.
     const std::int64_t min_bytes = draft.record_bytes > 0 ? draft.batch_bytes() : choices.scaled("min bytes value", 1, 4096);
     draft.config.number("replica.fetch.min.bytes", min_bytes);

@@ -51,6 +51,7 @@ struct Draft {
   // In some calm scenarios, faults only stop servers. No request is then delayed for long, and no disk loses data.
   bool only_stops = false;
   bool producer_ids_expire = false;
+  bool followers_wait_for_bytes = false;  // replica.fetch.min.bytes is set
   bool creates_single_replicas = false;   // set by the admin clients
   bool removes_zookeeper_broker = false;  // set by the operator
   bool offsets_age = false;               // the coordinator's clock jumps; set by the groups

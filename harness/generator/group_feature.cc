@@ -48,12 +48,17 @@ Duration member_timeout(Draft& draft, const Choices& choices, std::string_view n
 
 void sample_processing(const Draft& draft, Table& members, const Choices& choices) {
   members.time("max_wait", draft.timer(choices, "max wait", 25, 60));
-  if (choices.percent("manual commits", draft.offsets_age ? 85 : 40)) {
+  const bool commits_each_poll = choices.percent("manual commits", draft.offsets_age ? 85 : 40);
+  if (commits_each_poll) {
     members.word("commit", "manual");
   } else {
     members.time("commit_interval", draft.timer(choices, "commit interval", 20, 300));
   }
-  if (choices.percent("small polls", 40)) members.number("poll_records", choices.scaled("poll records", 1, 10));
+  // A commit below replica.fetch.min.bytes waits for the follower's fetch to time out. With small polls, the members would
+  // be slower than the producers.
+  const bool polls_are_slow = commits_each_poll && draft.followers_wait_for_bytes;
+  if (choices.percent("small polls", 40) && !polls_are_slow)
+    members.number("poll_records", choices.scaled("poll records", 1, 10));
   if (choices.percent("works", 30)) members.word("work", "exponential(" + time_text(draft.timer(choices, "work", 1, 15)) + ")");
   if (choices.percent("poisoned", 8)) members.word("poison", "3%");
 }

@@ -4,6 +4,7 @@ import pathlib
 import subprocess
 
 from harness import idempotent_program
+from producer_history import DEBUG_PROPERTY, LOG_LINE, describe_batches, describe_log
 
 
 def kcat(cluster, *arguments, given=None, seconds=60):
@@ -36,17 +37,24 @@ class Producer:
         whole = said.rfind(b"\n") + 1
         self.said.seek(whole - len(said), 1)
         for line in said[:whole].decode(errors="replace").splitlines():
+            if LOG_LINE.match(line):
+                continue
             self.last = line
             if line.startswith("acked "):
                 self.acknowledged, self.newest, waited_ms = (int(word) for word in line.split()[1::2])
                 self.waited_ms = max(self.waited_ms, waited_ms)
             elif not line.startswith("done "):
-                raise AssertionError(f"the producer said {self.words()}")
+                raise AssertionError(f"the producer said {self.words()}\n{describe_log(pathlib.Path(self.log.name))}")
         return self
 
     def words(self):
-        said = pathlib.Path(self.log.name).read_text(errors="replace").splitlines()
+        said = [line for line in pathlib.Path(self.log.name).read_text(errors="replace").splitlines() if not LOG_LINE.match(line)]
         return "; ".join([line for line in said if not line.startswith("acked")][:5] + said[-1:])
+
+    def explain(self, cluster, topic, partition, offset):
+        """The stored batches around an unexpected record, and the producer's log."""
+        batches = describe_batches([node.data for node in cluster.brokers], topic, partition, offset)
+        return f"{batches}\n{describe_log(pathlib.Path(self.log.name))}"
 
     def goes_on_after(self, acknowledged):
         """Whether every partition has taken a record that was sent after so many were acknowledged."""
@@ -70,7 +78,7 @@ class Producer:
 def idempotent(cluster, topic, partitions, rate, log):
     """The idempotent producer on librdkafka, with acks=all."""
     return Producer([idempotent_program(), cluster.bootstrap, topic, str(partitions), "-1", f"rate={rate}", "request.timeout.ms=1000",
-                     "socket.timeout.ms=1000"], log)
+                     "socket.timeout.ms=1000", DEBUG_PROPERTY], log)
 
 
 class Consumer:

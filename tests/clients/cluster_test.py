@@ -5,6 +5,7 @@ By hand: cluster_test.py --rounds 50 --fault kill|pause|both runs the long form 
 """
 
 import argparse
+import functools
 import importlib.util
 import os
 import pathlib
@@ -57,14 +58,14 @@ class ClusterTest(unittest.TestCase):
 
 
 class Faults(ClusterTest):
-    def assert_equal_to_sent(self, who, read, count):
+    def assert_equal_to_sent(self, who, read, count, explain):
         for partition, values in enumerate(read):
             sent = list(range(partition, count, PARTITIONS))
             if values == sent:
                 continue
             at = next((i for i, (a, b) in enumerate(zip(values, sent)) if a != b), min(len(values), len(sent)))
             self.fail(f"{who}, partition {partition}: {len(values)} records read, {len(sent)} acknowledged; they differ from offset {at}: "
-                      f"read {values[at:at + 5]}, sent {sent[at:at + 5]}")
+                      f"read {values[at:at + 5]}, sent {sent[at:at + 5]}\n{explain(partition, at)}")
 
     def victim(self, cluster, rng, number):
         """The active controller, the leader of a partition, and anyone, in turn."""
@@ -121,7 +122,8 @@ class Faults(ClusterTest):
                         f"kcat read {consumer.count()} of {count}: {[len(one) for one in consumer.partitions(PARTITIONS)]}; "
                         f"{consumer.complaints()}\n{cluster.last_words()}")
         live = consumer.partitions(PARTITIONS)
-        self.assert_equal_to_sent("the consumer that read all along", [[value for _, value in one] for one in live], count)
+        self.assert_equal_to_sent("the consumer that read all along", [[value for _, value in one] for one in live], count,
+                                  functools.partial(producer.explain, cluster, "orders"))
         for one in live:
             self.assertEqual([offset for offset, _ in one], list(range(len(one))))
         for partition in range(PARTITIONS):
@@ -156,7 +158,8 @@ class Faults(ClusterTest):
             cluster.wait_whole()
         count = producer.finish()
         read = [kcat(cluster, "-C", "-q", "-e", "-o", "beginning", "-t", "steady", "-p", str(n)).split() for n in range(PARTITIONS)]
-        self.assert_equal_to_sent("kcat", [[int(value) for value in one] for one in read], count)
+        self.assert_equal_to_sent("kcat", [[int(value) for value in one] for one in read], count,
+                                  functools.partial(producer.explain, cluster, "steady"))
 
 
 class Clients(ClusterTest):

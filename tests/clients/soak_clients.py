@@ -72,10 +72,11 @@ class Batches(threading.Thread):
 
 
 class Reading:
-    """What one consumer has read, held against what was acknowledged: `counts` records by client, and kcat's `batches`."""
+    """What one consumer has read, held against what was acknowledged: `counts` records by client, and kcat's `batches`.
+    `explain(client, partition, offset)` returns diagnostics for an unexpected record."""
 
-    def __init__(self, who, consumer, counts, batches):
-        self.who = who
+    def __init__(self, who, consumer, counts, batches, explain):
+        self.who, self.explain = who, explain
         self.ends = [0] * ALL
         self.kcat = {partition: [] for partition in PARTITIONS["kcat"]}
         for partition, offset, value in consumer.records():
@@ -100,7 +101,8 @@ class Reading:
         if partition in self.kcat:
             self.kcat[partition].append(value)
             return
-        own = next(partitions for partitions in PARTITIONS.values() if partition in partitions)
+        client, own = next((client, partitions) for client, partitions in PARTITIONS.items() if partition in partitions)
         sent = at * len(own) + partition - own.start
         if value != sent:
-            raise AssertionError(f"{self.who}, partition {partition}, offset {offset}: record {value} was read, record {sent} was sent")
+            raise AssertionError(f"{self.who}, partition {partition}, offset {offset}: record {value} was read, record {sent} was sent\n"
+                                 f"{self.explain(client, partition, offset)}")

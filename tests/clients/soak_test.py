@@ -161,11 +161,14 @@ class Soak:
         for who, consumer in self.consumers.items():
             if not until(lambda: consumer.count() >= stored, 60 + stored / READ_RATE, 0.2):
                 raise AssertionError(f"{who} read {consumer.count()} of {stored} records; {consumer.complaints()}\n{self.cluster.last_words()}")
-        readings = [Reading(who, consumer, counts, self.batches) for who, consumer in self.consumers.items()]
+        readings = [Reading(who, consumer, counts, self.batches, self.explain) for who, consumer in self.consumers.items()]
         for reading in readings[1:]:
             if reading.ends != readings[0].ends or reading.kcat != readings[0].kcat:
                 raise AssertionError(f"{reading.who} and {readings[0].who} have read different records")
         return {**counts, "kcat": in_batches}
+
+    def explain(self, client, partition, offset):
+        return self.producers[client].explain(self.cluster, TOPIC, partition, offset)
 
     def stop(self):
         """Cleanly; then all replicas of a partition are the same, byte for byte."""

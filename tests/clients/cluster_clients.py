@@ -76,9 +76,14 @@ class Producer:
 
 
 def idempotent(cluster, topic, partitions, rate, log):
-    """The idempotent producer on librdkafka, with acks=all."""
+    """The idempotent producer on librdkafka, with acks=all.
+
+    It has one request in flight per broker, because a pipelining librdkafka is not exactly-once across failovers. If a batch is rejected and
+    the next one gets OUT_OF_ORDER_SEQUENCE_NUMBER, it bumps its epoch and resends stored but unacknowledged records of all partitions
+    (https://github.com/confluentinc/librdkafka/issues/4953). After a recent timeout, version 2.0 fails fatally instead.
+    """
     return Producer([idempotent_program(), cluster.bootstrap, topic, str(partitions), "-1", f"rate={rate}", "request.timeout.ms=1000",
-                     "socket.timeout.ms=1000", DEBUG_PROPERTY], log)
+                     "socket.timeout.ms=1000", "max.in.flight=1", DEBUG_PROPERTY], log)
 
 
 class Consumer:

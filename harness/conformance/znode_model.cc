@@ -97,6 +97,10 @@ ZnodeCode ZnodeModel::apply(const zookeeper::CheckRequest& request) {
 
 ZnodeCode ZnodeModel::read_error(const std::string& path) const { return access_error(*this, path, read_permission); }
 
+ZnodeCode ZnodeModel::get_acl_error(const std::string& path) const {
+  return access_error(*this, path, read_permission | admin_permission);
+}
+
 std::vector<std::string> ZnodeModel::children(const std::string& path) const {
   std::vector<std::string> names;
   for (const auto& entry : znodes) {

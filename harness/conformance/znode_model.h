@@ -33,6 +33,7 @@ struct ZnodeModel {
   zookeeper::ErrorCode apply(const zookeeper::CheckRequest& request);
 
   [[nodiscard]] zookeeper::ErrorCode read_error(const std::string& path) const;
+  [[nodiscard]] zookeeper::ErrorCode get_acl_error(const std::string& path) const;
   // Sorted.
   [[nodiscard]] std::vector<std::string> children(const std::string& path) const;
 };

@@ -150,8 +150,8 @@ class ZnodeRound {
   template <class Request>
   void test_read(const Request& request) {
     const auto result = call(request);
-    zk::ErrorCode expected = model_.read_error(request.path);
-    if (Request::op == zk::OpCode::exists && expected == zk::ErrorCode::no_auth) expected = zk::ErrorCode::ok;
+    const zk::ErrorCode expected =
+        Request::op == zk::OpCode::get_acl ? model_.get_acl_error(request.path) : model_.read_error(request.path);
     if (result && expect_error(error_in(*result), expected, request.path) && *result)
       check_response((*result)->response, request.path);
   }

@@ -37,6 +37,28 @@ TEST(Node, AloneItKeepsWhatItHasAcknowledgedOverAPowerCut) {
   });
 }
 
+TEST(Node, ExistsNeedsReadAndGetAclNeedsReadOrAdmin) {
+  Ensemble ensemble{1, 1};
+  ensemble.run_until_all_serve();
+  ensemble.run_client([&](runtime::World& world) {
+    Session session{world, ensemble.clients()};
+    ASSERT_TRUE(session.wait_until_connected(runtime::deadline_in(world, 30s)));
+    ASSERT_TRUE(session.call(CreateRequest{.path = "/read", .acl = {Acl{.permissions = 1}}}));
+    ASSERT_TRUE(session.call(CreateRequest{.path = "/write", .acl = {Acl{.permissions = 2}}}));
+    ASSERT_TRUE(session.call(CreateRequest{.path = "/admin", .acl = {Acl{.permissions = 16}}}));
+    const auto code_of = [&](const auto& request) {
+      const auto result = session.call(request);
+      return result ? ErrorCode::ok : result.error().code;
+    };
+    EXPECT_EQ(code_of(ExistsRequest{.path = "/read"}), ErrorCode::ok);
+    EXPECT_EQ(code_of(ExistsRequest{.path = "/admin"}), ErrorCode::no_auth);
+    EXPECT_EQ(code_of(ExistsRequest{.path = "/missing"}), ErrorCode::no_node);
+    EXPECT_EQ(code_of(GetAclRequest{.path = "/read"}), ErrorCode::ok);
+    EXPECT_EQ(code_of(GetAclRequest{.path = "/admin"}), ErrorCode::ok);
+    EXPECT_EQ(code_of(GetAclRequest{.path = "/write"}), ErrorCode::no_auth);
+  });
+}
+
 TEST(Node, AnEphemeralZnodeGoesWithItsSessionAndNotBefore) {
   Ensemble ensemble{2};
   ensemble.run_until_all_serve();

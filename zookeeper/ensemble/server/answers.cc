@@ -32,6 +32,7 @@ struct Reader {
   void operator()(const ExistsRequest& request) {
     if (request.path.contains('\0')) return refuse(ErrorCode::bad_arguments);
     const Znode* znode = tree.find(request.path);
+    if (znode != nullptr && !permits(znode->acl, Permission::read)) return refuse(ErrorCode::no_auth);
     if (request.watch) watches.add(connection, WatchTable::Kind::data, request.path);
     if (znode == nullptr) return refuse(ErrorCode::no_node);
     answer(StatResponse{znode->stat});
@@ -43,7 +44,10 @@ struct Reader {
     answer(znode->data, znode->stat);  // a GetDataResponse
   }
   void operator()(const GetAclRequest& request) {
-    if (const Znode* znode = readable(request.path)) answer(GetAclResponse{.acl = acl_of(znode->acl), .stat = znode->stat});
+    const Znode* znode = tree.find(request.path);
+    if (znode == nullptr) return refuse(ErrorCode::no_node);
+    if (!permits(znode->acl, Permission::read) && !permits(znode->acl, Permission::admin)) return refuse(ErrorCode::no_auth);
+    answer(GetAclResponse{.acl = acl_of(znode->acl), .stat = znode->stat});
   }
   void operator()(const GetChildrenRequest& request) {
     if (readable(request.path) == nullptr) return;

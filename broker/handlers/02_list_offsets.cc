@@ -1,5 +1,5 @@
 // ListOffsets: the offset of a time, or of the start or the end.
-#include <set>
+#include <map>
 
 #include "broker/handlers/handler.h"
 #include "broker/partition/topic_lookup.h"
@@ -94,16 +94,25 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
   const Reader consumer = request.isolation_level == 1 ? Reader::committed_consumer : Reader::consumer;
   const Reader reader = request.replica_id >= 0 ? Reader::replica : consumer;
   protocol::ListOffsetsResponse response;
-  std::set<std::pair<std::string_view, std::int32_t>> seen;
+  // The position of each partition's result: an index into the topics, and one into that topic's partitions.
+  std::map<std::pair<std::string_view, std::int32_t>, std::pair<std::size_t, std::size_t>> positions;
   for (const auto& topic : request.topics) {
     auto& answers = response.topics.emplace_back();
     answers.name = topic.name;
     context.world.charge(runtime::Cost::partition, topic.partitions.size());
     for (const auto& partition : topic.partitions) {
+      const auto [position, is_new] =
+          positions.try_emplace({topic.name, partition.partition_index}, response.topics.size() - 1, answers.partitions.size());
+      if (!is_new) {
+        // A repeated partition has a single result, which is an error.
+        Answer& first = response.topics[position->second.first].partitions[position->second.second];
+        first = {.partition_index = partition.partition_index, .error_code = wire(ErrorCode::invalid_request)};
+        context.metrics.error(first.error_code);
+        continue;
+      }
       Answer& answer = answers.partitions.emplace_back();
       answer.partition_index = partition.partition_index;
       ErrorCode error = check_timestamp(context.version, partition.timestamp);
-      if (!seen.emplace(topic.name, partition.partition_index).second) error = ErrorCode::invalid_request;
       FoundPartition found;
       if (error == ErrorCode::none) {
         found = find_partition(partitions, TopicNaming::by_name, topic.name, {}, partition.partition_index);

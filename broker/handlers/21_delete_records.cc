@@ -1,6 +1,7 @@
 // DeleteRecords: moves the start of a partition's log; -1 means "up to the high watermark".
 #include <algorithm>
 
+#include "broker/groups/core/coordinator_key.h"
 #include "broker/handlers/handler.h"
 #include "broker/node/node_status.h"
 #include "broker/partition/topic_lookup.h"
@@ -29,14 +30,16 @@ void delete_before(const PartitionLookup& partitions, std::string_view topic, co
   answer.low_watermark = -1;
   const FoundPartition found = find_partition(partitions, TopicNaming::by_name, topic, {}, wanted.partition_index);
   ErrorCode error = found.error;
+  if (error != ErrorCode::unknown_topic_or_partition && topic == offsets_topic_name) error = ErrorCode::invalid_topic_exception;
   if (error == ErrorCode::none) error = check_leads(*found.partition, no_epoch.value());
-  if (error == ErrorCode::none && wanted.offset < -1) error = ErrorCode::offset_out_of_range;
   if (error == ErrorCode::none) {
     Partition& partition = *found.partition;
     const Offset offset = wanted.offset == -1 ? partition.high_watermark() : Offset{wanted.offset};
     const std::uint64_t leadership = partition.leaderships_ended();
     if (partition.log().config().cleanup_compact && !partition.log().config().cleanup_delete) {
       error = ErrorCode::policy_violation;  // records of a topic that is only compacted are not deleted by offset
+    } else if (wanted.offset < -1) {
+      error = ErrorCode::offset_out_of_range;
     } else if (const auto done = partition.delete_records_before(offset); !done) {
       error = done.error();
     } else {

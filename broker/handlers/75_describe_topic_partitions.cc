@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 
+#include "broker/groups/core/coordinator_key.h"
 #include "broker/handlers/handler.h"
 #include "broker/node/metadata_image.h"
 #include "broker/node/metadata_source.h"
@@ -27,13 +28,22 @@ std::set<std::string> wanted_topics(const Request& request, const MetadataImage&
   return names;
 }
 
+// If the request names topics, the cursor must be in one of them.
+bool has_valid_cursor(const Request& request) {
+  if (!request.cursor) return true;
+  return request.cursor->partition_index >= 0 &&
+         (request.topics.empty() ||
+          std::ranges::count(request.topics, request.cursor->topic_name, &Request::TopicRequest::name) > 0);
+}
+
 // Describes partitions from `first` on while `left` allows; the first one left out, or nothing.
-std::optional<std::int32_t> describe(const TopicImage& topic, std::int32_t first, std::int64_t& left,
-                                     Response::DescribeTopicPartitionsResponseTopic& answer) {
+std::optional<std::int32_t> describe(const MetadataImage& cluster, const TopicImage& topic, std::int32_t first,
+                                     std::int64_t& left, Response::DescribeTopicPartitionsResponseTopic& answer) {
   answer.name = topic.name;
   answer.topic_id = topic.id;
+  answer.is_internal = topic.name == offsets_topic_name || topic.name == "__transaction_state";
   const auto count = static_cast<std::int32_t>(topic.partitions.size());
-  for (std::int32_t i = std::max(first, 0); i < count; ++i, --left) {
+  for (std::int32_t i = first; i < count; ++i, --left) {
     if (left <= 0) return i;
     const PartitionImage& image = topic.partitions[static_cast<std::size_t>(i)];
     auto& partition = answer.partitions.emplace_back();
@@ -42,6 +52,10 @@ std::optional<std::int32_t> describe(const TopicImage& topic, std::int32_t first
     partition.leader_epoch = image.leader_epoch.value();
     partition.replica_nodes = image.replicas.ids();
     partition.isr_nodes = image.in_sync_replicas.ids();
+    for (const NodeId id : image.replicas) {
+      const auto broker = cluster.brokers.find(id);
+      if (broker == cluster.brokers.end() || broker->second.fenced) partition.offline_replicas.push_back(id.value());
+    }
     partition.eligible_leader_replicas = image.eligible_leader_replicas().ids();
     partition.last_known_elr = image.last_known_leaders().ids();
   }
@@ -53,6 +67,15 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const Me
   if (!context.decode_body(request)) return Disposition::close;
   const auto image = metadata.image();
   Response response;
+  if (!has_valid_cursor(request)) {
+    for (const auto& topic : request.topics) {
+      auto& answer = response.topics.emplace_back();
+      answer.name = topic.name;
+      answer.error_code = wire(ErrorCode::invalid_request);
+      context.metrics.error(answer.error_code);
+    }
+    return context.answer(response);
+  }
   std::int64_t left =
       std::min<std::int64_t>(std::max(request.response_partition_limit, 1), config.integer("max.request.partition.size.limit"));
   for (const std::string& name : wanted_topics(request, *image)) {
@@ -71,7 +94,7 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const Me
       continue;
     }
     const bool resumed = request.cursor && request.cursor->topic_name == name;
-    if (const auto next = describe(*topic, resumed ? request.cursor->partition_index : 0, left, answer)) {
+    if (const auto next = describe(*image, *topic, resumed ? request.cursor->partition_index : 0, left, answer)) {
       response.next_cursor.emplace();
       response.next_cursor->topic_name = name;
       response.next_cursor->partition_index = *next;

@@ -248,6 +248,16 @@ void test_list_reassignments(ApiClient& api) {
   }
 }
 
+void test_invalid_cursor(ApiClient& api, const AdminTopic& topic) {
+  protocol::DescribeTopicPartitionsRequest request;
+  request.topics.push_back({topic.name});
+  const bool is_negative = api.random.chance(1, 2);
+  request.cursor = {is_negative ? topic.name : api.new_name(), is_negative ? -1 : 0};
+  const auto response = api.call(request, api.version<protocol::DescribeTopicPartitionsRequest>());
+  const auto* const described = response ? api.only(response->topics) : nullptr;
+  if (described != nullptr) api.expect_code(described->error_code, Code::invalid_request, "an invalid cursor");
+}
+
 void test_init_producer_id(ApiClient& api) {
   protocol::InitProducerIdRequest request;
   request.transactional_id = api.random.chance(1, 4) ? std::optional<std::string>{""} : std::nullopt;
@@ -280,6 +290,7 @@ void test_topic_metadata(ApiClient& api, AdminTopic& topic) {
 
 // KIP-966: the pages have each partition once, in order. An invalid name sorts after the topic's.
 void test_topic_pages(ApiClient& api, const AdminTopic& topic) {
+  if (api.random.chance(1, 8)) return test_invalid_cursor(api, topic);
   protocol::DescribeTopicPartitionsRequest request;
   const std::string later = "~" + api.new_name();
   request.topics = {{later}, {topic.name}};

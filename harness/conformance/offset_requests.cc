@@ -102,10 +102,8 @@ OffsetQuery sample_query(ApiClient& api, const PartitionLog& log) {
 void test_repeated_partition(RecordRound& round, const PartitionLog& log) {
   ListOffsetsRequest request = new_listing(round, log, latest_query.timestamp, -1);
   request.topics.front().partitions.push_back({log.index, -1, earliest_query.timestamp});
-  const auto response = round.api.call(request, round.api.version<ListOffsetsRequest>());
-  const auto* const topic = response ? round.api.only(response->topics) : nullptr;
-  if (topic == nullptr || !round.api.expect(!topic->partitions.empty(), "left out a partition")) return;
-  round.api.expect_code(topic->partitions.back().error_code, Code::invalid_request, "a partition that is named twice");
+  const auto listed = send_listing(round.api, request, round.api.version<ListOffsetsRequest>());
+  if (listed) round.api.expect_code(listed->error_code, Code::invalid_request, "a partition that is named twice");
 }
 
 }  // namespace
@@ -186,7 +184,7 @@ void test_delete_records(RecordRound& round, PartitionLog& log) {
   const auto* const topic = response ? api.only(response->topics) : nullptr;
   const auto* const result = topic != nullptr ? api.only(topic->partitions) : nullptr;
   Code error = offset < high_watermark || offset > log.end ? Code::offset_out_of_range : Code::none;
-  if (!round.topic.deletes && offset >= high_watermark) error = Code::policy_violation;
+  if (!round.topic.deletes) error = Code::policy_violation;
   const std::string subject = fmt::format("offset {} of a log from {} to {}", offset, log.start, log.end);
   if (result == nullptr || !api.expect_code(result->error_code, error, subject)) return;
   if (error == Code::none) {

@@ -3,9 +3,12 @@
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/create_partitions.h"
 #include "protocol/messages/create_topics.h"
+#include "protocol/messages/delete_records.h"
 #include "protocol/messages/describe_configs.h"
+#include "protocol/messages/describe_topic_partitions.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/incremental_alter_configs.h"
+#include "protocol/messages/list_offsets.h"
 #include "protocol/messages/produce.h"
 #include "tests/broker/fixture.h"
 
@@ -116,6 +119,77 @@ TEST_F(RefusalsTest, ABurstOfConnectionsDoesNotOvershootTheLimits) {
     broker_node->request_stop();
     simulation.run_for(5s);
   }
+}
+
+void create_with_policy(Caller& caller, const std::string& name, const std::string& cleanup_policy) {
+  protocol::CreateTopicsRequest create;
+  create.topics.push_back({.name = name,
+                           .num_partitions = 2,
+                           .replication_factor = 1,
+                           .assignments = {},
+                           .configs = {{"cleanup.policy", cleanup_policy}}});
+  const auto created = caller.ask<protocol::CreateTopicsResponse>(create, 7);
+  ASSERT_TRUE(created);
+  ASSERT_EQ(created->topics.at(0).error_code, 0);
+  caller.world().sleep_until(caller.world().now() + 1s);
+}
+
+TEST_F(RefusalsTest, DeleteRecordsChecksTheTopicBeforeTheOffset) {
+  start();
+  talk([](Caller& caller) {
+    create_with_policy(caller, "deleted", "delete");
+    create_with_policy(caller, "compacted", "compact");
+    create_with_policy(caller, "__consumer_offsets", "compact");
+    protocol::DeleteRecordsRequest request;
+    for (const char* name : {"deleted", "compacted", "__consumer_offsets"}) request.topics.push_back({name, {{0, -2}}});
+    const auto response = caller.ask<protocol::DeleteRecordsResponse>(request, 2);
+    ASSERT_TRUE(response);
+    EXPECT_EQ(response->topics.at(0).partitions.at(0).error_code, wire(ErrorCode::offset_out_of_range));
+    EXPECT_EQ(response->topics.at(1).partitions.at(0).error_code, wire(ErrorCode::policy_violation));
+    EXPECT_EQ(response->topics.at(2).partitions.at(0).error_code, wire(ErrorCode::invalid_topic_exception));
+  });
+}
+
+TEST_F(RefusalsTest, ListOffsetsReturnsOneErrorForARepeatedPartition) {
+  start();
+  talk([](Caller& caller) {
+    create_with_policy(caller, "t", "delete");
+    protocol::ListOffsetsRequest request;
+    request.replica_id = -1;
+    request.topics.push_back({"t", {{0, -1, -1}, {1, -1, -1}, {0, -1, -2}}});
+    const auto response = caller.ask<protocol::ListOffsetsResponse>(request, 7);
+    ASSERT_TRUE(response);
+    const auto& partitions = response->topics.at(0).partitions;
+    ASSERT_EQ(partitions.size(), 2U);
+    EXPECT_EQ(partitions[0].error_code, wire(ErrorCode::invalid_request));
+    EXPECT_EQ(partitions[0].offset, -1);
+    EXPECT_EQ(partitions[1].error_code, 0);
+    EXPECT_EQ(partitions[1].offset, 0);
+  });
+}
+
+TEST_F(RefusalsTest, DescribeTopicPartitionsValidatesItsCursorAndMarksInternalTopics) {
+  start();
+  talk([](Caller& caller) {
+    create_with_policy(caller, "__consumer_offsets", "compact");
+    create_with_policy(caller, "t", "delete");
+    const auto describe = [&](const std::string& cursor_topic, std::int32_t cursor_partition) {
+      protocol::DescribeTopicPartitionsRequest request;
+      request.topics.push_back({"__consumer_offsets"});
+      request.topics.push_back({"t"});
+      request.cursor = {cursor_topic, cursor_partition};
+      using Response = protocol::DescribeTopicPartitionsResponse;
+      return caller.ask<Response>(request, 0).value_or(Response{}).topics;
+    };
+    EXPECT_EQ(describe("t", -1).at(1).error_code, wire(ErrorCode::invalid_request));
+    EXPECT_EQ(describe("other", 0).at(1).error_code, wire(ErrorCode::invalid_request));
+    const auto topics = describe("__consumer_offsets", 1);
+    ASSERT_EQ(topics.size(), 2U);
+    EXPECT_TRUE(topics[0].is_internal);
+    EXPECT_EQ(topics[0].partitions.size(), 1U);
+    EXPECT_FALSE(topics[1].is_internal);
+    EXPECT_TRUE(topics[1].partitions.at(0).offline_replicas.empty());
+  });
 }
 
 }  // namespace

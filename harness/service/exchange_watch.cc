@@ -12,6 +12,7 @@
 #include "harness/targets/node_inspector.h"
 #include "protocol/api.h"
 #include "raft/metadata/metadata_image.h"
+#include "raft/quorum/config.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {
@@ -103,7 +104,7 @@ void ExchangeWatch::answered(const Exchange& exchange) {
     if (summary->producer_ids > 0) judge_producer_ids(exchange, *summary);
     if (!summary->records.empty()) judge_fetch_wait(exchange, *summary);
   }
-  judge_duration(exchange);
+  judge_duration(exchange, summary);
   if (!may_be_invalid(exchange)) judge_repetition(exchange, summary, route);
 }
 
@@ -116,7 +117,7 @@ bool ExchangeWatch::may_be_invalid(const Exchange& exchange) const {
 }
 
 void ExchangeWatch::abandoned(const Exchange& exchange) {
-  if (!is_group_api(exchange.api)) judge_duration(exchange);
+  if (!is_group_api(exchange.api)) judge_duration(exchange, nullptr);
 }
 
 bool ExchangeWatch::wants_large_response(const Exchange& exchange) const {
@@ -177,15 +178,29 @@ void ExchangeWatch::judge_producer_ids(const Exchange& exchange, const ResponseS
   given.emplace(first, end);
 }
 
+// A leader returns OUT_OF_ORDER_SEQUENCE_NUMBER only after the metadata log has confirmed its leadership. That takes the rest
+// of the current long poll and one more. If its timeout expires first, it returns NOT_LEADER_OR_FOLLOWER instead.
+Duration ExchangeWatch::confirmation_wait(const Exchange& exchange, const ResponseSummary* summary) const {
+  if (exchange.api != ApiKey::produce) return {};
+  const auto has = [&](KafkaError code) { return summary != nullptr && std::ranges::count(summary->errors, code) > 0; };
+  // These outcomes do not show a sequence gap, and only API test clients send one without a fault.
+  const bool may_hide_gap = (summary == nullptr || has(KafkaError::not_leader_or_follower)) && may_be_invalid(exchange);
+  if (!has(KafkaError::out_of_order_sequence_number) && !may_hide_gap) return {};
+  // Without a quorum, the leader reads the partition's znode, which needs no long poll.
+  if (std::ranges::none_of(run_.servers, [](const ServerNode& one) { return one.plan->is_controller; })) return {};
+  const Duration long_poll =
+      std::min(raft::QuorumConfig{}.fetch_wait_max, longest_setting(run_, "controller.quorum.fetch.timeout.ms") / 4);
+  return std::min(2 * long_poll, longest_setting(run_, "controller.quorum.request.timeout.ms"));
+}
+
 // A Fetch may wait for as long as its sender wants. The wait of a forwarded request is judged on its way to the broker.
-void ExchangeWatch::judge_duration(const Exchange& exchange) {
+void ExchangeWatch::judge_duration(const Exchange& exchange, const ResponseSummary* summary) {
   if (exchange.api == ApiKey::fetch || !run_.quiet.covers(exchange.sent)) return;
   const Allowances& allowances = run_.quiet.allowances();
   const bool needs_followers = exchange.api == ApiKey::produce || exchange.api == ApiKey::delete_records;
   // Other requests may wait for a long poll of the metadata log.
-  Duration limit = allowances.response + (needs_followers ? allowances.replication : std::chrono::seconds{1});
-  // A leader confirms its leadership by that log before it reports a sequence gap.
-  if (exchange.api == ApiKey::produce && may_be_invalid(exchange)) limit += std::chrono::seconds{1};
+  const Duration limit = allowances.response + (needs_followers ? allowances.replication : std::chrono::seconds{1}) +
+                         confirmation_wait(exchange, summary);
   const Duration waited = run_.now() - exchange.first_in_line;
   checks_.timely->expect(waited <= limit, run_.now(), [&] {
     return fmt::format("{} had no response for {} with no fault active; this run's settings and hardware explain at most {}",

@@ -57,7 +57,9 @@ class ExchangeWatch final : public ExchangeListener {
   [[nodiscard]] bool is_explained(const Exchange& exchange, ErrorCause cause, protocol::ErrorCode code) const;
   void judge_errors(const Exchange& exchange, const ResponseSummary& summary, Route& route);
   void judge_producer_ids(const Exchange& exchange, const ResponseSummary& summary);
-  void judge_duration(const Exchange& exchange);
+  // `summary` is null if there was no response, or if it was not captured.
+  [[nodiscard]] Duration confirmation_wait(const Exchange& exchange, const ResponseSummary* summary) const;
+  void judge_duration(const Exchange& exchange, const ResponseSummary* summary);
   void judge_fetch_wait(const Exchange& exchange, const ResponseSummary& summary);
   void judge_repetition(const Exchange& exchange, const ResponseSummary* summary, Route& route);
   [[nodiscard]] Duration least_period(const Exchange& exchange) const;

@@ -160,6 +160,34 @@ TEST_F(ServiceTest, SlowResponseNeedsAFault) {
   EXPECT_THAT(findings(), HasSubstr("timely_when_quiet: Produce from client-1 to broker-1 had no response for 2s"));
 }
 
+TEST_F(ServiceTest, OnlyASequenceErrorMayWaitForTheMetadataLog) {
+  pass(std::chrono::seconds{4});
+  const Duration usual = context.quiet.allowances().response + context.quiet.allowances().replication;
+  const auto violations = [&] { return context.checks.named("timely_when_quiet").violations(); };
+  fail_produce(protocol::ErrorCode::out_of_order_sequence_number, usual + milliseconds{1'000});
+  EXPECT_EQ(violations(), 0U);
+  fail_produce(protocol::ErrorCode::out_of_order_sequence_number, usual + milliseconds{1'001});
+  EXPECT_EQ(violations(), 1U);
+  fail_produce(protocol::ErrorCode::none, usual + milliseconds{1});
+  fail_produce(protocol::ErrorCode::not_leader_or_follower, usual + milliseconds{1});
+  EXPECT_EQ(violations(), 3U);
+}
+
+TEST_F(ServiceTest, ApiTestClientGetsNoExtraTimeForAnAcceptedProduce) {
+  pass(std::chrono::seconds{4});
+  context.plan.workloads.front().operations = {AdminOperation::test_records};
+  const Duration late = context.quiet.allowances().response + context.quiet.allowances().replication + milliseconds{1};
+  const auto violations = [&] { return context.checks.named("timely_when_quiet").violations(); };
+  fail_produce(protocol::ErrorCode::not_leader_or_follower, late);
+  watch.abandoned({.client = context.clients.front()->node,
+                   .api = ApiKey::produce,
+                   .sent = context.now() - late,
+                   .first_in_line = context.now() - late});
+  EXPECT_EQ(violations(), 0U) << "both may have had a sequence gap";
+  fail_produce(protocol::ErrorCode::none, late);
+  EXPECT_EQ(violations(), 1U);
+}
+
 TEST_F(ServiceTest, FetchMustNotWaitWhileRecordsAreAvailable) {
   protocol::RecordBatchBuilder builder;
   builder.start({});
@@ -203,6 +231,31 @@ TEST_F(ServiceTest, FailoversNeedAFault) {
   context.quiet.fault(FaultKind::reset, context.now(), Duration{});
   run.service->event(event(isr_shrunk));
   EXPECT_EQ(context.checks.named("stable_when_quiet").violations(), 4U);
+}
+
+TEST_F(ServiceTest, TruncationBelowTheHighWatermarkIsAViolationOnlyOnADeclaredTopic) {
+  const auto truncate = [&](std::string_view partition) {
+    const std::array<runtime::EventField, 4> fields{{{"partition", partition},
+                                                     {"offset", std::int64_t{1}},
+                                                     {"high_watermark", std::int64_t{5}},
+                                                     {"log_start", std::int64_t{0}}}};
+    run.cluster->event(event(runtime::EventName::log_truncated, fields));
+  };
+  truncate("undeclared-0");
+  EXPECT_EQ(findings(), "");
+  truncate("orders-0");
+  EXPECT_THAT(findings(), HasSubstr("high_watermark_monotonic: broker-1 truncated orders-0 to 1"));
+}
+
+TEST_F(ServiceTest, HighWatermarkOfAnUndeclaredTopicMustNotDecreaseWithoutATruncation) {
+  const auto move_to = [&](std::int64_t offset) {
+    const std::array<runtime::EventField, 2> fields{{{"partition", std::string_view{"undeclared-0"}}, {"offset", offset}}};
+    run.cluster->event(event(runtime::EventName::high_watermark_moved, fields));
+  };
+  move_to(5);
+  EXPECT_EQ(findings(), "");
+  move_to(4);
+  EXPECT_THAT(findings(), HasSubstr("the high watermark of undeclared-0 on broker-1 went from 5 to 4"));
 }
 
 TEST_F(ServiceTest, ServerMustNotExitByItself) {

@@ -81,9 +81,8 @@ void Supervisor::permit_loss_by_failed_syncs(ServerNode& server) {
   run_.atlas.struck(Harm::unsynced, server.plan->id, run_.now());
 }
 
-// A broker does not wait for background work on a failed log directory before it exits.
 void Supervisor::check_last_exit(const ServerNode& server) {
-  if (exited_.erase(server.node) == 0 || server.dir_failed || run_.inspector == nullptr) return;
+  if (exited_.erase(server.node) == 0 || run_.inspector == nullptr) return;
   run_.checks.nodes().leaks->stopped(server.name, run_.inspector->leftovers(server.node), run_.now());
 }
 

@@ -172,12 +172,13 @@ void ClusterWatch::healed() {
   for (const ServerNode& server : run_.servers) {
     if (server.is_current_broker()) brokers.push_back(server.plan->id);
   }
-  std::vector<NodeId> lost{run_.atlas.damaged_servers().begin(), run_.atlas.damaged_servers().end()};
+  const std::set<NodeId>& damaged = run_.atlas.damaged_servers();
   // In ZooKeeper mode a new partition is invisible until it has a leader, so a broker's removal can miss its replica.
+  std::set<NodeId> removed;
   for (const ServerNode& server : run_.servers) {
-    if (run_.znodes_decide && server.absent && server.leaving) lost.push_back(server.plan->id);
+    if (run_.znodes_decide && server.absent && server.leaving) removed.insert(server.plan->id);
   }
-  checks_.recovers->healed(std::move(brokers), std::move(lost), run_.now());
+  checks_.recovers->healed(std::move(brokers), {damaged.begin(), damaged.end()}, run_.now(), std::move(removed));
   healed_ = true;
   Duration lag{};
   Duration session{};

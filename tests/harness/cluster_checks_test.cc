@@ -492,6 +492,21 @@ TEST_F(ClusterChecksTest, PartitionsOfDamagedServersAreNotWaitedFor) {
   EXPECT_TRUE(check.recovered());
 }
 
+TEST_F(ClusterChecksTest, RecoveryExemptsOnlyTheReplicaOfARemovedBroker) {
+  const NodeId kept{1};
+  const NodeId removed{2};
+  const auto recovers = [&](NodeId leader, const std::vector<NodeId>& in_sync) {
+    Recovers check;
+    check.healed({kept}, {}, now, {removed});
+    check.look(shared(image(leader, in_sync)), now);
+    return check.recovered();
+  };
+  EXPECT_TRUE(recovers(kept, {kept}));
+  EXPECT_TRUE(recovers(no_node, {removed})) << "no clean election is possible";
+  EXPECT_FALSE(recovers(no_node, {kept}));
+  EXPECT_FALSE(recovers(removed, both));
+}
+
 TEST_F(ClusterChecksTest, AClusterWithoutAnyMetadataHasNotRecovered) {
   checks.recovers->healed(both, {}, now);
   checks.recovers->look(nullptr, now);

@@ -17,16 +17,25 @@ bool is_whole(const raft::PartitionImage& partition) {
 
 }  // namespace
 
-void Recovers::healed(std::vector<NodeId> brokers, std::vector<NodeId> damaged, Instant at) {
+void Recovers::healed(std::vector<NodeId> brokers, std::vector<NodeId> damaged, Instant at, std::set<NodeId> removed) {
   healed_at_ = at;
   began_ = false;
   seen_ = nullptr;
   brokers_ = {brokers.begin(), brokers.end()};
   damaged_ = {damaged.begin(), damaged.end()};
+  removed_ = std::move(removed);
 }
 
 bool Recovers::is_waited_for(const raft::PartitionImage& partition) const {
   return std::ranges::none_of(partition.replicas, [this](NodeId replica) { return damaged_.contains(replica); });
+}
+
+bool Recovers::has_recovered(const raft::PartitionImage& partition) const {
+  const auto remains = [this](NodeId replica) { return !removed_.contains(replica); };
+  if (std::ranges::all_of(partition.replicas, remains)) return is_whole(partition);
+  const auto in_sync = std::ranges::count_if(partition.in_sync_replicas, remains);
+  if (partition.leader == no_node) return in_sync == 0;
+  return remains(partition.leader) && in_sync == std::ranges::count_if(partition.replicas, remains);
 }
 
 void Recovers::begin(const raft::MetadataImage& image) {
@@ -49,7 +58,7 @@ void Recovers::look(const Image& image, Instant at) {
   std::erase_if(partitions_, [&](const PartitionName& name) {
     const auto topic = image->find(name.first);
     const raft::PartitionImage* partition = topic == nullptr ? nullptr : topic->partition(name.second);
-    return partition == nullptr || is_whole(*partition) || !is_waited_for(*partition);
+    return partition == nullptr || has_recovered(*partition) || !is_waited_for(*partition);
   });
   if (recovered()) took_ = at - *healed_at_;
 }

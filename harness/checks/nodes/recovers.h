@@ -23,8 +23,9 @@ class Recovers final : public Check {
   Recovers()
       : Check("recovers", "After the heal, every partition gets a leader and its full ISR, and every broker is unfenced.") {}
 
-  // Everything is healed. Partitions with a replica on one of `damaged` are not waited for.
-  void healed(std::vector<NodeId> brokers, std::vector<NodeId> damaged, Instant at);
+  // Everything is healed. Partitions with a replica on one of `damaged` are not waited for. Those with a replica on one of
+  // `removed` need a leader and every other replica in the ISR, unless only removed brokers were in sync.
+  void healed(std::vector<NodeId> brokers, std::vector<NodeId> damaged, Instant at, std::set<NodeId> removed = {});
   // What the newest live image says now; null: nobody has one. Costs O(partitions that are waited for) if it is news.
   void look(const Image& image, Instant at);
   // Of what was waited for, there is nothing left to wait for.
@@ -43,6 +44,7 @@ class Recovers final : public Check {
 
   void begin(const raft::MetadataImage& image);
   [[nodiscard]] bool is_waited_for(const raft::PartitionImage& partition) const;
+  [[nodiscard]] bool has_recovered(const raft::PartitionImage& partition) const;
   [[nodiscard]] std::string stuck(const PartitionName& name) const;
 
   std::optional<Instant> healed_at_;
@@ -51,6 +53,7 @@ class Recovers final : public Check {
   std::set<NodeId> brokers_;            // still to be seen unfenced
   std::set<PartitionName> partitions_;  // still to be seen whole
   std::set<NodeId> damaged_;
+  std::set<NodeId> removed_;
   Duration took_{};
 };
 

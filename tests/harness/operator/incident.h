@@ -32,12 +32,13 @@ struct Incident {
   std::string consumer{};
   std::string rest{};
   int seconds = 8;
+  std::string run{};  // more keys of [run]
 
   [[nodiscard]] std::expected<Scenario, LanguageError> parse() const {
     return parse_scenario(fmt::format("title = 't'\n[cluster]\nbrokers = 3\nconfig.offsets.topic.num.partitions = 2\n{}\n"
                                       "[[topic]]\nname = 'orders'\n{}\n[[workload]]\nproduce = 'orders'\n{}\n"
-                                      "[[workload]]\nconsume = 'orders'\n{}\n{}\n[run]\nduration = '{}s'\n",
-                                      cluster, topic, producer, consumer, rest, seconds),
+                                      "[[workload]]\nconsume = 'orders'\n{}\n{}\n[run]\nduration = '{}s'\n{}",
+                                      cluster, topic, producer, consumer, rest, seconds, run),
                           "x.toml", "x");
   }
 };

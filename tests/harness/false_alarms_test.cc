@@ -1,0 +1,88 @@
+// Whole runs in which a correct cluster looks suspicious. No check may report a violation.
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+
+#include "tests/harness/operator/incident.h"
+
+namespace squall::scenarios {
+namespace {
+
+// Several seeds, because not every one reaches the suspicious state. A run may be inconclusive.
+std::vector<RunResult> runs_without_violations(const Incident& incident, std::uint64_t seeds) {
+  const Scenario scenario = incident.parse().value();
+  std::vector<RunResult> runs;
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+    RunOptions options;
+    options.seed = seed;
+    runs.push_back(run_scenario(scenario, options).value());
+    for (const Finding& finding : runs.back().findings) ADD_FAILURE() << "seed " << seed << ": " << finding.what;
+  }
+  return runs;
+}
+
+bool has_applied_check(const RunResult& run, std::string_view name) {
+  return std::ranges::any_of(run.checks, [&](const CheckResult& check) { return check.name == name && check.compared > 0; });
+}
+
+// The controller loses ZooKeeper before the new topics have leaders, so no broker lists them during the removal.
+TEST(FalseAlarms, RemovedZooKeeperModeBrokerKeepsAReplicaOfANewTopic) {
+  const std::string cluster =
+      zookeeper_mode + "\nconfig.squall.shutdown.grace.ms = 20\nconfig.zookeeper.session.timeout.ms = 4000";
+  const std::string rest =
+      "[[workload]]\nadmin = 'orders'\noperations = ['create-topic']\nclients = 4\nrate = '40/s'\nstop = '500ms'\n" +
+      fault_at("0s", "latency = { from = 'all.brokers', to = 'all.zookeepers', add = '300ms', for = '20s' }") +
+      fault_at("1200ms", "clog = { from = 'controller.active', to = 'all.zookeepers', for = '20s' }") +
+      fault_at("1300ms", "remove_broker = { node = 'broker.3' }");
+  const auto runs = runs_without_violations({.cluster = cluster, .topic = "replication = 1", .rest = rest, .seconds = 20}, 4);
+  // The topics have three replicas, so the removal is rejected if it sees one.
+  EXPECT_GT(std::ranges::count(runs, Verdict::held, &RunResult::verdict), 0);
+}
+
+// The first write after the restart raises the zxid by about 2^32. It comes when the cluster is quiet again.
+TEST(FalseAlarms, NewZooKeeperEpochIsNoBurstOfWrites) {
+  const Played run{{.cluster = zookeeper_mode,
+                    .producer = "rate = '2/s'",
+                    .rest = fault_at("1s", "restart = { node = 'zookeeper.leader', for = '1s' }"),
+                    .seconds = 60}};
+  EXPECT_TRUE(has_applied_check(run, "work_bounded"));
+}
+
+// The latency keeps AlterPartition requests in flight, so reassignments complete after the isolation.
+TEST(FalseAlarms, PartitionMovesToTheIsolatedBroker) {
+  const std::string rest =
+      "[[topic]]\nname = 'wide'\nreplication = 3\n"
+      "[[workload]]\nadmin = 'orders'\noperations = ['reassign']\nrate = '80/s'\nclients = 16\nstop = '2s'\n" +
+      fault_at("0s", "latency = { from = 'all.brokers', to = 'all.controllers', add = '100ms', for = '2s' }");
+  const auto runs = runs_without_violations(
+      {.topic = "replication = 1\npartitions = 32", .rest = rest, .seconds = 2, .run = "core = '100%'\n"}, 8);
+  // A write to such a partition is retried for all of `run.heal`.
+  EXPECT_TRUE(std::ranges::any_of(runs, [](const RunResult& run) { return run.virtual_time > std::chrono::seconds{40}; }));
+}
+
+// A broker fails a request that it cannot forward within 30 s. Some of these requests list a topic name twice.
+TEST(FalseAlarms, CreateTopicsTimesOutWithOneResultPerEntry) {
+  const std::string rest =
+      "[[workload]]\nadmin = 'orders'\noperations = ['test-cluster']\nrate = '64/s'\nclients = 64\n"
+      "request_timeout = '40s'\nstart = '1s'\n" +
+      fault_at("0s", "crash = { node = 'controller.active', for = '100s' }");
+  for (const RunResult& run : runs_without_violations({.producer = "rate = '1/s'", .rest = rest, .seconds = 100}, 2)) {
+    EXPECT_TRUE(has_applied_check(run, "api_conforms"));
+  }
+}
+
+// A small write waits for the followers' long poll, so a whole round would outlast the time that a client has to exit.
+TEST(FalseAlarms, SlowRoundOfApiTestsEndsWithTheRun) {
+  const std::string cluster = kraft_mode +
+                              "\nconfig.replica.fetch.wait.max.ms = 20000\nconfig.replica.lag.time.max.ms = 60000"
+                              "\nconfig.replica.fetch.min.bytes = 10000";
+  const std::string rest =
+      "[[workload]]\nadmin = 'orders'\noperations = ['test-records']\nclients = 8\nrate = '8/s'\nrequest_timeout = '40s'\n";
+  for (const RunResult& run :
+       runs_without_violations({.cluster = cluster, .producer = "rate = '1/s'\nrecord_size = 10000", .rest = rest}, 4)) {
+    EXPECT_TRUE(has_applied_check(run, "api_conforms"));
+  }
+}
+
+}  // namespace
+}  // namespace squall::scenarios

@@ -263,7 +263,9 @@ SegmentResult<bool> Segment::load_indexes() {
   auto offset_index = *offsets ? OffsetIndex::decode(**offsets, size_) : std::nullopt;
   auto time_index = *times ? TimeIndex::decode(**times) : std::nullopt;
   auto transaction_index = *transactions ? TransactionIndex::decode(**transactions, base_) : TransactionIndex{};
-  const bool trusted = offset_index && time_index && (size_ == 0 || !sealed_ || !time_index->entries().empty());
+  // A lost write can leave zeros, which decode as one entry with timestamp 0. Retention would delete the segment at once.
+  const bool has_max_timestamp = time_index && !time_index->entries().empty() && time_index->entries().back().timestamp_ms > 0;
+  const bool trusted = offset_index && time_index && (size_ == 0 || !sealed_ || has_max_timestamp);
   if (trusted) {
     IndexBuilder built;
     built.offsets = std::move(*offset_index);

@@ -216,6 +216,21 @@ TEST_F(RecoveryTest, Row12IndexRebuilt) {
   });
 }
 
+// A failed sync can save the size of a file without its bytes.
+TEST_F(RecoveryTest, TimeIndexOfZerosIsRebuilt) {
+  make_log();
+  const auto file = disk_.file(path("00000000000000000000.timeindex"));
+  ASSERT_NE(file, nullptr);
+  ASSERT_EQ(file->cached.size(), 12U);
+  for (std::size_t at = 0; at < file->cached.size(); ++at) file->cached[at] = 0;
+  file->sync();
+  load(flushed_, [&](Log& log) {
+    const auto newest_ms = log.state().segments.front()->max_timestamp();
+    ASSERT_TRUE(newest_ms.has_value());
+    EXPECT_EQ(*newest_ms, 1'700'000'000'000) << "retention goes by this";
+  });
+}
+
 TEST_F(RecoveryTest, Row13TransactionIndexRebuilt) {
   with_log([&](Log& log) {
     ASSERT_TRUE(append(log, {.records = 3, .producer = ProducerId{9}, .sequence = 0, .transactional = true}).has_value());

@@ -62,7 +62,11 @@ bool NewestView::has_deposed_leader(std::string_view topic, std::int32_t index) 
 bool NewestView::has_leader_before(std::string_view topic, std::int32_t index, LeaderEpoch epoch) const {
   return std::ranges::any_of(live_(), [&](const NodeInsight* node) {
     const auto own = node->partition(topic, index);
-    return own && own->leader_epoch < epoch && node->leads(*own);
+    if (!own || own->leader_epoch >= epoch) return false;
+    if (node->leads(*own)) return true;
+    // A broker publishes an image only after its replicas have taken their roles, and may be paused in between.
+    const bool missed_epoch = own->leader_epoch.value() + 1 < epoch.value();
+    return missed_epoch && node->epoch_led(topic, index).value_or(epoch) < epoch;
   });
 }
 

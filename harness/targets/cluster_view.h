@@ -48,6 +48,10 @@ class NodeInsight {
   [[nodiscard]] virtual std::optional<PartitionView> partition(std::string_view topic, std::int32_t index) const = 0;
   // Whether it is the leader there, by its own image.
   [[nodiscard]] virtual bool leads(const PartitionView& partition) const = 0;
+  // The epoch in which its replica acts as the leader, which may be ahead of its image. Costs O(replicas).
+  [[nodiscard]] virtual std::optional<LeaderEpoch> epoch_led(std::string_view /*topic*/, std::int32_t /*index*/) const {
+    return std::nullopt;
+  }
 };
 
 class ClusterView {

@@ -169,6 +169,9 @@ class FakeInsight final : public NodeInsight {
                          .leader_epoch = epoch_};
   }
   bool leads(const PartitionView& partition) const override { return partition.leader == self_; }
+  std::optional<LeaderEpoch> epoch_led(std::string_view, std::int32_t) const override { return acts_as_leader_in; }
+
+  std::optional<LeaderEpoch> acts_as_leader_in;
 
  private:
   LeaderEpoch epoch_;
@@ -203,6 +206,17 @@ TEST(NewestView, BelievesTheNewestEpochOfAPartitionWhereEachIsToldOnItsOwn) {
   const FakeInsight informed{5, no_node, 20, NodeId{2}};
   const NewestView view{[&] { return std::vector<const NodeInsight*>{&busy, &informed}; }, Hearing::each_told};
   EXPECT_EQ(view.partition("orders", 0)->leader, NodeId{2});
+}
+
+TEST(NewestView, SeesADeposedLeaderWhoseImageLagsBehindItsRole) {
+  FakeInsight paused{0, no_node, 10, NodeId{2}, NodeId{1}};
+  const FakeInsight informed{2, no_node, 20, NodeId{2}};
+  const NewestView view{[&] { return std::vector<const NodeInsight*>{&paused, &informed}; }, Hearing::each_told};
+  EXPECT_FALSE(view.has_deposed_leader("orders", 0));
+  paused.acts_as_leader_in = LeaderEpoch{1};
+  EXPECT_TRUE(view.has_deposed_leader("orders", 0));
+  paused.acts_as_leader_in = LeaderEpoch{2};
+  EXPECT_FALSE(view.has_deposed_leader("orders", 0));
 }
 
 TEST(NewestView, IgnoresAPlaceholderWithoutReplicas) {

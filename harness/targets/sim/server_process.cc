@@ -73,6 +73,12 @@ class BrokerInspector final : public ServerInspector {
                          .partition_epoch = partition->partition_epoch};
   }
   [[nodiscard]] bool leads(const PartitionView& partition) const override { return partition.leader == id_; }
+  [[nodiscard]] std::optional<LeaderEpoch> epoch_led(std::string_view topic, std::int32_t index) const override {
+    for (const auto& replica : broker_.replicas()) {
+      if (replica.leads && replica.partition == index && replica.topic == topic) return replica.leader_epoch;
+    }
+    return std::nullopt;
+  }
 
   [[nodiscard]] bool uses_znodes() const override { return broker_.config().uses_znodes(); }
   [[nodiscard]] std::shared_ptr<const raft::MetadataImage> image() const override { return broker_.image(); }

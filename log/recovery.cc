@@ -226,6 +226,10 @@ std::expected<RecoveryReport, LogError> load_log(LogState& log, const LoadInput&
     // What is exposed from here on is on the disk, names and all, whatever became of the syncs before.
     if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "recover");
     log.names_dirty = false;
+    // The flush below has nothing to do then, but the last process may have died between a truncation and its sync.
+    if (log.recovery_point == log.log_end) {
+      if (auto synced = log.active().sync_records(); !synced) return log.failed(synced.error(), "recover");
+    }
     if (auto flushed = log.flush_until(log.log_end); !flushed) return std::unexpected(flushed.error());
   }
   return report;

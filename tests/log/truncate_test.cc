@@ -32,6 +32,26 @@ TEST_F(TruncateTest, EverythingFromTheBatchOfTheOffsetOnGoes) {
   });
 }
 
+TEST_F(TruncateTest, RecoverySyncsATruncationThatACrashInterrupted) {
+  const std::string segment = path("00000000000000000000.log");
+  with_log(
+      [&](Log& log) {
+        ASSERT_TRUE(append(log, {.records = 3}).has_value());
+        ASSERT_TRUE(append(log, {.records = 3}).has_value());
+        ASSERT_TRUE(log.flush().has_value());
+        // Unlike an I/O error, this error leaves the file's cached state as a crash before the sync would.
+        world_->fault = [&](std::string_view call, const std::string& file) -> std::optional<runtime::IoError> {
+          if (call == "sync" && file.ends_with(".log")) return runtime::IoError::closed;
+          return std::nullopt;
+        };
+        EXPECT_FALSE(log.truncate_to(Offset{3}).has_value());
+      },
+      End::crash);
+  ASSERT_GT(disk_.file(segment)->durable.size(), disk_.file(segment)->cached.size());
+  with_log([&](Log& log) { EXPECT_EQ(log.log_end_offset(), Offset{3}); }, End::crash);
+  EXPECT_EQ(disk_.file(segment)->durable.size(), disk_.file(segment)->cached.size());
+}
+
 TEST_F(TruncateTest, AnEpochThatWroteNothingGoesWithATruncationToTheLogEnd) {
   with_log([&](Log& log) {
     ASSERT_TRUE(append(log, {.records = 3}, AppendOrigin::client, 1).has_value());

@@ -215,6 +215,7 @@ ControllerResult<ByteBuffer> ControllerChannel::forward(ByteView request, const 
       envelope.client_host_address.assign(client_address.begin(), client_address.end());
     }
     auto answer = peer.call(envelope, deadline);
+    if (!answer && state->options.on_forward_unanswered) state->options.on_forward_unanswered();
     if (!answer) return std::unexpected(code_of(answer.error()));
     if (answer->error_code != 0) return std::unexpected(static_cast<ErrorCode>(answer->error_code));
     if (!answer->response_data) return std::unexpected(ErrorCode::unknown_server_error);

@@ -49,6 +49,8 @@ struct ControllerChannelOptions {
   std::function<ControllerResult<ByteBuffer>(ByteView request, const Principal& principal, ByteView client_address,
                                              Instant deadline)>
       serve;
+  // Called when a forwarded request gets no response. The channel may send it again, and the controller may execute both.
+  std::function<void()> on_forward_unanswered;
 };
 
 class ControllerChannel {

@@ -277,6 +277,9 @@ std::unique_ptr<ControllerChannel> QuorumMember::open_channel(Duration request_t
   options.serve = [this](ByteView request, const Principal&, ByteView client_address, Instant) {
     return setup_.host.serve_forwarded(request, client_address);
   };
+  if (NodeObserver* const observer = setup_.observer) {
+    options.on_forward_unanswered = [observer] { observer->forward_unanswered(); };
+  }
   auto channel = std::make_unique<ControllerChannel>(setup_.world, quorum(), controller(), std::move(options));
   channel->start();
   return channel;

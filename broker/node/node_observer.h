@@ -56,6 +56,8 @@ class NodeObserver {
   virtual void sending(const protocol::BrokerRegistrationRequest& request) = 0;
   virtual void sending(const protocol::BrokerHeartbeatRequest& request) = 0;
   virtual void producer_ids_received(std::int64_t first, std::int64_t count) = 0;
+  // A client's request was forwarded to the controller, and got no response.
+  virtual void forward_unanswered() = 0;
   // In ZooKeeper mode: the broker accepts a request from a controller. `broker_epoch` is -1 if the request has none.
   virtual void control_request_accepted(std::int32_t controller_epoch, std::int64_t broker_epoch) = 0;
 

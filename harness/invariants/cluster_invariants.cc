@@ -11,6 +11,8 @@ ClusterInvariants::ClusterInvariants(const InvariantChecks& checks, const Invari
 
 ClusterInvariants::~ClusterInvariants() = default;
 
+std::uint64_t ClusterInvariants::unanswered_forwards() const { return cluster_->unanswered_forwards; }
+
 ServerObserver& ClusterInvariants::add_server(sim::Node& machine, NodeId id) {
   servers_.resize(machine.index());
   return *servers_.emplace_back(std::make_unique<ServerObserver>(*cluster_, machine, id));

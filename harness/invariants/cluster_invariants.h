@@ -2,6 +2,7 @@
 // It owns one observer per server. The observers outlive the servers' processes.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
@@ -35,6 +36,7 @@ class ClusterInvariants {
   void event(const runtime::ProductEvent& event);
   // A process on `machine` is about to rename `from` to `to`. `from` is empty for a new file, and `to` for a removal.
   void changing_entry(sim::Node& machine, const std::string& from, const std::string& to) const;
+  [[nodiscard]] std::uint64_t unanswered_forwards() const;
 
  private:
   std::unique_ptr<ClusterState> cluster_;

@@ -40,6 +40,7 @@ class ClusterState {
   ElectionMonitor elections{checks};
   CommittedMetadata metadata;
   CommittedZnodes znodes;
+  std::uint64_t unanswered_forwards = 0;
 
  private:
   void partition_committed(raft::PartitionKey key, std::string_view topic, const raft::PartitionImage& state, bool is_unclean);

@@ -44,6 +44,7 @@ class ServerObserver final : public broker::NodeObserver {
   void sending(const protocol::BrokerRegistrationRequest& request) override;
   void sending(const protocol::BrokerHeartbeatRequest& request) override;
   void producer_ids_received(std::int64_t first, std::int64_t count) override;
+  void forward_unanswered() override { ++cluster_.unanswered_forwards; }
   void control_request_accepted(std::int32_t controller_epoch, std::int64_t broker_epoch) override;
 
  private:

@@ -88,6 +88,8 @@ class NodeInspector {
 
   // Checks the nodes' decisions from now on. Called once, before the first node is added. `checks` outlives the run.
   virtual void check_invariants(const InvariantChecks& checks, const InvariantScope& scope) = 0;
+  // The number of client requests that brokers have forwarded to a controller without getting a response.
+  [[nodiscard]] virtual std::uint64_t unanswered_forwards() const = 0;
 
   // Null while the node has no such process. Do not keep the pointer across a wait.
   [[nodiscard]] virtual const ServerInspector* server(NodeIndex node) const = 0;

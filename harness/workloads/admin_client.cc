@@ -56,7 +56,15 @@ class AdminClient {
     bool retention_unsure = false;         // a change of it may still take effect at any time
   };
 
+  [[nodiscard]] std::uint64_t unanswered_forwards() const {
+    return run_.inspector == nullptr ? 0 : run_.inspector->unanswered_forwards();
+  }
+  // Whether a second copy of the last request may exist. As in Kafka, a broker forwards a request again if it gets no response,
+  // and the client does not notice.
+  [[nodiscard]] bool may_be_duplicated() const { return admin_.sendings() != 1 || unanswered_forwards() != forwards_before_; }
+
   void do_one(AdminOperation operation) {
+    forwards_before_ = unanswered_forwards();
     switch (operation) {
       case AdminOperation::create_topic: return create();
       case AdminOperation::delete_topic: return remove();
@@ -100,7 +108,7 @@ class AdminClient {
     const bool done = outcomes && outcomes->size() == 1 && outcomes->front().done();
     const bool refused = outcomes && outcomes->size() == 1 && outcomes->front().code == refusal;
     const bool indefinite = !outcomes || (outcomes->size() == 1 && is_indefinite_failure(outcomes->front().code));
-    if (admin_.sendings() != 1 || indefinite) {
+    if (may_be_duplicated() || indefinite) {
       check.unanswered(name, change);
       unanswered_.emplace(name, change);
     }
@@ -129,7 +137,8 @@ class AdminClient {
       unknown_.push_back(name);
       return failed();
     }
-    if (!may_come_late(name, TopicChange::remove)) run_.checks.metadata().created(name, partitions);
+    // A rejection may come from stale metadata, so only a success is an acknowledgement.
+    if (outcomes->front().done() && !may_come_late(name, TopicChange::remove)) run_.checks.metadata().created(name, partitions);
     topics_.push_back({.name = name, .partitions = partitions, .retention = std::nullopt});
     succeeded();
   }
@@ -201,7 +210,7 @@ class AdminClient {
     if (may_come_late(name, TopicChange::create)) {
       unknown_.push_back(name);
     } else {
-      run_.checks.metadata().deleted(name);
+      if (outcomes->front().done()) run_.checks.metadata().deleted(name);
       gone_.push_back(name);
     }
     succeeded();
@@ -248,7 +257,7 @@ class AdminClient {
     const std::array changes{client::ConfigChange{"retention.ms", client::AlterOperation::set, value}};
     const auto outcome = admin_.alter_configs(client::ConfigResource::topic, topic.name, changes, deadline());
     const bool done = outcome && outcome->done();
-    if (!done || admin_.sendings() != 1) topic.retention_unsure = true;
+    if (!done || may_be_duplicated()) topic.retention_unsure = true;
     if (!done) return failed();
     if (!topic.retention_unsure) {
       topic.retention = value;
@@ -481,7 +490,8 @@ class AdminClient {
   std::vector<std::string> unknown_;
   std::set<std::pair<std::string, TopicChange>> unanswered_;
   std::uint64_t made_ = 0;
-  std::int32_t width_ = 0;  // partitions of the declared topic, once it was widened
+  std::uint64_t forwards_before_ = 0;  // `unanswered_forwards` when the current operation started
+  std::int32_t width_ = 0;             // partitions of the declared topic, once it was widened
   client::Admin admin_;
   std::optional<ConformanceClient> conformance_;
   RareRequests rare_{run_, admin_.cluster(), random_, plan_.request_timeout};

@@ -169,6 +169,26 @@ TEST_F(ControllerChannelTest, AnEnvelopeCarriesTheFrameAndWhoItIsFrom) {
   }
 }
 
+TEST_F(ControllerChannelTest, AForwardedRequestWithoutAResponseIsReported) {
+  const std::size_t active = start_three();
+  ASSERT_LT(active, 3U);
+  const std::size_t other = (active + 1) % 3;
+  const ByteBuffer frame{1, 2, 3};
+  int unanswered = 0;
+  ControllerChannelOptions options;
+  options.on_forward_unanswered = [&unanswered] { ++unanswered; };
+  with_channel(
+      other,
+      [&](Running& node, ControllerChannel& channel) {
+        EXPECT_TRUE(channel.forward(frame, {}, {}, node.world->now() + 5s).has_value());
+        EXPECT_EQ(unanswered, 0);
+        simulation.network().partition(*nodes[other], *nodes[active]);
+        EXPECT_FALSE(channel.forward(frame, {}, {}, node.world->now() + 100ms).has_value());
+        EXPECT_GE(unanswered, 1);
+      },
+      options);
+}
+
 TEST_F(ControllerChannelTest, AChannelThatIsStoppedAnswersThoseWhoWait) {
   const std::size_t active = start_three();
   ASSERT_LT(active, 3U);

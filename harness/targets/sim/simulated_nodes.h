@@ -39,6 +39,9 @@ class SimulatedNodes final : public NodeInspector {
   }
 
   void check_invariants(const InvariantChecks& checks, const InvariantScope& scope) override;
+  [[nodiscard]] std::uint64_t unanswered_forwards() const override {
+    return invariants_ ? invariants_->unanswered_forwards() : 0;
+  }
   [[nodiscard]] const ServerInspector* server(NodeIndex node) const override { return nodes_[node].server.inspector; }
   [[nodiscard]] const ZooKeeperInspector* zookeeper_server(NodeIndex node) const override {
     return nodes_[node].zookeeper.inspector;

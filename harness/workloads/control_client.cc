@@ -50,6 +50,15 @@ bool create_topic(RunContext& run, client::Admin& admin, const TopicPlan& topic,
   return true;
 }
 
+// A write below replica.fetch.min.bytes is replicated only when the followers' fetches time out.
+Duration probe_timeout(const RunContext& run) {
+  const auto setting = [&](std::string_view key, std::int64_t otherwise) {
+    return parse_quantity(run.plan.broker_value(key).value_or(""), Unit::count).value_or(otherwise);
+  };
+  if (setting("replica.fetch.min.bytes", 1) <= 1) return try_for;
+  return try_for + 2 * std::chrono::milliseconds{setting("replica.fetch.wait.max.ms", 500)};
+}
+
 // One write and one read of it.
 bool works(RunContext& run, runtime::World& world, client::Producer& producer, client::Consumer& consumer, PartitionId id,
            ClientId client, Instant deadline) {
@@ -137,24 +146,25 @@ using Partitions = std::span<const PartitionId>;
 
 void probe(RunContext& run, runtime::World& world, Partitions share, Instant deadline, const OnProbed& tell) {
   const ClientId id = run.next_client++;
+  const Duration timeout = probe_timeout(run);
   client::ProducerOptions producing;
   producing.idempotence = false;
   producing.linger = Duration{};
-  producing.request_timeout = try_for;
-  producing.delivery_timeout = try_for;
+  producing.request_timeout = timeout;
+  producing.delivery_timeout = timeout;
   producing.block_max = try_for;
   client::ConsumerOptions consuming;
   consuming.reset = client::OffsetReset::none;
   consuming.fetch_wait_max = std::chrono::milliseconds{100};
   consuming.request_timeout = try_for;
-  client::Producer producer{world, run.cluster_options("probe", try_for), producing};
+  client::Producer producer{world, run.cluster_options("probe", timeout), producing};
   client::Consumer consumer{world, run.cluster_options("probe", try_for), consuming};
   for (const PartitionId partition : share) {
     const std::array assigned{named(run.checks.history().partition(partition))};
     consumer.assign(assigned);
     bool worked = false;
     while (!worked && world.now() < deadline) {
-      worked = works(run, world, producer, consumer, partition, id, std::min(deadline, world.now() + try_for));
+      worked = works(run, world, producer, consumer, partition, id, std::min(deadline, world.now() + timeout));
       if (!worked) world.sleep_until(world.now() + rest);
     }
     tell(run.checks.history().partition(partition), worked);

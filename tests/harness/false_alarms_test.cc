@@ -84,5 +84,16 @@ TEST(FalseAlarms, SlowRoundOfApiTestsEndsWithTheRun) {
   }
 }
 
+// Only the write after the heal goes to the second topic, and it is too small to end a follower's long poll. After the reset,
+// the followers' polls end at different times.
+TEST(FalseAlarms, WriteAfterTheHealWaitsForALongPoll) {
+  const std::string cluster = kraft_mode + "\nconfig.replica.fetch.wait.max.ms = 9000\nconfig.replica.fetch.min.bytes = 10000";
+  const std::string rest = "[[topic]]\nname = 'idle'\nreplication = 3\npartitions = 3\n" +
+                           fault_at("3s", "reset = { from = 'broker.2', to = 'all.brokers' }");
+  const Incident incident{
+      .cluster = cluster, .producer = "rate = '1/s'\nrecord_size = 10000", .rest = rest, .seconds = 5, .run = "heal = '60s'\n"};
+  for (const RunResult& run : runs_without_violations(incident, 2)) EXPECT_EQ(run.verdict, Verdict::held);
+}
+
 }  // namespace
 }  // namespace squall::scenarios

@@ -67,6 +67,8 @@ struct ClassicGroup {
   // The members of this generation were given their shares, and its record is written. Before that, the next coordinator would
   // not know of it.
   bool assigned = true;
+  // The latest record has members but no leader. A downgrade writes such a record, whose assignments may be incomplete.
+  bool recorded_without_leader = false;
   Instant join_ends = end_of_time;
   Instant sync_ends = end_of_time;
   // A new group waits for more members than the first: for this long at most, and no longer than until nobody comes.

@@ -113,7 +113,10 @@ void GroupCoordinator::downgrade(const GroupMoment& at, Group& group, const std:
   classic.protocol = classic.select_protocol();
   erase_consumer_group(group);
   group.classic = std::move(classic);
-  (void)write(protocol::GroupMetadataKey{group.id}, group_metadata_version, record_of(group.classic, at.wall_ms));
+  // Nobody owns the partitions of those who left. A record without a leader makes the next coordinator rebalance too.
+  protocol::GroupMetadataValue record = record_of(group.classic, at.wall_ms);
+  record.leader.reset();
+  (void)write(protocol::GroupMetadataKey{group.id}, group_metadata_version, record);
   for (auto& [id, member] : group.classic.members) renew_session(at, group, member);
   prepare_rebalance(at, group, "protocol-changed");
 }

@@ -59,6 +59,7 @@ void GroupCoordinator::replay_group(const std::string& id, const protocol::Group
     }
   }
   classic.leader = value.leader;
+  classic.recorded_without_leader = !value.leader && !value.members.empty();
   if (classic.members.empty()) {
     classic.leader.reset();
   } else if (!classic.leader || !classic.members.contains(*classic.leader)) {
@@ -95,6 +96,10 @@ GroupEffects GroupCoordinator::loaded(const GroupMoment& at) {
     if (group.consumer) resume_consumers(at, group);
     if (group.classic.members.size() > config_.max_size) prepare_rebalance(at, group, "group-too-large");
     forget_if_idle(id);
+  }
+  for (auto& [id, group] : groups_) {
+    const bool is_stable = group.classic.state == ClassicState::stable;
+    if (is_stable && group.classic.recorded_without_leader) prepare_rebalance(at, group, "protocol-changed");
   }
   return take();
 }

@@ -96,7 +96,8 @@ void ClassicAudit::adopt(const AuditStep& step) {
     }
   }
   model_.state = model_.members.empty() ? ClassicState::empty : ClassicState::stable;
-  const bool must_rebalance = step.change.membership || model_.members.size() > step.config.max_size;
+  const bool is_downgraded = step.log.classic && !step.log.classic->leader;
+  const bool must_rebalance = step.change.membership || is_downgraded || model_.members.size() > step.config.max_size;
   const bool same_members = std::ranges::equal(model_.members, group.members, [](const auto& left, const auto& right) {
     return left.first == right.first && left.second.instance == right.second.instance_id;
   });

@@ -332,6 +332,15 @@ TEST_F(Conversion, AndBackWhenTheLastMemberOfItsKindHasLeft) {
   EXPECT_EQ(described().members.size(), 2U);
 }
 
+TEST_F(Conversion, NextCoordinatorRepeatsTheRebalanceOfADowngrade) {
+  (void)heed(joining("c"));
+  (void)join_and_sync(a, read(part(0, 6)));
+  EXPECT_EQ(heed(beat("c", -1)).member_epoch, -1);
+  restart();
+  EXPECT_EQ(state(), "PreparingRebalance");
+  EXPECT_EQ(described().members.size(), 2U);
+}
+
 TEST_F(Conversion, AMigrationThatIsForbiddenIsRefused) {
   config.upgrades = false;
   restart();

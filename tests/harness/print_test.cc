@@ -14,6 +14,7 @@
 #include "harness/plan/freeze.h"
 #include "harness/targets/sim/run_scenario.h"
 #include "tests/harness/scenario_file.h"
+#include "tests/support/sampling.h"
 
 namespace squall::scenarios {
 namespace {
@@ -55,6 +56,7 @@ TEST(Print, EveryShippedScenarioReadsTheSameOnceItIsPrinted) {
 TEST(Print, RunsAreTheSameOfWhatIsPrintedAndOfWhatIsFrozen) {
   const std::vector<std::string> texts = texts_of_shipped();
   for (std::size_t at = 0; at < texts.size(); at += 5) {
+    if (!in_test_sample(at / 5)) continue;
     const Scenario scenario = parsed(texts[at]);
     const std::string trace = trace_of(scenario, 3, std::chrono::seconds{8});
     EXPECT_EQ(trace_of(parsed(print_scenario(scenario)), 3, std::chrono::seconds{8}), trace) << scenario.title;

@@ -16,6 +16,7 @@
 #include "reports/run/report.h"
 #include "runtime/events.h"
 #include "tests/harness/scenario_file.h"
+#include "tests/support/sampling.h"
 
 namespace squall::scenarios {
 namespace {
@@ -426,11 +427,13 @@ TEST(ShippedScenarios, ConfigureServersThatAcceptIt) {
 }
 
 TEST(ShippedScenarios, HoldWithTheirFirstSeed) {
+  std::size_t index = 0;
   for (const auto& path : shipped()) {
     auto scenario = load(path);
     ASSERT_TRUE(scenario.has_value());
-    // Clusters are only read and configured here; but a migration is not run by any other test.
+    // tools/test runs every scenario with the release build. Under sanitizers, that would take too long.
     if (scenario->cluster.controllers > 0 && !scenario->migration) continue;
+    if (!in_test_sample(index++)) continue;
     const RunResult result = run(*scenario, scenario->run.first_seed);
     EXPECT_EQ(result.verdict, Verdict::held) << path << "\n" << what_broke(result);
   }

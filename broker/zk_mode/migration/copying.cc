@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/zk_mode/migration/migration.h"
+#include "zookeeper/controller/elections.h"
 
 namespace squall::broker {
 namespace {
@@ -36,6 +37,19 @@ protocol::PartitionRecord record_of(Uuid topic, std::int32_t index, const zookee
   return record;
 }
 
+// As in the takeover of a ZooKeeper-mode controller, a broker that restarted after the state was written leaves the ISR. The
+// quorum may not know of the restart yet, or may have registered it before it had any partitions.
+zookeeper::Partition without_restarted_brokers(const zookeeper::Cluster& cluster, zookeeper::PartitionRef ref) {
+  zookeeper::Partition partition = *cluster.find(ref);
+  if (!partition.state) return partition;
+  const zookeeper::Nodes restarted = cluster.returned_since_written(partition);
+  if (auto next = zookeeper::replace(cluster, ref, partition.assignment, *partition.state, restarted)) {
+    ++next->partition_epoch;
+    partition.state = std::move(next);
+  }
+  return partition;
+}
+
 void add_config_records(raft::ConfigResource resource, const std::string& name, const zookeeper::ConfigMap& config,
                         raft::Records& records) {
   for (const auto& [key, value] : config) {
@@ -66,6 +80,7 @@ void Migration::read_znodes() {
   });
   read_brokers();
   work_.then([this] {
+    cluster_.brokers = brokers_;
     read_ = true;
     all_ = true;
   });
@@ -122,6 +137,7 @@ void Migration::read_states(std::vector<zookeeper::PartitionRef> partitions) {
     partition.state.reset();
     if (znode != nullptr) {
       partition.state = zookeeper::decode_state(znode->data.value_or(ByteBuffer{}), znode->stat.version);
+      partition.written = znode->stat.modified_zxid;
     }
   };
   work_.ask({.count = refs->size(), .request = path, .answer = read});
@@ -135,7 +151,8 @@ raft::Records Migration::records() const {
     const zookeeper::Topic& topic = *cluster_.find(number);
     records.emplace_back(protocol::TopicRecord{name, topic.id});
     for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
-      records.emplace_back(record_of(topic.id, static_cast<std::int32_t>(i), topic.partitions[i]));
+      const auto index = static_cast<std::int32_t>(i);
+      records.emplace_back(record_of(topic.id, index, without_restarted_brokers(cluster_, {number, PartitionIndex{index}})));
     }
     const auto config = configs_.find(name);
     if (config != configs_.end()) add_config_records(raft::ConfigResource::topic, name, config->second, records);

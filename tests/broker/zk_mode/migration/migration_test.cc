@@ -148,6 +148,20 @@ TEST(Migration, RestartedBrokerGetsNoRolesUntilTheQuorumRegistersIt) {
   EXPECT_TRUE(was_sent_request(model, NodeId{0}));
 }
 
+TEST(Migration, CopyRemovesABrokerThatRestartedWhileThereWasNoController) {
+  QuorumModel model{1, 3};
+  model.create_znode_topic("orders", {all_three, {NodeId{1}, NodeId{0}}, {NodeId{1}, NodeId{2}}});
+  model.register_in_quorum(3);
+  model.replace_broker_znode(0, Uuid{2000, 1});
+  model.elect(*model.nodes[0]);
+  model.settle();
+  model.expect_mirrored();
+  EXPECT_EQ(model.state("orders", 0)->leader, NodeId{1});
+  EXPECT_THAT(model.state("orders", 0)->in_sync, ElementsAre(NodeId{1}, NodeId{2}));
+  EXPECT_THAT(model.state("orders", 1)->in_sync, ElementsAre(NodeId{1}));
+  EXPECT_EQ(model.state("orders", 2)->partition_epoch, 0) << "the broker has no replica of it";
+}
+
 TEST(Migration, ACopyThatIsRefusedIsToldOnceWithItsRemedy) {
   QuorumModel model{1, 3};
   model.create_znode_topic("orders", {all_three});

@@ -70,6 +70,22 @@ bool Migration::has_current_roles(NodeId id, const raft::MetadataImage& mirrored
   return cluster_.partitions_where(is_stale).empty();
 }
 
+// After a rollback, the controller detects a restart by a broker znode that is newer than the partition's state. A state that
+// was mirrored later, but before the quorum learned of the restart, keeps the broker in the ISR and defeats that test.
+bool Migration::hides_restart() const {
+  return std::ranges::any_of(brokers_, [this](const auto& entry) {
+    const NodeId id = entry.first;
+    const LiveBroker& broker = entry.second;
+    const Uuid incarnation = broker.registration.incarnation;
+    const raft::BrokerImage* const registered = image_->brokers.get(id);
+    if (incarnation.is_zero() || registered == nullptr || registered->incarnation == incarnation) return false;
+    const auto hides = [&](zookeeper::PartitionRef, const zookeeper::Partition& partition) {
+      return partition.state && partition.written > broker.epoch && zookeeper::has(partition.state->in_sync, id);
+    };
+    return !cluster_.partitions_where(hides).empty();
+  });
+}
+
 void Migration::greet(const raft::MetadataImage& mirrored) {
   std::erase_if(greeted_, [this](const auto& greeted) {
     const auto broker = brokers_.find(greeted.first);

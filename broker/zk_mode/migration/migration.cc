@@ -203,9 +203,12 @@ void Migration::write(std::size_t count, std::function<Operations(std::size_t)> 
   const zookeeper::CheckRequest guard{.path = std::string{zookeeper::controller_epoch_path}, .version = term_->guard};
   const auto answered = [this, written = std::move(written)](std::size_t i, ZnodeError error, ZnodeResponse& response) {
     const auto* const multi = std::get_if<zookeeper::MultiResponse>(&response);
-    if (multi == nullptr || multi->results.empty()) return written(i, error);
+    if (multi == nullptr || multi->results.empty()) return written(i, error, std::nullopt);
     const auto* const refused = std::get_if<zookeeper::ErrorResult>(&multi->results[0]);
-    if (refused == nullptr || refused->error == ZnodeError::ok) return written(i, multi->error());
+    if (refused == nullptr || refused->error == ZnodeError::ok) {
+      const auto* const set = std::get_if<zookeeper::StatResponse>(&multi->results.back());
+      return written(i, multi->error(), set == nullptr ? std::nullopt : std::optional{set->stat.modified_zxid});
+    }
     // Somebody else has taken /controller: the quorum's next controller, which this one will hear of, or a broker, for whom an
     // operator has made way.
     end_term();
@@ -224,7 +227,7 @@ void Migration::remove(Names paths) {
   const auto operation = [paths = std::move(paths)](std::size_t i) -> Operations {
     return {zookeeper::DeleteRequest{.path = paths[i]}};
   };
-  write(count, operation, [](std::size_t, ZnodeError) {});
+  write(count, operation, [](std::size_t, ZnodeError, std::optional<zookeeper::Zxid>) {});
 }
 
 void Migration::put(std::vector<Put> puts) {
@@ -236,7 +239,7 @@ void Migration::put(std::vector<Put> puts) {
     if (one.is_new) return {zookeeper::CreateRequest{.path = one.path, .data = one.data}};
     return {zookeeper::SetDataRequest{.path = one.path, .data = one.data}};
   };
-  const auto written = [all, others](std::size_t i, ZnodeError error) {
+  const auto written = [all, others](std::size_t i, ZnodeError error, std::optional<zookeeper::Zxid>) {
     if (error != ZnodeError::node_exists && error != ZnodeError::no_node) return;
     others->push_back((*all)[i]);
     others->back().is_new = !others->back().is_new;

@@ -15,6 +15,7 @@
 // between is written twice. So leaders of either mode go on with what they know.
 // Invariant: brokers in ZooKeeper mode hear of nothing that is not in the znodes.
 // Invariant: a restarted broker never receives the roles of its previous incarnation, whose unflushed records it may have lost.
+// Invariant: the znodes are not reported as up to date while a controller in ZooKeeper mode would overlook such a restart.
 #pragma once
 
 #include <cstdint>
@@ -97,7 +98,7 @@ class Migration {
   // Whether the znodes say all that the last image did; or nobody wants them to.
   [[nodiscard]] bool is_up_to_date() const {
     if (!led_ || image_ == nullptr || !has_migrated(*image_)) return true;
-    return mirrored_ && work_.idle() && !all_ && changed_.empty() && later_.empty();
+    return mirrored_ && work_.idle() && !all_ && changed_.empty() && later_.empty() && !hides_restart();
   }
   // The brokers in ZooKeeper mode, by the znodes that they registered in.
   [[nodiscard]] const std::map<NodeId, zookeeper::LiveBroker>& brokers() const { return brokers_; }
@@ -131,7 +132,8 @@ class Migration {
   // ---- asking the ensemble ----
   using OnAnswer = std::function<void(zookeeper::ErrorCode, zookeeper::ZnodeResponse&)>;
   using Operations = std::vector<zookeeper::MultiOperation>;
-  using OnWritten = std::function<void(std::size_t i, zookeeper::ErrorCode error)>;
+  // `zxid` is that of the write, if its last operation set a znode's data.
+  using OnWritten = std::function<void(std::size_t i, zookeeper::ErrorCode error, std::optional<zookeeper::Zxid> zxid)>;
   void ask(zookeeper::ZnodeRequest request, OnAnswer answer);
   void list(std::string_view path, bool watch, std::function<void(Names)> found);
   // Each at once or not at all, together with the check that /controller is this node's still. If it is not, the term is over,
@@ -175,6 +177,7 @@ class Migration {
   void read_brokers();
   void greet(const raft::MetadataImage& mirrored);  // who has come, and who has gone
   [[nodiscard]] bool has_current_roles(NodeId id, const raft::MetadataImage& mirrored) const;
+  [[nodiscard]] bool hides_restart() const;
   void flush();
   void send(std::vector<zookeeper::ControlRequest> requests);
   [[nodiscard]] zookeeper::ControlSender sender() const;

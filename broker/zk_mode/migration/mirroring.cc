@@ -1,5 +1,6 @@
 // The committed metadata, written into the znodes wherever they say otherwise.
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "broker/zk_mode/migration/migration.h"
@@ -66,7 +67,7 @@ void Migration::mirror() {
   const MigrationProgress progress{.controller = settings_.node_id, .epoch = led_->epoch, .offset = image->end_offset - 1};
   put({{.path = std::string{migration_path}, .data = encode_migration(progress)}});
   work_.then([this] {
-    if (!std::exchange(mirrored_, true)) reach("mirrored");
+    if (!hides_restart() && !std::exchange(mirrored_, true)) reach("mirrored");
   });
 }
 
@@ -193,12 +194,15 @@ void Migration::write_states(std::shared_ptr<StateChanges> changes) {
     }
     return all;
   };
-  const auto written = [this, changes, unsure, last_version](std::size_t i, ZnodeError error) {
+  const auto written = [this, changes, unsure, last_version](std::size_t i, ZnodeError error,
+                                                             std::optional<zookeeper::Zxid> zxid) {
     const StateChange& change = (*changes)[i];
     if (error != ZnodeError::ok) return unsure->push_back(change.partition);
     auto& state = cluster_.find(change.partition)->state;
     state = change.state;
     state->partition_epoch = last_version(change);
+    // The response to a creation has no zxid: assume that it followed every broker's registration.
+    cluster_.find(change.partition)->written = zxid.value_or(zookeeper::Zxid{std::numeric_limits<std::int64_t>::max()});
   };
   write(changes->size(), operations, written);
   // What was done before the connection was lost is refused when it is asked for again.

@@ -162,6 +162,34 @@ TEST(Migration, CopyRemovesABrokerThatRestartedWhileThereWasNoController) {
   EXPECT_EQ(model.state("orders", 2)->partition_epoch, 0) << "the broker has no replica of it";
 }
 
+TEST(Migration, IsNotUpToDateWhileAMirroredStateHidesARestart) {
+  QuorumModel model{1, 3};
+  model.create_znode_topic("orders", {all_three});
+  model.register_in_quorum(3);
+  QuorumModel::Node& node = *model.nodes[0];
+  model.elect(node);
+  model.settle();
+  model.replace_broker_znode(1, Uuid{2000, 1});
+  model.settle();
+  EXPECT_TRUE(node.core.is_up_to_date()) << "the broker's znode is newer than the state";
+
+  model.quorum.fence(0);
+  model.settle();
+  ASSERT_EQ(model.state("orders")->leader, NodeId{1});
+  EXPECT_FALSE(node.core.is_up_to_date());
+
+  model.phases.clear();
+  model.elect(node);
+  model.settle();
+  EXPECT_THAT(model.phases, ElementsAre("ended", "claimed"));
+
+  model.quorum.fence(1);
+  model.settle();
+  EXPECT_EQ(model.state("orders")->leader, NodeId{2});
+  EXPECT_THAT(model.phases, Contains("mirrored"));
+  EXPECT_TRUE(node.core.is_up_to_date());
+}
+
 TEST(Migration, ACopyThatIsRefusedIsToldOnceWithItsRemedy) {
   QuorumModel model{1, 3};
   model.create_znode_topic("orders", {all_three});

@@ -304,6 +304,8 @@ std::expected<void, LogError> LogState::roll(const std::shared_ptr<Log>& self, O
   }
   if (tail_dirty) {
     if (auto cut = sealed->file()->truncate(sealed->size()); !cut) return failed(cut.error(), "truncate");
+    // No flush covers this truncation if the recovery point is already at the log end.
+    if (auto synced = sealed->sync_records(); !synced) return failed(synced.error(), "truncate");
     tail_dirty = false;
   }
   ByteBuffer snapshot = encode_producer_snapshot(producers.producers());

@@ -151,11 +151,21 @@ std::expected<void, LogError> open_segments(LogState& log, const LoadInput& inpu
   return log.start_segment(input.log_start.value_or(Offset{0}));
 }
 
-// Which segment the check begins with: the one that holds the recovery point.
+// Which segment the check begins with: the one that holds the recovery point, or ends at it. The latter may have been active
+// when the checkpoint was written, so its index files may be stale.
 std::size_t first_unflushed(const LogState& log, Offset recovery_point) {
   std::size_t first = 0;
-  while (first + 1 < log.segments.size() && log.segments[first + 1]->base_offset() <= recovery_point) ++first;
+  while (first + 1 < log.segments.size() && log.segments[first + 1]->base_offset() < recovery_point) ++first;
   return first;
+}
+
+// No flush covers a segment below the recovery point, so its rebuilt indexes are written here.
+std::expected<void, LogError> write_rebuilt_indexes(LogState& log) {
+  for (std::size_t i = 0; i + 1 < log.segments.size() && log.segments[i + 1]->base_offset() <= log.recovery_point; ++i) {
+    if (log.segments[i]->indexes_durable()) continue;
+    if (auto written = log.segments[i]->write_indexes(true); !written) return log.failed(written.error(), "recover");
+  }
+  return {};
 }
 
 // Row 26. Kafka's segments stay below it, since their indexes hold positions of 31 bits.
@@ -223,6 +233,7 @@ std::expected<RecoveryReport, LogError> load_log(LogState& log, const LoadInput&
     log.world.emit(
         EventName::log_recovered,
         {{"partition", log.name()}, {"end", log.log_end.value()}, {"bytes_cut", static_cast<std::int64_t>(report.bytes_cut)}});
+    if (auto written = write_rebuilt_indexes(log); !written) return std::unexpected(written.error());
     // What is exposed from here on is on the disk, names and all, whatever became of the syncs before.
     if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "recover");
     log.names_dirty = false;

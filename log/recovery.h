@@ -16,7 +16,8 @@
 //    5 no segment at all                                  an empty one at the log start
 //    6 clean mark, the active segment is a chain          trusted: nothing is checked but its end
 //    7 no clean mark                                      segments from the recovery point's on are checked, every batch;
-//                                                         those never flushed are written again, and synced
+//                                                         those never flushed are written again, and synced. A segment that
+//                                                         ends at the recovery point is checked too
 //    8 a bad batch above the recovery point               cut off there, durably; later segments are removed
 //    9 a segment missing above the recovery point         the segments behind the gap are removed (not if compacted)
 //   10 a batch below the recovery point fails its CRC     kept: it is reported, and readers will find out

@@ -135,6 +135,25 @@ TEST_F(RecoveryTest, Row7Unclean) {
   EXPECT_TRUE(load(unflushed_, expect_all).has(RecoveryCase::unclean));
 }
 
+// The recovery point was checkpointed at the log end, and the process died after a roll, before it wrote the indexes.
+TEST_F(RecoveryTest, Row7ASegmentThatEndsAtTheRecoveryPointGetsNewIndexes) {
+  constexpr std::int64_t later_ms = 1'700'000'005'000;
+  const std::string time_index = path("00000000000000000000.timeindex");
+  with_log([&](Log& log) { ASSERT_TRUE(append(log).has_value()); });
+  const ByteBuffer stale = disk_.file(time_index)->cached;
+  with_log([&](Log& log) {
+    ASSERT_TRUE(append(log, {.timestamp_ms = later_ms}).has_value());
+    ASSERT_TRUE(log.roll().has_value());
+  });
+  disk_.put(time_index, stale);
+  load({.clean = false, .recovery_point = Offset{2}, .log_start = Offset{0}, .high_watermark = Offset{2}}, [&](Log& log) {
+    EXPECT_EQ(log.segment_count(), 2U);
+    EXPECT_EQ(log.state().segments.front()->max_timestamp().value_or(-1), later_ms) << "retention goes by this";
+    EXPECT_EQ(log.state().durable_point(), Offset{2});
+  });
+  EXPECT_NE(disk_.file(time_index)->cached, stale);
+}
+
 TEST_F(RecoveryTest, Row8TornTail) {
   make_log();
   const std::size_t batch = size_of(second_log) / 3;

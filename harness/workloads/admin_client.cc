@@ -53,7 +53,6 @@ class AdminClient {
     std::string name;
     std::int32_t partitions = 1;
     std::optional<std::string> retention;  // the last acknowledged retention.ms
-    bool retention_unsure = false;         // a change of it may still take effect at any time
   };
 
   [[nodiscard]] std::uint64_t unanswered_forwards() const {
@@ -223,6 +222,10 @@ class AdminClient {
     run_.checks.metadata().uncertain(topic.name);
     const auto outcome = admin_.create_partitions(topic.name, total, deadline());
     changed_at_[topic.name] = run_.now();
+    // A late request may apply to a later topic of the same name.
+    if (!outcome || is_indefinite_failure(outcome->code) || may_be_duplicated()) {
+      run_.checks.metadata().widening(topic.name, total);
+    }
     if (!outcome || !outcome->done()) {
       may_grow_late_.insert(topic.name);
       return failed();  // the next listing says how many there are
@@ -257,9 +260,9 @@ class AdminClient {
     const std::array changes{client::ConfigChange{"retention.ms", client::AlterOperation::set, value}};
     const auto outcome = admin_.alter_configs(client::ConfigResource::topic, topic.name, changes, deadline());
     const bool done = outcome && outcome->done();
-    if (!done || may_be_duplicated()) topic.retention_unsure = true;
+    if (!done || may_be_duplicated()) may_alter_late_.insert(topic.name);
     if (!done) return failed();
-    if (!topic.retention_unsure) {
+    if (!may_alter_late_.contains(topic.name)) {
       topic.retention = value;
       run_.checks.metadata().configured(topic.name, "retention.ms", value);
     }
@@ -485,6 +488,7 @@ class AdminClient {
   std::int16_t replication_;  // of its own topics
   std::vector<Owned> topics_;
   std::set<std::string> may_grow_late_;
+  std::set<std::string> may_alter_late_;       // by name, because a request may outlive its topic
   std::map<std::string, Instant> changed_at_;  // when the last request to create, delete or grow a topic ended
   std::vector<std::string> gone_;
   std::vector<std::string> unknown_;

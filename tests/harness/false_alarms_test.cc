@@ -71,6 +71,31 @@ TEST(FalseAlarms, CreateTopicsTimesOutWithOneResultPerEntry) {
   }
 }
 
+// Brokers time out on delayed connections to the controller and forward again. The first copy arrives after later changes.
+Incident late_topic_changes(std::string_view workload, std::string_view delayed) {
+  return {.cluster = kraft_mode + "\nconfig.request.timeout.ms = 100",
+          .producer = "rate = '1/s'",
+          .rest = fmt::format("[[workload]]\nadmin = 'churn'\ntopics = 1\nrequest_timeout = '5s'\n{}\n", workload) +
+                  fault_at("0s", fmt::format("connection_delay = {{ node = 'controller.active', rate = '{}', max = '2s', "
+                                             "for = '4s' }}",
+                                             delayed)),
+          .seconds = 4};
+}
+
+TEST(FalseAlarms, LateCopyOfCreateTopicsRestoresADeletedTopic) {
+  const Incident incident =
+      late_topic_changes("operations = ['create-topic', 'delete-topic']\nclients = 4\nrate = '80/s'", "20%");
+  for (const RunResult& run : runs_without_violations(incident, 4)) EXPECT_TRUE(has_applied_check(run, "metadata_durable"));
+}
+
+TEST(FalseAlarms, LateRequestChangesARecreatedTopic) {
+  const Incident incident = late_topic_changes(
+      "operations = ['create-topic', 'delete-topic', 'recreate-topic', 'recreate-topic', 'recreate-topic', 'add-partitions', "
+      "'add-partitions', 'alter-config', 'alter-config']\nstop = '1s'\nclients = 16\nrate = '320/s'",
+      "5%");
+  for (const RunResult& run : runs_without_violations(incident, 24)) EXPECT_TRUE(has_applied_check(run, "metadata_durable"));
+}
+
 // A small write waits for the followers' long poll, so a whole round would outlast the time that a client has to exit.
 TEST(FalseAlarms, SlowRoundOfApiTestsEndsWithTheRun) {
   const std::string cluster = kraft_mode +

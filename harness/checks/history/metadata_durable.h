@@ -20,7 +20,7 @@ class MetadataDurable final : public Check {
   void uncertain(const std::string& topic) { topics_[topic].certain = false; }
   // Acknowledged changes.
   void created(const std::string& topic, std::int32_t partitions) { topics_[topic] = {true, true, partitions}; }
-  // A topic that is never deleted gets more partitions. Requests may overlap, and apply long after they have timed out.
+  // A topic gets more partitions. Requests may overlap, and apply long after they have timed out, even to a recreated topic.
   void widening(const std::string& topic, std::int32_t partitions) { widest_[topic] = std::max(widest_[topic], partitions); }
   void widened(const std::string& topic, std::int32_t partitions) {
     created(topic, std::max(topics_[topic].partitions, partitions));

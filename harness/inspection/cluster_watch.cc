@@ -30,10 +30,14 @@ Image image_of(const RunContext& run, const ServerNode& server) {
   return process != nullptr && run.target.has_process(server.node) ? process->image() : nullptr;
 }
 
-void note_leader(History& history, const runtime::ProductEvent& event) {
+void note_leader(History& history, HighWatermarkMonotonic& high_watermarks, const runtime::ProductEvent& event) {
   const auto name = log::parse_directory_name(event.text("partition").value_or(""));
-  if (!name || epoch(event) == LeaderEpoch{0} || history.find(name->topic, name->partition.value()) == nullptr) return;
-  history.partition(history.partition_id(name->topic, name->partition.value())).note_leader(event.at, epoch(event).value());
+  if (!name || history.find(name->topic, name->partition.value()) == nullptr) return;
+  PartitionHistory& partition = history.partition(history.partition_id(name->topic, name->partition.value()));
+  if (partition.superseded_at(epoch(event).value()) != end_of_time) {
+    high_watermarks.stale_leader_started(event.text("partition").value_or(""));
+  }
+  if (epoch(event) != LeaderEpoch{0}) partition.note_leader(event.at, epoch(event).value());
 }
 
 class ImageView final : public MetadataDurable::NodeView {
@@ -68,7 +72,7 @@ void ClusterWatch::event(const runtime::ProductEvent& event) {
     case EventName::log_removed: return high_watermarks(event).removed(event.node, event.text("partition").value_or(""));
     case EventName::log_truncated: return log_truncated(event);
     case EventName::leader_elected:
-      note_leader(run_.checks.history(), event);
+      note_leader(run_.checks.history(), *checks_.high_watermarks, event);
       if (metadata_destroyed()) return;
       return checks_.one_leader->partition_leader(event.text("partition").value_or(""), event.text("topic_id").value_or(""),
                                                   epoch(event), leader(event), event.at);
@@ -135,8 +139,11 @@ void ClusterWatch::log_truncated(const runtime::ProductEvent& event) {
   } else if (const auto partition = log::parse_directory_name(name)) {
     const PartitionHistory* history = run_.checks.history().find(partition->topic, partition->partition.value());
     // The fault atlas knows only partitions with a history. On the admin clients' own topics, isr_has_committed decides.
-    cut.excused_from = history != nullptr ? history->excused_from() : 0;
-    if (run_.atlas.damaged_servers().contains(server(event)->plan->id)) cut.excused_from = 0;
+    cut.excused_from = 0;
+    if (history != nullptr && !run_.atlas.damaged_servers().contains(server(event)->plan->id)) {
+      cut.excused_from = history->excused_from();
+      cut.excused_until = history->excused_until();
+    }
   }
   high_watermarks(event).truncated(event.node, event.node_name, name, cut, event.at);
 }

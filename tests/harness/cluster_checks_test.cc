@@ -274,6 +274,35 @@ INSTANTIATE_TEST_SUITE_P(Rows, TruncationTest,
                                          Cut{"AnEmptyLogBeginsEarlier", 3, 5, 5, INT64_MAX, true}),
                          [](const auto& row) { return std::string{row.param.name}; });
 
+// Offsets from 4 on may be lost. The high watermark was 10 when the waiver ended, and has reached 20 since.
+class EndedWaiverTest : public ClusterChecksTest {
+ protected:
+  void truncate_to(std::int64_t end) {
+    const Instant ended = now + std::chrono::seconds{1};
+    checks.high_watermarks->moved(0, "a", "orders-0", Offset{10}, ended);
+    checks.high_watermarks->moved(1, "b", "orders-0", Offset{20}, ended + std::chrono::seconds{1});
+    const Truncation cut{
+        .end = Offset{end}, .high_watermark = Offset{20}, .log_start = Offset{0}, .excused_from = 4, .excused_until = ended};
+    checks.high_watermarks->truncated(1, "b", "orders-0", cut, ended + std::chrono::seconds{2});
+  }
+};
+
+TEST_F(EndedWaiverTest, OffsetsCommittedBeforeItsEndMayBeTruncatedLater) {
+  truncate_to(9);
+  EXPECT_THAT(broken(), IsEmpty());
+}
+
+TEST_F(EndedWaiverTest, OffsetsCommittedAfterItsEndAreGuaranteed) {
+  truncate_to(10);
+  EXPECT_THAT(broken(), ElementsAre("high_watermark_monotonic"));
+}
+
+TEST_F(EndedWaiverTest, StaleLeaderMayLoseWhatItCommitsLater) {
+  checks.high_watermarks->stale_leader_started("orders-0");
+  truncate_to(10);
+  EXPECT_THAT(broken(), IsEmpty());
+}
+
 TEST_F(ClusterChecksTest, AHighWatermarkGoesOnFromWhereATruncationLeftIt) {
   HighWatermarkMonotonic& check = *checks.high_watermarks;
   check.moved(0, "a", "orders-0", Offset{5}, now);

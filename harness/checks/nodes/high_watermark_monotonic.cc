@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 
 namespace squall::scenarios {
 
@@ -10,7 +11,16 @@ HighWatermarkMonotonic::Place HighWatermarkMonotonic::place(std::uint32_t node, 
   if (node >= nodes_.size()) nodes_.resize(node + 1);
   Marks& marks = nodes_[node];
   if (const auto found = marks.find(partition); found != marks.end()) return {&found->second, false};
-  return {&marks.emplace(partition, first).first->second, true};
+  return {&marks.emplace(partition, Mark{first, &commits_[std::string{partition}]}).first->second, true};
+}
+
+// The waiver ends by offset, not by the time of the truncation. A replica may return at any time with the lost records, or
+// with a checkpoint of their high watermark.
+bool HighWatermarkMonotonic::may_lose(const Commits& commits, const Truncation& cut, Offset offset) {
+  if (offset.value() < cut.excused_from) return false;
+  if (cut.excused_until == end_of_time || commits.had_stale_leader) return true;
+  const auto later = std::ranges::upper_bound(commits.peaks, cut.excused_until, {}, &std::pair<Instant, Offset>::first);
+  return later != commits.peaks.begin() && offset < std::prev(later)->second;
 }
 
 void HighWatermarkMonotonic::fell(std::string_view node, std::string_view partition, Offset from, Offset to, Instant at) {
@@ -21,10 +31,11 @@ void HighWatermarkMonotonic::truncated(std::uint32_t node, std::string_view node
                                        const Truncation& cut, Instant at) {
   count();
   const Offset left = std::min(cut.end, cut.high_watermark);
-  *place(node, partition, left).known = left;
+  Mark& mark = *place(node, partition, left).known;
+  mark.offset = left;
   // What lay below the log start was deleted on purpose.
   const Offset gone_from = std::max(cut.end, cut.log_start);
-  if (gone_from >= cut.high_watermark || gone_from.value() >= cut.excused_from) return;
+  if (gone_from >= cut.high_watermark || may_lose(*mark.commits, cut, gone_from)) return;
   violated(at, fmt::format("{} truncated {} to {}, but its high watermark was {}", node_name, partition, cut.end,
                            cut.high_watermark));
 }

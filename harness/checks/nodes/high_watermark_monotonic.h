@@ -3,9 +3,11 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/types.h"
@@ -18,6 +20,7 @@ struct Truncation {
   Offset high_watermark;                  // before
   Offset log_start;                       // before
   std::int64_t excused_from = INT64_MAX;  // what lies from here on a fault may have cost
+  Instant excused_until = end_of_time;    // offsets that were first committed after this time are guaranteed again
 };
 
 class HighWatermarkMonotonic final : public Check {
@@ -28,12 +31,16 @@ class HighWatermarkMonotonic final : public Check {
   // Nodes are numbered. This is told with most requests.
   void moved(std::uint32_t node, std::string_view node_name, std::string_view partition, Offset to, Instant at) {
     const auto [known, first] = place(node, partition, to);
+    auto& peaks = known->commits->peaks;
+    if (peaks.empty() || to > peaks.back().second) peaks.emplace_back(at, to);
     if (first) return;
     count();
-    if (to <= *known) fell(node_name, partition, *known, to, at);
-    *known = to;
+    if (to <= known->offset) fell(node_name, partition, known->offset, to, at);
+    known->offset = to;
   }
   void truncated(std::uint32_t node, std::string_view node_name, std::string_view partition, const Truncation& cut, Instant at);
+  // A broker began to lead after its successor had. It may commit records of its own although every waiver has ended.
+  void stale_leader_started(std::string_view partition) { commits_[std::string{partition}].had_stale_leader = true; }
   // The replica went from the node; one that comes later is another.
   void removed(std::uint32_t node, std::string_view partition);
   // A process begins with the high watermarks of its checkpoint.
@@ -46,15 +53,26 @@ class HighWatermarkMonotonic final : public Check {
       return std::hash<std::string_view>{}(name);  // allowed: to look up, never to walk
     }
   };
-  using Marks = std::unordered_map<std::string, Offset, NameHash, std::equal_to<>>;
+  // One per partition, for all its replicas.
+  struct Commits {
+    std::vector<std::pair<Instant, Offset>> peaks;  // each new maximum of the high watermarks
+    bool had_stale_leader = false;
+  };
+  struct Mark {
+    Offset offset;
+    Commits* commits;
+  };
+  using Marks = std::unordered_map<std::string, Mark, NameHash, std::equal_to<>>;
   struct Place {
-    Offset* known;
+    Mark* known;
     bool first;
   };
   Place place(std::uint32_t node, std::string_view partition, Offset first);
   void fell(std::string_view node, std::string_view partition, Offset from, Offset to, Instant at);
+  [[nodiscard]] static bool may_lose(const Commits& commits, const Truncation& cut, Offset offset);
 
   std::vector<Marks> nodes_;
+  std::map<std::string, Commits> commits_;
 };
 
 }  // namespace squall::scenarios

@@ -87,6 +87,7 @@ void add_missed_metadata(Draft& draft, const Choices& choices) {
   admin.word("admin", "passing").words("operations", {"create-topic", "delete-topic"}).word("name", "passing topics");
   // A deletion in ZooKeeper mode waits for every replica, so the isolated broker must not have one.
   admin.word("rate", "4/" + time_text(draft.unit)).number("topics", 3).number("topic_replication", 1);
+  draft.creates_single_replicas = true;
   draft.workloads.push_back(admin.time("request_timeout", draft.unit).time("stop", draft.duration));
   Table isolation;
   isolation.word("from", "any.broker").word("to", "all.servers").time("for", draft.timer(choices, "isolation", 150, 250));

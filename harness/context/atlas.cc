@@ -118,8 +118,27 @@ void Atlas::lose_metadata_with(NodeId server) {
   }
 }
 
-void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean,
-                  const std::function<std::int64_t()>& high_watermark) {
+void Atlas::starts_epoch(PartitionId id, LeaderEpoch epoch) {
+  LeaderEpoch& newest = started_epochs_.try_emplace(id, epoch).first->second;
+  newest = std::max(newest, epoch);
+}
+
+void Atlas::note_lossy_election(PartitionId id, LeaderEpoch epoch) {
+  LeaderEpoch& newest = lossy_epochs_.try_emplace(id, epoch).first->second;
+  newest = std::max(newest, epoch);
+}
+
+// A broker whose metadata lags may start an epoch that a lossy election has already ended. It is a deposed leader from the
+// start, so that election's waiver applies again until `look` sees it step down.
+void Atlas::waive_late_leader(PartitionId id, LeaderEpoch epoch) {
+  const auto lossy = lossy_epochs_.find(id);
+  if (epoch == no_epoch || lossy == lossy_epochs_.end() || lossy->second <= epoch) return;
+  unclean_elections_.insert(id);
+  excuse(id, checks_.history().partition(id).excused_from(), "a leader started its epoch after an election that lost records");
+}
+
+void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean, const std::function<std::int64_t()>& high_watermark,
+                  LeaderEpoch epoch) {
   const auto partition = seen(id);
   if (damaged_.contains(id)) return;
   if (damaged_servers_.contains(leader)) return waive_corrupt(id);
@@ -127,7 +146,9 @@ void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean,
   PartitionHistory& history = checks_.history().partition(id);
   // A reassignment may have left one replica of several.
   if (partition->replicas.size() < 2 && plan_.replication_of(history.topic()) < 2) return;
+  waive_late_leader(id, epoch);
   if ((unclean || partition->recovering) && may_elect_uncleanly(history.topic())) {
+    note_lossy_election(id, epoch);
     unclean_elections_.insert(id);
     // What the leader knows to be committed it has, unless an earlier loss has replaced those records.
     const std::int64_t floor = std::min({high_watermark ? high_watermark() : 0, history.end(), history.excused_from()});
@@ -142,6 +163,7 @@ void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean,
   const bool sole = unclean || !another_is_clean(id, *partition, leader, now);
   unclean_.erase(harmed);  // what it has is what counts from now on
   if (!sole) return;
+  note_lossy_election(id, epoch);
   history.excuse_deletions(promise);
   // A deposed leader still serves the lost records. `look` ends the waiver once it has stepped down.
   const bool is_contested = has_deposed_leader(id);

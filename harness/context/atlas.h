@@ -70,9 +70,9 @@ class Atlas {
   // `leader` has been elected for the partition, and has not served as such yet. `unclean` is what the leader itself was told:
   // in ZooKeeper mode the view does not show it. `high_watermark` gives the leader's own; without it, 0 is assumed.
   void leads(PartitionId partition, NodeId leader, Instant now, bool unclean = false,
-             const std::function<std::int64_t()>& high_watermark = nullptr);
+             const std::function<std::int64_t()>& high_watermark = nullptr, LeaderEpoch epoch = no_epoch);
   // Call before `leads`. In ZooKeeper mode a leader starts its epoch before any metadata image shows it.
-  void starts_epoch(PartitionId partition, LeaderEpoch epoch) { started_epochs_[partition] = epoch; }
+  void starts_epoch(PartitionId partition, LeaderEpoch epoch);
   // Takes note of who is in sync again. Called often.
   void look(Instant now);
   // Whether a fault of this harm would take the last clean copy of acknowledged records with it, or a majority's metadata.
@@ -125,6 +125,8 @@ class Atlas {
   void harm_replica(PartitionId id, NodeId server, Harm harm, const Survivor& survivor, Instant now);
   [[nodiscard]] bool is_controller(NodeId server) const;
   [[nodiscard]] bool has_deposed_leader(PartitionId id) const;
+  void note_lossy_election(PartitionId id, LeaderEpoch epoch);
+  void waive_late_leader(PartitionId id, LeaderEpoch epoch);
   void lose_metadata_with(NodeId server);
   void waive_corrupt(PartitionId id);
   // `reason` is a literal.
@@ -142,6 +144,7 @@ class Atlas {
   std::map<Replica, Instant> electable_since_;
   std::set<PartitionId> damaged_;  // excused for good
   std::map<PartitionId, LeaderEpoch> started_epochs_;
+  std::map<PartitionId, LeaderEpoch> lossy_epochs_;        // of the newest election that was permitted to lose records
   std::set<PartitionId> unclean_elections_;                // excused until the leader of before knows
   std::map<NodeId, std::set<PartitionId>> excused_until_;  // whose return ends the excuse
   std::map<std::string, std::int64_t> flush_policy_from_;  // by partition name

@@ -68,19 +68,20 @@ void ActiveRun::on_leader_elected(const runtime::ProductEvent& event) {
   if (!partition) return;
   const std::optional<PartitionId> tracked = tracked_partitions.get(partition->topic, partition->partition);
   if (!tracked) return;
-  if (context.znodes_decide) {
-    context.atlas.starts_epoch(*tracked, LeaderEpoch{static_cast<std::int32_t>(event.number("epoch").value_or(-1))});
-  }
+  const LeaderEpoch epoch{static_cast<std::int32_t>(event.number("epoch").value_or(-1))};
+  if (context.znodes_decide) context.atlas.starts_epoch(*tracked, epoch);
   context.atlas.leads(
       *tracked, NodeId{static_cast<std::int32_t>(event.number("leader").value_or(-1))}, context.now(),
-      event.number("unclean") == 1, [&]() -> std::int64_t {
+      event.number("unclean") == 1,
+      [&]() -> std::int64_t {
         const ServerInspector* leader = context.inspector == nullptr ? nullptr : context.inspector->server(event.node);
         for (const ReplicaStatus& replica : leader == nullptr ? std::vector<ReplicaStatus>{} : leader->replicas()) {
           if (replica.topic == partition->topic && replica.partition == partition->partition.value())
             return replica.high_watermark.value();
         }
         return 0;
-      });
+      },
+      epoch);
 }
 
 void ActiveRun::on_log_cut(const runtime::ProductEvent& event) {

@@ -345,6 +345,25 @@ TEST_F(UncleanAtlasTest, UncleanLeaderMustKeepWhatIsBelowItsHighWatermark) {
   EXPECT_EQ(checks.history().partition(id).excused_from(), 7);
 }
 
+TEST_F(UncleanAtlasTest, WaiverAppliesAgainWhileALateLeaderOfAnEarlierEpochServes) {
+  const auto seven = [] { return 7; };
+  atlas.leads(id, NodeId{2}, at_second(20), true, seven, LeaderEpoch{3});
+  atlas.look(at_second(21));
+  atlas.leads(id, NodeId{3}, at_second(22), false, seven, LeaderEpoch{4});
+  EXPECT_FALSE(excused(22)) << "a later leader must keep everything";
+  atlas.leads(id, NodeId{1}, at_second(23), false, seven, LeaderEpoch{1});
+  EXPECT_TRUE(excused(24));
+  EXPECT_EQ(checks.history().partition(id).excused_from(), 7);
+  atlas.look(at_second(25));
+  EXPECT_FALSE(excused(25));
+}
+
+TEST_F(UncleanAtlasTest, ALateLeaderMayLoseNothingAfterCleanElections) {
+  atlas.leads(id, NodeId{2}, at_second(20), false, nullptr, LeaderEpoch{3});
+  atlas.leads(id, NodeId{1}, at_second(23), false, nullptr, LeaderEpoch{1});
+  EXPECT_FALSE(excused(24));
+}
+
 TEST_F(UncleanAtlasTest, AnUncleanElectionIsExcusedUntilTheLeaderOfBeforeKnowsOfIt) {
   view.view->recovering = true;
   atlas.leads(id, NodeId{2}, at_second(20));

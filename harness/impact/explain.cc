@@ -133,11 +133,30 @@ Explanation explain_violation(const Finding& finding, const Impact& impact, cons
   return chains.build(subject, query, {finding.at, "violation", {}, text});
 }
 
+// Lists the variants of one word. Punctuation that they all share stays outside the brackets.
+std::string list_variants(std::vector<std::string_view> words) {
+  constexpr std::size_t listed_max = 5;
+  if (words.size() == 1) return std::string{words.front()};
+  std::string opening;
+  std::string closing;
+  if (std::ranges::all_of(words, [](std::string_view word) { return word.starts_with('('); })) {
+    opening = "(";
+    for (std::string_view& word : words) word.remove_prefix(1);
+  }
+  for (const char mark : std::string_view{",:;)"}) {
+    if (!std::ranges::all_of(words, [mark](std::string_view word) { return word.ends_with(mark); })) continue;
+    closing.insert(closing.begin(), mark);
+    for (std::string_view& word : words) word.remove_suffix(1);
+  }
+  const std::span listed = std::span{words}.first(std::min(words.size(), listed_max));
+  const std::string more = words.size() > listed_max ? fmt::format(" and {} more", words.size() - listed_max) : "";
+  return fmt::format("{}[{}{}]{}", opening, fmt::join(listed, ", "), more, closing);
+}
+
 }  // namespace
 
 // The texts of one fault differ only in some words, usually node names: "broker-1 and [broker-2, broker-3] cut off".
 std::string InjectedFault::text() const {
-  constexpr std::size_t listed_max = 5;
   std::vector<std::vector<std::string_view>> columns;
   for (const std::string_view one : texts) {
     if (std::ranges::count(one, ' ') != std::ranges::count(texts.front(), ' '))
@@ -150,11 +169,7 @@ std::string InjectedFault::text() const {
     }
   }
   std::vector<std::string> words;
-  for (const std::vector<std::string_view>& column : columns) {
-    const std::span listed = std::span{column}.first(std::min(column.size(), listed_max));
-    const std::string more = column.size() > listed_max ? fmt::format(" and {} more", column.size() - listed_max) : "";
-    words.push_back(column.size() == 1 ? std::string{column[0]} : fmt::format("[{}{}]", fmt::join(listed, ", "), more));
-  }
+  for (std::vector<std::string_view>& column : columns) words.push_back(list_variants(std::move(column)));
   return fmt::format("{}", fmt::join(words, " "));
 }
 

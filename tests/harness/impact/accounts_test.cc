@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "harness/impact/explain.h"
 #include "harness/impact/loss_cause.h"
 #include "harness/impact/metered_partition.h"
 
@@ -105,6 +106,14 @@ TEST(CommitTimes, LagTimeIsTheAgeOfTheOldestWaitingRecord) {
   EXPECT_EQ(commits.lag_of(5, Instant{10s}).time, 7s);
   commits.truncate(7);
   EXPECT_EQ(commits.lag_of(5, Instant{10s}).records, 2);
+}
+
+TEST(InjectedFault, KeepsSharedPunctuationOutsideTheListOfTargets) {
+  InjectedFault fault{};
+  fault.texts = {"a and c partitioned (only from a) for 1s", "b and c partitioned (only from b) for 1s"};
+  EXPECT_EQ(fault.text(), "[a, b] and c partitioned (only from [a, b]) for 1s");
+  fault.texts = {"a flapping for 1s: 2ms down, 3ms up", "a flapping for 2s: 2ms down, 3ms up"};
+  EXPECT_EQ(fault.text(), "a flapping for [1s, 2s]: 2ms down, 3ms up");
 }
 
 TEST(Summarize, GivesNearestRankPercentiles) {

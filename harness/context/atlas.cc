@@ -99,6 +99,16 @@ bool Atlas::has_deposed_leader(PartitionId id) const {
          (started != started_epochs_.end() && view_->has_leader_before(history.topic(), history.partition(), started->second));
 }
 
+// A deposed leader may, and with KIP-392 so may a follower that has not learned of the election.
+bool Atlas::may_serve_lost_records(PartitionId id) const {
+  if (has_deposed_leader(id)) return true;
+  const auto lossy = lossy_epochs_.find(id);
+  if (view_ == nullptr || lossy == lossy_epochs_.end()) return false;
+  const PartitionHistory& history = checks_.history().partition(id);
+  return history.topic() != offsets_topic && plan_.may_read_from_followers() && plan_.broker_value("replica.selector.class") &&
+         view_->has_replica_before(history.topic(), history.partition(), lossy->second);
+}
+
 void Atlas::waive_corrupt(PartitionId id) {
   damaged_.insert(id);
   excuse(id, 0, "a fault corrupted the disk of a replica");
@@ -165,8 +175,8 @@ void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean, cons
   if (!sole) return;
   note_lossy_election(id, epoch);
   history.excuse_deletions(promise);
-  // A deposed leader still serves the lost records. `look` ends the waiver once it has stepped down.
-  const bool is_contested = has_deposed_leader(id);
+  // `look` ends the waiver once no replica serves the lost records.
+  const bool is_contested = may_serve_lost_records(id);
   if (is_contested) unclean_elections_.insert(id);
   excuse(id, floor, "the elected leader may have lost data, and no intact replica was in sync",
          is_contested ? end_of_time : now);
@@ -213,7 +223,7 @@ void Atlas::look(Instant now) {
   });
   std::erase_if(unclean_elections_, [&](PartitionId id) {
     PartitionHistory& history = checks_.history().partition(id);
-    if (has_deposed_leader(id)) return false;
+    if (may_serve_lost_records(id)) return false;
     const auto waits = [&](const auto& one) { return one.second.contains(id); };
     if (!damaged_.contains(id) && std::ranges::none_of(excused_until_, waits)) history.end_excuse(now);
     return true;

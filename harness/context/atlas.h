@@ -125,6 +125,7 @@ class Atlas {
   void harm_replica(PartitionId id, NodeId server, Harm harm, const Survivor& survivor, Instant now);
   [[nodiscard]] bool is_controller(NodeId server) const;
   [[nodiscard]] bool has_deposed_leader(PartitionId id) const;
+  [[nodiscard]] bool may_serve_lost_records(PartitionId id) const;
   void note_lossy_election(PartitionId id, LeaderEpoch epoch);
   void waive_late_leader(PartitionId id, LeaderEpoch epoch);
   void lose_metadata_with(NodeId server);

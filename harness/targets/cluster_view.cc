@@ -59,6 +59,13 @@ bool NewestView::has_deposed_leader(std::string_view topic, std::int32_t index) 
   return now && has_leader_before(topic, index, now->leader_epoch);
 }
 
+bool NewestView::has_replica_before(std::string_view topic, std::int32_t index, LeaderEpoch epoch) const {
+  return std::ranges::any_of(live_(), [&](const NodeInsight* node) {
+    const auto own = node->partition(topic, index);
+    return own && own->leader_epoch < epoch && node->has_replica(*own);
+  });
+}
+
 bool NewestView::has_leader_before(std::string_view topic, std::int32_t index, LeaderEpoch epoch) const {
   return std::ranges::any_of(live_(), [&](const NodeInsight* node) {
     const auto own = node->partition(topic, index);

@@ -48,6 +48,7 @@ class NodeInsight {
   [[nodiscard]] virtual std::optional<PartitionView> partition(std::string_view topic, std::int32_t index) const = 0;
   // Whether it is the leader there, by its own image.
   [[nodiscard]] virtual bool leads(const PartitionView& partition) const = 0;
+  [[nodiscard]] virtual bool has_replica(const PartitionView& /*partition*/) const { return false; }
   // The epoch in which its replica acts as the leader, which may be ahead of its image. Costs O(replicas).
   [[nodiscard]] virtual std::optional<LeaderEpoch> epoch_led(std::string_view /*topic*/, std::int32_t /*index*/) const {
     return std::nullopt;
@@ -69,6 +70,8 @@ class ClusterView {
   [[nodiscard]] virtual bool has_deposed_leader(std::string_view, std::int32_t) const { return false; }
   // Whether a node that is up believes that it leads in an earlier epoch than the given one.
   [[nodiscard]] virtual bool has_leader_before(std::string_view, std::int32_t, LeaderEpoch) const { return false; }
+  // Whether a node that is up has a replica, and knows only an earlier epoch than the given one.
+  [[nodiscard]] virtual bool has_replica_before(std::string_view, std::int32_t, LeaderEpoch) const { return false; }
 };
 
 // The insights of all nodes that are up, in the order of their ids.
@@ -88,6 +91,7 @@ class NewestView final : public ClusterView {
   [[nodiscard]] std::optional<PartitionView> partition(std::string_view topic, std::int32_t index) const override;
   [[nodiscard]] bool has_deposed_leader(std::string_view topic, std::int32_t index) const override;
   [[nodiscard]] bool has_leader_before(std::string_view topic, std::int32_t index, LeaderEpoch epoch) const override;
+  [[nodiscard]] bool has_replica_before(std::string_view topic, std::int32_t index, LeaderEpoch epoch) const override;
 
  private:
   [[nodiscard]] const NodeInsight* newest() const;  // null: none is up

@@ -23,7 +23,11 @@ class FakeView final : public ClusterView {
   bool has_leader_before(std::string_view, std::int32_t, LeaderEpoch epoch) const override {
     return view && view->leader_epoch < epoch;
   }
+  bool has_replica_before(std::string_view, std::int32_t, LeaderEpoch epoch) const override {
+    return follower_epoch && *follower_epoch < epoch;
+  }
   bool deposed = false;
+  std::optional<LeaderEpoch> follower_epoch;
   std::optional<PartitionView> view = PartitionView{.leader = NodeId{1},
                                                     .replicas = {NodeId{1}, NodeId{2}, NodeId{3}},
                                                     .in_sync = {NodeId{1}, NodeId{2}, NodeId{3}},
@@ -356,6 +360,23 @@ TEST_F(UncleanAtlasTest, WaiverAppliesAgainWhileALateLeaderOfAnEarlierEpochServe
   EXPECT_EQ(checks.history().partition(id).excused_from(), 7);
   atlas.look(at_second(25));
   EXPECT_FALSE(excused(25));
+}
+
+TEST_F(UncleanAtlasTest, AStaleFollowerExtendsTheWaiverOnlyIfConsumersMayReadFromIt) {
+  view.follower_epoch = LeaderEpoch{1};
+  atlas.leads(id, NodeId{2}, at_second(20), true, nullptr, LeaderEpoch{2});
+  atlas.look(at_second(21));
+  EXPECT_FALSE(excused(21));
+
+  plan = cluster_plan(
+      "config = { \"unclean.leader.election.enable\" = true }\n[[workload]]\nconsume = \"orders\"\nrack = \"rack-1\"\n",
+      "racks = 2\nconfig = { \"replica.selector.class\" = \"org.apache.kafka.common.replica.RackAwareReplicaSelector\" }\n");
+  atlas.leads(id, NodeId{3}, at_second(30), true, nullptr, LeaderEpoch{3});
+  atlas.look(at_second(31));
+  EXPECT_TRUE(excused(32));
+  view.follower_epoch = LeaderEpoch{3};
+  atlas.look(at_second(33));
+  EXPECT_FALSE(excused(33));
 }
 
 TEST_F(UncleanAtlasTest, ALateLeaderMayLoseNothingAfterCleanElections) {

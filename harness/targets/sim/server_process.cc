@@ -73,6 +73,9 @@ class BrokerInspector final : public ServerInspector {
                          .partition_epoch = partition->partition_epoch};
   }
   [[nodiscard]] bool leads(const PartitionView& partition) const override { return partition.leader == id_; }
+  [[nodiscard]] bool has_replica(const PartitionView& partition) const override {
+    return std::ranges::count(partition.replicas, id_) > 0;
+  }
   [[nodiscard]] std::optional<LeaderEpoch> epoch_led(std::string_view topic, std::int32_t index) const override {
     for (const auto& replica : broker_.replicas()) {
       if (replica.leads && replica.partition == index && replica.topic == topic) return replica.leader_epoch;

@@ -45,6 +45,17 @@ std::vector<std::int64_t> offsets_in(std::string_view message, std::string_view 
   return offsets;
 }
 
+// The last committed offset, if the message has "committed up to N". N is exclusive.
+std::optional<std::int64_t> last_committed_in(std::string_view message) {
+  constexpr std::string_view words = "committed up to ";
+  const std::size_t at = message.find(words);
+  if (at == std::string_view::npos) return std::nullopt;
+  const std::string_view rest = message.substr(at + words.size());
+  std::int64_t end = 0;
+  (void)std::from_chars(rest.data(), rest.data() + rest.size(), end);
+  return end > 0 ? std::optional{end - 1} : std::nullopt;
+}
+
 // The offset after the last record of a record event.
 std::int64_t end_offset_of(const ChainEvent& event) {
   if (event.name == EventName::records_appended) return event.number("last") + 1;
@@ -85,8 +96,12 @@ class EventChainBuilder {
  private:
   void add(std::size_t index, Relevance relevance) {
     if (relevance == Relevance::none || events_[index].at > violation_.at) return;
-    steps_.push_back({chain_step_of(events_[index], subject_.storage), relevance, index + 1});
-    if (relevance == Relevance::essential) key_times_.push_back(events_[index].at);
+    const ChainEvent& event = events_[index];
+    // A group's chain names its partition of the offsets topic, or a reader would take it for the consumed one.
+    const bool moves_coordinator = event.name == EventName::coordinator_loaded || event.name == EventName::coordinator_unloaded;
+    const bool names_storage = subject_.kind == ChainSubject::Kind::group && !moves_coordinator;
+    steps_.push_back({chain_step_of(event, names_storage ? std::string{} : subject_.storage), relevance, index + 1});
+    if (relevance == Relevance::essential) key_times_.push_back(event.at);
   }
 
   // The first offset that a replica lost after it was acknowledged, at the last such loss.
@@ -105,10 +120,12 @@ class EventChainBuilder {
     return lost;
   }
 
-  // Follows the first two offsets that the violation names, such as both copies of a duplicate, or else a lost one.
+  // Follows the first two offsets that the violation names, such as both copies of a duplicate, or else the last committed
+  // one, or a lost one.
   void add_history_of_records() {
     std::vector<std::int64_t> offsets = offsets_in(violation_.what);
     offsets.resize(std::min<std::size_t>(offsets.size(), 2));
+    if (const auto last = last_committed_in(violation_.what); last && offsets.empty()) offsets.push_back(*last);
     if (const auto lost = lost_offset(); lost && offsets.empty()) offsets.push_back(*lost);
     std::set<std::size_t> history;
     for (const std::int64_t offset : offsets) history.merge(history_of(offset));

@@ -86,6 +86,23 @@ TEST(EventChain, FollowsBothCopiesOfADuplicate) {
   EXPECT_THAT(run.lines(), testing::ElementsAre("broker-1 appends offset 3", "broker-1 appends offset 5", testing::_));
 }
 
+TEST(EventChain, FollowsTheLastCommittedRecordOfABrokenInvariant) {
+  MadeUpRun run{"broker 3 truncates orders-0 to 1, but it is committed up to 2"};
+  for (const std::int64_t offset : {0, 1, 2}) {
+    run.event("broker-1", records_appended, {{"partition", "orders-0"sv}, {"first", offset}, {"last", offset}});
+    run.event("broker-1", high_watermark_moved, {{"partition", "orders-0"sv}, {"offset", offset}});
+  }
+  EXPECT_THAT(run.lines(),
+              testing::ElementsAre("broker-1 appends offset 1", "broker-1 advances the high watermark to 2", testing::_));
+}
+
+TEST(EventChain, NamesThePartitionThatStoresAGroup) {
+  MadeUpRun run{"group \"billing\" has not settled"};
+  run.event("broker-1", leader_elected, {{"partition", "__consumer_offsets-0"sv}, {"epoch", 0}, {"log_end", 0}});
+  run.event("broker-1", group_stable, {{"group", "billing"sv}, {"generation", 1}, {"members", 1}});
+  EXPECT_THAT(run.lines(), testing::Contains(testing::StartsWith("broker-1 becomes leader of __consumer_offsets/0 in")));
+}
+
 TEST(EventChain, FollowsAGroupAcrossCoordinators) {
   MadeUpRun run{"group \"billing\" finds offset 2 committed for orders/0, but had committed 5"};
   run.event("broker-1", coordinator_loaded, {{"partition", "__consumer_offsets-0"sv}});

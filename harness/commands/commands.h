@@ -44,6 +44,7 @@ struct ShrinkArguments {
   double seconds = 60;
   bool json = false;
   std::string command = "squall";
+  unsigned jobs = 0;  // 0: one per core
 };
 
 [[nodiscard]] int run_command(const RunArguments& arguments);

@@ -5,6 +5,7 @@
 
 #include <bit>
 #include <chrono>
+#include <csignal>
 #include <cstdio>
 
 #include "base/json.h"
@@ -28,6 +29,8 @@ using scenarios::Failure;
 using scenarios::Scenario;
 using scenarios::Shrunk;
 using std::chrono::steady_clock;
+
+volatile std::sig_atomic_t shrink_stop_signal = 0;
 
 reports::ShrinkMeasure measure(const Scenario& scenario, const Failure& failure) {
   return {scenarios::size_of(scenario, failure.seed), failure.firings.size(), failure.at};
@@ -137,7 +140,7 @@ int shrink_command(const ShrinkArguments& arguments) {
   const scenarios::RunId& run = source->id;
   keep_freed_memory();
   const auto begun = steady_clock::now();
-  ProcessTrials trials{std::chrono::duration<double>{arguments.seconds}};
+  ProcessTrials trials{std::chrono::duration<double>{arguments.seconds}, arguments.jobs};
   const std::optional<Failure> failure = trials.fail(scenario, run.seed, run.branches);
   if (!failure) {
     const std::string why = !trials.death().empty() ? trials.death() + ": only a failed check can be shrunk"
@@ -148,9 +151,13 @@ int shrink_command(const ShrinkArguments& arguments) {
   reports::ShrinkOutcome outcome;
   outcome.id = run.to_string();
   outcome.before = measure(scenario, *failure);
+  // Ctrl-C ends the search, and the smallest scenario so far is written.
+  trials.stop_when(shrink_stop_signal);
+  const auto previous_handler = std::signal(SIGINT, [](int signal) { shrink_stop_signal = signal; });
   outcome.shrunk = shrink(scenario, *failure, trials, [&](std::string_view step, const Shrunk& shrunk) {
     if (!arguments.json) show_step(step, shrunk, trials.runs());
   });
+  std::signal(SIGINT, previous_handler);
   if (!arguments.json && isatty(STDERR_FILENO) == 1) fmt::print(stderr, "\r\x1b[K");
   // A scenario is run from its beginning, and so far only the branch has failed.
   if (outcome.shrunk.failure.forked) {
@@ -164,7 +171,8 @@ int shrink_command(const ShrinkArguments& arguments) {
   outcome.chain = chain_of_run(result, outcome.shrunk.failure);
   outcome.runs = trials.runs();
   outcome.wall = steady_clock::now() - begun;
-  return write_out(outcome, arguments);
+  const int code = write_out(outcome, arguments);
+  return shrink_stop_signal != 0 && (code == exit_held || code == exit_failed) ? 128 + shrink_stop_signal : code;
 }
 
 }  // namespace squall::tools

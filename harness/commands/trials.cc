@@ -21,14 +21,17 @@ std::size_t trial_processes() { return std::max(1U, std::thread::hardware_concur
 
 }  // namespace
 
-ProcessTrials::ProcessTrials(std::chrono::duration<double> budget) : budget_{budget} {}
+ProcessTrials::ProcessTrials(std::chrono::duration<double> budget, std::size_t processes)
+    : budget_{budget}, processes_{processes != 0 ? processes : trial_processes()} {}
 
-std::size_t ProcessTrials::batch_size() const { return 4 * trial_processes(); }
+std::size_t ProcessTrials::batch_size() const { return 4 * processes_; }
 
-double ProcessTrials::spent() const { return (steady_clock::now() - begun_) / budget_; }
+double ProcessTrials::spent() const {
+  if (stop_ != nullptr && *stop_ != 0) return 1;
+  return (steady_clock::now() - begun_) / budget_;
+}
 
 void ProcessTrials::run_jobs(const std::vector<Job>& jobs, std::chrono::seconds limit, const Ended& ended) {
-  const std::size_t cores = trial_processes();
   ChildRuns children{limit, small_runs, [&](const ChildJob& one) {
                        const Job& job = jobs[one.subject];
                        return run_trial(*job.scenario, job.seed, job.branches, job.until);
@@ -37,7 +40,7 @@ void ProcessTrials::run_jobs(const std::vector<Job>& jobs, std::chrono::seconds 
   std::size_t next = 0;
   std::size_t wanted = jobs.size();
   while (!over()) {
-    while (next < wanted && children.running() < cores) {
+    while (next < wanted && children.running() < processes_) {
       if (!children.start({next, jobs[next].seed})) break;
       under_way.insert(next++);
       ++runs_;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <csignal>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -15,8 +16,11 @@ namespace squall::tools {
 
 class ProcessTrials final : public scenarios::Trials {
  public:
-  // `budget` is for all runs together.
-  explicit ProcessTrials(std::chrono::duration<double> budget);
+  // `budget` is for all runs together. `processes` is the number of parallel runs; 0 means one per core.
+  explicit ProcessTrials(std::chrono::duration<double> budget, std::size_t processes = 0);
+
+  // The budget counts as spent once `flag` is not 0. A signal handler may set it.
+  void stop_when(const volatile std::sig_atomic_t& flag) { stop_ = &flag; }
 
   std::vector<std::optional<scenarios::Failure>> run(const std::vector<scenarios::Trial>& trials,
                                                      const scenarios::Failure& like, Wanted wanted) override;
@@ -44,6 +48,8 @@ class ProcessTrials final : public scenarios::Trials {
 
   std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();
   std::chrono::duration<double> budget_;
+  std::size_t processes_;
+  const volatile std::sig_atomic_t* stop_ = nullptr;
   std::size_t runs_ = 0;
   std::string death_;
 };

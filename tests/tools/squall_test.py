@@ -4,6 +4,8 @@
 import json
 import os
 import pathlib
+import pty
+import signal
 import subprocess
 import sys
 import tempfile
@@ -123,7 +125,7 @@ class SquallTest(unittest.TestCase):
         identity = failed.stdout.split("\nid ")[1].split()[0]
         self.assertIn(f"shrink '{identity}'", failed.stdout)
         self.assertIn("names the scenario itself", self.squall("shrink", identity, "--out", "./frozen.toml").stderr)
-        shrunk = self.squall("shrink", identity, "--seconds", "30", "--out", "small.toml")
+        shrunk = self.squall("shrink", identity, "--seconds", "30", "--jobs", "2", "--out", "small.toml")
         self.assertEqual((shrunk.returncode, shrunk.stdout), (0, ""), shrunk.stderr)
         text = pathlib.Path(self.folder.name, "small.toml").read_text()
         self.assertEqual(text.count("[[fault]]"), 1, text)
@@ -136,7 +138,20 @@ class SquallTest(unittest.TestCase):
         self.assertEqual([step["kind"] for step in chain["steps"]].count("fault"), 1)
         self.assertEqual((chain["steps"][-1]["kind"], chain["steps"][-1]["at_s"]), ("violation", again["findings"][0]["at_s"]))
 
+    def test_an_interrupted_shrink_writes_its_result(self):
+        identity = json.loads(self.squall("run", "frozen.toml", "--seed", "3", "--json").stdout)["id"]
+        reader, terminal = pty.openpty()
+        self.addCleanup(os.close, reader)
+        self.addCleanup(os.close, terminal)
+        with subprocess.Popen([PROGRAM, "shrink", identity, "--jobs", "1", "--out", "partial.toml"], cwd=self.folder.name,
+                              stderr=terminal) as shrink:
+            self.assertIn(b"runs: fails at", os.read(reader, 4096))  # the progress line of the search
+            shrink.send_signal(signal.SIGINT)
+            self.assertEqual(shrink.wait(timeout=120), 130)
+        self.assertEqual(json.loads(self.squall("run", "partial.toml", "--json").stdout)["findings"][0]["check"], "stays_available")
+
     def test_shrinks_only_what_fails(self):
+        self.assertIn("is not a number of seconds", self.squall("shrink", "quiet.toml", "--seconds", "10s").stderr)
         identity = json.loads(self.squall("run", "quiet.toml", "--json").stdout)["id"]
         for arguments, wanted in ((identity, "fails no check"), ("nonsense", "is not a run id"), (identity + "0", "has changed since")):
             run = self.squall("shrink", arguments)

@@ -33,6 +33,11 @@ std::string check_seed(const std::string& text) {
   return fmt::format("\"{}\" is not a seed, which is an integer from 0 to {}", text, UINT64_MAX);
 }
 
+std::string check_shrink_seconds(const std::string& text) {
+  if (CLI::Range(1.0, 1e6)(text).empty()) return {};
+  return fmt::format("\"{}\" is not a number of seconds from 1 to 1000000, such as 60", text);
+}
+
 // Rejects an unset shell variable, and a missing name that would consume the next option.
 CLI::Validator output_file() {
   return {
@@ -170,8 +175,9 @@ void add_shrink_options(CLI::App& command, squall::tools::ShrinkArguments& argum
       ->check(output_file());
   command.add_option("--out,-o", arguments.out, "the file to write (default: standard output)");
   command.add_option("--seconds", arguments.seconds, "time limit, in wall-clock seconds")
-      ->check(CLI::Range(1.0, 1e6))
+      ->check(check_shrink_seconds)
       ->capture_default_str();
+  command.add_option("--jobs,-j", arguments.jobs, "parallel runs (default: one per core)")->check(CLI::Range(1, 4096));
   command.add_flag("--json", arguments.json, "print JSON on standard output");
 }
 

@@ -208,7 +208,7 @@ std::expected<std::int64_t, std::string> parse_quantity(std::string_view text, U
   }
   const std::int64_t result = negative ? -*magnitude : *magnitude;
   if (unit == Unit::probability && (result < 0 || result > probability_certain)) {
-    return std::unexpected(fmt::format("\"{}\" is not between 0 and 1", text));
+    return std::unexpected(fmt::format("\"{}\" is not between 0 and 1, or 0% and 100%", text));
   }
   return result;
 }

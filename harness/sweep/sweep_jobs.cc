@@ -31,10 +31,23 @@ std::optional<std::uint64_t> index_from_environment() {
   return std::nullopt;
 }
 
+// The files of a folder of shipped scenarios, such as `dense` or `scenarios/dense`. A scenario of that name comes first.
+std::vector<std::string> shipped_folder_or_scenario(const std::string& asked) {
+  if (asked.empty() || find_scenario(asked)) return {asked};
+  std::string prefix = asked.starts_with("scenarios/") ? asked.substr(asked.find('/') + 1) : asked;
+  if (!prefix.ends_with('/')) prefix += '/';
+  std::vector<std::string> files;
+  for (const FoundScenario& one : shipped_scenarios()) {
+    if (one.name.starts_with(prefix)) files.push_back(one.path.string());
+  }
+  if (files.empty()) files.push_back(asked);
+  return files;
+}
+
 std::vector<std::string> files_of(const std::string& asked) {
   namespace fs = std::filesystem;
   std::error_code error;
-  if (!fs::is_directory(asked, error)) return {asked};
+  if (!fs::is_directory(asked, error)) return shipped_folder_or_scenario(asked);
   std::vector<std::string> files;
   // Such as the `lost+found` of a volume.
   constexpr auto leave_out_closed = fs::directory_options::skip_permission_denied;

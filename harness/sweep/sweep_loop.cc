@@ -268,7 +268,8 @@ class Sweep {
     const reports::SweepFindings& findings = collector.findings();
     const reports::SweepTextOptions options{.varied = !arguments_.vary.empty(),
                                             .fault_statistics = arguments_.faults,
-                                            .github_annotations = std::getenv("GITHUB_ACTIONS") != nullptr};
+                                            .github_annotations = std::getenv("GITHUB_ACTIONS") != nullptr,
+                                            .explored = arguments_.explore};
     fmt::print("{}", arguments_.json ? reports::sweep_json(outcome, findings, collector.reader())
                                      : reports::sweep_text(outcome, findings, collector.reader(), options));
     const bool written =

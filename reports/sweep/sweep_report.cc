@@ -67,10 +67,21 @@ std::string sweep_verdict_line(const SweepOutcome& outcome, JsonView impact, boo
                      outcome.generated ? "generated scenarios"
                                        : counted(static_cast<std::int64_t>(outcome.scenarios), varied ? "variant" : "scenario"),
                      part(std::ranges::count_if(outcome.runs, &RunRow::inconclusive), "of them inconclusive"),
-                     part(outcome.inconclusive, "more were inconclusive"), part(outcome.branches, "forked"),
+                     part(outcome.inconclusive, "more inconclusive"), part(outcome.branches, "forked"),
                      part(outcome.known, "already in the database"), part(outcome.verified, "verified"),
                      part(outcome.left, "not run"), outcome.interrupted ? ", interrupted" : "",
                      outcome.generated ? "" : loss_clause(impact));
+}
+
+// Empty if every scenario had a run.
+std::string scenarios_without_run_line(const SweepFindings& findings) {
+  std::int64_t all = 0;
+  std::int64_t without_run = 0;
+  for (const JsonView one : findings.by_scenario.elements()) {
+    ++all;
+    if (integer_of(one, "runs") == 0) ++without_run;
+  }
+  return without_run == 0 ? "" : fmt::format("the sweep stopped early: {} of {} scenarios had no run\n", without_run, all);
 }
 
 }  // namespace
@@ -139,15 +150,18 @@ std::string sweep_text(const SweepOutcome& outcome, const SweepFindings& finding
   text += sweep_verdict_line(outcome, impact, options.varied);
   double virtual_s = 0;
   for (const RunRow& run : outcome.runs) virtual_s += run.virtual_s;
-  text +=
-      fmt::format("{:.1f} s, {:.1f} runs/s, {}; {} of {} coverage probes reached{}\n", outcome.wall.count(),
-                  outcome.runs_a_second, virtual_time_text(virtual_s), outcome.reached.points - outcome.reached.never.size(),
-                  outcome.reached.points, outcome.generated ? fmt::format(", {} cluster states", outcome.states) : "");
+  text += fmt::format(
+      "{:.1f} s, {:.1f} runs/s, {}; {} of {} coverage probes reached{}\n", outcome.wall.count(), outcome.runs_a_second,
+      virtual_time_text(virtual_s), outcome.reached.points - outcome.reached.never.size(), outcome.reached.points,
+      outcome.states > 0 && (outcome.generated || options.explored) ? fmt::format(", {} cluster states", outcome.states) : "");
   if (options.fault_statistics) text += scenarios::struck_table(outcome.faults.struck);
-  if (!outcome.faults.never.empty() && !outcome.runs.empty()) {
+  // A short search has not generated every kind yet, so the list would only bury its failure.
+  const bool names_unused_faults = !outcome.generated || options.fault_statistics;
+  if (names_unused_faults && !outcome.faults.never.empty() && !outcome.runs.empty()) {
     text += fmt::format("{} of {} kinds of faults never had an effect: {}\n", outcome.faults.never.size(), outcome.faults.kinds,
                         fmt::join(outcome.faults.never, ", "));
   }
+  if (!outcome.generated && outcome.left > 0 && !outcome.runs.empty()) text += scenarios_without_run_line(findings);
   if (outcome.runs.empty()) {
     text += fmt::format("inconclusive: no runs{}\n", outcome.left == 0 ? "; the sweep has more shards than runs" : "");
   }

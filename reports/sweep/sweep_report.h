@@ -76,6 +76,7 @@ struct SweepTextOptions {
   bool varied = false;  // the scenarios are variants
   bool fault_statistics = false;
   bool github_annotations = false;  // a workflow command for each run that did not pass
+  bool explored = false;
 };
 
 // The explanation of the worst run in an impact summary. Empty if it has none.

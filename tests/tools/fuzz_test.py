@@ -63,6 +63,14 @@ class FuzzTest(unittest.TestCase):
         self.assertEqual(merged.returncode, 0, merged.stderr)
         self.assertNotIn("missing", merged.stdout)
 
+    def test_fault_kinds_without_effect_are_listed_on_request(self):
+        self.assertNotIn("never had an effect", self.squall("fuzz", "--seeds", "1").stdout)
+        self.assertIn("never had an effect", self.squall("fuzz", "--seeds", "1", "--faults").stdout)
+
+    def test_a_sweep_of_a_shipped_folder_counts_the_scenarios_without_a_run(self):
+        run = self.squall("sweep", "dense", "--explore", "--jobs", "1", "--budget", "20ms")
+        self.assertRegex(run.stdout, r"stopped early: \d+ of \d+ scenarios had no run|inconclusive: no runs", run.stderr)
+
     def test_a_cpu_budget_ends_an_open_range(self):
         result = self.result("fuzz", "--cpu-budget", "500ms", "--seeds", "1..")
         self.assertEqual(result["verdict"], "held", result["failures"])
@@ -89,7 +97,8 @@ class FuzzTest(unittest.TestCase):
     def test_bad_usage_names_the_remedy(self):
         (self.folder / "file").write_text("kept")
         for arguments, remedy in [([], "add --budget"), (["--seeds", "5.."], "add --budget"), (["--seeds", "9..1"], "such as 1..200"),
-                                  (["--cpu-budget", "0s"], "more than 0s"), (["--budget", "1s", "--out", "file"], "not a directory")]:
+                                  (["--cpu-budget", "0s"], "more than 0s"), (["--budget", "1s", "--out", "file"], "not a directory"),
+                                  (["--seeds", "1", "--reach", "80"], "0% and 100%"), (["--show", "1", "--junit", "file"], "excludes")]:
             run = self.squall("fuzz", *arguments)
             self.assertEqual((run.returncode, run.stdout), (2, ""), arguments)
             self.assertIn(remedy, run.stderr)

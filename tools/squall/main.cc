@@ -111,7 +111,8 @@ void add_fuzz_options(CLI::App& command, squall::tools::FuzzArguments& fuzz) {
   CLI::Option* show =
       command.add_option("--show", fuzz.show, "print the scenario of this seed, and run nothing")->check(check_seed);
   add_search_options(command, fuzz.sweep, "1");
-  for (const char* other : {"--seeds", "--budget", "--cpu-budget", "--json"}) show->excludes(command.get_option(other));
+  for (const char* other : {"--seeds", "--budget", "--cpu-budget", "--json", "--results", "--junit", "--out"})
+    show->excludes(command.get_option(other));
 }
 
 std::string compare_footer() {

@@ -36,6 +36,11 @@ bool is_group_api(ApiKey api) {
   return (api >= ApiKey::offset_commit && api <= ApiKey::list_groups) || api == ApiKey::consumer_group_heartbeat;
 }
 
+// A coordinator responds once its writes to the offsets topic are committed.
+bool waits_for_offsets_topic(ApiKey api) {
+  return api == ApiKey::delete_groups || api == ApiKey::offset_delete || api == ApiKey::consumer_group_describe;
+}
+
 }  // namespace
 
 ExchangeWatch::ExchangeWatch(RunContext& run)
@@ -199,8 +204,9 @@ void ExchangeWatch::judge_duration(const Exchange& exchange, const ResponseSumma
   const Allowances& allowances = run_.quiet.allowances();
   const bool needs_followers = exchange.api == ApiKey::produce || exchange.api == ApiKey::delete_records;
   // Other requests may wait for a long poll of the metadata log.
-  const Duration limit = allowances.response + (needs_followers ? allowances.replication : std::chrono::seconds{1}) +
-                         confirmation_wait(exchange, summary);
+  Duration wait = needs_followers ? allowances.replication : std::chrono::seconds{1};
+  if (waits_for_offsets_topic(exchange.api)) wait = std::max(wait, allowances.replication);
+  const Duration limit = allowances.response + wait + confirmation_wait(exchange, summary);
   const Duration waited = run_.now() - exchange.first_in_line;
   checks_.timely->expect(waited <= limit, run_.now(), [&] {
     return fmt::format("{} had no response for {} with no fault active; this run's settings and hardware explain at most {}",

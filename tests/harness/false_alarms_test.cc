@@ -109,6 +109,17 @@ TEST(FalseAlarms, SlowRoundOfApiTestsEndsWithTheRun) {
   }
 }
 
+// The tombstones of DeleteGroups and OffsetDelete are too small to end a follower's long poll.
+TEST(FalseAlarms, DeletionOfOffsetsWaitsForALongPoll) {
+  const std::string cluster = kraft_mode + "\nconfig.replica.fetch.wait.max.ms = 2000\nconfig.replica.fetch.min.bytes = 10000";
+  const std::string rest =
+      "[[workload]]\nadmin = 'orders'\noperations = ['test-groups']\nclients = 4\nrate = '2/s'\nrequest_timeout = '20s'\n";
+  for (const RunResult& run :
+       runs_without_violations({.cluster = cluster, .producer = "rate = '1/s'", .rest = rest, .seconds = 60}, 2)) {
+    EXPECT_TRUE(has_applied_check(run, "timely_when_quiet"));
+  }
+}
+
 // Only the write after the heal goes to the second topic, and it is too small to end a follower's long poll. After the reset,
 // the followers' polls end at different times.
 TEST(FalseAlarms, WriteAfterTheHealWaitsForALongPoll) {

@@ -65,6 +65,8 @@ FollowerEffects FollowerState::step(Instant now, const FetchAnswered& event) {
   if (event.diverging) {
     // The leader's high watermark is of its log, not of what we still hold: it waits for the next answer (KAFKA-14704).
     order_cut(LogOrderKind::truncate, truncation_offset(*event.diverging, event.own_epoch_end), effects);
+  } else if (may_diverge_below(event.log_start)) {
+    order_cut(LogOrderKind::start_afresh, log_end_, effects);
   } else if (event.has_records) {
     order_append(event, effects);
   } else {

@@ -155,6 +155,7 @@ class FollowerState {
   void order_append(const FetchAnswered& event, FollowerEffects& effects);
   void order_cut(LogOrderKind kind, Offset offset, FollowerEffects& effects);
   [[nodiscard]] Offset truncation_offset(const EpochEndOffset& leader, const EpochEndOffset& own) const;
+  [[nodiscard]] bool may_diverge_below(Offset leader_log_start) const;
   void learn(Offset leader_high_watermark, Offset leader_log_start, FollowerEffects& effects);
 
   Duration fetch_backoff_;

@@ -32,6 +32,12 @@ Offset FollowerState::truncation_offset(const EpochEndOffset& leader, const Epoc
   return std::min({own.end_offset, leader.end_offset, log_end_});
 }
 
+// The leader cannot compare records that it has deleted. Keeping uncommitted ones would keep their producer state, and as the
+// next leader this replica would acknowledge their retries as duplicates, although no other replica ever had them.
+bool FollowerState::may_diverge_below(Offset leader_log_start) const {
+  return leader_log_start == log_end_ && high_watermark_ < log_end_ && last_fetched_epoch_ != leader_epoch_;
+}
+
 FollowerEffects FollowerState::step(Instant now, const LeaderEndsFound& event) {
   if (stage_ != FollowerStage::finding || event.tag != tag()) return late();
   FollowerEffects effects;

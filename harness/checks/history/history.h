@@ -144,8 +144,8 @@ class PartitionHistory {
     const Sender* from = find_sender(client);
     return from != nullptr && sequence < from->unordered_below;
   }
-  // Whether a leader that was elected after `sent` may never have had the record at `offset`. As in Kafka, a follower whose log
-  // ends at its leader's log start is not truncated even if it has diverged, so it keeps the producer state of its own records.
+  // Whether a leader that was elected after `sent` may never have had the record at `offset`. A follower whose log ends at its
+  // leader's log start does not get the producer state of the deleted records.
   [[nodiscard]] bool may_have_missed_deleted_record(Instant sent, std::int64_t offset) const {
     return offset < highest_log_start_ && !leaders_.empty() && leaders_.back().first > sent;
   }

@@ -162,6 +162,27 @@ TEST_F(Follower, DropsWhatBelongsToAnEarlierPosition) {
   EXPECT_TRUE(done(append, 105, 6).late);
 }
 
+TEST_F(Follower, DiscardsUncommittedRecordsThatTheLeaderCannotCompare) {
+  (void)follow();
+  const FollowerEffects effects = follower.step(at_ms(0), answer(110, 100, true));
+  ASSERT_TRUE(effects.order);
+  EXPECT_EQ(effects.order->kind, LogOrderKind::start_afresh);
+  EXPECT_EQ(effects.order->offset, Offset{100});
+  (void)done(*effects.order, 100, -1, 100);
+  const FollowerEffects next = follower.step(at_ms(0), answer(110, 100, true));
+  ASSERT_TRUE(next.order);
+  EXPECT_EQ(next.order->kind, LogOrderKind::append);
+}
+
+TEST_F(Follower, KeepsALogThatEndsAtTheLeadersStartIfItCannotHaveDiverged) {
+  log.latest_epoch = LeaderEpoch{5};
+  (void)follow(5);
+  EXPECT_FALSE(follower.step(at_ms(0), answer(100, 100)).order) << "this leader wrote the last record";
+  log.high_watermark = Offset{100};
+  (void)follow(6);
+  EXPECT_FALSE(follower.step(at_ms(0), answer(100, 100)).order) << "every record is committed";
+}
+
 TEST_F(Follower, OutOfRangeAsksTheLeaderForItsEnds) {
   struct Case {
     const char* why;

@@ -41,6 +41,15 @@ bool waits_for_offsets_topic(ApiKey api) {
   return api == ApiKey::delete_groups || api == ApiKey::offset_delete || api == ApiKey::consumer_group_describe;
 }
 
+// A client may keep asking for a topic that an admin client has deleted, or has failed to create.
+bool reports_only_absent_topics(const RunContext& run, const ResponseSummary& summary) {
+  const auto is_absent = [&run](const std::string& topic) {
+    if (std::ranges::count(run.plan.topics, topic, &TopicPlan::name) > 0) return false;
+    return !run.plan.is_cluster() || !run.view().partition(topic, 0);  // a single node's view has every topic
+  };
+  return summary.unknown_topics.size() == summary.errors.size() && std::ranges::all_of(summary.unknown_topics, is_absent);
+}
+
 }  // namespace
 
 ExchangeWatch::ExchangeWatch(RunContext& run)
@@ -157,6 +166,7 @@ void ExchangeWatch::judge_errors(const Exchange& exchange, const ResponseSummary
   }
   const Instant stable_from = metadata_changed_ + run_.quiet.allowances().replication;
   if (!stale || now < stable_from || !run_.quiet.covers(exchange.sent)) return;
+  if (reports_only_absent_topics(run_, summary)) return;
   if (route.stale_since < stable_from || !run_.quiet.covers(route.stale_since)) {
     route.stale_errors = 0;
     route.stale_since = now;

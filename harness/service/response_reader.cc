@@ -82,6 +82,9 @@ void collect_details(const protocol::ProduceResponse& response, ResponseSummary&
 void collect_details(const protocol::MetadataResponse& response, ResponseSummary& summary) {
   constexpr std::int16_t first_with_epochs = 7;
   for (const auto& topic : response.topics) {
+    if (topic.name && topic.error_code == protocol::to_wire(protocol::ErrorCode::unknown_topic_or_partition)) {
+      summary.unknown_topics.emplace_back(*topic.name);
+    }
     for (const auto& partition : topic.partitions) {
       if (partition.leader_id < 0) continue;
       if (partition.leader_epoch < 0 && summary.version >= first_with_epochs) summary.defect = "a leader that has no epoch";
@@ -129,6 +132,7 @@ const ResponseSummary* summarise(const Exchange& exchange, Response& response, R
   summary.version = exchange.version;
   summary.errors.clear();
   summary.records.clear();
+  summary.unknown_topics.clear();
   summary.producer_ids = 0;
   protocol::Reader reader{exchange.response};
   if (protocol::response_header_version(exchange.api, exchange.version) > 0) reader.skip_tagged_fields();

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -24,7 +25,8 @@ struct ResponseSummary {
   std::string_view defect;                  // completes "a response with ..."; empty if it is well formed
   std::vector<protocol::ErrorCode> errors;  // of the response, and of its topics and partitions
   std::vector<FetchedRecords> records;
-  std::int64_t first_producer_id = 0;  // given out by InitProducerId or AllocateProducerIds
+  std::vector<std::string> unknown_topics;  // that a Metadata response reports as missing
+  std::int64_t first_producer_id = 0;       // given out by InitProducerId or AllocateProducerIds
   std::int64_t producer_ids = 0;
 };
 

@@ -16,6 +16,7 @@
 #include "protocol/api.h"
 #include "protocol/messages/allocate_producer_ids.h"
 #include "protocol/messages/fetch.h"
+#include "protocol/messages/metadata.h"
 #include "protocol/messages/produce.h"
 #include "protocol/record_batch_builder.h"
 #include "protocol/writer.h"
@@ -221,6 +222,23 @@ TEST_F(ServiceTest, StaleMetadataErrorsMustEnd) {
   }
   EXPECT_EQ(findings(), "");
   fail_produce(protocol::ErrorCode::not_leader_or_follower);
+  EXPECT_THAT(findings(), HasSubstr("has failed 13 times"));
+}
+
+TEST_F(ServiceTest, MetadataMayKeepReportingOnlyATopicThatDoesNotExist) {
+  const auto report_missing = [this](const char* name) {
+    protocol::MetadataResponse response;
+    auto& topic = response.topics.emplace_back();
+    topic.name = name;
+    topic.error_code = protocol::to_wire(protocol::ErrorCode::unknown_topic_or_partition);
+    for (std::int64_t sent = 0; sent <= ExchangeWatch::stale_errors_max; ++sent) {
+      respond(response);
+      pass(milliseconds{100});
+    }
+  };
+  report_missing("deleted");
+  EXPECT_EQ(findings(), "");
+  report_missing("orders");
   EXPECT_THAT(findings(), HasSubstr("has failed 13 times"));
 }
 

@@ -127,7 +127,9 @@ bool MigrationOperator::restart_in(ServerNode& server, MetadataMode mode) {
   server.config = std::make_shared<const broker::BrokerConfig>(*configure_server(run_.scenario, run_.plan, *server.plan, mode));
   return wait_until([&] {
     if (server.runs_in == mode) return server.serving && is_in_sync(server);
-    if (server.serving) run_.target.request_stop(server.node);  // the supervisor starts it again
+    // A broker that starts in ZooKeeper mode after the quorum has taken over rejects that controller, and never serves.
+    const bool is_stuck = server.runs_in == MetadataMode::znodes && mirrored_ && run_.target.has_process(server.node);
+    if (server.serving || is_stuck) run_.target.request_stop(server.node);  // the supervisor starts it again
     return false;
   });
 }

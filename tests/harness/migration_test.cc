@@ -117,5 +117,33 @@ duration = "30s"
   EXPECT_EQ(result->verdict, Verdict::held);
 }
 
+// The quorum does not wait for a broker that has neither a znode nor replicas.
+TEST(MigrationOperator, RestartsABrokerThatIsStillStartingWhenTheQuorumTakesOver) {
+  const auto scenario = parsed("ensemble = 1\nbrokers = 2\ncontrollers = 1", "at = \"25s\"", R"toml([[topic]]
+name = "orders"
+partitions = 1
+replication = 1
+[[workload]]
+produce = "orders"
+rate = "5/s"
+[[fault]]
+at = "1s"
+partition = { from = "broker-2", to = "all.zookeepers", for = "40s" }
+[[fault]]
+at = "2s"
+crash = { node = "broker-2", for = "1s" }
+[run]
+duration = "50s"
+)toml");
+  ASSERT_TRUE(scenario) << scenario.error().to_string();
+  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+    RunOptions options;
+    options.seed = seed;
+    const auto result = run_scenario(*scenario, options);
+    ASSERT_TRUE(result) << result.error().to_string();
+    EXPECT_THAT(result->findings, testing::IsEmpty()) << result->findings.front().what;
+  }
+}
+
 }  // namespace
 }  // namespace squall::scenarios

@@ -14,6 +14,22 @@ constexpr Duration lag_step = std::chrono::seconds{1};
 // A group waits for its first members (group.initial.rebalance.delay.ms), and finds its coordinator.
 constexpr Duration rest_grace = std::chrono::seconds{15};
 
+// A static member that has stopped stays in the group until its session ends. As in Kafka, a rebalance that times out before
+// then keeps it and renews that session. It is removed when its SyncGroup is overdue, which the others learn from a heartbeat.
+Duration stopped_static_member_delay(const Plan& plan, const WorkloadPlan& workload) {
+  const GroupPlan& own = *workload.group;
+  if (!workload.stop || !own.static_members || own.protocol == "consumer" || own.max_poll_interval >= own.session_timeout)
+    return {};
+  Duration rebalance_timeout{};
+  Duration heartbeat{};
+  for (const WorkloadPlan& other : plan.workloads) {
+    if (!other.group || other.group->name != own.name) continue;
+    rebalance_timeout = std::max(rebalance_timeout, other.group->max_poll_interval);
+    heartbeat = std::max(heartbeat, other.group->heartbeat_interval);
+  }
+  return std::min(own.session_timeout, rebalance_timeout) + heartbeat;
+}
+
 }  // namespace
 
 bool GroupWatch::has_groups() const { return !groups_.empty(); }
@@ -153,7 +169,8 @@ void GroupWatch::healed() {
           return client->workload == workload.index && client->member != nullptr && client->member->is_joining();
         });
     const Duration unheard = may_be_lost ? workload.group->max_poll_interval : Duration{};
-    bound = std::max(bound, workload.group->session_timeout + 2 * workload.request_timeout + rest_grace + news + unheard);
+    bound = std::max(bound, workload.group->session_timeout + 2 * workload.request_timeout + rest_grace + news + unheard +
+                                stopped_static_member_delay(run_.plan, workload));
   }
   const auto& expected = run_.scenario.expect.groups_settle_after_heal;
   settle_by_ = run_.now() + (expected ? Duration{expected->least()} : bound);

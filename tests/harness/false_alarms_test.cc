@@ -109,6 +109,17 @@ TEST(FalseAlarms, SlowRoundOfApiTestsEndsWithTheRun) {
   }
 }
 
+// The rebalance times out just before the stopped member's session, which it renews.
+TEST(FalseAlarms, StoppedStaticMemberGetsAnotherAssignment) {
+  const std::string members =
+      "[[workload]]\nconsume = 'orders'\ngroup = 'g'\nmax_poll_interval = '55s'\nrequest_timeout = '1s'\n";
+  const Played run{{.topic = "replication = 3\npartitions = 4",
+                    .producer = "rate = '1/s'",
+                    .rest = members + "instance_ids = true\nsession_timeout = '60s'\nstop = '5s'\n" + members +
+                            "session_timeout = '10s'\nstart = '7s'\n"}};
+  EXPECT_TRUE(has_applied_check(run, "groups_settle"));
+}
+
 // The tombstones of DeleteGroups and OffsetDelete are too small to end a follower's long poll.
 TEST(FalseAlarms, DeletionOfOffsetsWaitsForALongPoll) {
   const std::string cluster = kraft_mode + "\nconfig.replica.fetch.wait.max.ms = 2000\nconfig.replica.fetch.min.bytes = 10000";

@@ -10,6 +10,21 @@
 #include "zookeeper/controller/znodes.h"
 
 namespace squall::zookeeper {
+namespace {
+
+// The next controller detects a restart by a broker znode that is newer than the state. A dead broker may register again at any
+// moment, so a write must not keep it in the ISR, unless it is the last member.
+LeaderAndIsr without_dead_brokers(const Cluster& cluster, LeaderAndIsr state) {
+  Nodes members = state.in_sync;
+  std::ranges::sort(members);
+  for (const NodeId member : members) {
+    const bool is_settled = state.in_sync.size() == 1 && state.leader == no_node;
+    if (!cluster.is_live(member) && !is_settled) state = shrink(state, member).value_or(state);
+  }
+  return state;
+}
+
+}  // namespace
 
 void Controller::rewrite(Rewrite change) {
   if (change.partitions.empty()) return;
@@ -59,7 +74,7 @@ void Controller::write_states(const std::shared_ptr<const Rewrite>& change) {
     if (partition != nullptr && partition->state) next = change->decide(ref, *partition);
     if (next) {
       next->controller_epoch = term_->epoch;
-      wanted->push_back({ref, std::move(*next)});
+      wanted->push_back({ref, without_dead_brokers(cluster_, std::move(*next))});
     } else if (change->left) {
       change->left(ref);
     }

@@ -497,6 +497,24 @@ TEST(ZnodeController, WhoDiedAndCameBackWithoutAControllerLeavesTheIsr) {
   cluster.expect_converged();
 }
 
+// A broker that registers during the takeover would otherwise look older than the state, and keep its place.
+TEST(ZnodeController, NoWriteKeepsADeadBrokerInTheIsr) {
+  Cluster3 cluster;
+  cluster.create_topic("orders", {ids({1, 0, 2})});
+  cluster.settle();
+  const std::int32_t before = cluster.state("orders")->partition_epoch;
+  cluster.crash(cluster.node(0));
+  cluster.crash(cluster.node(1));
+  cluster.expire(cluster.node(1));
+  cluster.expire(cluster.node(0));
+  while (cluster.state("orders")->partition_epoch == before) ASSERT_TRUE(cluster.advance(cluster.node(2)));
+  EXPECT_EQ(cluster.state("orders")->in_sync, ids({2}));
+  EXPECT_NE(cluster.state("orders")->leader, NodeId{1});
+  cluster.settle();
+  EXPECT_EQ(cluster.state("orders")->leader, NodeId{2});
+  cluster.expect_converged();
+}
+
 TEST(ZnodeController, OfAllWhoCameBackWithoutAControllerTheLastLeads) {
   Cluster3 cluster;
   cluster.create_topic("orders", {ids({1, 2})});

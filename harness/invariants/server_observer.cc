@@ -337,7 +337,7 @@ void ServerObserver::acknowledging(const broker::Partition& partition, LeaderEpo
 void ServerObserver::truncating(const broker::Partition& partition, Offset end) {
   Replica* replica = find(partition);
   if (replica == nullptr) return;
-  replica->is_truncating = end != partition.log().log_end_offset();
+  replica->is_truncating = true;
   replica->monitor.truncating(id_, partition.leader_epoch(), end);
 }
 
@@ -349,6 +349,8 @@ void ServerObserver::fetch_applied(const broker::Partition& partition) {
     replica = &track(partition, partition.log().log_end_offset());
   }
   if (replica == nullptr || partition.core().follower() == nullptr) return;
+  // A truncation that removes no record emits no event.
+  if (partition.core().follower()->stage() != broker::FollowerStage::failed) replica->is_truncating = false;
   replica->monitor.follows(id_, partition.leader_epoch(), partition.high_watermark());
   check_metadata(*replica);
   check_position(*replica);

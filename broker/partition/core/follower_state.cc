@@ -141,6 +141,15 @@ FollowerEffects FollowerState::step(Instant now, const OrderDone& event) {
 
 FollowerEffects FollowerState::step(Instant now, const OrderFailed& event) {
   if (stage_ != FollowerStage::ordering || event.tag != ordered_->order.tag) return late();
+  // A leader cannot detect divergence at its log start. If that offset is inside one of its batches, the batch overlaps this
+  // log, and only an empty log can take it. The leader has deleted all of these offsets.
+  const bool ends_at_leader_start =
+      ordered_->order.kind == LogOrderKind::append && log_start_ < log_end_ && log_end_ == ordered_->told_log_start;
+  if (ends_at_leader_start && event.failure != OrderFailure::storage) {
+    FollowerEffects effects;
+    order_cut(LogOrderKind::start_afresh, log_end_, effects);
+    return effects;
+  }
   stage_ = event.failure == OrderFailure::storage ? FollowerStage::failed : FollowerStage::fetching;
   back_off(now);
   return {};

@@ -280,6 +280,18 @@ TEST_F(Follower, CorruptRecordsAreFetchedAgainAndABrokenLogIsNot) {
   EXPECT_FALSE(follower.position());
 }
 
+TEST_F(Follower, EmptiesALogThatEndsAtTheLeadersLogStartIfTheNextBatchIsRejected) {
+  (void)follow();
+  const LogOrder append = *follower.step(at_ms(0), answer(120, 100, true)).order;
+  const FollowerEffects effects = follower.step(at_ms(0), OrderFailed{append.tag, OrderFailure::corrupt});
+  ASSERT_TRUE(effects.order);
+  EXPECT_EQ(effects.order->kind, LogOrderKind::start_afresh);
+  EXPECT_EQ(effects.order->offset, Offset{100});
+  (void)done(*effects.order, 100, -1, 100);
+  const LogOrder again = *follower.step(at_ms(0), answer(120, 100, true)).order;
+  EXPECT_FALSE(follower.step(at_ms(0), OrderFailed{again.tag, OrderFailure::corrupt}).order) << "the log is empty already";
+}
+
 // KIP-320, and the leader's half of KIP-101.
 TEST(EpochCheck, TellsAFetchThatContinuesTheLogFromOneThatDoesNot) {
   struct Case {

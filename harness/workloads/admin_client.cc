@@ -131,6 +131,8 @@ class AdminClient {
     const Instant begun = run_.now();
     const auto outcomes = admin_.create_topics(topics, deadline());
     tell(name, TopicChange::create, outcomes, begun);
+    // ZooKeeper mode lists a new partition only once it has a leader, so a listing may precede the rest of this creation.
+    if (run_.plan.ensemble > 0 && may_come_late(name, TopicChange::create)) run_.checks.metadata().widening(name, partitions);
     // A retry after a lost answer finds the topic that the first try made: it is ours either way.
     if (!took_effect(outcomes, protocol::ErrorCode::topic_already_exists)) {
       unknown_.push_back(name);

@@ -80,13 +80,13 @@ void DirectoryReporter::everything_is_news() {
 }
 
 void DirectoryReporter::tell_failed() {
-  if (lifecycle_ == nullptr || stopped_) return;
+  if (lifecycle_ == nullptr) return;
   std::vector<Uuid> failed;
   for (const log::LogDirInfo& dir : storage_.logs().dirs()) {
     if (!dir.online) failed.push_back(dir.directory_id);
   }
-  lifecycle_->set_offline_log_dirs(std::move(failed));
-  if (!several_) return;
+  lifecycle_->set_offline_log_dirs(std::move(failed));  // also during shutdown, while heartbeats continue
+  if (!several_ || stopped_) return;
   everything_is_news();
   news_.notify_all();
 }

@@ -4,7 +4,7 @@ namespace squall::scenarios {
 
 void LifecycleMonitor::directory_failed(bool holds_metadata) {
   failed_at_start_ = failed_at_start_ || !has_registered_;
-  if (has_registered_ && !holds_metadata && !is_exiting_) ++failures_;
+  if (has_registered_ && !holds_metadata) ++failures_;
 }
 
 void LifecycleMonitor::sending(const protocol::BrokerRegistrationRequest& request) {

@@ -21,8 +21,6 @@ class LifecycleMonitor {
 
   // If the directory holds the metadata log, the process exits instead of reporting it.
   void directory_failed(bool holds_metadata);
-  // After a fatal error, heartbeats continue until the exit but report no further directory.
-  void failed_fatally() { is_exiting_ = true; }
   void sending(const protocol::BrokerRegistrationRequest& request);
   void sending(const protocol::BrokerHeartbeatRequest& request);
   // The process has written a clean-shutdown marker with this broker epoch.
@@ -35,7 +33,6 @@ class LifecycleMonitor {
   std::optional<std::int64_t> epoch_;  // of the last heartbeat, unless a registration followed
   bool has_registered_ = false;
   bool failed_at_start_ = false;
-  bool is_exiting_ = false;
   std::size_t failures_ = 0;            // after the first registration
   std::size_t failures_to_report_ = 0;  // before the last heartbeat
 };

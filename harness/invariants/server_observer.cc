@@ -110,11 +110,7 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
       return;
     case EventName::log_dir_failed:
       failed_directories_.emplace_back(event.text("dir").value_or(""));
-      if (is_checked()) {
-        const bool holds_metadata = failed_directories_.back() == broker_->config().metadata_log_dir;
-        lifecycle_->directory_failed(holds_metadata);
-        if (holds_metadata && !broker_->config().uses_znodes()) lifecycle_->failed_fatally();
-      }
+      if (is_checked()) lifecycle_->directory_failed(failed_directories_.back() == broker_->config().metadata_log_dir);
       return;
     case EventName::log_recovered: return log_recovered(event);
     case EventName::log_removed:

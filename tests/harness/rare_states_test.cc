@@ -97,6 +97,28 @@ TEST(RareStates, DirectoryThatFailsAtTheHealComesBack) {
   EXPECT_GT(failed_directories, 0);
 }
 
+// In some seeds a broker sends heartbeats between the failure and its exit.
+TEST(RareStates, DirectoryThatFailsDuringShutdownIsReported) {
+  const std::string cluster = kraft_mode +
+                              "\ndisks = 2\nconfig.controlled.shutdown.enable = false\nconfig.broker.heartbeat.interval.ms = 20"
+                              "\nconfig.replica.high.watermark.checkpoint.interval.ms = 20";
+  const std::string rest =
+      fault_at("1s", "latency = { from = 'all.brokers', to = 'all.clients', add = '500ms', for = '2s' }") +
+      fault_at("1490ms", "disk_delay = { node = 'all.brokers', rate = '100%', max = '10ms', for = '2s' }") +
+      fault_at("1500ms", "restart = { node = 'all.brokers', for = '2s' }") +
+      fault_at("1500ms", "fiber_delay = { node = 'all.brokers', rate = '8%', max = '600ms', for = '2s' }") +
+      fault_at("1520ms", "disk_fail_sync = { node = 'all.brokers' }");
+  const auto scenario = Incident{.cluster = cluster, .rest = rest, .seconds = 4}.parse();
+  ASSERT_TRUE(scenario);
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    RunOptions options;
+    options.seed = seed;
+    const auto run = run_scenario(*scenario, options);
+    ASSERT_TRUE(run);
+    EXPECT_TRUE(run->findings.empty()) << run->findings.front().what;
+  }
+}
+
 TEST(RareStates, UnregisteredBrokerWithIdZeroRegistersAgain) {
   EXPECT_TRUE(run_reaches(
       {.cluster = kraft_mode + "\nfirst_broker_id = 0", .rest = fault_at("1s", "unregister_broker = { node = 'broker.1' }")},

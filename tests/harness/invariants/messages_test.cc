@@ -68,12 +68,6 @@ TEST_F(LifecycleInvariants, HeartbeatReportsAFailedDirectory) {
   heartbeat.offline_log_dirs = {Uuid{1, 1}};
   monitor.sending(heartbeat);
   expect_none();
-
-  monitor.failed_fatally();
-  monitor.directory_failed(false);
-  monitor.sending(heartbeat);
-  monitor.sending(heartbeat);
-  expect_none();
 }
 
 // Brokers 1 and 2 are live and hold orders-0. Broker 1 leads it as the only ISR member.

@@ -80,7 +80,9 @@ void StorageClaims::recovered(sim::Disk& disk, const std::string& path, bool has
 void StorageClaims::opened(const StoredLog& log) const {
   const std::string marker = fmt::format("{}/{}", log::parent_of(log.path()), log::clean_shutdown_name);
   const sim::NameTree& names = log.disk().names();
-  check_.require(names.find(marker) == nullptr && names.is_durable(marker),
+  // The creation of a log syncs the marker's directory before the first record is written.
+  const bool is_created = names.find(log.path()) != nullptr && names.is_durable(log.path());
+  check_.require(names.find(marker) == nullptr && (!is_created || names.is_durable(marker)),
                  "{} uses {}, but a power cut could leave the clean-shutdown marker in place", node_, log.path());
 }
 

@@ -141,6 +141,8 @@ TEST_F(StorageInvariants, CleanShutdownMarkerIsDurablyGoneBeforeALogIsUsed) {
   append("/data/.kafka_cleanshutdown", as_bytes("{}"));
   sync_names();
   ASSERT_TRUE(disk.names().remove("/data/.kafka_cleanshutdown"));
+  claims.opened(StoredLog{disk, "/data/without-files-0"});
+  expect_none();
   claims.opened(log);
   expect_violation("durability_claims_true", "could leave the clean-shutdown marker");
   sync_names();

@@ -41,7 +41,7 @@ ControllerResult<protocol::CreateTopicsResponse> ZnodePlane::submit(const protoc
   for (const auto& topic : response.topics) {
     if (topic.error_code != 0 || request.validate_only) continue;
     const auto known = [&] { return image_->find(topic.name) != nullptr; };
-    (void)news_.wait_until(deadline, [&] { return stopped_ || known(); });
+    (void)news_.wait_until(deadline, [&] { return is_unreachable() || known(); });
   }
   return response;
 }
@@ -64,7 +64,7 @@ bool ZnodePlane::wait_until_deleted(const std::string& topic, Instant deadline) 
     const auto there = session_.call(mark, deadline);
     if (!there) return there.error().code == zookeeper::ErrorCode::no_node;
     const Instant next = std::min(deadline, runtime::deadline_in(setup_.world, controller_retry_pause));
-    if (news_.wait_until(next, [this] { return stopped_; }) || setup_.world.now() >= deadline) return false;
+    if (news_.wait_until(next, [this] { return is_unreachable(); }) || setup_.world.now() >= deadline) return false;
   }
 }
 
@@ -79,7 +79,7 @@ ControllerResult<protocol::CreatePartitionsResponse> ZnodePlane::submit(const pr
       const auto topic = image_->find(result.name);
       return topic == nullptr || topic->partitions.size() >= static_cast<std::size_t>(asked->count);
     };
-    (void)news_.wait_until(deadline, [&] { return stopped_ || known(); });
+    (void)news_.wait_until(deadline, [&] { return is_unreachable() || known(); });
   }
   return response;
 }

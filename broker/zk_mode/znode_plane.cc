@@ -156,8 +156,10 @@ void ZnodePlane::stop(Instant deadline) {
   gate_.close_and_wait();
 }
 
+bool ZnodePlane::is_unreachable() const { return stopped_ || setup_.status.is_stopping(); }
+
 bool ZnodePlane::wait_until_published(Offset offset, Instant deadline) {
-  (void)news_.wait_until(deadline, [&] { return stopped_ || image_->end_offset >= offset; });
+  (void)news_.wait_until(deadline, [&] { return is_unreachable() || image_->end_offset >= offset; });
   return image_->end_offset >= offset;
 }
 

@@ -47,6 +47,8 @@ class ZnodePlane {
   // May wait. False if it was stopped, or the node has failed.
   [[nodiscard]] bool wait_until_loaded();
   void abandon() { news_.tell(); }  // the node has failed: who waits for it to load gives up
+  // Never waits. The node is stopping: requests that wait for the controller to contact it give up.
+  void begin_stop() { news_.tell(); }
   // Never waits. A log directory has failed: leaves a note for the controller, which asks which replicas stood there.
   void tell_directory_failed();
   // May wait. False: by `deadline` the controller did not allow it; it goes nevertheless.
@@ -122,6 +124,8 @@ class ZnodePlane {
   void publish(raft::Records records, bool complete);
   template <class Request, class Decide>
   auto decided(const Request& request, Instant deadline, Decide decide);
+  // A stopping broker closes its listeners, so it receives no more metadata and confirms no deletion.
+  [[nodiscard]] bool is_unreachable() const;
   [[nodiscard]] bool wait_until_deleted(const std::string& topic, Instant deadline);
   template <class Request>
   [[nodiscard]] ControllerResult<typename Request::Response> ask_active(const Request& request, Instant deadline);

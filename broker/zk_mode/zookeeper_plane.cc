@@ -64,6 +64,11 @@ void ZooKeeperPlane::controlled_shutdown(Duration grace) {
   }
 }
 
+void ZooKeeperPlane::begin_stop() {
+  member_.directories().stop();
+  if (znodes_) znodes_->begin_stop();
+}
+
 void ZooKeeperPlane::end_waits() {
   member_.cancel_client_requests();
   if (znodes_) znodes_->end_waits();

@@ -28,7 +28,7 @@ class ZooKeeperPlane final : public ManagedControlPlane {
 
   void abort_start() override;
   void controlled_shutdown(Duration grace) override;
-  void begin_stop() override { member_.directories().stop(); }
+  void begin_stop() override;
   void cancel_client_requests() override { member_.cancel_client_requests(); }
   void end_waits() override;
   void stop(Duration grace) override;

@@ -119,6 +119,19 @@ TEST(RareStates, DirectoryThatFailsDuringShutdownIsReported) {
   }
 }
 
+// The controller cannot send the new topic to a broker that has closed its listeners.
+TEST(RareStates, TopicCreationDoesNotDelayAShutdownInZooKeeperMode) {
+  const std::string rest =
+      "[[workload]]\nadmin = 'orders'\noperations = ['create-topic']\nrate = '20/s'\nclients = 6\ntopics = 100\n"
+      "topic_replication = 3\n" +
+      fault_at("2s", "restart = { node = 'broker-2', for = '5s' }") +
+      fault_at("0s", "latency = { from = 'all.brokers', to = 'all.zookeepers', add = '20ms', for = '8s' }");
+  const Played run{{.cluster = zookeeper_mode + "\nconfig.squall.shutdown.grace.ms = 4000", .rest = rest}};
+  const auto stopped = std::ranges::find(run.traced, runtime::EventName::node_stopped, &TracedEvent::name);
+  ASSERT_TRUE(stopped != run.traced.end());
+  EXPECT_LT(to_ms(stopped->at - run.entry("broker-2 stopped").at), 3500);
+}
+
 TEST(RareStates, UnregisteredBrokerWithIdZeroRegistersAgain) {
   EXPECT_TRUE(run_reaches(
       {.cluster = kraft_mode + "\nfirst_broker_id = 0", .rest = fault_at("1s", "unregister_broker = { node = 'broker.1' }")},

@@ -281,6 +281,7 @@ TEST_F(Follower, CorruptRecordsAreFetchedAgainAndABrokenLogIsNot) {
 }
 
 TEST_F(Follower, EmptiesALogThatEndsAtTheLeadersLogStartIfTheNextBatchIsRejected) {
+  log.high_watermark = Offset{100};  // committed records can diverge after an unclean election
   (void)follow();
   const LogOrder append = *follower.step(at_ms(0), answer(120, 100, true)).order;
   const FollowerEffects effects = follower.step(at_ms(0), OrderFailed{append.tag, OrderFailure::corrupt});

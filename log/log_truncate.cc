@@ -162,7 +162,10 @@ std::expected<void, LogError> Log::truncate_fully_and_start_at(Offset offset) {
 std::expected<void, LogError> Log::delete_records_before(Offset offset) {
   if (const auto usable = state_->usable(); !usable) return usable;
   if (offset > state_->high_watermark) return std::unexpected(LogError::offset_out_of_range);
-  return advance_log_start(offset);
+  if (offset > state_->log_start) return advance_log_start(offset);
+  // The writer that moved the log start may still be making it durable.
+  const std::lock_guard turn{state_->writing};
+  return state_->usable();
 }
 
 std::expected<void, LogError> Log::advance_log_start(Offset offset) {

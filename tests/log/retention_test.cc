@@ -1,5 +1,7 @@
 #include <gtest/gtest.h>
 
+#include <mutex>
+
 #include "runtime/events.h"
 #include "tests/log/log_fixture.h"
 
@@ -88,6 +90,22 @@ TEST_F(RetentionTest, DeleteRecordsMovesTheLogStartDurably) {
   Random random{1};
   disk_.cut_power(random);
   with_log([&](Log& log) { EXPECT_EQ(log.log_start_offset(), std::min(Offset{5}, log.log_end_offset())); });
+}
+
+TEST_F(RetentionTest, ARepeatedDeleteRecordsWaitsUntilTheLogStartIsDurable) {
+  with_log([&](Log& log) {
+    fill(log);
+    bool returned = false;
+    {
+      const std::lock_guard first_request{log.state().writing};
+      log.state().log_start = Offset{5};
+      world_->spawn("second-request", [&] { returned = log.delete_records_before(Offset{5}).has_value(); });
+      world_->sleep_until(world_->now() + std::chrono::milliseconds{1});
+      EXPECT_FALSE(returned);
+    }
+    world_->sleep_until(world_->now() + std::chrono::milliseconds{1});
+    EXPECT_TRUE(returned);
+  });
 }
 
 TEST_F(RetentionTest, ThePeriodicPassDoesIt) {

@@ -312,10 +312,12 @@ class AdminClient {
                                 !run_.view().has_deposed_leader(history.topic(), history.partition());
     const auto start = admin_.delete_records(partition, Offset{before}, deadline());
     if (start) {
+      // A higher low watermark comes from another deletion, which may not be durable yet.
+      const std::int64_t below = std::min(start->value(), before);
       if (run_.quiet.covers(sent) || !has_replica_before(history, *start)) {
-        history.note_deletion({start->value(), sent, run_.now()});
+        history.note_deletion({below, sent, run_.now()});
       } else if (has_one_source) {
-        history.note_deletion_by_leader({start->value(), sent, run_.now()}, led->leader_epoch.value());
+        history.note_deletion_by_leader({below, sent, run_.now()}, led->leader_epoch.value());
       }
       succeeded();
     } else {

@@ -83,7 +83,13 @@ void Reader::observe_run(std::span<const client::ConsumedRecord> records) {
   }
   watched.seen += batch_.size();
   const client::LeaderNews& news = *records.front().news;
-  if (watched.replicated && (news.leader_epoch == no_epoch || news.leader_epoch != watched.told_in)) {
+  const bool may_be_new_leader = news.leader_epoch == no_epoch || news.leader_epoch != watched.told_in;
+  // As in Kafka, a broker reports a new log start before it is durable. Only an acknowledged deletion must survive a restart.
+  const PartitionHistory& history = run_.checks.history().partition(watched.id);
+  if (may_be_new_leader && !history.deleted(records.front().fetch_sent, watched.session.log_start - 1)) {
+    watched.session.log_start = -1;
+  }
+  if (watched.replicated && may_be_new_leader) {
     // A leader that has just been elected may know less of both than the one before it.
     watched.session.high_watermark = -1;
     watched.session.log_start = -1;

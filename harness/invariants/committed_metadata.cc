@@ -166,7 +166,7 @@ void CommittedMetadata::check_brokers(const raft::MetadataImage& before, const r
     } else if (broker.fenced && !is->fenced) {
       check_broker_unfenced(*checks_.partition_changes, id, after);
     } else if (!is->fenced && is->log_dirs.size() < broker.log_dirs.size()) {
-      check_directory_failed(*checks_.partition_changes, id, after);
+      check_directory_failed(*checks_.partition_changes, broker, after);
     }
   }
 }

@@ -115,11 +115,13 @@ void check_broker_unfenced(Invariant& check, NodeId broker, const raft::Metadata
   });
 }
 
-void check_directory_failed(Invariant& check, NodeId broker, const raft::MetadataImage& image) {
+void check_directory_failed(Invariant& check, const raft::BrokerImage& before, const raft::MetadataImage& image) {
+  const NodeId broker = before.id;
   const raft::BrokerImage& registration = *image.brokers.get(broker);
   image.index.for_each(raft::PartitionRole::in_sync, broker, [&](raft::PartitionKey key) {
     const raft::PartitionImage& partition = *image.find(key);
-    if (registration.has_online(partition.directory_of(broker).value_or(Uuid{}))) return;
+    const Uuid directory = partition.directory_of(broker).value_or(Uuid{});
+    if (registration.has_online(directory) || !before.has_online(directory)) return;
     check.require(partition.leader != broker && partition.in_sync_replicas.size() == 1,
                   "the log directory of {}-{} on broker {} has failed, but that broker remains its leader or an ISR member",
                   image.find(key.topic)->name, key.partition, broker);

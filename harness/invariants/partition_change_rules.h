@@ -42,7 +42,8 @@ void check_kraft_transition(Invariant& check, const PartitionTransition& change,
 void check_broker_left(Invariant& check, NodeId broker, const raft::MetadataImage& image);
 // `broker` was unfenced, so it leads the offline partitions for which it is a candidate.
 void check_broker_unfenced(Invariant& check, NodeId broker, const raft::MetadataImage& image);
-// `broker` has lost a log directory, so its replicas there neither lead nor count as in sync (KIP-858).
-void check_directory_failed(Invariant& check, NodeId broker, const raft::MetadataImage& image);
+// `broker` has lost a log directory, so its replicas there neither lead nor count as in sync (KIP-858). As in Kafka, an
+// AlterPartition request in flight may add such a replica again, so directories that were offline `before` are exempt.
+void check_directory_failed(Invariant& check, const raft::BrokerImage& before, const raft::MetadataImage& image);
 
 }  // namespace squall::scenarios

@@ -101,6 +101,26 @@ TEST_F(MetadataInvariants, AvailableIsrMemberIsElected) {
   expect_violation("partition_changes_valid", "broker 2 was unfenced and could lead orders-0");
 }
 
+TEST_F(MetadataInvariants, ReplicasLeaveTheIsrWhenTheirOwnDirectoryFails) {
+  const Uuid first{7, 1};
+  const Uuid second{7, 2};
+  const Uuid third{7, 3};
+  protocol::RegisterBrokerRecord broker = registration(2, 2);
+  broker.fenced = false;
+  broker.log_dirs = {first, second, third};
+  protocol::PartitionChangeRecord placed = change({1, 2});
+  placed.directories = {Uuid{}, first, Uuid{}};
+  commit({broker, placed});
+  expect_none();
+  protocol::BrokerRegistrationChangeRecord failure = fencing(2, 0);
+  failure.log_dirs = {second, third};
+  commit({failure});
+  expect_violation("partition_changes_valid", "the log directory of orders-0 on broker 2 has failed");
+  failure.log_dirs = {third};
+  commit({failure});
+  expect_none();
+}
+
 TEST_F(MetadataInvariants, BrokerEpochsAreNotReused) {
   commit({registration(4, 3)});
   expect_violation("ids_unique", "epoch 3 was used before");

@@ -141,8 +141,10 @@ void Migration::put_topics(const raft::MetadataImage& image, const std::set<std:
   }
   for (const StateChange& change : *changes) {
     if (change.version >= 0) continue;  // else it is the first state of the partition
-    if (change.partition.partition == PartitionIndex{0})
-      parents.push_back({zookeeper::partitions_path(change.topic), {}, true});
+    // Partition 0 may get its first state later than others: a copied partition has none until one of its replicas is active.
+    std::string parent = zookeeper::partitions_path(change.topic);
+    const bool may_be_missing = !cluster_.find(change.partition.topic)->partitions.front().state;
+    if (may_be_missing && (parents.empty() || parents.back().path != parent)) parents.push_back({std::move(parent), {}, true});
     partitions.push_back({zookeeper::partition_path(change.topic, change.partition.partition), {}, true});
   }
   // Each level waits for the one above it.

@@ -217,6 +217,29 @@ TEST(Migration, LeadersThatAreGoneAreReplacedWhenTheZnodesAreCopied) {
   model.expect_mirrored();
 }
 
+TEST(Migration, MirrorsANewTopicWhoseFirstPartitionHasNoActiveReplica) {
+  QuorumModel model{1, 3};
+  model.create_znode_topic("orders", {zookeeper::Nodes{NodeId{3}}, zookeeper::Nodes{NodeId{1}}});
+  for (const PartitionIndex index : {PartitionIndex{0}, PartitionIndex{1}}) {
+    model.tree.remove(zookeeper::state_path("orders", index));
+    model.tree.remove(zookeeper::partition_path("orders", index));
+  }
+  model.tree.remove(zookeeper::partitions_path("orders"));
+  model.register_in_quorum(4);
+  model.quorum.fence(3);
+  QuorumModel::Node& node = *model.nodes[0];
+  model.elect(node);
+  for (int step = 0; step < 1000 && (model.serve(node) || model.deliver(node));) ++step;
+  model.publish(node);
+  for (int step = 0; step < 1000 && (model.serve(node) || model.deliver(node));) ++step;
+  ASSERT_THAT(model.phases, Contains("mirrored"));
+  EXPECT_EQ(model.state("orders", 1)->leader, NodeId{1});
+
+  model.quorum.heartbeat(3);
+  model.settle();
+  model.expect_mirrored();
+}
+
 TEST(Migration, DynamicBrokerSettingsAreCopiedAndMirrored) {
   QuorumModel model{2, 3};
   model.create_znode_topic("orders", {all_three});

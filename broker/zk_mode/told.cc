@@ -18,6 +18,30 @@ namespace {
 
 // Of a StopReplica: the topic is being deleted.
 constexpr std::int32_t told_of_deletion = -2;
+constexpr std::string_view consumer_offsets_topic = "__consumer_offsets";
+
+// The controller sends a new partition only once it has a live replica, but a group's coordinator depends on the partition
+// count of the offsets topic. If `records` create that topic, this adds placeholders for the rest of its assignment.
+void complete_offsets_topic(SessionKeeper& session, std::int64_t configured_partitions, raft::Records& records) {
+  std::optional<Uuid> id;
+  std::int32_t known = 0;
+  for (const protocol::MetadataRecord& record : records) {
+    const auto* const topic = std::get_if<protocol::TopicRecord>(&record);
+    if (topic != nullptr && topic->name == consumer_offsets_topic) id = topic->topic_id;
+    const auto* const partition = std::get_if<protocol::PartitionRecord>(&record);
+    if (partition != nullptr && id == partition->topic_id) ++known;
+  }
+  if (!id || known == configured_partitions) return;
+  const auto znodes = session.read_all({zookeeper::topic_path(consumer_offsets_topic)});
+  const auto assignment = znodes.front() ? zookeeper::decode_topic(*znodes.front()) : std::nullopt;
+  if (!assignment || assignment->id != *id) return;
+  for (; known < std::ssize(assignment->partitions); ++known) {
+    protocol::PartitionRecord placeholder;
+    placeholder.topic_id = *id;
+    placeholder.partition_id = known;
+    records.emplace_back(std::move(placeholder));
+  }
+}
 
 }  // namespace
 
@@ -71,7 +95,8 @@ void ZnodePlane::add_configs(raft::Records& records) {
 }
 
 void ZnodePlane::publish(raft::Records records, bool complete) {
-  add_configs(records);
+  add_configs(records);  // it syncs with the ensemble if there is a new topic
+  complete_offsets_topic(session_, setup_.config.integer("offsets.topic.num.partitions"), records);
   if (stopped_) return;
   if (!records.empty()) {
     const ImageUpdate update = updated(*image_, records);

@@ -132,6 +132,26 @@ TEST(RareStates, TopicCreationDoesNotDelayAShutdownInZooKeeperMode) {
   EXPECT_LT(to_ms(stopped->at - run.entry("broker-2 stopped").at), 3500);
 }
 
+// In half of the seeds, the last partition is assigned to the dead controller and gets its first leader after the other.
+TEST(RareStates, BrokersKnowThePartitionCountOfANewOffsetsTopic) {
+  const auto scenario = Incident{.cluster = zookeeper_mode + "\nconfig.offsets.topic.replication.factor = 1" +
+                                            "\nconfig.zookeeper.session.timeout.ms = 4000",
+                                 .consumer = "group = 'billing'\nstart = '1200ms'",
+                                 .rest = fault_at("1s", "crash = { node = 'controller.active', for = '10s' }"),
+                                 .seconds = 20}
+                            .parse();
+  ASSERT_TRUE(scenario);
+  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+    RunOptions options;
+    options.seed = seed;
+    options.keep_events = true;
+    const auto run = run_scenario(*scenario, options);
+    ASSERT_TRUE(run);
+    EXPECT_TRUE(run->findings.empty()) << run->findings.front().what;
+    EXPECT_EQ(std::ranges::count(run->traced, runtime::EventName::partitions_added, &TracedEvent::name), 0);
+  }
+}
+
 TEST(RareStates, UnregisteredBrokerWithIdZeroRegistersAgain) {
   EXPECT_TRUE(run_reaches(
       {.cluster = kraft_mode + "\nfirst_broker_id = 0", .rest = fault_at("1s", "unregister_broker = { node = 'broker.1' }")},

@@ -15,7 +15,7 @@ class HandoverWatch {
   explicit HandoverWatch(RunContext& run)
       : run_{run},
         check_{*run.checks.service().handed_over},
-        alive_at_(run.servers.size()),
+        alive_at_(run.servers.size(), run.now()),
         incarnations_(run.servers.size()) {}
 
   void event(const runtime::ProductEvent& event);

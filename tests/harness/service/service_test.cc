@@ -34,10 +34,12 @@ struct Setting {
   std::string config = "broker.session.timeout.ms = 1000";
   std::string rate = "'20/s'";
   std::string faults{};
+  int controllers = 1;
 };
 
 Scenario service_scenario(const Setting& setting) {
-  const std::string text = "title = 't'\n[cluster]\nbrokers = 3\ncontrollers = 1\nconfig = { " + setting.config +
+  const std::string text = "title = 't'\n[cluster]\nbrokers = 3\ncontrollers = " + std::to_string(setting.controllers) +
+                           "\nconfig = { " + setting.config +
                            ", broker.heartbeat.interval.ms = 200, replica.fetch.wait.max.ms = 100, "
                            "replica.fetch.backoff.ms = 100 }\n[[topic]]\nname = 'orders'\nreplication = 3\n"
                            "[[workload]]\nproduce = 'orders'\nrate = " +
@@ -306,6 +308,15 @@ TEST(ServiceRun, DeadBrokerMustBeFenced) {
   late.pretend({});
   late.pass(std::chrono::seconds{4});
   EXPECT_THAT(late.findings(), HasSubstr("leaders_handed_over: broker-1 has had no process for"));
+}
+
+// The first election takes longer than a broker's session, and a broker dies before the first sample.
+TEST(ServiceRun, TimeBeforeTheWorkloadsStartDoesNotCountAsDead) {
+  CalmRun calm{{.config = "broker.session.timeout.ms = 1000, controller.quorum.election.timeout.ms = 4000",
+                .faults = "[[fault]]\nat = '0s'\ncrash = { node = 'broker.1', for = '1h' }",
+                .controllers = 3}};
+  calm.pass(std::chrono::seconds{4});
+  EXPECT_EQ(calm.findings(), "");
 }
 
 TEST(ServiceRun, RestartBetweenTwoSamplesIsNoSlowShutdown) {

@@ -1,0 +1,7 @@
+# Tests that run Apache Kafka next to Squall. Only `tools/test --kafka` and `--full` download Kafka and run them.
+kafka_tests = [
+]
+foreach name : kafka_tests
+  test('kafka ' + name, python, args: files(name + '_test.py'), suite: 'kafka', env: client_environment, timeout: 900,
+    depends: client_programs, is_parallel: false)
+endforeach

@@ -67,6 +67,8 @@ constexpr std::array every_fields{
     Fields{EventName::partitions_assigned, {"group", "generation", "partitions"}},
     Fields{EventName::partitions_revoked, {"group", "partitions", "lost"}},
     Fields{EventName::offset_committed, {"group", "generation", "topic", "partition", "offset"}},
+    Fields{EventName::log_damaged, {"partition", "from", "to", "reason", "remedy"}},
+    Fields{EventName::log_repaired, {"partition", "end"}},
 };
 
 }  // namespace

@@ -63,7 +63,9 @@ namespace squall::runtime {
   X(controller_phase, 46, "controller-phase")         \
   X(partitions_assigned, 47, "partitions-assigned")   \
   X(partitions_revoked, 48, "partitions-revoked")     \
-  X(offset_committed, 49, "offset-committed")
+  X(offset_committed, 49, "offset-committed")         \
+  X(log_damaged, 50, "log-damaged")                   \
+  X(log_repaired, 51, "log-repaired")
 
 enum class EventName : std::uint16_t {
 #define SQUALL_EVENT_VALUE(name, value, text) name = value,

@@ -274,6 +274,10 @@ constexpr ConfigKey broker_table[] = {
     number("share.coordinator.state.topic.min.isr", int16, "2", 1, 32767,
            "Accepted; no effect. Share groups are not supported."),
     // ---- Squall's own ----
+    number("squall.log.scrub.bytes.per.second", int64, "4194304", 0, long_max,
+           "Rate at which the scrubber reads closed segments to find corruption, for the whole broker; 0: disabled."),
+    number("squall.log.scrub.interval.ms", int64, "3600000", 1, 31'536'000'000,
+           "Time from the start of the broker, or from the end of a scrub, to the next scrub, in ms."),
     number("squall.metrics.port", int32, "0", 0, 65535, "Port of the Prometheus metrics endpoint; 0: disabled."),
     text("squall.metrics.host", "127.0.0.1", "Bind address of the metrics endpoint."),
     number("squall.shutdown.grace.ms", int64, "5000", 0, long_max, "How long a shutdown waits for requests in flight, in ms."),

@@ -60,6 +60,8 @@ Weight weight_of(const runtime::ProductEvent& event) {
     case EventName::isr_expanded:
     case EventName::log_truncated:
     case EventName::log_quarantined:
+    case EventName::log_damaged:
+    case EventName::log_repaired:
     case EventName::producer_fenced:
     case EventName::sequence_gap: return Weight::replica;
     default: return Weight::routine;

@@ -31,6 +31,8 @@ constexpr auto event_wordings = std::to_array<EventWording>({
      "truncates its log{:of} to offset {offset}; its high watermark was {high_watermark}"},
     {EventName::log_removed, "truncation", "removes its replica{:of}"},
     {EventName::log_quarantined, "truncation", "finds corrupt data{:in} at offset {at}: {reason}"},
+    {EventName::log_damaged, "truncation", "finds its log{:of} damaged from offset {from} up to {to}: {reason}"},
+    {EventName::log_repaired, "recovery", "has repaired its log{:of}, which ends at offset {end}"},
     {EventName::log_start_moved, "retention", "deletes the records{:of} below offset {offset}"},
     {EventName::high_watermark_moved, "write", "advances the high watermark{:of} to {offset}"},
     {EventName::records_appended, "write", "appends {records}{:to}"},

@@ -255,7 +255,9 @@ Result<void> Connection::negotiate(Instant deadline) {
   using protocol::ApiVersionsRequest;
   const ApiVersionsRequest request{.client_software_name = "squall", .client_software_version = "0.1"};
   ResponseBody body;
-  for (std::int16_t version = ApiVersionsRequest::version_max;;) {
+  // Version 5 adds only the expected cluster and node, which this client does not send. Older brokers would cost a round trip.
+  constexpr std::int16_t preferred = 4;
+  for (std::int16_t version = preferred;;) {
     Waiter waiter{*this, body};
     if (auto sent = send(request, version, &waiter, deadline); !sent) return sent;
     if (auto answered = waiter.wait(deadline); !answered) return answered;

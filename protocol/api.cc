@@ -11,13 +11,12 @@ constexpr std::array table = std::to_array<ApiInfo>({
 #include "protocol/messages/api_table.inc"
 });
 
-constexpr bool without_gaps() {
-  for (std::size_t i = 0; i < table.size(); ++i) {
-    if (static_cast<std::size_t>(table[i].key) != i) return false;
-  }
-  return true;
-}
-static_assert(without_gaps());
+// The entry of each key; null for a key without a schema.
+constexpr auto by_key = [] {
+  std::array<const ApiInfo*, static_cast<std::size_t>(table.back().key) + 1> entries{};
+  for (const ApiInfo& api : table) entries[static_cast<std::size_t>(api.key)] = &api;
+  return entries;
+}();
 
 const ApiInfo& known(std::int16_t key) {
   const ApiInfo* api = api_info(key);
@@ -30,8 +29,8 @@ const ApiInfo& known(std::int16_t key) {
 std::span<const ApiInfo> all_apis() { return table; }
 
 const ApiInfo* api_info(std::int16_t key) {
-  if (key < 0 || static_cast<std::size_t>(key) >= table.size()) return nullptr;
-  return &table[static_cast<std::size_t>(key)];
+  if (key < 0 || static_cast<std::size_t>(key) >= by_key.size()) return nullptr;
+  return by_key[static_cast<std::size_t>(key)];
 }
 
 VersionRange advertised(const ApiInfo& api, ListenerKind listener) {

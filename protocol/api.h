@@ -1,7 +1,7 @@
 // Kafka's APIs: keys, versions, who serves them, and the header versions that go with them.
 //
-// The table is made from protocol/schemas, which hold the versions of Kafka 4.2 (and, for the four APIs of ZooKeeper mode,
-// of 3.9).
+// The table is made from protocol/schemas, which hold the versions of Kafka 4.4. The APIs of transactions and streams groups
+// have those of 4.2, and the four APIs of ZooKeeper mode those of 3.9.
 #pragma once
 
 #include <cstdint>
@@ -47,7 +47,7 @@ struct ApiInfo {
   }
 };
 
-// By key, without gaps: all_apis()[k].key == k.
+// Sorted by key.
 [[nodiscard]] std::span<const ApiInfo> all_apis();
 // nullptr for an unknown key.
 [[nodiscard]] const ApiInfo* api_info(std::int16_t key);

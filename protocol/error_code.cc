@@ -190,6 +190,10 @@ constexpr std::array rows = std::to_array<Row>({
     {ErrorCode::streams_topology_fenced, "STREAMS_TOPOLOGY_FENCED", "The topology epoch is outdated."},
     {ErrorCode::share_session_limit_reached, "SHARE_SESSION_LIMIT_REACHED", "The broker has as many share sessions as it may.",
      true},
+    {ErrorCode::group_deletion_failed, "GROUP_DELETION_FAILED", "The group could not be deleted."},
+    {ErrorCode::streams_topology_description_update_failed, "STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED",
+     "The broker could not store the topology description."},
+    {ErrorCode::controller_id_not_registered, "CONTROLLER_ID_NOT_REGISTERED", "No controller with this id is registered."},
 });
 
 constexpr bool in_order() {

@@ -142,9 +142,12 @@ enum class ErrorCode : std::int16_t {
   streams_invalid_topology_epoch = 131,
   streams_topology_fenced = 132,
   share_session_limit_reached = 133,
+  group_deletion_failed = 134,
+  streams_topology_description_update_failed = 135,
+  controller_id_not_registered = 136,
 };
 
-inline constexpr std::int16_t error_code_max = 133;
+inline constexpr std::int16_t error_code_max = 136;
 
 [[nodiscard]] constexpr std::int16_t to_wire(ErrorCode code) { return static_cast<std::int16_t>(code); }
 // A code of a newer peer becomes unknown_server_error.

@@ -2,7 +2,7 @@ protocol_schemas = []
 foreach name : [
   'acls', 'cluster', 'configs', 'consumer_groups', 'consumer_protocol', 'control_records', 'controller', 'fetch',
   'group_admin', 'group_offsets', 'group_records', 'groups', 'headers', 'local_files', 'log_dirs', 'metadata_records',
-  'offsets', 'principal', 'produce', 'quorum', 'quotas', 'remote_log_records', 'security', 'share_group_state',
+  'offsets', 'principal', 'produce', 'quorum', 'quotas', 'remote_log_records', 'sasl', 'security', 'share_group_state',
   'share_groups', 'streams_groups', 'telemetry', 'topics', 'transaction_records', 'transactions', 'zookeeper']
   protocol_schemas += files('..' / 'schemas' / name + '.schema')
 endforeach
@@ -15,10 +15,10 @@ protocol_messages = custom_target('protocol_messages',
   depend_files: protocol_schemas + protocol_generator_parts)
 
 # Remove a schema from `unused` when the programs start to use one of its messages; until then they fail to link.
-unused = ['acls', 'any_request', 'local_files', 'quotas', 'security', 'share_group_state', 'share_groups', 'streams_groups', 'telemetry']
+unused = ['any_request', 'local_files', 'quotas', 'security', 'share_group_state', 'share_groups', 'streams_groups', 'telemetry']
 hot = ['cluster', 'fetch', 'headers', 'produce']
-cold = ['configs', 'consumer_protocol', 'control_records', 'group_admin', 'group_records', 'log_dirs', 'principal', 'remote_log_records',
-  'topics', 'transaction_records', 'transactions']
+cold = ['acls', 'configs', 'consumer_protocol', 'control_records', 'group_admin', 'group_records', 'log_dirs', 'principal', 'remote_log_records',
+  'sasl', 'topics', 'transaction_records', 'transactions']
 protocol_headers = []
 hot_codecs = []
 cold_codecs = []

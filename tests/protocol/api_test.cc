@@ -20,13 +20,15 @@ ByteBuffer request_frame(std::int16_t header_version, const RequestHeader& heade
   return frame;
 }
 
-TEST(Api, KnowsTheVersionsOfKafka42) {
+TEST(Api, KnowsTheVersionsOfKafka44) {
   EXPECT_EQ(api_info(ApiKey::produce).served(), (VersionRange{3, 13}));
   EXPECT_EQ(api_info(ApiKey::fetch).served(), (VersionRange{4, 18}));
   EXPECT_EQ(api_info(ApiKey::join_group).served(), (VersionRange{0, 9}));
-  EXPECT_EQ(api_info(ApiKey::describe_log_dirs).served(), (VersionRange{1, 4}));
-  EXPECT_EQ(all_apis().size(), 93U);
+  EXPECT_EQ(api_info(ApiKey::describe_log_dirs).served(), (VersionRange{1, 5}));
+  EXPECT_EQ(all_apis().size(), 94U);
   EXPECT_EQ(api_info(93), nullptr);
+  EXPECT_EQ(api_info(94)->name, "UnregisterController");
+  EXPECT_EQ(api_info(95), nullptr);
   EXPECT_EQ(api_info(-1), nullptr);
 }
 
@@ -114,7 +116,8 @@ TEST(ErrorCode, HasKafkasNamesAndCodes) {
   EXPECT_EQ(to_wire(ErrorCode::unknown_topic_id), 100);
   EXPECT_EQ(to_wire(ErrorCode::rebootstrap_required), 129);
   EXPECT_EQ(error_from_wire(133), ErrorCode::share_session_limit_reached);
-  EXPECT_EQ(error_from_wire(134), ErrorCode::unknown_server_error);
+  EXPECT_EQ(to_string(error_from_wire(136)), "CONTROLLER_ID_NOT_REGISTERED");
+  EXPECT_EQ(error_from_wire(137), ErrorCode::unknown_server_error);
   EXPECT_EQ(error_from_wire(-1), ErrorCode::unknown_server_error);
   EXPECT_TRUE(message(ErrorCode::none).empty());
 }

@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""Compares protocol/schemas with Kafka's message definitions: schema_facts_test.py [FACTS_FOLDER]
+"""Compares protocol/schemas with Kafka's message definitions: schema_facts_test.py [FACTS_FOLDER | JAR...]
 
 With a folder of those definitions (JSON arrays of messages), compares field by field and, if all match, writes a digest of each message to
-verified_schemas.json. Without one, checks that every message still has its verified digest.
+verified_schemas.json. With Kafka's jars, does so only for the messages that have changed. Without arguments, checks that every message
+still has its verified digest.
 
 Names are compared as the C++ has them; versions only where a message has
 them (a field of no valid version must not be there).
@@ -12,7 +13,9 @@ import hashlib
 import json
 import os
 import pathlib
+import re
 import sys
+import zipfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 PROTOCOL = HERE.parents[1] / 'protocol'
@@ -124,7 +127,27 @@ def check_digests(digests):
     print(f'{len(digests)} messages have their verified digest')
 
 
-def main(facts_folder=None):
+def verify_changed(model, ours, digests, jars):
+    verified = json.loads(VERIFIED.read_text())
+    facts = {}
+    for path in jars:
+        with zipfile.ZipFile(path) as jar:
+            for entry in jar.namelist():
+                if re.search(r'common/\w+/\w+\.json$', entry):
+                    fact = json.loads(re.sub(r'(?m)^\s*//.*$', '', jar.read(entry).decode()))
+                    facts[fact['name']] = fact
+    comparison = Comparison(model)
+    for name in sorted(name for name in digests if verified.get(name) != digests[name]):
+        if name not in facts:
+            sys.exit(f'none of the jars defines {name}')
+        comparison.message(ours[name], facts[name])
+    if comparison.problems:
+        sys.exit('\n'.join(comparison.problems))
+    print(f'{comparison.fields} fields compared')
+    VERIFIED.write_text(json.dumps(digests, indent=1) + '\n')
+
+
+def main(facts_folder=None, *more_jars):
     sys.path.insert(0, str(PROTOCOL))
     import schema as model
     paths = sorted(map(str, PROTOCOL.glob('schemas/*.schema')))
@@ -132,6 +155,8 @@ def main(facts_folder=None):
     digests = {name: digest(ours[name]) for name in sorted(ours)}
     if facts_folder is None:
         return check_digests(digests)
+    if facts_folder.endswith('.jar'):
+        return verify_changed(model, ours, digests, [facts_folder, *more_jars])
     files = sorted(glob.glob(os.path.join(facts_folder, '*.json')))
     if not files:
         sys.exit(f'{facts_folder} contains no JSON files')

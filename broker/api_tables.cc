@@ -11,7 +11,7 @@ void BrokerNode::add_broker_apis() {
   table.add(produce_handler(lookup_, status_, *control_, compressor_));
   table.add(fetch_handler(fetch_, status_, *control_));
   table.add(list_offsets_handler(lookup_));
-  table.add(metadata_handler(config_, identity_, storage_, partitions_, *control_));
+  table.add(metadata_handler(config_, identity_, storage_, partitions_, *control_, groups_));
   table.add(offset_commit_handler(groups_));
   table.add(offset_fetch_handler(groups_));
   table.add(find_coordinator_handler(groups_));

@@ -253,7 +253,8 @@ Result<std::shared_ptr<Connection>> Connection::open(runtime::World& world, cons
 // KIP-511: whoever does not know our version answers in version 0, with UNSUPPORTED_VERSION and what it does know.
 Result<void> Connection::negotiate(Instant deadline) {
   using protocol::ApiVersionsRequest;
-  const ApiVersionsRequest request{.client_software_name = "squall", .client_software_version = "0.1"};
+  const ApiVersionsRequest request{
+      .client_software_name = "squall", .client_software_version = "0.1", .cluster_id = std::nullopt};
   ResponseBody body;
   // Version 5 adds only the expected cluster and node, which this client does not send. Older brokers would cost a round trip.
   constexpr std::int16_t preferred = 4;

@@ -59,6 +59,8 @@ constexpr std::array every_fields{
     Fields{EventName::group_rebalancing, {"group", "generation", "members", "reason"}},
     Fields{EventName::group_stable, {"group", "generation", "members"}},
     Fields{EventName::coordinator_loaded, {"partition", "groups"}},
+    Fields{EventName::coordinator_unavailable, {"topic", "reason"}},
+    Fields{EventName::replication_reduced, {"topic", "replicas", "default"}},
     Fields{EventName::coordinator_unloaded, {"partition"}},
     Fields{EventName::zab_role_changed, {"role", "epoch", "leader", "serves"}},
     Fields{EventName::transaction_applied, {"zxid", "crc"}},

@@ -14,58 +14,60 @@
 namespace squall::runtime {
 
 // Values are stable: they are hashed into traces. Append only.
-#define SQUALL_EVENTS(X)                              \
-  X(node_started, 1, "node-started")                  \
-  X(node_stopped, 2, "node-stopped")                  \
-  X(log_recovered, 3, "log-recovered")                \
-  X(log_truncated, 4, "log-truncated")                \
-  X(segment_rolled, 5, "segment-rolled")              \
-  X(segment_deleted, 6, "segment-deleted")            \
-  X(log_start_moved, 7, "log-start-moved")            \
-  X(high_watermark_moved, 8, "high-watermark-moved")  \
-  X(records_appended, 9, "records-appended")          \
-  X(log_flushed, 10, "log-flushed")                   \
-  X(log_dir_failed, 11, "log-dir-failed")             \
-  X(topic_created, 12, "topic-created")               \
-  X(topic_deleted, 13, "topic-deleted")               \
-  X(partitions_added, 14, "partitions-added")         \
-  X(config_changed, 15, "config-changed")             \
-  X(connection_opened, 16, "connection-opened")       \
-  X(connection_closed, 17, "connection-closed")       \
-  X(request_rejected, 18, "request-rejected")         \
-  X(producer_fenced, 19, "producer-fenced")           \
-  X(duplicate_batch, 20, "duplicate-batch")           \
-  X(sequence_gap, 21, "sequence-gap")                 \
-  X(records_acknowledged, 22, "records-acknowledged") \
-  X(records_consumed, 23, "records-consumed")         \
-  X(client_retried, 24, "client-retried")             \
-  X(listener_opened, 25, "listener-opened")           \
-  X(leader_elected, 26, "leader-elected")             \
-  X(isr_shrunk, 27, "isr-shrunk")                     \
-  X(isr_expanded, 28, "isr-expanded")                 \
-  X(controller_elected, 29, "controller-elected")     \
-  X(checkpoint_ignored, 30, "checkpoint-ignored")     \
-  X(log_quarantined, 31, "log-quarantined")           \
-  X(quorum_role_changed, 32, "quorum-role-changed")   \
-  X(metadata_replayed, 33, "metadata-replayed")       \
-  X(metadata_loaded, 34, "metadata-loaded")           \
-  X(log_removed, 35, "log-removed")                   \
-  X(controller_missing, 36, "controller-missing")     \
-  X(registration_refused, 37, "registration-refused") \
-  X(voter_unreachable, 38, "voter-unreachable")       \
-  X(group_rebalancing, 39, "group-rebalancing")       \
-  X(group_stable, 40, "group-stable")                 \
-  X(coordinator_loaded, 41, "coordinator-loaded")     \
-  X(coordinator_unloaded, 42, "coordinator-unloaded") \
-  X(zab_role_changed, 43, "zab-role-changed")         \
-  X(transaction_applied, 44, "transaction-applied")   \
-  X(session_expired, 45, "session-expired")           \
-  X(controller_phase, 46, "controller-phase")         \
-  X(partitions_assigned, 47, "partitions-assigned")   \
-  X(partitions_revoked, 48, "partitions-revoked")     \
-  X(offset_committed, 49, "offset-committed")         \
-  X(log_damaged, 50, "log-damaged")                   \
-  X(log_repaired, 51, "log-repaired")
+#define SQUALL_EVENTS(X)                                    \
+  X(node_started, 1, "node-started")                        \
+  X(node_stopped, 2, "node-stopped")                        \
+  X(log_recovered, 3, "log-recovered")                      \
+  X(log_truncated, 4, "log-truncated")                      \
+  X(segment_rolled, 5, "segment-rolled")                    \
+  X(segment_deleted, 6, "segment-deleted")                  \
+  X(log_start_moved, 7, "log-start-moved")                  \
+  X(high_watermark_moved, 8, "high-watermark-moved")        \
+  X(records_appended, 9, "records-appended")                \
+  X(log_flushed, 10, "log-flushed")                         \
+  X(log_dir_failed, 11, "log-dir-failed")                   \
+  X(topic_created, 12, "topic-created")                     \
+  X(topic_deleted, 13, "topic-deleted")                     \
+  X(partitions_added, 14, "partitions-added")               \
+  X(config_changed, 15, "config-changed")                   \
+  X(connection_opened, 16, "connection-opened")             \
+  X(connection_closed, 17, "connection-closed")             \
+  X(request_rejected, 18, "request-rejected")               \
+  X(producer_fenced, 19, "producer-fenced")                 \
+  X(duplicate_batch, 20, "duplicate-batch")                 \
+  X(sequence_gap, 21, "sequence-gap")                       \
+  X(records_acknowledged, 22, "records-acknowledged")       \
+  X(records_consumed, 23, "records-consumed")               \
+  X(client_retried, 24, "client-retried")                   \
+  X(listener_opened, 25, "listener-opened")                 \
+  X(leader_elected, 26, "leader-elected")                   \
+  X(isr_shrunk, 27, "isr-shrunk")                           \
+  X(isr_expanded, 28, "isr-expanded")                       \
+  X(controller_elected, 29, "controller-elected")           \
+  X(checkpoint_ignored, 30, "checkpoint-ignored")           \
+  X(log_quarantined, 31, "log-quarantined")                 \
+  X(quorum_role_changed, 32, "quorum-role-changed")         \
+  X(metadata_replayed, 33, "metadata-replayed")             \
+  X(metadata_loaded, 34, "metadata-loaded")                 \
+  X(log_removed, 35, "log-removed")                         \
+  X(controller_missing, 36, "controller-missing")           \
+  X(registration_refused, 37, "registration-refused")       \
+  X(voter_unreachable, 38, "voter-unreachable")             \
+  X(group_rebalancing, 39, "group-rebalancing")             \
+  X(group_stable, 40, "group-stable")                       \
+  X(coordinator_loaded, 41, "coordinator-loaded")           \
+  X(coordinator_unloaded, 42, "coordinator-unloaded")       \
+  X(zab_role_changed, 43, "zab-role-changed")               \
+  X(transaction_applied, 44, "transaction-applied")         \
+  X(session_expired, 45, "session-expired")                 \
+  X(controller_phase, 46, "controller-phase")               \
+  X(partitions_assigned, 47, "partitions-assigned")         \
+  X(partitions_revoked, 48, "partitions-revoked")           \
+  X(offset_committed, 49, "offset-committed")               \
+  X(log_damaged, 50, "log-damaged")                         \
+  X(log_repaired, 51, "log-repaired")                       \
+  X(coordinator_unavailable, 52, "coordinator-unavailable") \
+  X(replication_reduced, 53, "replication-reduced")
 
 enum class EventName : std::uint16_t {
 #define SQUALL_EVENT_VALUE(name, value, text) name = value,

@@ -238,8 +238,10 @@ constexpr ConfigKey broker_table[] = {
     // ---- groups and transactions: in most server.properties ----
     number("offsets.topic.num.partitions", int32, "50", 1, int_max,
            "Partitions of the offsets topic, which is created at the first coordinator lookup. Do not change it afterwards."),
-    number("offsets.topic.replication.factor", int16, "3", 1, 32767,
-           "Replication factor of the offsets topic, capped at the number of brokers registered when it is created."),
+    number(
+        "offsets.topic.replication.factor", int16, "3", 1, 32767,
+        "Replication factor of the offsets topic. If set, groups have no coordinator until that many brokers have registered. "
+        "The default is capped at the number of registered brokers."),
     number("offsets.topic.segment.bytes", int32, "104857600", 14, int_max, "Size of a segment of the offsets topic, in bytes."),
     number("offsets.topic.compression.codec", int32, "0", 0, 4, "Accepted; no effect. Group records are not compressed."),
     number("offsets.load.buffer.size", int32, "5242880", 1, int_max, "Accepted; no effect. Groups are loaded 1 MiB at a time."),

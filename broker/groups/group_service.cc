@@ -6,6 +6,7 @@
 #include "broker/groups/offsets_topic.h"
 #include "broker/partition/partition_table.h"
 #include "raft/shell/metadata_loader.h"
+#include "runtime/events.h"
 
 namespace squall::broker {
 
@@ -102,15 +103,20 @@ std::expected<std::vector<ListedGroup>, ErrorCode> GroupService::list() const {
   return all;
 }
 
-std::expected<std::int32_t, ErrorCode> GroupService::offsets_partitions() {
+std::expected<std::int32_t, std::string> GroupService::offsets_partitions() {
   const auto known = [&] { return image()->find(offsets_topic_name); };
   if (known() == nullptr) {
     const std::lock_guard turn{topic_turn_};
-    if (known() == nullptr && !create_offsets_topic(world_, config_, control_))
-      return std::unexpected(ErrorCode::coordinator_not_available);
+    if (auto reason = known() == nullptr ? create_offsets_topic(world_, config_, control_) : std::nullopt) {
+      if (const Instant now = world_.now(); now >= next_warning_) {
+        next_warning_ = now + std::chrono::seconds{10};  // clients retry several times per second
+        world_.emit(runtime::EventName::coordinator_unavailable, {{"topic", offsets_topic_name}, {"reason", *reason}});
+      }
+      return std::unexpected(std::move(*reason));
+    }
   }
   const MetadataImage::Topic topic = known();
-  if (topic == nullptr) return std::unexpected(ErrorCode::coordinator_not_available);
+  if (topic == nullptr) return std::unexpected("it was deleted");
   return static_cast<std::int32_t>(topic->partitions.size());
 }
 

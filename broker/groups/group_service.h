@@ -50,9 +50,9 @@ class GroupService {
   // The groups of all shards. COORDINATOR_LOAD_IN_PROGRESS if one is not loaded.
   [[nodiscard]] std::expected<std::vector<ListedGroup>, protocol::ErrorCode> list() const;
 
-  // May wait, for the controller: makes the offsets topic if there is none. The number of its partitions, or
-  // COORDINATOR_NOT_AVAILABLE.
-  std::expected<std::int32_t, protocol::ErrorCode> offsets_partitions();
+  // May wait, for the controller: makes the offsets topic if there is none. The number of its partitions, or the reason
+  // why it cannot be created, which is also logged.
+  std::expected<std::int32_t, std::string> offsets_partitions();
 
  private:
   GroupOutcome ask_shard(const GroupAsker& asker, std::string_view group, const GroupRequest& request);
@@ -64,6 +64,7 @@ class GroupService {
   MetadataTopics topics_;
   Random random_;
   runtime::Mutex topic_turn_;
+  Instant next_warning_{};
   GroupObserver* observer_ = nullptr;
   ShardSet<GroupShard> shards_;
 };

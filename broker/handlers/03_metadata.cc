@@ -3,9 +3,10 @@
 
 #include "broker/control/control_plane.h"
 #include "broker/groups/core/coordinator_key.h"
-#include "broker/groups/offsets_topic.h"
+#include "broker/groups/group_service.h"
 #include "broker/handlers/cluster_nodes.h"
 #include "broker/handlers/handler.h"
+#include "broker/handlers/internal_topics.h"
 #include "broker/partition/local_partitions.h"
 #include "broker/partition/topic_lookup.h"
 #include "broker/storage/node_storage.h"
@@ -27,6 +28,7 @@ struct Subsystems {
   const NodeStorage& storage;
   const LocalPartitions& local;
   ControlPlane& control;
+  GroupService& groups;
 };
 
 // Who serves clients, looked up once for all that is described.
@@ -55,7 +57,7 @@ void list_offline(const Cluster& cluster, const PartitionImage& partition, bool 
 void describe(const Cluster& cluster, const TopicImage& topic, Answer& answer) {
   answer.name = topic.name;
   answer.topic_id = topic.id;
-  answer.is_internal = topic.name == offsets_topic_name || topic.name == "__transaction_state";
+  answer.is_internal = is_internal_topic(topic.name);
   answer.partitions.reserve(topic.partitions.size());
   for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
     const PartitionImage& image = topic.partitions[i];
@@ -82,15 +84,20 @@ ErrorCode create_missing(runtime::World& world, const Subsystems& broker, const 
                          std::map<std::string, ErrorCode, std::less<>>& errors) {
   protocol::CreateTopicsRequest request;
   for (const std::string& name : names) {
-    auto& topic = request.topics.emplace_back();
-    if (name == offsets_topic_name) {
-      topic = describe_offsets_topic(broker.config, *broker.control.image());
+    if (is_internal_topic(name)) {
+      // The defaults of topics do not apply. Squall has no coordinator that would create the other internal topics.
+      if (name == offsets_topic_name) (void)broker.groups.offsets_partitions();
       continue;
     }
+    // What is not set on this broker is left to the controller's defaults.
+    const ConfigValues& given = broker.config.given();
+    auto& topic = request.topics.emplace_back();
     topic.name = name;
-    topic.num_partitions = -1;
-    topic.replication_factor = -1;
+    topic.num_partitions = given.contains("num.partitions") ? broker.config.num_partitions : -1;
+    topic.replication_factor =
+        given.contains("default.replication.factor") ? broker.config.default_replication_factor : std::int16_t{-1};
   }
+  if (request.topics.empty()) return ErrorCode::none;
   constexpr Duration patience = std::chrono::seconds{5};
   request.timeout_ms = static_cast<std::int32_t>(to_ms(patience));
   const Instant deadline = runtime::deadline_in(world, patience);
@@ -168,8 +175,8 @@ void list_nodes(const MetadataImage& image, std::string_view listener, protocol:
 }
 
 Disposition handle(RequestContext& context, const BrokerConfig& config, const NodeIdentity& identity,
-                   const NodeStorage& storage, const LocalPartitions& local, ControlPlane& control) {
-  const Subsystems broker{config, storage, local, control};
+                   const NodeStorage& storage, const LocalPartitions& local, ControlPlane& control, GroupService& groups) {
+  const Subsystems broker{config, storage, local, control, groups};
   protocol::MetadataRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::MetadataResponse response;
@@ -192,12 +199,12 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const No
 }  // namespace metadata_api
 
 ApiHandler metadata_handler(const BrokerConfig& config, const NodeIdentity& identity, const NodeStorage& storage,
-                            const LocalPartitions& local, ControlPlane& control) {
+                            const LocalPartitions& local, ControlPlane& control, GroupService& groups) {
   return {.key = 3,
           .min = 0,
           .max = 13,
           .advertised_min = 0,
-          .handle = bind_handler(&metadata_api::handle, config, identity, storage, local, control)};
+          .handle = bind_handler(&metadata_api::handle, config, identity, storage, local, control, groups)};
 }
 
 }  // namespace squall::broker

@@ -28,7 +28,9 @@ Coordinator find(RequestContext& context, GroupService& groups, const std::strin
   if (type != of_group) return refusal(key, ErrorCode::invalid_request, "Only group coordinators are supported.");
   context.slot.release();  // the controller may be long in coming
   const auto partitions = groups.offsets_partitions();
-  if (!partitions) return refusal(key, partitions.error(), "The offsets topic is not there yet.");
+  if (!partitions) {
+    return refusal(key, ErrorCode::coordinator_not_available, "The offsets topic cannot be created: " + partitions.error());
+  }
   const auto image = groups.image();
   const MetadataImage::Topic topic = image->find(offsets_topic_name);
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->partition(coordinator_partition(key, *partitions));

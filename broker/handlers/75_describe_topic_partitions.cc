@@ -4,6 +4,7 @@
 
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/handlers/handler.h"
+#include "broker/handlers/internal_topics.h"
 #include "broker/node/metadata_image.h"
 #include "broker/node/metadata_source.h"
 #include "protocol/messages/describe_topic_partitions.h"
@@ -41,7 +42,7 @@ std::optional<std::int32_t> describe(const MetadataImage& cluster, const TopicIm
                                      std::int64_t& left, Response::DescribeTopicPartitionsResponseTopic& answer) {
   answer.name = topic.name;
   answer.topic_id = topic.id;
-  answer.is_internal = topic.name == offsets_topic_name || topic.name == "__transaction_state";
+  answer.is_internal = is_internal_topic(topic.name);
   const auto count = static_cast<std::int32_t>(topic.partitions.size());
   for (std::int32_t i = first; i < count; ++i, --left) {
     if (left <= 0) return i;

@@ -26,7 +26,7 @@ class QuorumMember;
 [[nodiscard]] ApiHandler fetch_handler(FetchService& fetch, NodeStatus& status, ControlPlane& control);
 [[nodiscard]] ApiHandler list_offsets_handler(const PartitionLookup& partitions);
 [[nodiscard]] ApiHandler metadata_handler(const BrokerConfig& config, const NodeIdentity& identity, const NodeStorage& storage,
-                                          const LocalPartitions& local, ControlPlane& control);
+                                          const LocalPartitions& local, ControlPlane& control, GroupService& groups);
 [[nodiscard]] ApiHandler offset_commit_handler(GroupService& groups);
 [[nodiscard]] ApiHandler offset_fetch_handler(GroupService& groups);
 [[nodiscard]] ApiHandler find_coordinator_handler(GroupService& groups);

@@ -186,7 +186,8 @@ void test_update_features(ApiClient& api, const protocol::ApiVersionsResponse& v
 
 // KIP-511
 void test_api_versions(ApiClient& api) {
-  protocol::ApiVersionsRequest request{.client_software_name = "a.z-A", .client_software_version = "0.Z9"};
+  protocol::ApiVersionsRequest request{
+      .client_software_name = "a.z-A", .client_software_version = "0.Z9", .cluster_id = std::nullopt};
   const bool is_valid = api.random.chance(2, 3);
   if (!is_valid) {
     std::string& text = api.random.chance(1, 2) ? request.client_software_name : request.client_software_version;

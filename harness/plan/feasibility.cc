@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 
 #include "broker/config/topic_config.h"
 #include "harness/plan/server_config.h"
@@ -77,7 +78,11 @@ std::optional<std::string> static_setting_error(const std::string& key, const st
 // The offsets topic is created when the first group starts, with at most one replica per broker.
 std::optional<Obstacle> removal_obstacle(const Plan& plan, const broker::BrokerConfig& config) {
   const auto creates_it = [](const WorkloadPlan& one) { return one.group && one.start == Duration{}; };
-  const std::int64_t needed = std::min(plan.broker_count(), config.integer("offsets.topic.replication.factor"));
+  // `config` has a factor that is already capped at the brokers that are left.
+  constexpr std::string_view key = "offsets.topic.replication.factor";
+  std::int64_t factor = config.integer(key);
+  if (const auto text = plan.broker_value(key)) std::from_chars(text->data(), text->data() + text->size(), factor);
+  const std::int64_t needed = std::min(plan.broker_count(), factor);
   const std::int64_t left = std::ranges::count_if(plan.servers, &ServerPlan::is_broker) -
                             std::ranges::count(plan.faults, FaultKind::remove_broker, &FaultSpec::kind);
   if (left >= needed || std::ranges::none_of(plan.workloads, creates_it)) return {};

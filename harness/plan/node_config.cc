@@ -2,12 +2,29 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <charconv>
+
 #include "harness/plan/ensemble_config.h"
 
 namespace squall::scenarios {
 namespace {
 
 std::string joined(std::string list, const std::string& more) { return list.empty() ? more : std::move(list) + "," + more; }
+
+// Brokers wait for as many peers as the factor says. A scenario may use production settings with fewer brokers.
+void cap_offsets_replicas(const Plan& plan, broker::ConfigValues& values) {
+  const auto found = values.find("offsets.topic.replication.factor");
+  if (found == values.end()) return;
+  std::string& text = found->second;
+  std::int16_t factor = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), factor);
+  if (error != std::errc{} || end != text.data() + text.size()) return;  // the broker reports it
+  const std::int64_t left = std::ranges::count_if(plan.servers, &ServerPlan::is_broker) -
+                            std::ranges::count(plan.faults, FaultKind::remove_broker, &FaultSpec::kind);
+  const std::int64_t brokers = std::max<std::int64_t>(std::min(plan.broker_count(), left), 1);
+  if (factor > brokers) text = std::to_string(brokers);
+}
 
 void place_in_cluster(const Plan& plan, const ServerPlan& server, broker::ConfigValues& values) {
   std::string voters;
@@ -59,6 +76,7 @@ broker::ConfigValues node_values(const Plan& plan, const ServerPlan& server, Met
   if (server.is_broker) {
     for (const auto& [key, value] : plan.broker_config) values[key] = value;
   }
+  cap_offsets_replicas(plan, values);
   return values;
 }
 

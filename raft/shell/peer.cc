@@ -169,7 +169,8 @@ PeerReply Peer::State::exchange(const OutboundRequest& request, client::Connecti
                  [&](const FetchRequest& body) { carrying(write(body, cluster, limit), body.wait_max); },
                  [&](const FetchSnapshotRequest& body) { carrying(write(body, cluster, limit), Duration{0}); },
                  [&](const ApiVersionsRequest&) {
-                   plain(protocol::ApiVersionsRequest{.client_software_name = "squall", .client_software_version = "0.1"});
+                   plain(protocol::ApiVersionsRequest{
+                       .client_software_name = "squall", .client_software_version = "0.1", .cluster_id = std::nullopt});
                  },
                  [&](const AddVoterRequest& body) {
                    plain(write(body, cluster, static_cast<std::int32_t>(to_ms(options.request_timeout))));

@@ -101,6 +101,8 @@ EventLevel level_of(EventName name) {
     case EventName::sequence_gap:
     case EventName::controller_missing:
     case EventName::registration_refused:
+    case EventName::coordinator_unavailable:
+    case EventName::replication_reduced:
     case EventName::voter_unreachable:
     case EventName::isr_shrunk: return EventLevel::warn;
     default: return EventLevel::info;

@@ -1,0 +1,14 @@
+// The topics that belong to Kafka's coordinators. Clients may read them, but neither write nor delete their records.
+#pragma once
+
+#include <string_view>
+
+#include "broker/groups/core/coordinator_key.h"
+
+namespace squall::broker {
+
+[[nodiscard]] inline bool is_internal_topic(std::string_view name) {
+  return name == offsets_topic_name || name == "__transaction_state" || name == "__share_group_state";
+}
+
+}  // namespace squall::broker

@@ -126,6 +126,9 @@ class Connection {
   [[nodiscard]] virtual Endpoint peer() const = 0;
 };
 
+// When descriptors or stacks run short, listeners of a lower priority stop accepting first.
+enum class AcceptPriority : std::uint8_t { normal, high, highest };
+
 class Listener {
  public:
   virtual ~Listener() = default;
@@ -135,6 +138,8 @@ class Listener {
   virtual void close() = 0;
   // Where it listens, with the port that the world chose if 0 was asked for.
   [[nodiscard]] virtual Endpoint local() const = 0;
+  // A hint; the default is `normal`.
+  virtual void set_priority(AcceptPriority /*priority*/) {}
 };
 
 // ---- loops over short counts; the first error ends them ----

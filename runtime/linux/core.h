@@ -2,6 +2,8 @@
 #pragma once
 
 #include "runtime/linux/clock.h"
+#include "runtime/linux/descriptor_budget.h"
+#include "runtime/linux/file_cache.h"
 #include "runtime/linux/look_ups.h"
 #include "runtime/linux/offload.h"
 #include "runtime/linux/reactor.h"
@@ -20,6 +22,8 @@ struct Core {
   Reactor reactor;
   Offload offload;
   LookUps look_ups;
+  DescriptorBudget descriptors;
+  FileCache files{scheduler, offload, descriptors, metrics};
 
   // Called before each I/O call that may succeed at once: now and then it lets the other fibers run, so that a busy stream
   // does not keep them waiting. May wait.

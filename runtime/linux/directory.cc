@@ -17,10 +17,11 @@ namespace {
 
 class LinuxFileLock final : public FileLock {
  public:
-  explicit LinuxFileLock(UniqueFd fd) : fd_{std::move(fd)} {}
+  LinuxFileLock(Core& core, UniqueFd fd) : fd_{std::move(fd)}, claim_{core.descriptors} {}
 
  private:
   UniqueFd fd_;
+  DescriptorBudget::Claim claim_;
 };
 
 bool is_directory(int directory, const dirent& entry) {
@@ -67,11 +68,11 @@ Result<void> create_directory(Core& core, const std::string& path) {
 }
 
 Result<void> rename_path(Core& core, const std::string& from, const std::string& to) {
-  return core.offload.run([&] { return checked(std::rename(from.c_str(), to.c_str())); });
+  return core.files.rename(from, to, [&] { return checked(std::rename(from.c_str(), to.c_str())); });
 }
 
 Result<void> remove_path(Core& core, const std::string& path) {
-  return core.offload.run([&]() -> Result<void> {
+  return core.files.remove(path, [&]() -> Result<void> {
     if (::unlink(path.c_str()) == 0) return {};
     if (errno != EISDIR && errno != EPERM) return last_error();
     const IoError refused = io_error_of(errno);
@@ -95,7 +96,7 @@ Result<void> sync_directory(Core& core, const std::string& path) {
 Result<std::unique_ptr<FileLock>> lock_file(Core& core, const std::string& path) {
   auto fd = core.offload.run([&] { return take_lock(path); });
   if (!fd) return std::unexpected{fd.error()};
-  return std::make_unique<LinuxFileLock>(std::move(*fd));
+  return std::make_unique<LinuxFileLock>(core, std::move(*fd));
 }
 
 Result<DiskSpace> disk_space(Core& core, const std::string& path) {

@@ -46,34 +46,25 @@ int open_flags(OpenMode mode) {
 }  // namespace
 
 Result<std::unique_ptr<File>> open_file(Core& core, const std::string& path, OpenMode mode) {
-  auto fd = core.offload.run([&]() -> Result<UniqueFd> {
-    UniqueFd opened{uninterrupted([&] { return ::open(path.c_str(), open_flags(mode), 0644); })};
-    if (!opened) return last_error();
-    struct stat status{};  // a directory opens for reading, but is no file
-    if (fstat(opened.get(), &status) == 0 && S_ISDIR(status.st_mode)) return std::unexpected{IoError::is_a_directory};
-    return opened;
-  });
-  if (!fd) return std::unexpected{fd.error()};
-  return std::make_unique<LinuxFile>(core, std::move(*fd));
-}
-
-LinuxFile::~LinuxFile() {
-  // The last close of a removed file frees its blocks, which takes the disk's time.
-  core_.offload.post([fd = std::move(fd_)] {});
+  auto file = core.files.open(path, open_flags(mode));
+  if (!file) return std::unexpected{file.error()};
+  return std::make_unique<LinuxFile>(core, std::move(*file));
 }
 
 Result<std::size_t> LinuxFile::pread(MutableBytes into, std::uint64_t at) {
   if (into.empty()) return std::size_t{0};
   core_.breathe();
+  const auto pinned = pin();
+  if (!pinned) return std::unexpected{pinned.error()};
   into = into.first(std::min(into.size(), call_bytes_max));
   const iovec vector{.iov_base = into.data(), .iov_len = into.size()};
   const auto offset = static_cast<off_t>(at);
-  ssize_t count = uninterrupted([&] { return preadv2(fd_.get(), &vector, 1, offset, RWF_NOWAIT); });
+  ssize_t count = uninterrupted([&] { return preadv2(fd(), &vector, 1, offset, RWF_NOWAIT); });
   if (count > 0) return static_cast<std::size_t>(count);
   // 0 need not be the end of the file: Linux 5.9 and 5.10 answer it in its midst, too (readv(2), BUGS).
   if (count < 0 && errno != EAGAIN && errno != EOPNOTSUPP && errno != ENOSYS) return last_error();
   return core_.offload.run([&]() -> Result<std::size_t> {
-    count = uninterrupted([&] { return ::pread(fd_.get(), into.data(), into.size(), offset); });
+    count = uninterrupted([&] { return ::pread(fd(), into.data(), into.size(), offset); });
     if (count < 0) return last_error();
     return static_cast<std::size_t>(count);
   });
@@ -83,11 +74,13 @@ Result<std::size_t> LinuxFile::pwritev(std::span<const ByteView> from, std::uint
   Iovecs vectors{from};
   if (vectors.bytes() == 0) return std::size_t{0};
   core_.breathe();
+  const auto pinned = pin(FileCache::Access::write);
+  if (!pinned) return std::unexpected{pinned.error()};
   Duration took{};
   const auto write = [&]() -> Result<std::size_t> {
     const Instant begun = core_.clock.now();
     const ssize_t count = uninterrupted(
-        [&] { return ::pwritev(fd_.get(), vectors.data(), static_cast<int>(vectors.count()), static_cast<off_t>(at)); });
+        [&] { return ::pwritev(fd(), vectors.data(), static_cast<int>(vectors.count()), static_cast<off_t>(at)); });
     if (count < 0) return last_error();
     took = core_.clock.now() - begun;
     if (count == 0) return std::unexpected{IoError::no_space};
@@ -100,32 +93,40 @@ Result<std::size_t> LinuxFile::pwritev(std::span<const ByteView> from, std::uint
 }
 
 Result<void> LinuxFile::sync() {
-  return core_.offload.run([this] { return checked(uninterrupted([this] { return fdatasync(fd_.get()); })); });
+  const auto pinned = pin();
+  if (!pinned) return std::unexpected{pinned.error()};
+  if (auto earlier = file_->begin_sync(); !earlier) return earlier;
+  return core_.offload.run([this] { return checked(uninterrupted([this] { return fdatasync(fd()); })); });
 }
 
 Result<void> LinuxFile::truncate(std::uint64_t size) {
-  return core_.offload.run(
-      [&] { return checked(uninterrupted([&] { return ftruncate(fd_.get(), static_cast<off_t>(size)); })); });
+  const auto pinned = pin(FileCache::Access::write);
+  if (!pinned) return std::unexpected{pinned.error()};
+  return core_.offload.run([&] { return checked(uninterrupted([&] { return ftruncate(fd(), static_cast<off_t>(size)); })); });
 }
 
 Result<void> LinuxFile::preallocate(std::uint64_t size) {
+  const auto pinned = pin(FileCache::Access::write);
+  if (!pinned) return std::unexpected{pinned.error()};
   return core_.offload.run([&]() -> Result<void> {
-    const int result = uninterrupted([&] { return fallocate(fd_.get(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(size)); });
+    const int result = uninterrupted([&] { return fallocate(fd(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(size)); });
     if (result == 0 || errno == EOPNOTSUPP || errno == ENOSYS) return {};
     return last_error();
   });
 }
 
 Result<std::uint64_t> LinuxFile::size() {
+  const auto pinned = pin();
+  if (!pinned) return std::unexpected{pinned.error()};
   struct stat status{};
-  if (fstat(fd_.get(), &status) != 0) return last_error();
+  if (fstat(fd(), &status) != 0) return last_error();
   return static_cast<std::uint64_t>(status.st_size);
 }
 
 bool LinuxFile::byte_cached(std::uint64_t at) const {
   char byte = 0;
   const iovec vector{.iov_base = &byte, .iov_len = 1};
-  return uninterrupted([&] { return preadv2(fd_.get(), &vector, 1, static_cast<off_t>(at), RWF_NOWAIT); }) >= 0;
+  return uninterrupted([&] { return preadv2(fd(), &vector, 1, static_cast<off_t>(at), RWF_NOWAIT); }) >= 0;
 }
 
 // A page whose read is still under way counts as cached for cachestat, but a read of it would wait: reading ahead fills in
@@ -136,7 +137,7 @@ bool LinuxFile::cached(std::uint64_t at, std::uint64_t length) const {
   if (length == 1) return true;
   CacheRange range{.offset = at, .length = length};
   CacheState state{};
-  if (cachestat_sees_ && syscall(cachestat_number, fd_.get(), &range, &state, 0) == 0)
+  if (cachestat_sees_ && syscall(cachestat_number, fd(), &range, &state, 0) == 0)
     return state.cached_pages >= (end - 1) / page_bytes - at / page_bytes + 1;
   return probes_cached(at, end);
 }
@@ -150,15 +151,18 @@ bool LinuxFile::probes_cached(std::uint64_t at, std::uint64_t end) const {
 }
 
 Result<void> LinuxFile::warm(std::uint64_t at, std::uint64_t length) {
-  if (length == 0 || cached(at, length)) return {};
+  if (length == 0) return {};
+  const auto pinned = pin();
+  if (!pinned) return std::unexpected{pinned.error()};
+  if (cached(at, length)) return {};
   core_.metrics.counter("squall_disk_cold_reads_total").add();
   const auto warmed = core_.offload.run([&]() -> Result<void> {
-    (void)readahead(fd_.get(), static_cast<off_t>(at), length);
+    (void)readahead(fd(), static_cast<off_t>(at), length);
     std::vector<char> buffer(std::min(length, readahead_bytes));
     for (std::uint64_t done = 0; done < length;) {  // reading is what waits until the pages have arrived
       const auto offset = static_cast<off_t>(at + done);
       const auto wanted = static_cast<std::size_t>(std::min<std::uint64_t>(buffer.size(), length - done));
-      const ssize_t count = uninterrupted([&] { return ::pread(fd_.get(), buffer.data(), wanted, offset); });
+      const ssize_t count = uninterrupted([&] { return ::pread(fd(), buffer.data(), wanted, offset); });
       if (count < 0) return last_error();
       if (count == 0) break;
       done += static_cast<std::uint64_t>(count);

@@ -8,14 +8,13 @@
 
 #include "runtime/io.h"
 #include "runtime/linux/core.h"
-#include "runtime/linux/unique_fd.h"
+#include "runtime/linux/file_cache.h"
 
 namespace squall::runtime {
 
 class LinuxFile final : public File {
  public:
-  LinuxFile(Core& core, UniqueFd fd) : core_{core}, fd_{std::move(fd)} {}
-  ~LinuxFile() override;
+  LinuxFile(Core& core, std::shared_ptr<CachedFile> file) : core_{core}, file_{std::move(file)} {}
 
   Result<std::size_t> pread(MutableBytes into, std::uint64_t at) override;
   Result<std::size_t> pwritev(std::span<const ByteView> from, std::uint64_t at) override;
@@ -24,7 +23,11 @@ class LinuxFile final : public File {
   Result<void> preallocate(std::uint64_t size) override;
   Result<std::uint64_t> size() override;
 
-  [[nodiscard]] int fd() const { return fd_.get(); }
+  // May wait, if the descriptor has been evicted. `fd` is valid while the pin lives.
+  [[nodiscard]] Result<FileCache::Pin> pin(FileCache::Access access = FileCache::Access::read) {
+    return core_.files.pin(*file_, access);
+  }
+  [[nodiscard]] int fd() const { return file_->fd(); }
   // May wait: brings [at, at + length) into the page cache if it is not there.
   Result<void> warm(std::uint64_t at, std::uint64_t length);
 
@@ -34,7 +37,7 @@ class LinuxFile final : public File {
   [[nodiscard]] bool byte_cached(std::uint64_t at) const;
 
   Core& core_;
-  UniqueFd fd_;
+  std::shared_ptr<CachedFile> file_;
   bool cachestat_sees_ = true;  // a stacked file system keeps its pages where cachestat does not look
 };
 

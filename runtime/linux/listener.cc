@@ -1,7 +1,5 @@
-#include <fcntl.h>
 #include <netinet/in.h>
 #include <poll.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -36,25 +34,15 @@ bool concerns_one_connection(int error) {
 // Something must be closed elsewhere before another connection can be taken.
 bool is_shortage(int error) { return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM; }
 
-// Connections may not take the descriptors that files need: a quarter of what the process may have, and 64 where that leaves as
-// many for them. The kernel gives the lowest number that is free, so a high one tells how many are taken.
-bool leaves_enough_for_files(int any_open) {
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return true;
-  const rlim_t kept = std::max(limit.rlim_cur / 4, std::min<rlim_t>(64, limit.rlim_cur / 2));
-  const UniqueFd lowest_free{::fcntl(any_open, F_DUPFD_CLOEXEC, 0)};
-  return lowest_free && static_cast<rlim_t>(lowest_free.get()) < limit.rlim_cur - kept;
-}
-
-// Nor the mappings that stacks need. Each connection has a fiber, whose stack and the guard page below it are two of those that
-// the process may have; a fiber that gets no stack is the end of the process.
-bool leaves_enough_for_stacks(std::size_t fibers) {
+// Connections may not take the mappings that stacks need. Each connection has a fiber, whose stack and the guard page below it
+// are two of those that the process may have; a fiber that gets no stack is the end of the process.
+bool leaves_enough_for_stacks(std::size_t fibers, AcceptPriority priority) {
   static const std::size_t fibers_max = [] {
     std::size_t mappings = 0;
     std::ifstream{"/proc/sys/vm/max_map_count"} >> mappings;
     return (mappings == 0 ? std::size_t{65'530} : mappings) / 2 / 4 * 3;
   }();
-  return fibers < fibers_max;
+  return fibers < fibers_max + fibers_max / 32 * static_cast<std::size_t>(priority);
 }
 
 bool has_waiting(int listener) {
@@ -86,9 +74,11 @@ Result<std::unique_ptr<Connection>> LinuxListener::accept() {
     from.length = sizeof from.storage;
     watch_.in.ready = false;
     UniqueFd fd;
-    if (leaves_enough_for_files(fd_.get()) && leaves_enough_for_stacks(core_.scheduler.alive())) {
+    if (core_.descriptors.admits(priority_, core_.files.descriptors()) &&
+        leaves_enough_for_stacks(core_.scheduler.alive(), priority_)) {
       fd.reset(uninterrupted([&] { return accept4(fd_.get(), from.get(), &from.length, SOCK_NONBLOCK | SOCK_CLOEXEC); }));
     } else {
+      core_.files.trim();
       errno = has_waiting(fd_.get()) ? EMFILE : EAGAIN;
     }
     if (fd) {
@@ -117,6 +107,7 @@ Result<std::unique_ptr<Connection>> LinuxListener::accepted(UniqueFd fd, const S
 
 void LinuxListener::close() {
   fd_.reset();
+  claim_.release();
   core_.scheduler.unpark(watch_.in.waiter);
 }
 

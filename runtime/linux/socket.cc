@@ -84,6 +84,9 @@ Result<std::size_t> LinuxConnection::send_file(File& file, std::uint64_t at, std
       if (auto warm = from.warm(at, size); !warm) return std::unexpected{warm.error()};
       if (!fd_) break;  // closed while the disk was read
     }
+    // No pin is held past this point: sendfile does not yield, and a slow peer must not tie up a descriptor.
+    if (const auto pinned = from.pin(); !pinned) return std::unexpected{pinned.error()};
+    if (!fd_) break;  // closed while the file was reopened
     if (more == More::yes) cork(true);
     auto offset = static_cast<off_t>(at);
     const ssize_t count = uninterrupted([&] { return ::sendfile(fd_.get(), from.fd(), &offset, size); });
@@ -121,6 +124,7 @@ Result<void> LinuxConnection::end_writing() {
 
 void LinuxConnection::close() {
   fd_.reset();  // leaves epoll by itself
+  claim_.release();
   core_.scheduler.unpark(watch_.in.waiter);
   core_.scheduler.unpark(watch_.out.waiter);
 }

@@ -12,7 +12,7 @@ namespace squall::runtime {
 
 class LinuxConnection final : public Connection {
  public:
-  LinuxConnection(Core& core, UniqueFd fd) : core_{core}, fd_{std::move(fd)} {}
+  LinuxConnection(Core& core, UniqueFd fd) : core_{core}, fd_{std::move(fd)}, claim_{core.descriptors} { core.files.trim(); }
 
   // Registers the socket and sets its options; first of all.
   Result<void> prepare();
@@ -42,6 +42,7 @@ class LinuxConnection final : public Connection {
 
   Core& core_;
   UniqueFd fd_;
+  DescriptorBudget::Claim claim_;
   Watch watch_;
   Instant deadline_ = end_of_time;
   Endpoint peer_;
@@ -51,20 +52,23 @@ class LinuxConnection final : public Connection {
 
 class LinuxListener final : public Listener {
  public:
-  LinuxListener(Core& core, UniqueFd fd) : core_{core}, fd_{std::move(fd)} {}
+  LinuxListener(Core& core, UniqueFd fd) : core_{core}, fd_{std::move(fd)}, claim_{core.descriptors} {}
   Result<void> bind(const SocketAddress& address);
 
   Result<std::unique_ptr<Connection>> accept() override;
   void close() override;
   [[nodiscard]] Endpoint local() const override { return local_; }
+  void set_priority(AcceptPriority priority) override { priority_ = priority; }
 
  private:
   Result<std::unique_ptr<Connection>> accepted(UniqueFd fd, const SocketAddress& from);
 
   Core& core_;
   UniqueFd fd_;
+  DescriptorBudget::Claim claim_;
   Watch watch_;
   Endpoint local_;
+  AcceptPriority priority_ = AcceptPriority::normal;
 };
 
 // May wait.

@@ -52,7 +52,8 @@ namespace squall::sim {
 class Node;
 class NodeWorld;
 
-enum class DiskOperation : std::uint8_t { read, write, sync, name, truncate };  // name: made, moved or removed
+// name: a directory entry is created, renamed or removed. open: a file is opened or locked, or a directory is listed.
+enum class DiskOperation : std::uint8_t { read, write, sync, name, truncate, open };
 
 // Which operations an EIO hits: all fields must match.
 struct ErrorRule {
@@ -115,6 +116,8 @@ class Disk {
   void wait_for_metadata(NodeWorld& world, const std::string& path, Access access);
   // Whether an EIO is due for what makes, moves or removes `path`.
   [[nodiscard]] bool refuses_name(const std::string& path) { return should_fail(DiskOperation::name, path, 0, UINT64_MAX); }
+  // Whether an EIO is due for a call that opens, locks or lists `path`.
+  [[nodiscard]] bool fails_open(const std::string& path) { return should_fail(DiskOperation::open, path, 0, UINT64_MAX); }
   // Whether the disk is too full for the block that a new directory needs.
   [[nodiscard]] bool lacks_space_for_directory(const std::string& path);
   // A removed file's bytes are free again once nothing holds it.

@@ -171,6 +171,7 @@ Result<std::unique_ptr<runtime::File>> NodeWorld::open(const std::string& path, 
 
 Result<std::unique_ptr<runtime::File>> NodeWorld::open_on(Disk& disk, const std::string& path, runtime::OpenMode mode) {
   if (!has_descriptor()) return std::unexpected{failed(Crossing::open, IoError::too_many_open)};
+  if (disk.fails_open(path)) return std::unexpected{failed(Crossing::open, IoError::io_failure)};
   InodeRef inode = disk.names().find(path);
   if (inode && inode->is_directory) return std::unexpected{failed(Crossing::open, IoError::is_a_directory)};
   if (inode && mode == runtime::OpenMode::create_new) {
@@ -238,6 +239,7 @@ Result<std::vector<runtime::DirectoryEntry>> NodeWorld::list(const std::string& 
   if (!is_path(path)) return std::unexpected{IoError::invalid_argument};
   return on_names(path, Disk::Access::read, [&](Disk& disk) -> Result<std::vector<runtime::DirectoryEntry>> {
     if (!has_descriptor()) return std::unexpected{failed(Crossing::list, IoError::too_many_open)};
+    if (disk.fails_open(path)) return std::unexpected{failed(Crossing::list, IoError::io_failure)};
     const InodeRef directory = disk.names().find(path);
     if (!directory) return std::unexpected{failed(Crossing::list, IoError::not_found)};
     if (!directory->is_directory) return std::unexpected{failed(Crossing::list, IoError::not_a_directory)};
@@ -264,6 +266,7 @@ Result<std::unique_ptr<runtime::FileLock>> NodeWorld::lock(const std::string& pa
   if (!is_path(path)) return std::unexpected{IoError::invalid_argument};
   return on_names(path, Disk::Access::change, [&](Disk& disk) -> Result<std::unique_ptr<runtime::FileLock>> {
     if (!has_descriptor()) return std::unexpected{failed(Crossing::lock, IoError::too_many_open)};
+    if (disk.fails_open(path)) return std::unexpected{failed(Crossing::lock, IoError::io_failure)};
     const auto created = disk.names().create_file(path);
     if (!created) return std::unexpected{failed(Crossing::lock, created.error())};
     if (std::ranges::find(locked_paths, path) != locked_paths.end()) {

@@ -30,6 +30,7 @@ constexpr auto cluster_key_help = std::to_array<KeyInfo>({
     {"hardware", R"("nvme-10g")", "a cost profile from `squall list profiles`"},
     {"costs", "", R"(overrides of single costs from `squall list costs`, such as costs.replica_role = "20us")"},
     {"disks", "1", "log directories per broker, each on its own disk. A dedicated controller has one"},
+    {"log_dir_depth", "0", "how many levels a log directory is below its disk's mount point. The server must create them"},
     {"disk_size", "", "size of each disk (default: the profile's)"},
     {"page_cache", "", "size of the page cache (default: the profile's)"},
     {"clock_skew", "", "initial error of the servers' wall clocks (default: none)"},

@@ -224,6 +224,7 @@ void parse_cluster(Section section, ClusterSpec& into) {
   }
   into.costs = parse_costs(section);
   section.read("disks", Unit::count, into.disks, {1, 16});
+  into.log_dir_depth = section.integer("log_dir_depth", {0, 8}).value_or(0);
   section.read("disk_size", Unit::bytes, into.disk_size, {1 << 20, INT64_MAX});
   section.read("page_cache", Unit::bytes, into.page_cache, {1 << 16, INT64_MAX});
   section.read("clock_skew", Unit::duration, into.clock_skew);

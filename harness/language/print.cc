@@ -82,6 +82,7 @@ std::string cluster_text(const ClusterSpec& cluster) {
   if (cluster.hardware != defaults.hardware) lines.add("hardware", toml_string(cluster.hardware));
   lines.add("costs", cluster.costs);
   lines.add("disks", cluster.disks, defaults.disks);
+  lines.add("log_dir_depth", cluster.log_dir_depth, defaults.log_dir_depth);
   lines.add("disk_size", cluster.disk_size);
   lines.add("page_cache", cluster.page_cache);
   lines.add("clock_skew", cluster.clock_skew);

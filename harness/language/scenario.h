@@ -49,6 +49,7 @@ struct ClusterSpec {
   ConfigEntries controller_config;             // of those with the controller role
   ConfigEntries ensemble_config;               // keys of zoo.cfg, of every server of the ensemble
   Value disks = Value::fixed(1, Unit::count);  // log directories of each broker, each on a disk of its own
+  std::int64_t log_dir_depth = 0;              // levels between a disk's mount point and its log directory
   std::optional<Value> page_cache;
   std::optional<Value> clock_skew;  // of each broker's wall clock
   std::optional<Value> disk_size;   // else as the hardware profile says

@@ -22,7 +22,7 @@ constexpr ParameterInfo down(std::string_view fallback) {
 }
 
 constexpr std::array<std::string_view, 2> partition_modes{"black_hole", "refuse"};
-constexpr std::array<std::string_view, 5> disk_operations{"read", "write", "sync", "name", "truncate"};
+constexpr std::array<std::string_view, 6> disk_operations{"read", "write", "sync", "name", "truncate", "open"};
 constexpr std::array<std::string_view, 3> dns_modes{"slow", "fail", "dead_address"};
 
 constexpr std::array pause{node, lasts("1s")};
@@ -68,7 +68,8 @@ constexpr std::array disk_limit{
 constexpr std::array disk_eio{
     broker, weight("one_in", "1", "one in this many requests fails"), weight("times", "1", "number of failures"),
     ParameterInfo{"op", ParameterKind::value, Unit::word, "write",
-                  "failing operation: read, write, sync, truncate, or name (create, rename, delete)", disk_operations}};
+                  "failing operation: read, write, sync, truncate, name (create, rename, delete) or open (also list and lock)",
+                  disk_operations}};
 constexpr std::array disk_full{broker, lasts("2s")};
 constexpr std::array disk_fail_sync{broker, weight("syncs", "1", "number of failing syncs")};
 constexpr std::array disk_capacity{broker, ParameterInfo{"bytes", ParameterKind::value, Unit::bytes, "", "new size"}};

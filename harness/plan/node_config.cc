@@ -66,7 +66,10 @@ broker::ConfigValues node_values(const Plan& plan, const ServerPlan& server, Met
   if (mode == MetadataMode::migrating) values["zookeeper.metadata.migration.enable"] = "true";
   if (server.rack > 0) values["broker.rack"] = rack_name(server.rack);
   std::string dirs;
-  for (std::int64_t disk = 0; disk < plan.disks_of(server); ++disk) dirs = joined(std::move(dirs), log_dir(disk));
+  for (std::int64_t disk = 0; disk < plan.disks_of(server); ++disk) {
+    dirs = joined(std::move(dirs), log_dir(disk));
+    for (std::int64_t level = 0; level < plan.log_dir_depth; ++level) dirs += "/kafka";
+  }
   values["log.dirs"] = dirs;
   values["auto.create.topics.enable"] = "false";
   for (const auto& [key, value] : plan.config) values[key] = value;

@@ -256,6 +256,7 @@ Plan make_plan(const Scenario& written, std::uint64_t seed) {
   plan.broker_config = texts(cluster.broker_config);
   plan.controller_config = texts(cluster.controller_config);
   plan.disks = cluster.disks.least();
+  plan.log_dir_depth = cluster.log_dir_depth;
   if (cluster.disk_size) plan.disk_size = cluster.disk_size->least();
   if (cluster.page_cache) plan.page_cache = cluster.page_cache->least();
   if (cluster.clock_skew) plan.clock_skew = Duration{cluster.clock_skew->least()};

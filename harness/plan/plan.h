@@ -150,6 +150,7 @@ struct Plan {
   DrawnConfig broker_config;        // of brokers; wins over `config`
   DrawnConfig controller_config;    // of controllers; likewise
   std::int64_t disks = 1;
+  std::int64_t log_dir_depth = 0;
   std::optional<std::int64_t> disk_size;
   std::optional<std::int64_t> page_cache;
   Duration clock_skew{};

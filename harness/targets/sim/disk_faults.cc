@@ -83,6 +83,7 @@ AppliedFault fail_disk(const StruckDisk& struck) {
     rule.operation = op == "read"       ? sim::DiskOperation::read
                      : op == "sync"     ? sim::DiskOperation::sync
                      : op == "truncate" ? sim::DiskOperation::truncate
+                     : op == "open"     ? sim::DiskOperation::open
                      : op == "name"     ? sim::DiskOperation::name
                                         : sim::DiskOperation::write;
     strike.fails_syncs = rule.operation == sim::DiskOperation::sync;

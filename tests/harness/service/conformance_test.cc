@@ -49,7 +49,7 @@ api_versions = "random"
 [run]
 duration = "15s"
 )toml";
-  for (const char* cluster : {"brokers = 1", "brokers = 3\ncontrollers = 1", "brokers = 3\nensemble = 1"}) {
+  for (const char* cluster : {"brokers = 1", "brokers = 3\ncontrollers = 1\nlog_dir_depth = 2", "brokers = 3\nensemble = 1"}) {
     const auto result = run_scenario(conformance_scenario(cluster, clients), {});
     ASSERT_TRUE(result.has_value());
     for (const Finding& finding : result->findings) ADD_FAILURE() << cluster << ": " << finding.what;

@@ -38,6 +38,10 @@ void NodeState::step(const ServerEvent& event) {
   const Instant now = world.now();
   const WallTime wall = world.wall_now();
   server->step({now, wall}, event, pending);
+  if (observer != nullptr) {
+    const auto* notified = std::get_if<NotificationReceived>(&event);
+    observer->stepped(notified == nullptr ? nullptr : &notified->notification, server->zab().leader());
+  }
   note(before);
 }
 

@@ -8,6 +8,8 @@ namespace squall::zookeeper {
 
 class Observer {
  public:
+  // Called after each step. `heard` is the notification that it handled, or null. `leader` is no_server during an election.
+  virtual void stepped(const Notification* heard, ServerId leader) = 0;
   virtual void applied(Zxid zxid, ByteView transaction) = 0;
   // The server has established `epoch` as its leader, with all transactions up to `applied`.
   virtual void leading(Epoch epoch, Zxid applied) = 0;

@@ -91,10 +91,16 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
     expect(checks_.committed, step.effects.records.empty() || is_writable(),
            "the coordinator writes below min.insync.replicas");
     audit_->stepped(step);
+    const auto* const request = std::get_if<broker::GroupStep::Request>(&step.input);
+    if (request != nullptr && audit_->is_ready(request->call->request)) ready_ = {request->call->request, run_.now()};
   }
 
   void responded(broker::GroupRequestId id, protocol::ErrorCode error) override {
     if (id == 0) return check_rejection(error);
+    if (id == ready_.first) {
+      expect(checks_.answered, run_.now() == ready_.second,
+             "the coordinator delays a response although all its records are committed");
+    }
     const std::optional<std::int64_t> required = audit_ ? audit_->take_required_offset(id) : std::nullopt;
     if (!required || partition_.leaderships_ended() != leadership_) return;
     if (error != protocol::ErrorCode::none) return check_commit_timeout();
@@ -247,6 +253,7 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
   bool has_ended_ = false;
   bool has_rejected_ = false;  // a request because nothing could be written, since the timers were last checked
   bool ran_timers_before_pause_ = false;
+  std::pair<broker::GroupRequestId, Instant> ready_{};  // the last request that had nothing to wait for, and its arrival
   Clocks timers_checked_;
   Instant unwritable_at_{};
 };

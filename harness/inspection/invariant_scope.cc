@@ -12,10 +12,14 @@ void start_invariant_checks(RunContext& run) {
   const auto suspended = [&run, &checks] {
     return run.atlas.controller_corrupted() || run.checks.metadata().destroyed() || checks.trees->destroyed();
   };
+  const auto is_overdue = [&run](Instant start, Duration delay) {
+    return run.now() - start > delay + 2 * run.quiet.allowances().response + std::chrono::seconds{1} && run.quiet.covers(start);
+  };
   run.inspector->check_invariants(checks.invariants, {.suspended = suspended,
                                                       .disk_corrupted = [&run] { return !run.atlas.damaged_servers().empty(); },
                                                       .controller_wiped = [&run] { return run.atlas.controller_wiped(); },
                                                       .wipes = [&run](NodeId server) { return run.atlas.wipes(server); },
+                                                      .is_overdue = is_overdue,
                                                       .migrates = run.plan.migration.has_value()});
 }
 

@@ -4,6 +4,7 @@ harness_sources += files(
   'committed_metadata.cc',
   'committed_znodes.cc',
   'controller_monitor.cc',
+  'flush_timer_monitor.cc',
   'lifecycle_monitor.cc',
   'partition_change_rules.cc',
   'partition_monitor.cc',

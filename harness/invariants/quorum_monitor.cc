@@ -127,12 +127,32 @@ void LeadershipMonitor::still_leads(const raft::VoterSet& voters, Instant now) {
   const std::size_t needed = voters.size() / 2 + (voters.is_voter(leader_) ? 0 : 1);
   if (needed > 1 && now - last_step_ > check_quorum_timeout_) since_ = now;
   last_step_ = now;
+  note_majority(voters, needed);
   const Duration limit = check_quorum_timeout_ * (needed > 1 ? 3 : 1);
   const auto recent = std::ranges::count_if(
       followers_, [&](const Follower& one) { return voters.find(one.key.id) != nullptr && now - one.last_fetch <= limit; });
   checks_.quorum_leader->require(now - since_ <= limit || static_cast<std::size_t>(recent) >= needed,
                                  "node {} still leads the quorum in epoch {}, although no majority has fetched for {} ms",
                                  leader_.id, epoch_, to_ms(limit));
+}
+
+// Only valid fetches since the last change of the voters have a position.
+void LeadershipMonitor::note_majority(const raft::VoterSet& voters, std::size_t needed) {
+  for (const Follower& oldest : followers_) {
+    if (oldest.last_fetch <= last_majority_ || voters.find(oldest.key.id) == nullptr) continue;
+    const std::size_t since = count_voters(voters, [&](const raft::Voter& voter) {
+      return voter.key.id != leader_.id && std::ranges::any_of(followers_, [&](const Follower& one) {
+               return is_replica_of(voter, one.key) && one.position != no_offset && one.last_fetch >= oldest.last_fetch;
+             });
+    });
+    if (since > 0 && since >= needed) last_majority_ = oldest.last_fetch;
+  }
+}
+
+void LeadershipMonitor::resigned_by_itself(Instant now) const {
+  checks_.quorum_leader->require(now - last_majority_ >= check_quorum_timeout_,
+                                 "node {} resigned in epoch {} without a reason: a majority fetched {} ms earlier", leader_.id,
+                                 epoch_, to_ms(now - last_majority_));
 }
 
 }  // namespace squall::scenarios

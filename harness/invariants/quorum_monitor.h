@@ -53,7 +53,8 @@ class LeadershipMonitor {
         epoch_{epoch},
         check_quorum_timeout_{fetch_timeout * 3 / 2},
         since_{now},
-        last_step_{now} {}
+        last_step_{now},
+        last_majority_{now} {}
 
   [[nodiscard]] LeaderEpoch epoch() const { return epoch_; }
   // `replica` fetched in this epoch. It acknowledged the leader's log below `acknowledged`, or `no_offset`.
@@ -68,6 +69,8 @@ class LeadershipMonitor {
   void voters_changed(Offset previous, Instant now);
   // The node is still the leader after a step.
   void still_leads(const raft::VoterSet& voters, Instant now);
+  // The leader has resigned, although nothing requested that and no removal of it is committed.
+  void resigned_by_itself(Instant now) const;
 
  private:
   struct Follower {
@@ -77,12 +80,15 @@ class LeadershipMonitor {
     Instant last_fetch{};
   };
 
+  void note_majority(const raft::VoterSet& voters, std::size_t needed);
+
   const InvariantChecks& checks_;
   raft::ReplicaKey leader_;
   LeaderEpoch epoch_;
   Duration check_quorum_timeout_;
   Instant since_;  // the election, or the last event that may restart the check-quorum timer
   Instant last_step_;
+  Instant last_majority_;  // the check-quorum timer was restarted at this time or later
   Offset high_watermark_ = no_offset;
   std::vector<Follower> followers_;
 };

@@ -61,7 +61,7 @@ void QuorumObserver::quorum_stepped(const raft::Quorum& quorum, const raft::Even
   if (quorum.epoch() > process.epoch && (quorum.is_leader() || std::holds_alternative<raft::Candidate>(quorum.role()))) {
     cluster_.elections.became_candidate(process.self, quorum.epoch(), quorum.voters());
   }
-  if (process.leadership) check_leadership(quorum, now);
+  if (process.leadership) check_leadership(quorum, event, now);
   if (process.leadership) check_progress(quorum, event);
   if (!process.leadership && quorum.is_leader()) check_election(quorum, now);
   if (quorum.high_watermark() > process.high_watermark && cluster_.is_checked()) {
@@ -107,7 +107,7 @@ void QuorumObserver::received(const raft::Quorum& quorum, const raft::RequestRec
 }
 
 // The node was the leader before this step.
-void QuorumObserver::check_leadership(const raft::Quorum& quorum, Instant now) {
+void QuorumObserver::check_leadership(const raft::Quorum& quorum, const raft::Event& event, Instant now) {
   Process& process = *process_;
   LeadershipMonitor& leadership = *process.leadership;
   const auto& voters = quorum.voter_history().sets.last();
@@ -116,11 +116,19 @@ void QuorumObserver::check_leadership(const raft::Quorum& quorum, Instant now) {
     leadership.voters_changed(process.voters_offset, now);
   }
   if (quorum.high_watermark() > process.high_watermark) commit(quorum);
+  if (!quorum.is_leader() && quorum.epoch() == leadership.epoch()) check_resignation(quorum, event, now);
   if (!quorum.is_leader() || quorum.epoch() != leadership.epoch()) return process.leadership.reset();
   leadership.still_leads(quorum.voters(), now);
   cluster_.checks.quorum_leader->require(quorum.is_voter() || voters.offset >= quorum.high_watermark(),
                                          "{} still leads the quorum, although its removal from the voters is committed",
                                          machine_.name());
+}
+
+void QuorumObserver::check_resignation(const raft::Quorum& quorum, const raft::Event& event, Instant now) const {
+  const auto* request = std::get_if<raft::ResignRequested>(&event);
+  const bool is_requested = request != nullptr && request->epoch == quorum.epoch();
+  const bool is_removed = !quorum.is_voter() && quorum.voter_history().sets.last().offset < quorum.high_watermark();
+  if (!is_requested && !is_removed) process_->leadership->resigned_by_itself(now);
 }
 
 void QuorumObserver::check_progress(const raft::Quorum& quorum, const raft::Event& event) const {
@@ -322,24 +330,34 @@ void QuorumObserver::activating(const raft::MetadataImage& image, Offset high_wa
   if (!is_checked()) return;
   cluster_.metadata.compare(machine_.name(), "the state of the new active controller", image, high_watermark);
   process_->controller.emplace(cluster_.checks, process_->self.id, process_->session_timeout, now);
+  process_->activated_in = process_->epoch;
+}
+
+// Null if the controller is not checked. After a new election its state may have decisions that were truncated since.
+ControllerMonitor* QuorumObserver::deciding_controller() {
+  if (!is_checked() || !process_->controller) return nullptr;
+  cluster_.checks.metadata_state->require(process_->activated_in == process_->epoch,
+                                          "{} makes a decision in epoch {} with the controller state of epoch {}",
+                                          machine_.name(), process_->epoch, process_->activated_in);
+  return &*process_->controller;
 }
 
 void QuorumObserver::decided(const raft::MetadataImage& image, const protocol::AlterPartitionRequest& request,
                              const protocol::AlterPartitionResponse& response, const raft::Records& records) {
-  if (!is_checked() || !process_->controller) return;
+  if (deciding_controller() == nullptr) return;
   process_->controller->decided(image, request, records);
   process_->controller->check_response(image, response, records);
 }
 
 void QuorumObserver::decided(const raft::MetadataImage& image, const protocol::BrokerHeartbeatRequest& request,
                              const protocol::BrokerHeartbeatResponse& response, const raft::Records& records, Instant now) {
-  if (!is_checked() || !process_->controller) return;
+  if (deciding_controller() == nullptr) return;
   process_->controller->decided(image, request, response, now);
   process_->controller->check_offline_directories(image, request, response, records);
 }
 
 void QuorumObserver::decided(const raft::MetadataImage& image, NodeId broker, std::int64_t broker_epoch, bool accepted) {
-  if (!is_checked() || !process_->controller) return;
+  if (deciding_controller() == nullptr) return;
   // Only a migrating broker serves before it has registered with the quorum.
   cluster_.checks.server_messages->require(broker_epoch >= 0 || cluster_.scope.migrates,
                                            "broker {} sent a request to the controller without its broker epoch", broker);
@@ -355,7 +373,7 @@ void QuorumObserver::registered(NodeId broker, Instant now) {
 }
 
 void QuorumObserver::ran_periodic_task(const raft::MetadataImage& image, const raft::Records& records, Instant now) {
-  if (is_checked() && process_->controller) process_->controller->ran_periodic_task(image, records, now);
+  if (ControllerMonitor* controller = deciding_controller()) controller->ran_periodic_task(image, records, now);
 }
 
 void QuorumObserver::responding(LeaderEpoch epoch, Offset end) {

@@ -71,6 +71,7 @@ class QuorumObserver final : public raft::MetadataObserver {
     Offset voters_offset = no_offset;
 
     LeaderEpoch durable_epoch = no_epoch;  // as last found on disk
+    LeaderEpoch activated_in = no_epoch;   // of the controller
     Offset replayed{0};
     std::map<raft::RequestToken, PendingVote> votes{};
     std::optional<LeadershipMonitor> leadership{};
@@ -82,7 +83,9 @@ class QuorumObserver final : public raft::MetadataObserver {
   void sent_epoch(LeaderEpoch epoch);
   void claims_log(LogPrefix prefix, std::string_view message);
   void received(const raft::Quorum& quorum, const raft::RequestReceived& request, Instant now);
-  void check_leadership(const raft::Quorum& quorum, Instant now);
+  void check_leadership(const raft::Quorum& quorum, const raft::Event& event, Instant now);
+  void check_resignation(const raft::Quorum& quorum, const raft::Event& event, Instant now) const;
+  [[nodiscard]] ControllerMonitor* deciding_controller();
   void check_progress(const raft::Quorum& quorum, const raft::Event& event) const;
   void check_election(const raft::Quorum& quorum, Instant now);
   [[nodiscard]] raft::VoterSetPtr stored_voters() const;

@@ -11,6 +11,7 @@
 #include "log/log_dir.h"
 #include "raft/metadata/metadata_topic.h"
 #include "runtime/events.h"
+#include "sim/simulation.h"
 
 namespace squall::scenarios {
 namespace {
@@ -47,6 +48,7 @@ void ServerObserver::process_started(const broker::Broker& broker) {
   if (config.boolean(unclean_election_key)) cluster_.unclean.by_default = true;
   quorum_.process_started(broker.metadata_log_path(), config.milliseconds("broker.session.timeout.ms"));
   failed_directories_.clear();
+  recovered_logs_.clear();
   lifecycle_.emplace(cluster_.checks, machine_.name(), marker_epoch().value_or(-1));
   znode_controller_.reset();
   controller_epoch_ = -1;
@@ -85,7 +87,8 @@ ServerObserver::Replica& ServerObserver::track(const broker::Partition& partitio
                          .emplace(&partition, Replica{.partition = partition,
                                                       .monitor = monitor,
                                                       .files = StoredLog{machine_.disk(log.path()), log.path()},
-                                                      .flush_messages = log.config().flush_messages})
+                                                      .flush_messages = log.config().flush_messages,
+                                                      .flush_timer = {cluster_.checks, cluster_.scope, log.config().flush_ms}})
                          .first->second;
   by_name_[log::directory_name(partition.name())] = &replica;
   cluster_.update_rules();
@@ -129,14 +132,16 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
   }
 }
 
-void ServerObserver::log_recovered(const runtime::ProductEvent& event) const {
+void ServerObserver::log_recovered(const runtime::ProductEvent& event) {
   if (!is_checked() || !failed_directories_.empty()) return;
   std::vector<std::string> copies;
   for (const std::string& directory : broker_->config().log_dirs) {
     std::string path = fmt::format("{}/{}", directory, event.text("partition").value_or(""));
     if (machine_.disk(path).names().find(path) != nullptr) copies.push_back(std::move(path));
   }
-  if (copies.size() == 1) claims_.recovered(machine_.disk(copies[0]), copies[0], event.number("bytes_cut") > 0);
+  if (copies.size() != 1) return;
+  claims_.recovered(machine_.disk(copies[0]), copies[0], event.number("bytes_cut") > 0);
+  recovered_logs_.insert(copies[0]);
 }
 
 // Each of these events has the log's name as its first field and an offset as its second.
@@ -162,6 +167,7 @@ void ServerObserver::log_event(const runtime::ProductEvent& event) {
     replica->monitor.log_start_moved(id_, offset);
   } else if (event.name == EventName::log_truncated) {
     replica->is_truncating = false;
+    replica->flush_timer.truncated();
     claims_.truncated(replica->files, offset);
     replica->monitor.truncated(id_, replica->files.load(replica->partition.log().log_start_offset(), offset));
     check_epoch_cache(*replica);
@@ -176,6 +182,13 @@ void ServerObserver::appended(Replica& replica, Offset end) {
   const broker::Partition& partition = replica.partition;
   PartitionMonitor& monitor = replica.monitor;
   if (replica.flush_messages != partition.log().config().flush_messages) replica.flush_messages = log::unlimited;
+  const log::Log& written = partition.log();
+  replica.flush_timer.appended({.node = machine_.name(),
+                                .path = written.path(),
+                                .flush_ms = written.config().flush_ms,
+                                .recovery_point = written.recovery_point(),
+                                .end = end,
+                                .now = machine_.simulation().now()});
   const std::size_t runs = monitor.log(id_).runs.size();
   for (const BatchHeader& batch : replica.files.extend(end)) {
     if (partition.core().leader() != nullptr) {
@@ -264,6 +277,7 @@ void ServerObserver::check_flush_policy(Replica& replica, Offset end) {
 void ServerObserver::role_applied(const broker::Partition& partition) {
   if (!is_checked() || !partition.online()) return;
   const log::Log& log = partition.log();
+  if (recovered_logs_.erase(log.path()) > 0) claims_.starts_using(machine_.disk(log.path()), log.path());
   Replica* replica = find(partition);
   if (replica == nullptr) {
     if (log.log_end_offset() == Offset{0} && cluster_.find(partition_key_of(partition)) == nullptr) return;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -9,6 +10,7 @@
 
 #include "broker/node/node_observer.h"
 #include "broker/partition/core/types.h"
+#include "harness/invariants/flush_timer_monitor.h"
 #include "harness/invariants/lifecycle_monitor.h"
 #include "harness/invariants/quorum_observer.h"
 #include "harness/invariants/znode_controller_observer.h"
@@ -54,6 +56,7 @@ class ServerObserver final : public broker::NodeObserver {
     PartitionMonitor& monitor;
     StoredLog files;
     std::int64_t flush_messages;  // unlimited once it has changed, because earlier appends followed another policy
+    FlushTimerMonitor flush_timer;
     bool is_truncating = false;
     broker::PartitionEpoch partition_epoch = broker::no_partition_epoch;  // the highest that it has had
     Offset image_end = no_offset;                                         // of the last image that it was compared with
@@ -71,7 +74,7 @@ class ServerObserver final : public broker::NodeObserver {
   // Null if the replica is not tracked or offline.
   [[nodiscard]] Replica* find(const broker::Partition& partition);
   Replica& track(const broker::Partition& partition, Offset end);
-  void log_recovered(const runtime::ProductEvent& event) const;
+  void log_recovered(const runtime::ProductEvent& event);
   void log_event(const runtime::ProductEvent& event);
   void appended(Replica& replica, Offset end);
   void check_epoch_cache(Replica& replica);
@@ -90,6 +93,7 @@ class ServerObserver final : public broker::NodeObserver {
   const broker::Broker* broker_ = nullptr;  // null while there is no process
   int wipes_ = 0;                           // before the last process started
   std::vector<std::string> failed_directories_;
+  std::set<std::string> recovered_logs_;  // the paths of those that this process has recovered and not given a role yet
   // Neither map is iterated.
   std::unordered_map<const broker::Partition*, Replica> tracked_;
   std::unordered_map<std::string, Replica*, NameHash, std::equal_to<>> by_name_;

@@ -77,6 +77,18 @@ void StorageClaims::recovered(sim::Disk& disk, const std::string& path, bool has
                  "{} removed the torn end of {}, but a power cut could undo that", node_, path);
 }
 
+// An earlier process may have died between a truncation and its sync.
+void StorageClaims::starts_using(sim::Disk& disk, const std::string& path) const {
+  std::string last;
+  for (const std::string& name : entries_of(disk, path)) {
+    if (name.ends_with(".log")) last = name;
+  }
+  if (last.empty()) return;
+  const sim::InodeRef file = disk.names().find(fmt::format("{}/{}", path, last));
+  check_.require(file->rewrites == 0 || file->image.is_synced(),
+                 "{} uses the recovered log {}, but a power cut could still change its last segment", node_, path);
+}
+
 void StorageClaims::opened(const StoredLog& log) const {
   const std::string marker = fmt::format("{}/{}", log::parent_of(log.path()), log::clean_shutdown_name);
   const sim::NameTree& names = log.disk().names();

@@ -23,6 +23,8 @@ class StorageClaims {
   void truncated(const StoredLog& log, Offset end) const;
   // Recovery has checked the log in the directory `path`, and has removed its end if `has_truncated`.
   void recovered(sim::Disk& disk, const std::string& path, bool has_truncated) const;
+  // The recovered log in the directory `path` gets its first role, so others may now learn where it ends.
+  void starts_using(sim::Disk& disk, const std::string& path) const;
   // The node may write to the log from now on.
   void opened(const StoredLog& log) const;
   // The log in the directory `path` was removed.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <utility>
 
 #include "harness/invariants/storage_claims.h"
 
@@ -44,6 +45,8 @@ bool ZabObserver::is_checked() const { return machine_.state() == sim::NodeState
 void ZabObserver::process_started(std::string data_dir) {
   data_dir_ = std::move(data_dir);
   installed_snapshot_.clear();
+  is_electing_ = true;
+  reported_leaders_.clear();
   scan_ = {};
 }
 
@@ -169,6 +172,24 @@ void ZabObserver::log_replaced() {
 }
 
 // ---- decisions ----
+
+// A server joins an elected leader exactly when that leader, its followers and the server itself are a majority.
+void ZabObserver::stepped(const zookeeper::Notification* heard, zookeeper::ServerId leader) {
+  const bool was_electing = std::exchange(is_electing_, leader == zookeeper::no_server);
+  if (!was_electing) return reported_leaders_.clear();
+  if (heard == nullptr || !is_checked()) return;
+  if (heard->state == zookeeper::ServerState::looking) return static_cast<void>(reported_leaders_.erase(heard->from));
+  const zookeeper::ServerId elected = heard->vote.leader;
+  reported_leaders_[heard->from] = elected;
+  const auto own_report = reported_leaders_.find(elected);
+  const bool claims_to_lead = own_report != reported_leaders_.end() && own_report->second == elected;
+  const auto members = std::ranges::count_if(reported_leaders_, [&](const auto& one) { return one.second == elected; });
+  const bool must_join = claims_to_lead && 2 * (members + 1) > std::ssize(ensemble_.servers);
+  cluster_.checks.zab_commit->require(leader == (must_join ? elected : zookeeper::no_server),
+                                      "{} {} server {}, which {} of {} servers report as their leader", machine_.name(),
+                                      std::string_view{must_join ? "does not join" : "ends its election because of"},
+                                      elected.value(), members, ensemble_.servers.size());
+}
 
 void ZabObserver::sending(const zookeeper::LinkMessage& message) {
   if (!is_checked()) return;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -34,6 +35,7 @@ class ZabObserver final : public zookeeper::Observer {
   // The server is about to rename `from` to `to`. `from` is empty for a new file, and `to` for a removal.
   void changing_entry(const std::string& from, const std::string& to);
 
+  void stepped(const zookeeper::Notification* heard, zookeeper::ServerId leader) override;
   void applied(zookeeper::Zxid zxid, ByteView transaction) override;
   void leading(zookeeper::Epoch epoch, zookeeper::Zxid applied) override;
   void sending(const zookeeper::LinkMessage& message) override;
@@ -60,6 +62,9 @@ class ZabObserver final : public zookeeper::Observer {
   sim::Node& machine_;
   std::string data_dir_;
   Scan scan_;
+  bool is_electing_ = true;  // after its last step
+  // The leader that each other server has last reported to have, during this election.
+  std::map<zookeeper::ServerId, zookeeper::ServerId> reported_leaders_;
   std::string installed_snapshot_;    // the path of the last one that this process received from a leader
   std::string removed_last_log_;      // the path of the last log file that was removed from the end, across restarts
   zookeeper::Epochs durable_epochs_;  // as last found on disk

@@ -227,6 +227,7 @@ std::optional<std::int64_t> CoordinatorAudit::take_required_offset(broker::Group
 }
 
 void CoordinatorAudit::check_committed(std::int64_t required, std::int64_t high_watermark) {
+  committed_end_ = std::max(committed_end_, required);
   if (required <= high_watermark) return checks_.committed->passed();
   host_.fail(*checks_.committed,
              fmt::format("a response reports records up to offset {}, but the high watermark is {}", required, high_watermark));

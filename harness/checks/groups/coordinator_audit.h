@@ -34,6 +34,11 @@ class CoordinatorAudit {
   [[nodiscard]] std::optional<std::int64_t> take_required_offset(broker::GroupRequestId request);
   // A successful response that requires this offset is sent now.
   void check_committed(std::int64_t required, std::int64_t high_watermark);
+  // Whether the response to a request is decided, and earlier responses have shown that every record is committed.
+  // It then has nothing to wait for.
+  [[nodiscard]] bool is_ready(broker::GroupRequestId request) const {
+    return required_.contains(request) && committed_end_ > 0 && committed_end_ == end_offset_;
+  }
   [[nodiscard]] bool has_waiting_requests() const { return !waiting_.empty() || !required_.empty(); }
   // The earliest time at which a member or a rebalance must time out. Costs O(members).
   [[nodiscard]] Instant deadline() const;
@@ -59,6 +64,7 @@ class CoordinatorAudit {
   AuditHost& host_;
   Groups groups_;
   std::int64_t end_offset_ = 0;
+  std::int64_t committed_end_ = 0;  // as far as responses have shown
   Instant retention_check_ = end_of_time;
   std::map<broker::GroupRequestId, const Group*> waiting_;  // requests without a decided response
   std::map<broker::GroupRequestId, std::int64_t> required_;

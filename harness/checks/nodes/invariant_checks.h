@@ -65,6 +65,9 @@ struct InvariantScope {
   std::function<bool()> controller_wiped = [] { return false; };
   // How often a server's disks were wiped. Each wipe cancels what that server had stored and promised.
   std::function<int(NodeId)> wipes = [](NodeId) { return 0; };
+  // Whether a timer that was set at `start` and was due after `delay` must have run and synced by now: it is long overdue, and
+  // no fault has been active since `start`.
+  std::function<bool(Instant start, Duration delay)> is_overdue = [](Instant, Duration) { return false; };
   bool migrates = false;  // from ZooKeeper mode to KRaft
 };
 

@@ -182,6 +182,17 @@ TEST_F(Audited, ACommitMustWaitForTheHighWatermark) {
   expect_violation("group_responses_committed", "high watermark");
 }
 
+TEST_F(Audited, AResponseIsReadyOnceEveryRecordIsKnownToBeCommitted) {
+  const std::string member = stable_member();
+  send(commit_request(member, 1));
+  EXPECT_FALSE(audit->is_ready(last_request));
+  audit->check_committed(std::ssize(log), std::ssize(log));
+  send(commit_request(member, 7));  // rejected, so it writes nothing
+  EXPECT_TRUE(audit->is_ready(last_request));
+  send(commit_request(member, 1));
+  EXPECT_FALSE(audit->is_ready(last_request));
+}
+
 TEST_F(Audited, ALoadMustReplayEveryRecord) {
   send(commit_request(stable_member(), 1));
   load(1);

@@ -110,6 +110,19 @@ TEST_F(QuorumInvariants, LeaderWithoutAMajorityResigns) {
   expect_violation("quorum_leader_valid", "no majority has fetched for 3000 ms");
 }
 
+TEST_F(QuorumInvariants, LeaderWithAMajorityDoesNotResign) {
+  leadership.fetched(key(two), Offset{10}, at_ms(1'000));
+  leadership.still_leads(voters, at_ms(1'000));
+  // Neither an observer's fetch nor an invalid one is certain to restart the timer.
+  leadership.fetched(key(NodeId{7}), Offset{10}, at_ms(2'000));
+  leadership.fetched(key(three), no_offset, at_ms(2'000));
+  leadership.still_leads(voters, at_ms(2'000));
+  leadership.resigned_by_itself(at_ms(4'000));
+  expect_none();
+  leadership.resigned_by_itself(at_ms(3'999));
+  expect_violation("quorum_leader_valid", "a majority fetched 2999 ms earlier");
+}
+
 TEST_F(QuorumInvariants, VotersChangeOnlyAfterTheEpochHasCommitted) {
   leadership.voters_changed(no_offset, at_ms(1));
   expect_violation("quorum_leader_valid", "changed the voters");

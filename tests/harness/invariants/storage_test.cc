@@ -1,3 +1,4 @@
+#include "harness/invariants/flush_timer_monitor.h"
 #include "harness/invariants/producer_state_rules.h"
 #include "harness/invariants/storage_claims.h"
 #include "harness/invariants/zab_observer.h"
@@ -115,6 +116,39 @@ TEST_F(StorageInvariants, RecoveryRemovesATornEndDurably) {
   expect_none();
 }
 
+TEST_F(StorageInvariants, RecoverySyncsTheTruncationOfAnEarlierProcess) {
+  sim::FileImage& file = append_batch(0);
+  sync(file);
+  file.truncate(0, Instant{});
+  ++disk.names().find(segment)->rewrites;
+  claims.starts_using(disk, "/data/orders-0");
+  expect_violation("durability_claims_true", "could still change its last segment");
+  sync(file);
+  claims.starts_using(disk, "/data/orders-0");
+  expect_none();
+}
+
+TEST_F(StorageInvariants, FlushTimerBoundsTheUnflushedTime) {
+  Instant now{};
+  InvariantScope scope;
+  scope.is_overdue = [&now](Instant start, Duration delay) { return now - start > delay; };
+  FlushTimerMonitor timer{checks, scope, 100};
+  const auto append_at = [&](std::int64_t ms, std::int64_t flush_ms, std::int64_t flushed, std::int64_t end) {
+    now = at_ms(ms);
+    timer.appended({"node-1", "orders-0", flush_ms, Offset{flushed}, Offset{end}, now});
+  };
+  append_at(0, 100, 0, 1);
+  append_at(200, 100, 1, 2);
+  append_at(300, 100, 1, 3);
+  expect_none();
+  append_at(301, 100, 1, 4);
+  expect_violation("durability_claims_true", "has not flushed orders-0 up to 2 after 101 ms");
+  timer.truncated();
+  append_at(500, 100, 1, 2);
+  append_at(900, 50, 1, 3);  // the timer of the old setting may still run
+  expect_none();
+}
+
 TEST_F(StorageInvariants, FileIsDurableBeforeItIsRenamed) {
   sim::FileImage& file = append("/data/state.tmp", as_bytes("new"));
   claims.renaming(disk, "/data/state.tmp", "/data/state");
@@ -199,6 +233,22 @@ TEST_F(ZabInvariants, AcknowledgementNeedsADurableLog) {
   sync(disk.names().find(transactions)->image);
   server.sending(zookeeper::Ack{zxid});
   expect_none();
+}
+
+TEST_F(ZabInvariants, ServerJoinsALeaderExactlyWhenTheyAreAMajority) {
+  using zookeeper::ServerId;
+  constexpr ServerId leader{2};
+  const zookeeper::Notification leading{.from = leader, .state = zookeeper::ServerState::leading, .vote = {.leader = leader}};
+  const zookeeper::Notification following{
+      .from = ServerId{3}, .state = zookeeper::ServerState::following, .vote = {.leader = leader}};
+  server.stepped(&leading, zookeeper::no_server);
+  expect_violation("zab_commit_durable", "does not join server 2");
+  server.stepped(&leading, leader);
+  server.stepped(nullptr, zookeeper::no_server);
+  server.stepped(&following, zookeeper::no_server);  // the leader's report was for the previous election
+  expect_none();
+  server.stepped(&following, leader);
+  expect_violation("zab_commit_durable", "ends its election because of server 2");
 }
 
 TEST_F(ZabInvariants, NewLogFollowsDurableTransactions) {

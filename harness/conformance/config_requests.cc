@@ -19,6 +19,8 @@ constexpr std::int8_t delete_operation = 1;
 constexpr std::int8_t append_operation = 2;
 constexpr std::int8_t subtract_operation = 3;
 constexpr std::int8_t topic_source = 1;
+constexpr std::int8_t dynamic_broker_source = 2;
+constexpr std::int8_t cluster_default_source = 3;
 constexpr std::int8_t static_broker_source = 4;
 
 // Values at the limits of Kafka's validators.
@@ -128,6 +130,46 @@ std::optional<DescribedConfigs> describe_configs(ApiClient& api, std::int8_t typ
   return *result;
 }
 
+void test_cluster_defaults(ApiClient& api) {
+  const auto described = describe_configs(api, broker_resource, "", {}, Code::none);
+  if (!described) return;
+  for (const auto& entry : described->configs) {
+    api.expect(entry.config_source == cluster_default_source, "returned {}, which has no cluster default", entry.name);
+  }
+}
+
+// Whether no operator step and no other client changes the brokers' throttles.
+bool owns_throttles(const Plan& plan) {
+  std::size_t clients = 0;
+  for (const WorkloadPlan& workload : plan.workloads) {
+    if (std::ranges::count(workload.operations, AdminOperation::test_cluster) > 0) clients += workload.clients;
+  }
+  return clients == 1 && std::ranges::none_of(plan.faults, [](const FaultSpec& one) { return is_operator_step(one.kind); });
+}
+
+// A broker's own value wins over the cluster default. The rates are far too high to throttle anything.
+void test_dynamic_config(ApiClient& api, const std::string& self) {
+  if (!api.is_quiet() || !owns_throttles(api.run.plan)) return;
+  const std::string key = api.one_of({"leader.replication.throttled.rate", "follower.replication.throttled.rate"});
+  const auto set_or_delete = [&](const std::string& name) {
+    ConfigEdit edit{key, delete_operation, std::nullopt};
+    if (api.random.chance(1, 2)) edit = {key, set_operation, std::to_string(INT64_MAX - api.between(1, 1'000))};
+    send_edits(api, broker_resource, name, {edit}, false, Code::none, "a throttle");
+    return edit.value;
+  };
+  const std::optional<std::string> shared = set_or_delete("");
+  const std::optional<std::string> own = set_or_delete(self);
+  api.await_metadata();
+  const auto described = describe_configs(api, broker_resource, self, {key}, Code::none);
+  if (!described || !api.is_active() || !api.is_quiet()) return;
+  const auto& entry = described->configs.front();
+  const bool is_correct = own      ? entry.value == own && entry.config_source == dynamic_broker_source
+                          : shared ? entry.value == shared && entry.config_source == cluster_default_source
+                                   : entry.config_source >= static_broker_source;
+  api.expect(is_correct, "returned {}={} from source {}, but the broker has {} and the cluster default is {}", key,
+             entry.value.value_or("null"), int{entry.config_source}, own.value_or("none"), shared.value_or("none"));
+}
+
 }  // namespace
 
 ConfigSample sample_topic_config(ApiClient& api) {
@@ -186,9 +228,11 @@ void test_broker_configs(ApiClient& api) {
   const auto describe = [&](std::int8_t type, const std::string& name, Code error) {
     describe_configs(api, type, name, {}, error);
   };
-  switch (api.random.below(10)) {
+  switch (api.random.below(12)) {
     case 0: return describe(broker_resource, std::to_string(unknown_broker_id), Code::invalid_request);
-    case 1: return describe(broker_resource, "", Code::none);
+    case 1:
+    case 8: return test_cluster_defaults(api);
+    case 9: return test_dynamic_config(api, self);
     case 2: return describe(topic_resource, api.new_name(), Code::unknown_topic_or_partition);
     case 3: return describe(topic_resource, sample_invalid_topic_name(api), Code::invalid_topic_exception);
     case 4: return validate(api.one_of({"x", "1x", "-1"}), rate, "1", Code::invalid_request);

@@ -184,6 +184,27 @@ void test_update_features(ApiClient& api, const protocol::ApiVersionsResponse& v
       fmt::format("level {} of {} with upgrade type {}", update.max_version_level, update.feature, update.upgrade_type));
 }
 
+// Any optional feature can be turned off, also during a migration. The request is only validated.
+void test_disable_features(ApiClient& api) {
+  if (api.broker().runs_in != MetadataMode::quorum) return;
+  protocol::UpdateFeaturesRequest request;
+  request.timeout_ms = api.timeout_ms();
+  request.validate_only = true;
+  const auto add = [&](const char* feature, std::int16_t level) {
+    auto& update = request.feature_updates.emplace_back();
+    update.feature = feature;
+    update.max_version_level = level;
+    update.upgrade_type = api.one_of<std::int8_t>({2, 3});  // a safe or an unsafe downgrade
+  };
+  const bool is_valid = api.random.chance(2, 3);
+  add("eligible.leader.replicas.version", 0);
+  add("group.version", is_valid ? std::int16_t{0} : api.one_of<std::int16_t>({-1, 1'000}));
+  const auto response = api.call(request, api.version<protocol::UpdateFeaturesRequest>(1));
+  if (!response) return;
+  api.expect_code(response->error_code, is_valid ? Code::none : Code::invalid_update_version,
+                  fmt::format("a downgrade of group.version to {}", request.feature_updates.back().max_version_level));
+}
+
 // KIP-511
 void test_api_versions(ApiClient& api) {
   protocol::ApiVersionsRequest request{
@@ -329,7 +350,7 @@ void test_missing_topic(ApiClient& api, const std::string& name, bool has_existe
 
 void run_cluster_round(ApiClient& api, UnusedTopics& unused) {
   for (std::int32_t left = api.between(6, 20); left > 0 && api.is_active(); --left) {
-    switch (api.random.below(20)) {
+    switch (api.random.below(22)) {
       case 0: test_all_metadata(api); break;
       case 1: test_unknown_metadata(api); break;
       case 2: test_automatic_creation(api, unused); break;
@@ -341,7 +362,9 @@ void run_cluster_round(ApiClient& api, UnusedTopics& unused) {
       case 8: test_init_producer_id(api); break;
       case 9:
       case 10:
-      case 11: test_broker_configs(api); break;
+      case 11:
+      case 12: test_broker_configs(api); break;
+      case 13: test_disable_features(api); break;
       default: test_topic_validation(api); break;
     }
   }

@@ -311,6 +311,27 @@ void test_fetch(RecordRound& round) {
   choice < 4 ? test_fetch_position(round, log) : test_divergence(round, log);
 }
 
+// KIP-903. No registration has broker epoch 0, so it is stale for every broker that the leader knows.
+void test_stale_follower(RecordRound& round, const PartitionLog& log) {
+  ApiClient& api = round.api;
+  const auto unregisters = [](const FaultSpec& one) {
+    return one.kind == FaultKind::unregister_broker || one.kind == FaultKind::remove_broker;
+  };
+  if (api.run.plan.ensemble > 0 || std::ranges::any_of(api.run.plan.faults, unregisters)) return;
+  std::vector<std::int32_t> senders = log.replicas;
+  std::ranges::replace(senders, api.broker().plan->id.value(), unknown_broker_id);
+  FetchRequest request = new_fetch(round.topic);
+  request.replica_state.replica_id = api.one_of(senders);
+  request.replica_state.replica_epoch = 0;
+  add_fetch(request, log.index, log.end).current_leader_epoch = api.one_of({-1, log.epoch, log.epoch});
+  constexpr std::int16_t first_with_broker_epoch = 15;
+  const auto response = api.call(request, api.version<FetchRequest>(first_with_broker_epoch));
+  const FetchedData* const data = only_partition(api, response);
+  if (data == nullptr) return;
+  api.expect(data->error_code != 0, "accepted a fetch of broker {} with a stale broker epoch",
+             request.replica_state.replica_id);
+}
+
 void test_fetch_session(RecordRound& round) { SessionTest{round}.run(); }
 
 }  // namespace squall::scenarios::conformance

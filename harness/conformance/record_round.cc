@@ -86,7 +86,7 @@ void open_logs(RecordRound& round) {
   if (!api.connect_to(NodeId{leader})) return;
   api.hold_violations();
   for (const auto& partition : partitions) {
-    PartitionLog log{.index = partition.partition_index, .epoch = partition.leader_epoch};
+    PartitionLog log{.index = partition.partition_index, .epoch = partition.leader_epoch, .replicas = partition.replica_nodes};
     if (partition.leader_id != leader || !find_log_range(round, log)) continue;
     read_log(round, round.logs.emplace_back(std::move(log)));
   }
@@ -95,7 +95,8 @@ void open_logs(RecordRound& round) {
 void test_reads(RecordRound& round, PartitionLog& log) {
   ApiClient& api = round.api;
   if (!log.is_committed) append_and_commit(round, log);
-  const std::uint64_t choice = api.random.below(16);
+  const std::uint64_t choice = api.random.below(17);
+  if (choice == 16) return test_stale_follower(round, log);
   if (choice < 6) return test_list_offsets(round, log);
   if (choice < 8) return static_cast<void>(test_epoch_end(round, log, api.between(-1, log.epoch + 1)));
   if (choice == 8) return test_log_dirs(round, log);

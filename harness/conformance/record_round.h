@@ -53,7 +53,8 @@ struct PartitionLog {
   std::int64_t start = 0;
   std::int64_t end = 0;
   std::vector<LoggedBatch> batches{};  // the first may begin before `start`
-  bool is_committed = true;            // up to `end`
+  std::vector<std::int32_t> replicas{};
+  bool is_committed = true;  // up to `end`
 };
 
 struct RecordRound {
@@ -80,6 +81,8 @@ void test_produce(RecordRound& round, PartitionLog& log);
 void read_log(RecordRound& round, PartitionLog& log);
 void test_fetch(RecordRound& round);
 void test_fetch_session(RecordRound& round);
+// Sends a follower's Fetch that the leader must reject.
+void test_stale_follower(RecordRound& round, const PartitionLog& log);
 
 // misrouted_requests.cc
 // A partition that another broker leads.

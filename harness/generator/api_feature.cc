@@ -23,7 +23,7 @@ void add_api_clients(Draft& draft, const Choices& choices) {
     if (choices.in("old versions", index).percent("present", 20)) draft.workloads[index].word("api_versions", "random");
   }
   // More of their checks apply in a quiet period.
-  if (!choices.percent("present", draft.calm ? 50 : 12)) return;
+  if (!choices.percent("present", draft.calm ? 60 : 18)) return;
   std::vector<std::string> operations{"test-records", "test-records", "test-topics", "test-cluster"};
   if (draft.removes_zookeeper_broker) std::erase(operations, "test-topics");  // it creates partitions with a single replica
   // Without a group, the offsets topic has its default of 50 partitions.

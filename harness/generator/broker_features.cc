@@ -96,9 +96,9 @@ void sample_storage(Draft& draft, Topic& topic, const Choices& choices) {
       config.number("retention.bytes", draft.size(choices, "retention.bytes", 0, 16'384));
     if (choices.percent("time retention", 10)) config.millis("retention.ms", draft.timer(choices, "retention.ms", 100, 1000));
   }
-  if (choices.percent("flush by count", focused ? 55 : 30)) {
+  if (choices.percent("flush by count", focused && !draft.calm ? 55 : 30)) {
     config.number("flush.messages", choices.one_of("flush.messages", {1, 1, 1, 1, 2, 5, 20}));
-  } else if (choices.percent("flush by time", 20)) {
+  } else if (choices.percent("flush by time", draft.calm ? 50 : 20)) {
     config.millis("flush.ms", draft.timer(choices, "flush.ms", 0, 300));
     draft.config.millis("log.flush.scheduler.interval.ms", draft.timer(choices, "flush scheduler", 20, 100));
   }

@@ -118,7 +118,7 @@ Table disk_limit_parameters(const ActionContext& context) {
 Table disk_error_parameters(const ActionContext& context) {
   const Choices& choices = context.choices;
   Table parameters =
-      on_server(context).word("op", choices.one_of("op", {"write", "write", "sync", "name", "read", "truncate"}));
+      on_server(context).word("op", choices.one_of("op", {"write", "write", "sync", "name", "read", "truncate", "open"}));
   return parameters.number("one_in", choices.scaled("one in", 1, 6)).number("times", choices.between("times", 1, 3));
 }
 

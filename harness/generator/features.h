@@ -35,6 +35,12 @@ void add_stale_replica(Draft& draft, const Choices& choices);
 // fault_patterns.cc
 void add_fault_patterns(Draft& draft, const Choices& choices);
 
+// disk_patterns.cc
+void add_disk_patterns(Draft& draft, const Choices& choices);
+
+// stale_epoch_patterns.cc
+void add_stale_epoch_patterns(Draft& draft, const Choices& choices);
+
 // api_feature.cc
 void add_api_clients(Draft& draft, const Choices& choices);
 

@@ -30,6 +30,8 @@ constexpr auto features = std::to_array<Feature>({
     {"znodes", add_znode_clients},
     {"stale replica", add_stale_replica},
     {"patterns", add_fault_patterns},
+    {"disk patterns", add_disk_patterns},
+    {"stale epochs", add_stale_epoch_patterns},
     {"operator", add_operator_steps},
     {"API", add_api_clients},
 });

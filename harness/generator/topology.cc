@@ -75,6 +75,7 @@ void sample_hardware(Draft& draft, const Choices& choices) {
   if (!draft.has_brokers()) return;
   if (choices.percent("disks", 30)) draft.disks = choices.between("disk count", 2, 3);
   if (draft.disks > 1) draft.cluster.number("disks", draft.disks);
+  if (choices.percent("nested", 15)) draft.cluster.number("log_dir_depth", choices.between("depth", 1, 3));
   if (choices.percent("small cache", 15)) draft.cluster.number("page_cache", choices.scaled("page_cache", 64 << 10, 4 << 20));
   if (choices.percent("skew", 15)) draft.cluster.word("clock_skew", "uniform(-20s, 20s)");
   if (draft.brokers > 1 && choices.percent("racks", 20)) draft.racks = choices.between("rack count", 2, 3);
@@ -87,7 +88,7 @@ void sample_hardware(Draft& draft, const Choices& choices) {
 void add_topology(Draft& draft, const Choices& choices) {
   using enum Mode;
   draft.mode =
-      choices.weighted<Mode>("mode", {{kraft, 54}, {single_node, 16}, {zookeeper_mode, 16}, {ensemble, 11}, {migration, 3}});
+      choices.weighted<Mode>("mode", {{kraft, 54}, {single_node, 13}, {zookeeper_mode, 16}, {ensemble, 11}, {migration, 6}});
   draft.focus = sample_focus(draft.mode, choices);
   sample_nodes(draft, choices);
   if (draft.brokers > 0) draft.cluster.number("brokers", draft.brokers);

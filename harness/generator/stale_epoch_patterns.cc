@@ -1,0 +1,83 @@
+// A node loses a leadership and regains it while some of its fibers or messages are still delayed. They then find the role
+// that they expect, and only the epoch shows that they are stale.
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "harness/generator/features.h"
+
+namespace squall::generator {
+namespace {
+
+// For a moment, a good part of the node's fibers or writes is delayed for several timeouts. The others go on.
+void add_delay_burst(Draft& draft, const Choices& choices, Table fault, std::string_view node) {
+  const std::string_view action = choices.one_of("delayed", {"fiber_delay", "connection_delay"});
+  const Duration moment = action == "fiber_delay" ? std::chrono::milliseconds{1} : draft.timer(choices, "burst", 2, 30);
+  Table delays;
+  delays.word("node", node).word("rate", std::to_string(choices.between("rate", 15, 45)) + "%");
+  delays.time("max", draft.timer(choices, "max", 300, 600)).time("for", moment);
+  draft.faults.push_back(fault.number("times", 8).table(action, delays));
+}
+
+// The quorum's leader is isolated until it resigns. The others cannot elect a leader meanwhile, so it often wins again.
+void add_reelected_controller(Draft& draft, const Choices& choices) {
+  if (draft.mode != Mode::kraft || draft.controllers < 2) return;
+  if (!choices.percent("present", draft.focus == Focus::metadata ? 20 : 4)) return;
+  Table isolation;
+  isolation.word("from", "all.controllers").word("to", "all.controllers").word("mode", "refuse");
+  Table fault;
+  fault.word("name", "no-quorum").time("at", draft.timer(choices, "at", 20, 100));
+  fault.time("every", draft.timer(choices, "every", 350, 500));
+  draft.faults.push_back(fault.table("partition", isolation.time("for", draft.timer(choices, "isolation", 100, 250))));
+  const Table on = Table{}.word("event", "quorum-role-changed").table("where", Table{}.word("role", "resigned"));
+  add_delay_burst(draft, choices, Table{}.word("name", "delayed-resignation").table("on", on), "event.node");
+}
+
+// A partition's leader or a coordinator is fenced, and leads again when it is back or when the preferred leader is elected.
+void add_reelected_leader(Draft& draft, const Choices& choices) {
+  const bool is_focused = draft.focus == Focus::replication || draft.mode == Mode::zookeeper_mode;
+  if (draft.brokers < 2 || !choices.percent("present", is_focused ? 12 : 6)) return;
+  const std::string node = "broker." + std::to_string(choices.between("broker", 1, draft.brokers));
+  Table admin;
+  admin.word("admin", "orders").words("operations", {"elect-leader"}).word("name", "preferred leaders");
+  admin.word("rate", "2/" + time_text(draft.unit)).time("request_timeout", draft.share(200));
+  draft.workloads.push_back(admin.time("stop", draft.duration));
+  const std::string_view peers =
+      choices.one_of("peers", {draft.ensemble > 0 ? "all.zookeepers" : "all.controllers", "all.servers"});
+  Table isolation;
+  isolation.word("from", node).word("to", peers).time("for", draft.timer(choices, "isolation", 110, 180));
+  Table fault;
+  fault.word("name", "leader-fenced").time("at", draft.timer(choices, "at", 50, 150));
+  fault.time("every", draft.timer(choices, "every", 300, 450));
+  draft.faults.push_back(fault.table(choices.one_of("action", {"clog", "partition"}), isolation));
+  Table burst;
+  burst.word("name", "delayed-leader").word("after", choices.one_of("moment", {"leader-fenced", "end of leader-fenced"}));
+  add_delay_burst(draft, choices, std::move(burst), node);
+}
+
+// The same delays at any change of a role.
+void add_delayed_role_changes(Draft& draft, const Choices& choices) {
+  if (!choices.percent("present", 10)) return;
+  const std::int64_t brokers = draft.has_brokers() ? 1 : 0;
+  const std::string_view event =
+      choices.weighted<std::string_view>("event", {{"quorum-role-changed", draft.has_quorum() ? 2 : 0},
+                                                   {"zab-role-changed", draft.ensemble > 0 ? 2 : 0},
+                                                   {"controller-phase", draft.ensemble > 0 ? 3 * brokers : 0},
+                                                   {"coordinator-loaded", draft.focus == Focus::groups ? 4 : 0},
+                                                   {"leader-elected", 2 * brokers},
+                                                   {"isr-shrunk", draft.brokers > 1 ? 1 : 0}});
+  const Table on = Table{}.word("event", event).word("count", "uniform(1, 3)");
+  add_delay_burst(draft, choices, Table{}.word("name", "delayed-role-change").table("on", on), "event.node");
+}
+
+}  // namespace
+
+void add_stale_epoch_patterns(Draft& draft, const Choices& choices) {
+  if (draft.calm) return;
+  add_reelected_controller(draft, choices.in("controller"));
+  add_reelected_leader(draft, choices.in("leader"));
+  add_delayed_role_changes(draft, choices.in("role changes"));
+}
+
+}  // namespace squall::generator

@@ -56,6 +56,8 @@ NodeResult<void> Node::start() {
     auto election_port = listen_on(node.world, {.host = own->host, .port = own->election_port}, key);
     if (!election_port) return std::unexpected(std::move(election_port.error()));
     node.election_port = std::move(*election_port);
+    node.quorum_port->set_priority(runtime::AcceptPriority::high);
+    node.election_port->set_priority(runtime::AcceptPriority::high);
   }
   if (node.stopping) return node_error(ExitCode::internal_error, "the server was stopped during startup");
 

@@ -120,7 +120,7 @@ constexpr ConfigKey broker_table[] = {
            "Maximum requests in progress across all connections. Further ones wait in their sockets."),
     number("queued.max.request.bytes", int64, "-1", -1, long_max,
            "Memory for requests being read or handled, in bytes; -1: no limit. No request is read while it is exhausted. "
-           "Parked requests, such as a Produce that waits for replication, hold no records and do not count."),
+           "Requests that wait for replicas count too, but hold back only Produce requests."),
     number("num.network.threads", int32, "3", 1, int_max, "Accepted; no effect. One thread serves all connections."),
     number("num.io.threads", int32, "8", 1, int_max, "Accepted; no effect. One thread handles all requests."),
     number("background.threads", int32, "10", 1, int_max, "Accepted; no effect. Background tasks run as fibers."),

@@ -153,11 +153,21 @@ void append_one(ProduceCall& call, std::string_view topic, Uuid topic_id, const 
   }
 }
 
+// The memory of the decoded request and its response.
+std::size_t decoded_bytes(const ProduceCall& call) {
+  std::size_t bytes = call.waiting.size() * sizeof(Waiting);
+  for (const auto& topic : call.request.topic_data) {
+    bytes += 2 * (sizeof topic + topic.name.size()) +
+             topic.partition_data.size() * (sizeof(PartitionData) + sizeof(PartitionAnswer));
+  }
+  return bytes;
+}
+
 // Until the high watermark has passed what was appended, or the time is up. The records are in the log: they are not kept here.
 void wait_for_replication(ProduceCall& call) {
   const Instant deadline =
       runtime::deadline_in(call.context.world, std::chrono::milliseconds{std::max(call.request.timeout_ms, 0)});
-  call.context.slot.release_with_frame();
+  call.context.slot.park_without_frame(decoded_bytes(call));
   for (const Waiting& one : call.waiting) {
     Watch watch{call.context.world, 2};
     watch.add(one.partition->watchers());

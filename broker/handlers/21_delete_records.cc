@@ -53,7 +53,7 @@ void delete_before(const PartitionLookup& partitions, std::string_view topic, co
 // Until all live replicas have deleted, or the time is up.
 void wait_for_replicas(RequestContext& context, NodeStatus& status, std::int32_t timeout_ms, std::vector<Waiting>& waiting) {
   const Instant deadline = runtime::deadline_in(context.world, std::chrono::milliseconds{std::max(timeout_ms, 0)});
-  context.slot.release();
+  context.slot.park(context.frame.size());
   for (const Waiting& one : waiting) {
     const auto led = [&] { return one.partition->leads() && one.partition->leaderships_ended() == one.leadership; };
     const auto done = [&] { return !led() || one.partition->low_watermark() >= one.offset || status.is_stopping(); };

@@ -14,7 +14,9 @@ namespace squall::broker {
 // May wait for long, as members do for each other.
 template <class Request>
 auto ask_coordinator(RequestContext& context, GroupService& groups, const Request& request) {
-  context.slot.release();
+  constexpr std::int16_t offset_commit_key = 8;
+  // A commit waits for replicas. Most other requests wait for members of the group.
+  context.slot.park(context.api_key == offset_commit_key ? context.frame.size() : 0);
   const GroupAsker asker{.version = context.version,
                          .client_id = context.client_id,
                          .client_host = context.connection.peer_host,

@@ -18,6 +18,7 @@ constexpr Duration scrape_patience = std::chrono::seconds{2};
 runtime::Result<std::shared_ptr<MetricsServer>> MetricsServer::open(runtime::World& world, const runtime::Endpoint& endpoint) {
   auto listener = world.listen(endpoint);
   if (!listener) return std::unexpected(listener.error());
+  (*listener)->set_priority(runtime::AcceptPriority::highest);
   auto server = std::make_shared<MetricsServer>(world, std::move(*listener));
   server->start();
   return server;

@@ -49,7 +49,12 @@ std::size_t records_bytes(const protocol::ProduceRequest& request) {
 
 ConnectionServer::ConnectionServer(const ServerSetup& setup, Server& server, const ApiTable& apis,
                                    runtime::Connection& connection, const ListenerState& listener, std::int64_t id)
-    : setup_{setup}, server_{server}, apis_{apis}, connection_{connection}, info_{id, connection.peer().host, &listener} {}
+    : setup_{setup},
+      server_{server},
+      budget_{server.budget_of(listener)},
+      apis_{apis},
+      connection_{connection},
+      info_{id, connection.peer().host, &listener} {}
 
 ConnectionServer::~ConnectionServer() { server_.buffers().give_back(std::move(buffer_)); }
 
@@ -131,16 +136,17 @@ void ConnectionServer::shrink() {
 }
 
 // A request that waits for others keeps no memory but for what its client has sent ahead.
-void ConnectionServer::drop_frame() {
+std::size_t ConnectionServer::drop_frame() {
   begin_ += std::exchange(frame_bytes_, 0);
   shrink();
   const std::size_t ahead = end_ - begin_;
-  if (ahead == 0 || buffer_.capacity <= BufferPool::small_bytes) return;
+  if (ahead == 0 || buffer_.capacity <= BufferPool::small_bytes) return ahead;
   Buffer fitting = server_.buffers().take(ahead);
   std::memcpy(fitting.data.get(), buffer_.data.get() + begin_, ahead);
   server_.buffers().give_back(std::exchange(buffer_, std::move(fitting)));
   begin_ = 0;
   end_ = ahead;
+  return ahead;
 }
 
 std::expected<ConnectionServer::Frame, std::string_view> ConnectionServer::read_frame() {
@@ -151,7 +157,12 @@ std::expected<ConnectionServer::Frame, std::string_view> ConnectionServer::read_
     return std::unexpected(*reject(size < 0 ? "negative-size" : size < 8 ? "undersize" : "oversize", -1, -1));
   }
   const auto length = static_cast<std::size_t>(size);
-  RequestMemory::Held memory = server_.memory().take(length);
+  auto use = RequestMemory::Use::other;
+  if (budget_.memory.is_used_up(RequestMemory::Use::produce)) {
+    if (const Ended ended = fill(size_bytes + sizeof produce_key)) return std::unexpected(*ended);
+    if (load_be<std::int16_t>(buffer_.data.get() + begin_ + size_bytes) == produce_key) use = RequestMemory::Use::produce;
+  }
+  RequestMemory::Held memory = budget_.memory.take(length, use);
   if (const Ended ended = fill(size_bytes + length)) return std::unexpected(*ended);
   begin_ += size_bytes;
   frame_bytes_ = length;
@@ -166,9 +177,9 @@ ConnectionServer::Ended ConnectionServer::reject(std::string_view reason, std::i
 }
 
 ConnectionServer::Ended ConnectionServer::handle(Frame& frame) {
-  auto& slots = server_.slots();
+  auto& slots = budget_.slots;
   slots.acquire();
-  RequestRoom slot{.slot = {slots, 1}, .memory = std::move(frame.memory), .drop_frame = [this] { drop_frame(); }};
+  RequestRoom slot{.slot = {slots, 1}, .memory = std::move(frame.memory), .drop_frame = [this] { return drop_frame(); }};
   protocol::Reader reader{frame.bytes};
   if (!protocol::decode_request_header(reader, header_)) return reject("malformed-header", -1, -1);
   response_.clear();

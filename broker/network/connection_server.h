@@ -18,6 +18,7 @@
 namespace squall::broker {
 
 class Server;
+struct ListenerBudget;
 struct ServerSetup;
 
 class ConnectionServer {
@@ -47,7 +48,7 @@ class ConnectionServer {
   Ended fill(std::size_t wanted);
   void make_room(std::size_t wanted);
   void shrink();
-  void drop_frame();
+  std::size_t drop_frame();
   void forget_large_messages(std::size_t request_bytes);
   void refresh_deadline();
   Ended handle(Frame& frame);
@@ -61,6 +62,7 @@ class ConnectionServer {
 
   const ServerSetup& setup_;
   Server& server_;
+  ListenerBudget& budget_;
   const ApiTable& apis_;
   runtime::Connection& connection_;
   ConnectionInfo info_;

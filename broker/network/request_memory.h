@@ -15,56 +15,66 @@ namespace squall::broker {
 
 class RequestMemory {
  public:
-  // `limit` < 0: none.
+  // `limit` < 0: none. Several budgets may add to one gauge.
   RequestMemory(runtime::World& world, std::int64_t limit, runtime::Gauge& gauge)
-      : limit_{limit}, gauge_{gauge}, waiters_{world} {}
+      : limit_{limit}, gauge_{gauge}, waiters_{world}, producers_{world} {}
 
   // Memory that is given back when this goes.
   class Held {
    public:
     Held() = default;
     Held(RequestMemory& memory, std::int64_t bytes) : memory_{&memory}, bytes_{bytes} {}
-    Held(Held&& other) noexcept : memory_{std::exchange(other.memory_, nullptr)}, bytes_{other.bytes_} {}
+    Held(Held&& other) noexcept { *this = std::move(other); }
     Held& operator=(Held&& other) noexcept {
       std::swap(memory_, other.memory_);
       std::swap(bytes_, other.bytes_);
+      std::swap(parked_, other.parked_);
       return *this;
     }
     ~Held() {
-      if (memory_ != nullptr) memory_->give_back(bytes_);
+      if (memory_ != nullptr) memory_->change(-bytes_, -parked_);
+    }
+    // The request now waits for replicas, and keeps only `bytes`.
+    void park(std::size_t bytes) {
+      const auto kept = static_cast<std::int64_t>(bytes);
+      if (memory_ != nullptr) memory_->change(-std::exchange(bytes_, 0), kept - std::exchange(parked_, kept));
     }
 
    private:
     RequestMemory* memory_ = nullptr;
     std::int64_t bytes_ = 0;
+    std::int64_t parked_ = 0;
   };
 
+  // Memory of requests that wait for replicas holds back only Produce requests: the wait ends through followers' fetches.
+  enum class Use : std::uint8_t { produce, other };
+
   // May wait.
-  [[nodiscard]] Held take(std::size_t bytes) {
-    while (is_used_up()) (void)waiters_.wait();
-    used_ += static_cast<std::int64_t>(bytes);
-    gauge_.set(used_);
-    wake_next();
+  [[nodiscard]] Held take(std::size_t bytes, Use use) {
+    while (is_used_up(use)) (void)(use == Use::produce ? producers_ : waiters_).wait();
+    change(static_cast<std::int64_t>(bytes), 0);
     return {*this, static_cast<std::int64_t>(bytes)};
   }
-  [[nodiscard]] std::int64_t used() const { return used_; }
+  [[nodiscard]] bool is_used_up(Use use) const {
+    return limit_ >= 0 && active_ + (use == Use::produce ? parked_ : 0) >= std::max<std::int64_t>(limit_, 1);
+  }
 
  private:
-  void give_back(std::int64_t bytes) {
-    used_ -= bytes;
-    gauge_.set(used_);
-    wake_next();
-  }
-  [[nodiscard]] bool is_used_up() const { return limit_ >= 0 && used_ >= std::max<std::int64_t>(limit_, 1); }
-  // One at a time: of thousands that wait, most would only wait again. Who takes memory and leaves some wakes another.
-  void wake_next() {
-    if (!is_used_up()) (void)waiters_.wake_one();
+  // Wakes one of each kind: of thousands that wait, most would only wait again. A waiter that leaves memory wakes the next.
+  void change(std::int64_t active, std::int64_t parked) {
+    active_ += active;
+    parked_ += parked;
+    gauge_.add(active + parked);
+    if (!is_used_up(Use::other)) (void)waiters_.wake_one();
+    if (!is_used_up(Use::produce)) (void)producers_.wake_one();
   }
 
   std::int64_t limit_;
-  std::int64_t used_ = 0;
+  std::int64_t active_ = 0;  // requests that are being read or handled
+  std::int64_t parked_ = 0;  // requests that wait for replicas
   runtime::Gauge& gauge_;
   runtime::WaitQueue waiters_;
+  runtime::WaitQueue producers_;
 };
 
 // What a request takes from all others while it is handled: one of `queued.max.requests`, and memory. One that is to wait gives
@@ -72,17 +82,20 @@ class RequestMemory {
 struct RequestRoom {
   runtime::SemaphoreUnits slot;
   RequestMemory::Held memory;
-  std::function<void()> drop_frame{};  // frees the bytes that `memory` stands for; empty where they are not the connection's
+  // Frees the frame and returns the bytes that the client has sent ahead. Empty if the frame is not the connection's.
+  std::function<std::size_t()> drop_frame{};
 
   void release() {
     slot.release();
     memory = {};
   }
-  // The same for a request that may be large: nobody looks at its frame any more, nor at what was decoded as a view of it.
-  void release_with_frame() {
-    if (drop_frame) drop_frame();
-    release();
+  // For a wait for replicas: `kept_bytes` stay counted until `release`.
+  void park(std::size_t kept_bytes) {
+    slot.release();
+    memory.park(kept_bytes);
   }
+  // The same for a request that may be large: nobody looks at its frame any more, nor at what was decoded as a view of it.
+  void park_without_frame(std::size_t kept_bytes) { park(kept_bytes + (drop_frame ? drop_frame() : 0)); }
 };
 
 }  // namespace squall::broker

@@ -16,15 +16,19 @@ bool is_wildcard(std::string_view host) { return host.empty() || host == "0.0.0.
 
 }  // namespace
 
+ListenerBudget::ListenerBudget(const ServerSetup& setup)
+    : memory{setup.world, setup.config.queued_max_request_bytes, *setup.metrics.request_memory},
+      slots{setup.world, setup.config.queued_max_requests} {}
+
 Server::Server(const ServerSetup& setup, ListenerKind kind, const ApiTable& apis)
-    : setup_{setup},
-      kind_{kind},
-      apis_{apis},
-      memory_{setup.world, setup.config.queued_max_request_bytes, *setup.metrics.request_memory},
-      slots_{setup.world, setup.config.queued_max_requests},
-      gate_{setup.world} {}
+    : setup_{setup}, kind_{kind}, apis_{apis}, budget_{setup}, replication_budget_{setup}, gate_{setup.world} {}
 
 Server::~Server() = default;
+
+bool Server::is_protected(const ListenerState& listener) const {
+  return kind_ == ListenerKind::broker && setup_.config.listeners.size() > 1 &&
+         listener.config.name == setup_.config.inter_broker_listener;
+}
 
 std::expected<void, std::string> Server::bind() {
   const BrokerConfig& config = setup_.config;
@@ -46,6 +50,8 @@ std::expected<void, std::string> Server::bind_one(const ListenerConfig& config) 
   if (state.advertised_host.empty()) state.advertised_host = config.host;
   if (is_wildcard(state.advertised_host)) state.advertised_host = "localhost";
   state.advertised_port = config.advertised_port != 0 ? config.advertised_port : state.local.port;
+  if (kind_ == ListenerKind::controller) (*socket)->set_priority(runtime::AcceptPriority::highest);
+  if (is_protected(state)) (*socket)->set_priority(runtime::AcceptPriority::high);
   sockets_.push_back({std::move(*socket), setup_.listeners.size()});
   setup_.listeners.push_back(std::move(state));
   return {};
@@ -81,9 +87,11 @@ void Server::accept_from(const Socket& socket) {
 // Counted from here, not from when its fiber first runs: a burst of connections is accepted before any of those does.
 void Server::admit(std::unique_ptr<runtime::Connection> connection, const ListenerState& listener) {
   const std::string host = connection->peer().host;
-  const auto from_host = per_host_.find(host);
-  const bool too_many = admitted_ >= setup_.config.max_connections ||
-                        (from_host != per_host_.end() && from_host->second >= setup_.config.max_connections_per_ip);
+  ListenerBudget& budget = budget_of(listener);
+  const auto from_host = budget.connections_per_host.find(host);
+  const bool too_many =
+      (admitted_ >= setup_.config.max_connections && !is_protected(listener)) ||
+      (from_host != budget.connections_per_host.end() && from_host->second >= setup_.config.max_connections_per_ip);
   auto inside = gate_.enter();
   if (too_many || !inside) {
     setup_.metrics.rejected->add();
@@ -96,20 +104,21 @@ void Server::admit(std::unique_ptr<runtime::Connection> connection, const Listen
   setup_.metrics.accepted->add();
   const std::int64_t id = ++setup_.last_connection;
   setup_.world.spawn("connection", [this, &listener, id, life = Life{setup_.status.keep_alive(), std::move(*inside)},
-                                    counted = std::make_unique<Counted>(*this, host),
+                                    counted = std::make_unique<Counted>(*this, budget, host),
                                     socket = std::move(connection)]() mutable { serve(std::move(socket), listener, id); });
 }
 
-Server::Counted::Counted(Server& its_server, std::string its_host) : server{its_server}, host{std::move(its_host)} {
+Server::Counted::Counted(Server& its_server, ListenerBudget& its_budget, std::string its_host)
+    : server{its_server}, budget{its_budget}, host{std::move(its_host)} {
   ++server.admitted_;
-  ++server.per_host_[host];
+  ++budget.connections_per_host[host];
   server.setup_.metrics.connections->set(static_cast<std::int64_t>(server.admitted_));
 }
 
 Server::Counted::~Counted() {
   --server.admitted_;
-  const auto at = server.per_host_.find(host);
-  if (--at->second == 0) server.per_host_.erase(at);
+  const auto at = budget.connections_per_host.find(host);
+  if (--at->second == 0) budget.connections_per_host.erase(at);
   server.setup_.metrics.connections->set(static_cast<std::int64_t>(server.admitted_));
 }
 

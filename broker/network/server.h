@@ -38,6 +38,15 @@ struct ServerSetup {
   std::int64_t& last_connection;          // connection ids are unique across both roles
 };
 
+// The limits that the connections of one or more listeners share.
+struct ListenerBudget {
+  explicit ListenerBudget(const ServerSetup& setup);
+
+  RequestMemory memory;
+  runtime::Semaphore slots;  // queued.max.requests
+  std::map<std::string, std::size_t, std::less<>> connections_per_host;
+};
+
 class Server {
  public:
   Server(const ServerSetup& setup, ListenerKind kind, const ApiTable& apis);
@@ -55,9 +64,10 @@ class Server {
   // If requests are still in flight at the deadline, `end_waits` must make their handlers return.
   void stop(Instant deadline, const std::function<void()>& end_waits = {});
 
-  [[nodiscard]] RequestMemory& memory() { return memory_; }
+  [[nodiscard]] ListenerBudget& budget_of(const ListenerState& listener) {
+    return is_protected(listener) ? replication_budget_ : budget_;
+  }
   [[nodiscard]] BufferPool& buffers() { return buffers_; }
-  [[nodiscard]] runtime::Semaphore& slots() { return slots_; }
   [[nodiscard]] std::size_t connections() const { return admitted_; }
 
  private:
@@ -66,6 +76,9 @@ class Server {
     std::size_t listener;  // in ServerSetup::listeners
   };
 
+  // The inter-broker listener of a broker that has other listeners for clients. As in Kafka, max.connections does not apply to
+  // it. It also has a budget of its own.
+  [[nodiscard]] bool is_protected(const ListenerState& listener) const;
   [[nodiscard]] std::expected<void, std::string> bind_one(const ListenerConfig& config);
   void accept_from(const Socket& socket);
   void admit(std::unique_ptr<runtime::Connection> connection, const ListenerState& listener);
@@ -79,24 +92,24 @@ class Server {
 
   // A connection that counts for the limits, from its admission to the end of its fiber.
   struct Counted {
-    Counted(Server& its_server, std::string its_host);
+    Counted(Server& its_server, ListenerBudget& its_budget, std::string its_host);
     ~Counted();
     Counted(const Counted&) = delete;
     Counted& operator=(const Counted&) = delete;
     Server& server;
+    ListenerBudget& budget;
     std::string host;
   };
 
   ServerSetup setup_;
   ListenerKind kind_;
   const ApiTable& apis_;
-  RequestMemory memory_;
+  ListenerBudget budget_;
+  ListenerBudget replication_budget_;
   BufferPool buffers_;
-  runtime::Semaphore slots_;  // queued.max.requests
   std::vector<Socket> sockets_;
   std::list<ConnectionServer*> connections_;
   std::size_t admitted_ = 0;
-  std::map<std::string, std::size_t, std::less<>> per_host_;
   runtime::Gate gate_;
 };
 

@@ -143,6 +143,23 @@ TEST_F(HostileTest, ConnectionsAboveTheLimitAreClosedAtOnce) {
   });
 }
 
+TEST_F(HostileTest, ClientsCannotUseUpTheLimitsOfTheInterBrokerListener) {
+  start({{"listeners", "PLAINTEXT://broker:9092,PEERS://broker:9094"},
+         {"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,PEERS:PLAINTEXT"},
+         {"inter.broker.listener.name", "PEERS"},
+         {"max.connections", "1"},
+         {"max.connections.per.ip", "1"},
+         {"queued.max.request.bytes", "1"}});
+  talk([](Caller& caller) {
+    caller.send(ByteBuffer{0, 0, 1, 0, 0, 3});  // the start of a request, which holds all the memory
+    caller.world().sleep_until(caller.world().now() + 100ms);
+    Caller client{caller.world(), "broker"};
+    EXPECT_FALSE(client.ask<protocol::ApiVersionsResponse>(protocol::ApiVersionsRequest{}, 0));
+    Caller peer{caller.world(), "broker", 9094};
+    EXPECT_TRUE(peer.ask<protocol::ApiVersionsResponse>(protocol::ApiVersionsRequest{}, 0));
+  });
+}
+
 TEST_F(HostileTest, AnIdleConnectionIsClosed) {
   start({{"connections.max.idle.ms", "2000"}});
   talk([](Caller& caller) {

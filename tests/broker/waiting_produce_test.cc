@@ -24,5 +24,26 @@ TEST(Replicas, WhatIsSentBehindAProduceThatWaitsIsServedAfterIt) {
   });
 }
 
+TEST(Replicas, AProduceThatWaitsForReplicasHoldsBackOnlyOtherProduces) {
+  ReplicaCluster cluster{1, {{"queued.max.request.bytes", "100"}}};
+  cluster.create("t");
+  cluster.node(2).crash();
+  cluster.talk([&](runtime::World& world) {
+    const ByteBuffer batch = batch_of(1);
+    protocol::ProduceRequest request = produce_of("t", batch, -1);
+    request.timeout_ms = 1'000;
+    const Instant begun = world.now();
+    Caller waiting{world, "b0"};
+    waiting.send(waiting.frame(request, 12));
+    runtime::sleep_for(world, 100ms);
+
+    Caller other{world, "b0"};
+    EXPECT_TRUE(other.ask<protocol::FetchResponse>(consumer_fetch("unknown", 0), 12));
+    EXPECT_LT(world.now() - begun, 1s);
+    EXPECT_TRUE(other.ask<protocol::ProduceResponse>(produce_of("t", batch, 1), 12));
+    EXPECT_GE(world.now() - begun, 1s);
+  });
+}
+
 }  // namespace
 }  // namespace squall::broker

@@ -18,7 +18,7 @@ class FencedZnodes {
   template <class Request>
   static constexpr bool is_read =
       std::is_same_v<Request, zookeeper::GetDataRequest> || std::is_same_v<Request, zookeeper::ExistsRequest> ||
-      std::is_same_v<Request, zookeeper::GetChildrenRequest>;
+      std::is_same_v<Request, zookeeper::GetChildrenRequest> || std::is_same_v<Request, zookeeper::SyncRequest>;
 
   explicit FencedZnodes(SessionKeeper& session) : session_{session} {}
 

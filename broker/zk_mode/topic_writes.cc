@@ -1,9 +1,12 @@
 #include "broker/zk_mode/topic_writes.h"
 
+#include <expected>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
+#include "broker/zk_mode/metadata_updates.h"
 #include "broker/zk_mode/znode_errors.h"
 #include "zookeeper/controller/znodes.h"
 
@@ -92,24 +95,65 @@ ErrorCode mark_for_deletion(FencedZnodes& znodes, const std::string& name, Insta
   return error == ZnodeError::node_exists ? ErrorCode::none : error_of(error);
 }
 
+// Adds a record for each partition that `known` lacks, or has only as a placeholder.
+void add_unannounced_partitions(const raft::TopicImage& known, const zookeeper::TopicAssignment& stored,
+                                raft::Records& records) {
+  for (std::size_t i = 0; i < stored.partitions.size(); ++i) {
+    if (i < known.partitions.size() && !known.partitions[i].replicas.empty()) continue;
+    protocol::PartitionRecord record;
+    record.topic_id = known.id;
+    record.partition_id = static_cast<std::int32_t>(i);
+    for (const NodeId id : stored.partitions[i].replicas) record.replicas.push_back(id.value());
+    for (const NodeId id : stored.partitions[i].removing) record.removing_replicas.push_back(id.value());
+    records.emplace_back(std::move(record));
+  }
+}
+
+// The records that bring the requested topics in `image` up to date with ZooKeeper. A broker's image may lag, and the
+// controller announces a new partition only once it has a live replica.
+std::expected<raft::Records, ErrorCode> read_missing_partitions(FencedZnodes& znodes, const raft::MetadataImage& image,
+                                                                const protocol::CreatePartitionsRequest& request,
+                                                                Instant deadline) {
+  // This session's server may lag the one that stored the topic.
+  const auto synced = znodes.call(zookeeper::SyncRequest{.path = std::string{zookeeper::topics_path}}, deadline);
+  if (!synced) return std::unexpected(error_of(synced.error().code));
+  raft::Records records;
+  std::set<Uuid> seen;
+  for (const auto& wanted : request.topics) {
+    const auto known = image.find(wanted.name);
+    if (known == nullptr || !seen.insert(known->id).second) continue;
+    const auto znode = znodes.call(zookeeper::GetDataRequest{.path = zookeeper::topic_path(wanted.name)}, deadline);
+    if (!znode && znode.error().code != ZnodeError::no_node) return std::unexpected(error_of(znode.error().code));
+    const auto stored = znode ? zookeeper::decode_topic(znode->response.data.value_or(ByteBuffer{})) : std::nullopt;
+    if (stored && stored->id == known->id) {
+      add_unannounced_partitions(*known, *stored, records);
+    } else {
+      records.emplace_back(protocol::RemoveTopicRecord{known->id});
+    }
+  }
+  return records;
+}
+
 // Reads what stands there and adds to it, again if somebody else has written in between. A write that is refused may have been
 // done before its answer was lost: then our own bytes stand there.
-ErrorCode grow_topic(FencedZnodes& znodes, const std::string& name, const std::vector<zookeeper::Assignment>& added,
-                     std::size_t size, Instant deadline) {
-  const std::string path = zookeeper::topic_path(name);
+ErrorCode grow_topic(FencedZnodes& znodes, const raft::TopicImage& known, const std::vector<zookeeper::Assignment>& added,
+                     Instant deadline) {
+  const std::string path = zookeeper::topic_path(known.name);
   ByteBuffer written;
   while (true) {
     const auto there = znodes.call(zookeeper::GetDataRequest{.path = path}, deadline);
+    if (code_of(there) == ZnodeError::no_node) return ErrorCode::unknown_topic_or_partition;
     if (!there) return error_of(there.error().code);
     if (!written.empty() && there->response.data == written) return ErrorCode::none;
     auto topic = zookeeper::decode_topic(there->response.data.value_or(ByteBuffer{}));
     if (!topic) return ErrorCode::unknown_server_error;
-    if (topic->partitions.size() != size) return ErrorCode::invalid_partitions;
+    if (topic->id != known.id) return ErrorCode::unknown_topic_or_partition;
+    if (topic->partitions.size() != known.partitions.size()) return ErrorCode::invalid_partitions;
     topic->partitions.insert(topic->partitions.end(), added.begin(), added.end());
     written = zookeeper::encode_topic(*topic);
     const ZnodeError set = code_of(znodes.call(
         zookeeper::SetDataRequest{.path = path, .data = written, .version = there->response.stat.version}, deadline));
-    if (set != ZnodeError::bad_version) return error_of(set);
+    if (set != ZnodeError::bad_version && set != ZnodeError::no_node) return error_of(set);
   }
 }
 
@@ -143,17 +187,28 @@ protocol::DeleteTopicsResponse delete_topics(FencedZnodes& znodes, const raft::D
 
 protocol::CreatePartitionsResponse create_partitions(FencedZnodes& znodes, const raft::DecisionContext& context,
                                                      const protocol::CreatePartitionsRequest& request, Instant deadline) {
-  auto decision = raft::decide_create_partitions(context, request);
+  const auto missing = read_missing_partitions(znodes, context.image, request, deadline);
+  if (!missing) {
+    protocol::CreatePartitionsResponse response;
+    for (const auto& wanted : request.topics) {
+      auto& result = response.results.emplace_back();
+      result.name = wanted.name;
+      note_error(result, missing.error());
+    }
+    return response;
+  }
+  const ImageUpdate current = updated(context.image, *missing);
+  auto decision = raft::decide_create_partitions({*current.image, context.settings, context.schema, context.random}, request);
   std::map<Uuid, std::vector<zookeeper::Assignment>> added;
   for (const protocol::MetadataRecord& record : decision.records) {
     const auto& partition = std::get<protocol::PartitionRecord>(record);
     added[partition.topic_id].push_back(assignment_of(partition));
   }
   for (auto& result : decision.response.results) {
-    const auto topic = context.image.find(result.name);
+    const auto topic = current.image->find(result.name);
     const auto more = topic == nullptr ? added.end() : added.find(topic->id);
     if (more == added.end()) continue;
-    note_error(result, grow_topic(znodes, result.name, more->second, topic->partitions.size(), deadline));
+    note_error(result, grow_topic(znodes, *topic, more->second, deadline));
   }
   return std::move(decision.response);
 }

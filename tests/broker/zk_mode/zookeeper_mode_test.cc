@@ -8,6 +8,7 @@
 #include "broker/zk_mode/metadata_updates.h"
 #include "client/connection.h"
 #include "protocol/error_code.h"
+#include "protocol/messages/create_partitions.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "raft/metadata/metadata_image.h"
 #include "runtime/deadline.h"
@@ -96,6 +97,65 @@ TEST(ZookeeperMode, BrokerOnLaggingZooKeeperServerGetsConfigOfRecreatedTopic) {
           << names[0] << " on broker " << id;
     }
   }
+  EXPECT_THAT(cluster.wrongs, IsEmpty());
+}
+
+protocol::ErrorCode send_create_partitions(ZnodeCluster& cluster, std::int32_t broker, std::int32_t count, bool validate_only) {
+  protocol::CreatePartitionsRequest request;
+  request.timeout_ms = 5000;
+  request.validate_only = validate_only;
+  request.topics.push_back({.name = "orders", .count = count, .assignments = std::nullopt});
+  auto code = protocol::ErrorCode::unknown_server_error;
+  cluster.talk([&](runtime::World& world) {
+    const auto connection = client::Connection::open(world, {.host = "b" + std::to_string(broker), .port = 9092}, {});
+    ASSERT_TRUE(connection);
+    const auto response = (*connection)->call(request, world.now() + 30s);
+    ASSERT_TRUE(response);
+    code = static_cast<protocol::ErrorCode>(response->results.at(0).error_code);
+  });
+  return code;
+}
+
+TEST(ZookeeperMode, CreatePartitionsCountsPartitionsThatNeverHadALeader) {
+  ZnodeCluster cluster{1, 2};
+  cluster.wait_until_started();
+  const std::int32_t live = cluster.controller();
+  const std::int32_t dead = 1 - live;
+  cluster.node("b" + std::to_string(dead)).crash();
+  cluster.simulation.run_for(10s);
+  // A broker writes this assignment if it has not yet learned of the crash.
+  cluster.talk([&](runtime::World& world) {
+    zookeeper::Session session{world, {.servers = {{.host = "z1", .port = 2181}}}};
+    ASSERT_TRUE(session.wait_until_connected(runtime::deadline_in(world, 10s)));
+    zookeeper::TopicAssignment topic{.id = Uuid{1, 2}, .partitions = {}};
+    for (const std::int32_t id : {live, dead, dead}) topic.partitions.emplace_back().replicas = {NodeId{id}};
+    ASSERT_TRUE(session.call(zookeeper::CreateRequest{.path = zookeeper::topic_path("orders"), .data = encode_topic(topic)}));
+    static_cast<void>(session.close(runtime::deadline_in(world, 10s)));
+  });
+  const auto announced = [&] { return cluster.process(live)->image()->find("orders"); };
+  cluster.run_until([&] { return announced() != nullptr; }, "the topic");
+  ASSERT_EQ(announced()->partitions.size(), 1U);
+  for (const bool validate_only : {true, false}) {
+    EXPECT_EQ(send_create_partitions(cluster, live, 2, validate_only), protocol::ErrorCode::invalid_partitions);
+    EXPECT_EQ(send_create_partitions(cluster, live, 3, validate_only), protocol::ErrorCode::invalid_partitions);
+    EXPECT_EQ(send_create_partitions(cluster, live, 4, validate_only), protocol::ErrorCode::none);
+  }
+  EXPECT_EQ(announced()->partitions.size(), 4U);
+  EXPECT_THAT(cluster.wrongs, IsEmpty());
+}
+
+TEST(ZookeeperMode, CreatePartitionsIgnoresStaleMetadataOfTheBroker) {
+  ZnodeCluster cluster{1, 2};
+  cluster.wait_until_started();
+  cluster.create_topic("orders", 1, 1);
+  cluster.simulation.run_for(1s);
+  const std::int32_t current = cluster.controller();
+  const std::int32_t stale = 1 - current;
+  cluster.simulation.network().partition(cluster.node("b0"), cluster.node("b1"));
+  ASSERT_EQ(send_create_partitions(cluster, current, 3, false), protocol::ErrorCode::none);
+  ASSERT_EQ(cluster.process(stale)->image()->find("orders")->partitions.size(), 1U);
+  EXPECT_EQ(send_create_partitions(cluster, stale, 3, true), protocol::ErrorCode::invalid_partitions);
+  EXPECT_EQ(send_create_partitions(cluster, stale, 4, true), protocol::ErrorCode::none);
   EXPECT_THAT(cluster.wrongs, IsEmpty());
 }
 

@@ -60,6 +60,22 @@ void add_errors_in_rare_work(Draft& draft, const Choices& choices) {
   draft.faults.push_back(fault.table("disk_eio", sample_single_errors(choices, "event.node", 9)));
 }
 
+// One call on one kind of file fails. Each kind is equally likely, however rarely the server writes it.
+void add_error_in_file(Draft& draft, const Choices& choices, std::uint64_t number) {
+  if (!draft.has_brokers() || !choices.percent("present", draft.focus == Focus::storage ? 15 : 4)) return;
+  const std::string_view file =
+      draft.has_quorum() && choices.percent("metadata", draft.focus == Focus::metadata ? 80 : 20)
+          ? choices.one_of("metadata file", {"metadata log", "metadata snapshot", "quorum state"})
+          : choices.one_of("file", {"log segment", "index", "producer snapshot", "checkpoint", "directory", "other file"});
+  const std::string_view call = choices.one_of("call", {"write", "sync", "rename", "truncate", "delete", "create"});
+  Table on;
+  on.word("disk", call).word("count", "uniform(1, 3)").table("where", Table{}.word("file", file));
+  const bool changes_entry = call == "rename" || call == "delete" || call == "create";
+  Table fault;
+  fault.word("name", "error-in-file-" + std::to_string(number)).table("on", on).number("times", choices.between("times", 1, 3));
+  draft.faults.push_back(fault.table("disk_eio", Table{}.word("node", "event.node").word("op", changes_entry ? "name" : call)));
+}
+
 // Clients look up old offsets and times while single reads fail.
 void add_failing_lookups(Draft& draft, const Choices& choices) {
   if (!draft.has_brokers() || !choices.percent("present", draft.focus == Focus::storage ? 20 : 4)) return;
@@ -106,6 +122,7 @@ void add_disk_patterns(Draft& draft, const Choices& choices) {
   if (draft.calm) return;
   add_failing_starts(draft, choices.in("failing starts"));
   add_errors_in_rare_work(draft, choices.in("rare work"));
+  for (const std::uint64_t number : {1U, 2U, 3U}) add_error_in_file(draft, choices.in("file", number), number);
   add_failing_lookups(draft, choices.in("failing lookups"));
   add_interrupted_truncations(draft, choices.in("interrupted truncations"));
   add_power_cuts_after_recovery(draft, choices.in("power cuts"));

@@ -74,8 +74,9 @@ ErrorCause cause_of(ApiKey api, KafkaError code, SenderKind sender) {
   if (code == KafkaError::invalid_producer_epoch || code == KafkaError::inconsistent_cluster_id) return ErrorCause::lost_data;
   if (is_normal_outcome(api, code)) return ErrorCause::request;
   // Only a workload that provokes their rejection sends these.
-  if (sender == SenderKind::workload && (api == ApiKey::alter_partition || api == ApiKey::broker_heartbeat))
-    return ErrorCause::request;
+  const bool is_of_brokers = api == ApiKey::alter_partition || api == ApiKey::broker_heartbeat ||
+                             api == ApiKey::allocate_producer_ids || api == ApiKey::assign_replicas_to_dirs;
+  if (sender == SenderKind::workload && is_of_brokers) return ErrorCause::request;
   if (sender == SenderKind::server) return code == KafkaError::invalid_request ? ErrorCause::lost_data : ErrorCause::change;
   if (follows_a_change(api, code)) return ErrorCause::change;
   return sender == SenderKind::harness && changes_metadata(api) ? ErrorCause::request : ErrorCause::server_defect;

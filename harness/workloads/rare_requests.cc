@@ -8,7 +8,9 @@
 
 #include "client/fetch_session.h"
 #include "client/producer.h"
+#include "protocol/messages/allocate_producer_ids.h"
 #include "protocol/messages/alter_partition.h"
+#include "protocol/messages/assign_replicas_to_dirs.h"
 #include "protocol/messages/broker_heartbeat.h"
 #include "protocol/messages/find_coordinator.h"
 #include "protocol/messages/join_group.h"
@@ -103,13 +105,22 @@ bool RareRequests::send_wrong_epoch(const client::TopicPartition& partition) {
   if (!connection) return false;
 
   std::optional<bool> accepted;
-  const bool as_heartbeat = random_.chance(1, 4);
-  if (as_heartbeat) {
-    protocol::BrokerHeartbeatRequest request;
+  std::string_view name = protocol::AlterPartitionRequest::message_name;
+  const auto send_as_previous_incarnation = [&]<class Request>(Request request) {
+    name = Request::message_name;
     request.broker_id = state.leader.value();
     request.broker_epoch = *broker_epoch - 1;
-    request.want_fence = true;
     if (const auto response = (*connection)->call(request, deadline())) accepted = response->error_code == 0;
+  };
+  const std::uint64_t choice = random_.below(12);
+  if (choice < 2) {
+    protocol::BrokerHeartbeatRequest request;
+    request.want_fence = true;
+    send_as_previous_incarnation(request);
+  } else if (choice == 2) {
+    send_as_previous_incarnation(protocol::AllocateProducerIdsRequest{});
+  } else if (choice == 3) {
+    send_as_previous_incarnation(protocol::AssignReplicasToDirsRequest{});
   } else {
     const auto request = isr_change_with_wrong_epoch(topic_id, partition.partition, state, *broker_epoch, random_);
     if (const auto response = (*connection)->call(request, deadline())) accepted = accepts_isr_change(*response);
@@ -119,8 +130,7 @@ bool RareRequests::send_wrong_epoch(const client::TopicPartition& partition) {
   // A deposed controller may accept a request that changes nothing in its stale state.
   const bool is_current = run_.view().active_controller() == controller->id && run_.quiet.since().has_value();
   run_.checks.service().responses->expect(!*accepted || !is_current, run_.now(), [&] {
-    return fmt::format("{} accepted {} of broker {} with a wrong epoch", controller->name,
-                       as_heartbeat ? "a heartbeat" : "an AlterPartition", state.leader);
+    return fmt::format("{} accepted the {} of broker {} with a wrong epoch", controller->name, name, state.leader);
   });
   return true;
 }

@@ -20,7 +20,7 @@ class RareRequests {
 
   // Opens a fetch session, and then repeats or skips an epoch of it (KIP-227).
   [[nodiscard]] bool fetch_out_of_order(const client::TopicPartition& partition);
-  // Sends the KRaft controller an AlterPartition or a heartbeat in the name of the partition's leader, with one wrong epoch.
+  // Sends the KRaft controller a broker's request in the name of the partition's leader, with one wrong epoch.
   [[nodiscard]] bool send_wrong_epoch(const client::TopicPartition& partition);
   // Joins a classic group as its only member, assigns itself up to 16 KiB, and leaves.
   [[nodiscard]] bool sync_large_assignment(const std::string& group);

@@ -5,9 +5,11 @@
 #include <mutex>
 #include <utility>
 
+#include "broker/config/stored_settings.h"
 #include "broker/control/kraft_plane.h"
 #include "broker/zk_mode/migration_driver.h"
 #include "broker/zk_mode/zookeeper_plane.h"
+#include "raft/shell/metadata_loader.h"
 #include "runtime/deadline.h"
 #include "runtime/events.h"
 
@@ -157,9 +159,22 @@ void BrokerNode::on_dir_failed(const std::string& dir) {
 
 // ---- for the control plane ----
 
+// The partition table applies the topic defaults, and the replication service its throttles.
+void BrokerNode::apply_settings(const MetadataImage& image, const ImageChange& change) {
+  setting_warnings_.update(image, change);
+  if (!change.brokers && !change.all) return;
+  apply_connection_limits(image, config_);
+  const auto expiration = dynamic_value("producer.id.expiration.ms", node_settings(image, config_),
+                                        image.config_of(ConfigResource::broker, ""), config_);
+  if (const auto ms = parse_integer(expiration.value_or(""))) storage_.logs().set_producer_id_expiration(*ms);
+}
+
 void BrokerNode::load_partitions(UnassignedLogs unassigned) {
   const std::lock_guard turn{metadata_turn_};
+  if (auto unsafe = unsafe_stored_setting(*control_->image(), config_))
+    return status_.fail(*std::move(unsafe), ExitCode::bad_usage);
   applied_.set_image(control_->image());
+  apply_settings(applied_.image(), {.topics = {}, .brokers = true, .all = true});
   partitions_.set_loaded(replication_.load(storage_.logs(), unassigned, observer_));
   groups_.follow(applied_.image(), partitions_.table());
 }
@@ -168,6 +183,7 @@ void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
   const std::lock_guard turn{metadata_turn_};
   if (!partitions_.is_loaded()) return;
   const ImageRef before = applied_.set_image(image);
+  apply_settings(*image, change);
   replication_.update_throttles();
   partitions_.table().apply(*image, change);
   control_->on_partitions_changed(change);

@@ -16,6 +16,7 @@
 #include "broker/metrics/broker_metrics.h"
 #include "broker/metrics/metrics_server.h"
 #include "broker/network/server.h"
+#include "broker/node/setting_warnings.h"
 #include "broker/replication/replication_service.h"
 #include "runtime/mutex.h"
 
@@ -63,6 +64,7 @@ class BrokerNode final : private ControlPlaneHost {
   void on_dir_failed(const std::string& dir);
   [[nodiscard]] std::int64_t clean_shutdown_epoch() const;
 
+  void apply_settings(const MetadataImage& image, const ImageChange& change);
   void load_partitions(UnassignedLogs unassigned) override;
   void apply_image(const ImageRef& image, const ImageChange& change) override;
   void accept_connections(ListenerKind kind) override;
@@ -76,6 +78,7 @@ class BrokerNode final : private ControlPlaneHost {
   NodeStatus status_;
   NodeIdentity identity_;
   AppliedMetadata applied_;
+  SettingWarnings setting_warnings_{world_, config_.node_id};
   runtime::Mutex metadata_turn_;     // one image is applied at a time
   protocol::Compressor compressor_;  // never held across a wait
 

@@ -324,6 +324,7 @@ bool LogManager::all_usable() const {
 std::string LogManager::cluster_id() const { return state_->cluster_id; }
 bool LogManager::was_clean_shutdown() const { return state_->was_clean; }
 std::int64_t LogManager::previous_broker_epoch() const { return state_->previous_broker_epoch; }
+void LogManager::set_producer_id_expiration(std::int64_t ms) { state_->options.producer_id_expiration_ms = ms; }
 void LogManager::run_retention() { state_->run_retention(); }
 void LogManager::checkpoint() { state_->checkpoint(); }
 

@@ -115,6 +115,7 @@ class LogManager {
   [[nodiscard]] std::int64_t previous_broker_epoch() const;
 
   // One pass of the background work each, at once.
+  void set_producer_id_expiration(std::int64_t ms);
   void run_retention();
   void checkpoint();
 

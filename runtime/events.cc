@@ -32,6 +32,7 @@ constexpr std::array every_fields{
     Fields{EventName::topic_created, {"topic", "partitions"}},
     Fields{EventName::topic_deleted, {"topic"}},
     Fields{EventName::partitions_added, {"topic", "partitions"}},
+    Fields{EventName::setting_ignored, {"resource", "name", "key", "reason"}},
     Fields{EventName::config_changed, {"type", "name"}},
     Fields{EventName::connection_opened, {"connection", "peer"}},
     Fields{EventName::connection_closed, {"connection", "reason"}},

@@ -67,7 +67,8 @@ namespace squall::runtime {
   X(log_damaged, 50, "log-damaged")                         \
   X(log_repaired, 51, "log-repaired")                       \
   X(coordinator_unavailable, 52, "coordinator-unavailable") \
-  X(replication_reduced, 53, "replication-reduced")
+  X(replication_reduced, 53, "replication-reduced")         \
+  X(setting_ignored, 54, "setting-ignored")
 
 enum class EventName : std::uint16_t {
 #define SQUALL_EVENT_VALUE(name, value, text) name = value,

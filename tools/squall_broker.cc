@@ -42,6 +42,8 @@ struct Arguments {
   int port = -1;
   std::string events = "info";
   std::optional<squall::broker::FormatOptions> format;  // format the directories and end
+  bool kafka_env = false;
+  bool check_config = false;
   bool show_version = false;
   bool show_config_help = false;
   bool show_config_reference = false;
@@ -52,21 +54,34 @@ int complain(ExitCode code, std::string_view what) {
   return static_cast<int>(code);
 }
 
+std::expected<std::string, std::string> read_file(const std::string& path) {
+  std::ifstream in{path, std::ios::binary};
+  std::ostringstream text;
+  if (in) (void)in.peek();  // a folder opens like a file, and only reading tells
+  if (in) text << in.rdbuf();
+  if (!in) return std::unexpected(std::strerror(errno));
+  return text.str();
+}
+
 std::expected<ConfigSource, std::string> config_source(const Arguments& arguments) {
   ConfigSource source;
   std::array<char, 4096> here{};
   if (::getcwd(here.data(), here.size()) != nullptr) source.working_dir = here.data();
   if (!arguments.config_file.empty()) {
-    std::ifstream in{arguments.config_file, std::ios::binary};
-    std::ostringstream text;
-    if (in) (void)in.peek();  // a folder opens like a file, and only reading tells
-    if (in) text << in.rdbuf();
-    if (!in) {
+    auto text = read_file(arguments.config_file);
+    if (!text) {
       return std::unexpected(
-          fmt::format("cannot read {}: {}; give an existing file with --config", arguments.config_file, std::strerror(errno)));
+          fmt::format("cannot read {}: {}; give an existing file with --config", arguments.config_file, text.error()));
     }
     source.file = arguments.config_file;
-    source.text = text.str();
+    source.text = *std::move(text);
+  }
+  source.read_file = read_file;
+  source.reads_kafka_variables = arguments.kafka_env;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view text{*entry};
+    const std::size_t equals = text.find('=');
+    if (equals != std::string_view::npos) source.environment.emplace(text.substr(0, equals), text.substr(equals + 1));
   }
   if (!arguments.data_dir.empty()) source.overrides.emplace_back("log.dirs", arguments.data_dir);
   if (arguments.port >= 0) source.overrides.emplace_back("listeners", fmt::format("PLAINTEXT://:{}", arguments.port));
@@ -224,25 +239,25 @@ int print_random_uuid() {
   return 0;
 }
 
-// This is not a warning of the configuration parser, because a scenario treats those as errors.
-std::optional<std::string> compaction_warning(const BrokerConfig& config) {
-  const std::string policy = config.text("log.cleanup.policy").value_or("");
-  if (!policy.contains("compact")) return std::nullopt;
-  return fmt::format("log.cleanup.policy: compaction is not supported, so {}",
-                     policy.contains("delete") ? "only retention removes records"
-                                               : "logs grow without limit; add 'delete' to apply retention");
-}
-
 int run(const Arguments& arguments) {
   const auto source = config_source(arguments);
   if (!source) return complain(ExitCode::bad_usage, source.error());
   auto parsed = squall::broker::parse_broker_config(*source);
   if (!parsed) return complain(ExitCode::bad_usage, parsed.error());
-  if (auto warning = compaction_warning(parsed->config)) parsed->warnings.push_back(*std::move(warning));
-  for (const std::string& warning : parsed->warnings)
-    fmt::print(stderr, "squall-broker: warning: {}\n", squall::printable(warning));
+  for (const auto* lines : {&parsed->warnings, &parsed->advice}) {
+    for (const std::string& line : *lines) fmt::print(stderr, "squall-broker: warning: {}\n", squall::printable(line));
+  }
+  if (arguments.check_config) return 0;
   advertise(parsed->config);
   if (arguments.format) return format(parsed->config, *arguments.format);
+  const auto cluster_id = source->environment.find("CLUSTER_ID");
+  if (arguments.kafka_env && cluster_id != source->environment.end() && !parsed->config.uses_znodes()) {
+    squall::broker::FormatOptions options;
+    options.cluster_id = cluster_id->second;
+    options.ignore_formatted = true;
+    if (const int code = format(parsed->config, options); code != 0) return code;
+    (void)std::fflush(stdout);
+  }
   return serve(std::move(parsed->config), arguments);
 }
 
@@ -258,6 +273,9 @@ int main(int argc, char** argv) {
       ->check(CLI::Range(0, 65535));
   app.add_option("--events", arguments.events, "minimum level of logged events")
       ->check(CLI::IsMember({"debug", "info", "warn", "off"}));
+  app.add_flag("--kafka-env", arguments.kafka_env, "read KAFKA_* and CLUSTER_ID variables, as Kafka's container image does")
+      ->envname("SQUALL_KAFKA_ENV");
+  app.add_flag("--check-config", arguments.check_config, "print the warnings and errors of the configuration, and exit");
   app.add_flag("--version", arguments.show_version, "print the version and commit, and exit");
   app.add_flag("--help-config", arguments.show_config_help, "list all keys of server.properties, and exit");
   app.add_flag("--print-config-reference", arguments.show_config_reference, "print docs/reference/configuration.md, and exit");

@@ -8,10 +8,14 @@
 #include <sstream>
 
 #include "base/assert.h"
+#include "broker/config/config_advice.h"
 #include "broker/config/config_keys.h"
+#include "broker/config/environment.h"
 #include "broker/config/listener_list.h"
+#include "broker/config/placeholders.h"
 #include "broker/config/properties.h"
 #include "broker/config/quorum_addresses.h"
+#include "broker/config/unsupported_keys.h"
 
 namespace squall::broker {
 namespace {
@@ -32,6 +36,7 @@ po::options_description described_options() {
 }
 
 std::string where(const std::string& file, const Property& property) {
+  if (!property.variable.empty()) return fmt::format("{}: {}", property.variable, property.key);
   if (property.line == 0) return fmt::format("override: {}", property.key);
   return fmt::format("{}:{}: {}", file, property.line, property.key);
 }
@@ -51,6 +56,7 @@ struct ConfigBuilder {
   std::string working_dir;
   std::map<std::string, Property, std::less<>> properties;
   ParsedConfig parsed;
+  ConfigValues providers{};  // config.providers and the keys below it
 
   std::string problem(std::string_view key, std::string_view message) const {
     const auto at = properties.find(key);
@@ -58,7 +64,15 @@ struct ConfigBuilder {
   }
 
   void take(const Property& property) {
-    if (find_broker_config_key(property.key) == nullptr) {
+    if (property.key == "config.providers" || property.key.starts_with("config.providers.")) {
+      providers[property.key] = property.value;
+      return;
+    }
+    if (find_broker_config_key(property.key) == nullptr && find_rejected_key(property.key) == nullptr) {
+      if (const auto reason = reason_to_ignore(property.key)) {
+        parsed.warnings.push_back(fmt::format("{}: ignored: {}", where(file, property), *reason));
+        return;
+      }
       const std::string_view nearest = nearest_broker_config_key(property.key);
       const std::string hint = nearest.empty() ? std::string{} : fmt::format("; did you mean '{}'?", nearest);
       parsed.warnings.push_back(fmt::format("{}: unknown key, ignored{}", where(file, property), hint));
@@ -70,6 +84,45 @@ struct ConfigBuilder {
       parsed.warnings.push_back(fmt::format("{}: duplicate key; overrides line {}", where(file, property), at->second.line));
     }
     at->second = property;
+  }
+
+  void take_variables(const ConfigSource& source) {
+    std::string unread;
+    for (const auto& [variable, value] : source.environment) {
+      const auto key = key_of_variable(variable);
+      if (!key) continue;
+      if (source.reads_kafka_variables) {
+        take({*key, std::string{trim(value)}, 0, variable});
+      } else if (find_broker_config_key(*key) != nullptr || find_rejected_key(*key) != nullptr || reason_to_ignore(*key)) {
+        unread += (unread.empty() ? "" : ", ") + variable;
+      }
+    }
+    if (!unread.empty()) parsed.warnings.push_back(unread + ": ignored; pass --kafka-env to read KAFKA_* variables");
+  }
+
+  std::expected<void, std::string> expand(const ConfigSource& source) {
+    for (auto& [name, property] : properties) {
+      if (!property.value.contains("${")) continue;
+      const auto expanded = expand_placeholders(property.value, providers, source);
+      if (!expanded) return std::unexpected(problem(name, expanded.error()));
+      property.value = trim(expanded->value);
+      for (const std::string& warning : expanded->warnings) parsed.advice.push_back(problem(name, warning));
+    }
+    return {};
+  }
+
+  // Removes the rejected keys that ask for nothing.
+  std::expected<void, std::string> check_protections() {
+    for (const RejectedKey& key : rejected_broker_keys()) {
+      const auto at = properties.find(key.name);
+      if (at == properties.end()) continue;
+      const std::string value = lower_case(at->second.value);
+      if (!value.empty() && value != lower_case(key.accepted_value)) {
+        return std::unexpected(problem(key.name, fmt::format("{}; remove the setting to accept that", key.consequence)));
+      }
+      properties.erase(at);
+    }
+    return {};
   }
 
   std::expected<void, std::string> check() const {
@@ -224,7 +277,10 @@ struct ConfigBuilder {
     config.socket_request_max_bytes = size("socket.request.max.bytes");
     config.max_connections = size("max.connections");
     config.max_connections_per_ip = size("max.connections.per.ip");
+    config.max_connections_by_address =
+        parse_connection_overrides(*config.text("max.connections.per.ip.overrides")).value_or(ConnectionOverrides{});
     config.connections_max_idle = config.milliseconds("connections.max.idle.ms");
+    if (config.connections_max_idle <= Duration{}) config.connections_max_idle = Duration::max() / 2;
     config.queued_max_requests = size("queued.max.requests");
     config.queued_max_request_bytes = config.integer("queued.max.request.bytes");
     config.fetch_max_bytes = config.integer("fetch.max.bytes");
@@ -234,6 +290,7 @@ struct ConfigBuilder {
   }
 
   std::expected<ParsedConfig, std::string> build() {
+    if (auto checked = check_protections(); !checked) return std::unexpected(checked.error());
     if (auto checked = check(); !checked) return std::unexpected(checked.error());
     for (const auto& [name, property] : properties) parsed.config.given_.emplace(name, property.value);
     if (auto done = resolve_identity(); !done) return std::unexpected(done.error());
@@ -244,6 +301,7 @@ struct ConfigBuilder {
     if (auto done = check_times(); !done) return std::unexpected(done.error());
     if (auto done = resolve_dirs(); !done) return std::unexpected(done.error());
     resolve_numbers();
+    for (const ConfigAdvice& advice : advice_on(parsed.config)) parsed.advice.push_back(problem(advice.key, advice.message));
     return std::move(parsed);
   }
 };
@@ -288,7 +346,9 @@ std::expected<ParsedConfig, std::string> parse_broker_config(const ConfigSource&
   }
   ConfigBuilder builder{.file = source.file, .working_dir = source.working_dir, .properties = {}, .parsed = {}};
   for (const Property& property : *properties) builder.take(property);
+  builder.take_variables(source);
   for (const auto& [key, value] : source.overrides) builder.take({key, std::string{trim(value)}, 0});
+  if (auto expanded = builder.expand(source); !expanded) return std::unexpected(expanded.error());
   return builder.build();
 }
 

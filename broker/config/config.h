@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -20,6 +21,7 @@
 namespace squall::broker {
 
 using ConfigValues = std::map<std::string, std::string, std::less<>>;
+using ConnectionOverrides = std::map<std::string, std::size_t, std::less<>>;
 
 struct ListenerConfig {
   std::string name;  // "PLAINTEXT"
@@ -66,8 +68,10 @@ class BrokerConfig {
   std::vector<std::string> log_dirs;                 // absolute, at least one, without doubles
   std::string metadata_log_dir;
   std::size_t socket_request_max_bytes = 0;
+  // These three follow the dynamic settings while the node runs, so do not cache them.
   std::size_t max_connections = 0;
   std::size_t max_connections_per_ip = 0;
+  ConnectionOverrides max_connections_by_address;  // replaces `max_connections_per_ip` for its addresses
   Duration connections_max_idle{};
   std::size_t queued_max_requests = 0;
   std::int64_t queued_max_request_bytes = -1;
@@ -84,15 +88,21 @@ class BrokerConfig {
 struct ParsedConfig {
   BrokerConfig config;
   std::vector<std::string> warnings;  // one line each: unknown keys with the nearest known one, keys set twice
+  // Doubtful values. They are separate because a scenario may use them, and treats warnings as errors.
+  std::vector<std::string> advice;
 };
 
 // `text` is the content of `file` (named in errors: "server.properties:12: log.segment.bytes: must be ..., not 'x'").
-// `overrides` win over the file. A relative directory is taken from `working_dir`.
+// `overrides` win over `KAFKA_*` variables, and those over the file. A relative directory is taken from `working_dir`.
 struct ConfigSource {
   std::string file;
   std::string text;
   std::vector<std::pair<std::string, std::string>> overrides;
   std::string working_dir = "/";
+  ConfigValues environment{};
+  bool reads_kafka_variables = false;  // otherwise they only cause a warning
+  // For the file and directory config providers. Returns the content, or why it cannot be read.
+  std::function<std::expected<std::string, std::string>(const std::string& path)> read_file{};
 };
 [[nodiscard]] std::expected<ParsedConfig, std::string> parse_broker_config(const ConfigSource& source);
 // The same from values alone.

@@ -8,6 +8,7 @@ namespace {
 
 constexpr std::int64_t int_max = std::numeric_limits<std::int32_t>::max();
 constexpr std::int64_t long_max = std::numeric_limits<std::int64_t>::max();
+constexpr std::int64_t no_minimum = std::numeric_limits<std::int64_t>::min();
 constexpr std::string_view long_max_text = "9223372036854775807";
 constexpr std::string_view int_max_text = "2147483647";
 using enum ConfigType;
@@ -85,9 +86,9 @@ constexpr ConfigKey broker_table[] = {
            "Bytes of metadata records after which a snapshot is written."),
     number("metadata.log.max.snapshot.interval.ms", int64, "3600000", 0, long_max,
            "Maximum time between snapshots while there are new metadata records, in ms; 0: no limit."),
-    number("metadata.max.retention.bytes", int64, "104857600", -1, long_max,
+    number("metadata.max.retention.bytes", int64, "104857600", no_minimum, long_max,
            "Bytes of metadata log and snapshots retained before the newest snapshot; -1: no limit."),
-    number("metadata.max.retention.ms", int64, "604800000", -1, long_max,
+    number("metadata.max.retention.ms", int64, "604800000", no_minimum, long_max,
            "Retention of the metadata log and snapshots before the newest snapshot, in ms; -1: no limit."),
     number("metadata.max.idle.interval.ms", int32, "500", 0, int_max,
            "Interval between the active controller's no-op records, in ms; 0: none."),
@@ -115,10 +116,13 @@ constexpr ConfigKey broker_table[] = {
     number("socket.listen.backlog.size", int32, "50", 1, int_max, "Accepted; no effect. The listen backlog is fixed."),
     number("max.connections", int32, int_max_text, 0, int_max, "Maximum connections. Further ones are closed immediately."),
     number("max.connections.per.ip", int32, int_max_text, 0, int_max, "Maximum connections from one address."),
-    number("connections.max.idle.ms", int64, "600000", 1, long_max, "An idle connection is closed after this time, in ms."),
+    text("max.connections.per.ip.overrides", "",
+         "Comma-separated `address:count` that replace `max.connections.per.ip` for single IP addresses."),
+    number("connections.max.idle.ms", int64, "600000", no_minimum, long_max,
+           "An idle connection is closed after this time, in ms; 0 or less: never."),
     number("queued.max.requests", int32, "500", 1, int_max,
            "Maximum requests in progress across all connections. Further ones wait in their sockets."),
-    number("queued.max.request.bytes", int64, "-1", -1, long_max,
+    number("queued.max.request.bytes", int64, "-1", no_minimum, long_max,
            "Memory for requests being read or handled, in bytes; -1: no limit. No request is read while it is exhausted. "
            "Requests that wait for replicas count too, but hold back only Produce requests."),
     number("num.network.threads", int32, "3", 1, int_max, "Accepted; no effect. One thread serves all connections."),
@@ -147,11 +151,12 @@ constexpr ConfigKey broker_table[] = {
     number("log.roll.jitter.ms", int64, none, 0, long_max,
            "Maximum random jitter subtracted from the roll age, in ms; unset: `log.roll.jitter.hours`."),
     number("log.roll.jitter.hours", int32, "0", 0, int_max, "Maximum random jitter subtracted from the roll age, in hours."),
-    number("log.retention.ms", int64, none, -1, long_max,
+    number("log.retention.ms", int64, none, no_minimum, long_max,
            "Retention time, in ms; -1: no limit; unset: `log.retention.minutes`."),
-    number("log.retention.minutes", int32, none, -1, int_max, "Retention time, in minutes; unset: `log.retention.hours`."),
-    number("log.retention.hours", int32, "168", -1, int_max, "Retention time, in hours."),
-    number("log.retention.bytes", int64, "-1", -1, long_max, "Bytes retained per partition; -1: no limit."),
+    number("log.retention.minutes", int32, none, no_minimum, int_max,
+           "Retention time, in minutes; unset: `log.retention.hours`."),
+    number("log.retention.hours", int32, "168", no_minimum, int_max, "Retention time, in hours."),
+    number("log.retention.bytes", int64, "-1", no_minimum, long_max, "Bytes retained per partition; -1: no limit."),
     number("log.retention.check.interval.ms", int64, "300000", 1, long_max, "How often retention is applied, in ms."),
     words("log.cleanup.policy", list, "delete", "compact,delete",
           "Cleanup policy. Compaction is not supported, so `compact` alone retains all segments."),
@@ -264,6 +269,14 @@ constexpr ConfigKey broker_table[] = {
            "Session timeout of the consumer protocol (KIP-848), in ms."),
     number("group.consumer.heartbeat.interval.ms", int32, "5000", 1, int_max,
            "Heartbeat interval of the consumer protocol, in ms."),
+    number("group.consumer.min.session.timeout.ms", int32, "45000", 1, int_max,
+           "Lower bound of a group's `consumer.session.timeout.ms`, in ms."),
+    number("group.consumer.max.session.timeout.ms", int32, "60000", 1, int_max,
+           "Upper bound of a group's `consumer.session.timeout.ms`, in ms."),
+    number("group.consumer.min.heartbeat.interval.ms", int32, "5000", 1, int_max,
+           "Lower bound of a group's `consumer.heartbeat.interval.ms`, in ms."),
+    number("group.consumer.max.heartbeat.interval.ms", int32, "15000", 1, int_max,
+           "Upper bound of a group's `consumer.heartbeat.interval.ms`, in ms."),
     number("group.consumer.max.size", int32, int_max_text, 1, int_max,
            "Maximum members of a group with the consumer protocol."),
     words("group.consumer.migration.policy", string, "bidirectional", "bidirectional,upgrade,downgrade,disabled",
@@ -285,6 +298,10 @@ constexpr ConfigKey broker_table[] = {
     number("squall.shutdown.grace.ms", int64, "5000", 0, long_max, "How long a shutdown waits for requests in flight, in ms."),
 };
 
+constexpr std::string_view tiered_storage_doc = "Accepted; no effect. Tiered storage is not supported.";
+constexpr std::string_view decompression_doc = "Accepted; no effect. A batch may decompress to at most 64 MiB.";
+constexpr std::string_view dead_letter_doc = "Accepted; no effect. Share groups are not supported.";
+
 constexpr TopicConfigKey topic_table[] = {
     {words("cleanup.policy", list, "delete", "compact,delete",
            "Cleanup policy. Compaction is not supported, so `compact` alone retains all segments."),
@@ -301,6 +318,7 @@ constexpr TopicConfigKey topic_table[] = {
     {number("delete.retention.ms", int64, "86400000", 0, long_max,
             "Tombstone retention, in ms. Accepted; no effect without compaction."),
      {{{"log.cleaner.delete.retention.ms"}}}},
+    {flag("errors.deadletterqueue.group.enable", "false", dead_letter_doc), {}},
     {number("file.delete.delay.ms", int64, "60000", 0, long_max, "Delay before a deleted segment's files are removed, in ms."),
      {{{"log.segment.delete.delay.ms"}}}},
     {number("flush.messages", int64, long_max_text, 1, long_max, "Records after which a partition is synced to disk."),
@@ -312,9 +330,12 @@ constexpr TopicConfigKey topic_table[] = {
     {number("index.interval.bytes", int32, "4096", 0, int_max, "Bytes of records between two index entries."),
      {{{"log.index.interval.bytes"}}}},
     {words("leader.replication.throttled.replicas", list, "", "", "Replicas whose replication is throttled as leaders."), {}},
+    {number("local.retention.bytes", int64, "-2", -2, long_max, tiered_storage_doc), {}},
+    {number("local.retention.ms", int64, "-2", -2, long_max, tiered_storage_doc), {}},
     {number("max.compaction.lag.ms", int64, long_max_text, 1, long_max,
             "Maximum age of an uncompacted record, in ms. Accepted; no effect without compaction."),
      {{{"log.cleaner.max.compaction.lag.ms"}}}},
+    {number("max.decompressed.message.bytes", int32, "2147483639", 1, int_max - 8, decompression_doc), {}},
     {number("max.message.bytes", int32, "1048588", 0, int_max, "Maximum stored size of a record batch, in bytes."),
      {{{"message.max.bytes"}}}},
     {number("message.timestamp.after.max.ms", int64, "3600000", 0, long_max,
@@ -340,7 +361,12 @@ constexpr TopicConfigKey topic_table[] = {
     {number("min.insync.replicas", int32, "1", 1, int_max, "Minimum in-sync replicas for a write with acks=all."),
      {{{"min.insync.replicas"}}}},
     {flag("preallocate", "false", "Whether disk space for a new segment is preallocated."), {{{"log.preallocate"}}}},
-    {number("retention.bytes", int64, "-1", -1, long_max, "Bytes retained per partition; -1: no limit."),
+    {number("remote.copy.lag.bytes", int64, "-1", -1, long_max, tiered_storage_doc), {}},
+    {number("remote.copy.lag.ms", int64, "0", -1, long_max, tiered_storage_doc), {}},
+    {flag("remote.log.copy.disable", "false", tiered_storage_doc), {}},
+    {flag("remote.log.delete.on.disable", "false", tiered_storage_doc), {}},
+    {flag("remote.storage.enable", "false", "Must be false, which has no effect. Tiered storage is not supported."), {}},
+    {number("retention.bytes", int64, "-1", no_minimum, long_max, "Bytes retained per partition; -1: no limit."),
      {{{"log.retention.bytes"}}}},
     {number("retention.ms", int64, "604800000", -1, long_max, "Retention time, in ms; -1: no limit."),
      {{{"log.retention.ms"}, {"log.retention.minutes", 60'000}, {"log.retention.hours", 3'600'000}}}},
@@ -367,15 +393,56 @@ constexpr ConfigKey dynamic_table[] = {
            "A new cluster with eligible leader replicas has it set (KIP-966)."),
 };
 
+// Keys of `broker_table` that are dynamic, besides the topic defaults.
+constexpr std::string_view other_dynamic_keys[] = {
+    "background.threads", "max.connections",     "max.connections.per.ip",   "max.connections.per.ip.overrides",
+    "num.io.threads",     "num.network.threads", "producer.id.expiration.ms"};
+
+constexpr TopicConfigKey group_table[] = {
+    {number("consumer.heartbeat.interval.ms", int32, "5000", 1, int_max, "Heartbeat interval of the consumer protocol, in ms."),
+     {{{"group.consumer.heartbeat.interval.ms"}}}},
+    {number("consumer.session.timeout.ms", int32, "45000", 1, int_max, "Session timeout of the consumer protocol, in ms."),
+     {{{"group.consumer.session.timeout.ms"}}}},
+};
+
+// As in Kafka, only the first synonym of a topic key is dynamic: log.retention.ms, but not log.retention.hours.
+std::vector<ConfigKey> collect_dynamic_keys() {
+  std::vector<ConfigKey> keys{std::begin(dynamic_table), std::end(dynamic_table)};
+  const auto add = [&](std::string_view name) {
+    const ConfigKey* const key = find_broker_config_key(name);
+    if (key != nullptr && std::ranges::find(keys, name, &ConfigKey::name) == keys.end()) keys.push_back(*key);
+  };
+  for (const TopicConfigKey& row : topic_table) add(row.synonyms.front().broker_key);
+  for (const std::string_view name : other_dynamic_keys) add(name);
+  std::ranges::sort(keys, {}, &ConfigKey::name);
+  return keys;
+}
+
 }  // namespace
 
 std::span<const ConfigKey> broker_config_keys() { return broker_table; }
 std::span<const TopicConfigKey> topic_config_keys() { return topic_table; }
-std::span<const ConfigKey> dynamic_broker_config_keys() { return dynamic_table; }
+std::span<const TopicConfigKey> group_config_keys() { return group_table; }
+
+std::span<const ConfigKey> dynamic_broker_config_keys() {
+  static const std::vector<ConfigKey> keys = collect_dynamic_keys();
+  return keys;
+}
 
 const ConfigKey* find_dynamic_broker_config_key(std::string_view name) {
-  const auto* found = std::ranges::find(dynamic_table, name, &ConfigKey::name);
-  return found == std::end(dynamic_table) ? nullptr : found;
+  const std::span<const ConfigKey> keys = dynamic_broker_config_keys();
+  const auto found = std::ranges::find(keys, name, &ConfigKey::name);
+  return found == keys.end() ? nullptr : &*found;
+}
+
+const TopicConfigKey* find_group_config_key(std::string_view name) {
+  const auto* found = std::ranges::find(group_table, name, [](const TopicConfigKey& row) { return row.key.name; });
+  return found == std::end(group_table) ? nullptr : found;
+}
+
+bool is_unsupported_topic_key(std::string_view name) {
+  return name.starts_with("remote.") || name.starts_with("local.") || name.starts_with("errors.") ||
+         name == "max.decompressed.message.bytes";
 }
 
 const ConfigKey* find_broker_config_key(std::string_view name) {

@@ -1,6 +1,6 @@
 // The tables of configuration keys: what a node reads from `server.properties`, and what a topic may override.
 //
-// Names, types, units, defaults and ranges are Kafka's (4.2). One row is all there is to a key: the parser, DescribeConfigs,
+// Names, types, units, defaults and ranges are Kafka's (4.4). One row is all there is to a key: the parser, DescribeConfigs,
 // the help text and docs/reference/configuration.md are made from it. Keys of Kafka that Squall accepts without effect say so
 // in `doc`.
 #pragma once
@@ -54,10 +54,15 @@ struct TopicConfigKey {
 
 [[nodiscard]] std::span<const ConfigKey> broker_config_keys();
 [[nodiscard]] std::span<const TopicConfigKey> topic_config_keys();
-// What IncrementalAlterConfigs sets for one broker, or for all of them, while they run (KIP-226). Of them only
-// `min.insync.replicas` is a key of `server.properties`, too.
+// What IncrementalAlterConfigs sets for one broker, or for all of them, while they run (KIP-226). All but the replication
+// throttles are keys of `server.properties`, too.
 [[nodiscard]] std::span<const ConfigKey> dynamic_broker_config_keys();
 [[nodiscard]] const ConfigKey* find_dynamic_broker_config_key(std::string_view name);
+// The dynamic settings of one group.
+[[nodiscard]] std::span<const TopicConfigKey> group_config_keys();
+[[nodiscard]] const TopicConfigKey* find_group_config_key(std::string_view name);
+// A topic key of a feature that Squall lacks. CreateTopics responses list it only if it is set.
+[[nodiscard]] bool is_unsupported_topic_key(std::string_view name);
 [[nodiscard]] const ConfigKey* find_broker_config_key(std::string_view name);
 [[nodiscard]] const TopicConfigKey* find_topic_config_key(std::string_view name);
 
@@ -69,6 +74,7 @@ struct TopicConfigKey {
 // The parts of a comma-separated list, trimmed, without empty ones.
 [[nodiscard]] std::vector<std::string> parse_list(std::string_view text);
 [[nodiscard]] std::string_view trim(std::string_view text);
+[[nodiscard]] std::string lower_case(std::string_view text);  // ASCII only
 
 // The known broker key nearest to `name` by edit distance; empty if none is near.
 [[nodiscard]] std::string_view nearest_broker_config_key(std::string_view name);

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include "base/quote.h"
+#include "broker/config/stored_settings.h"
 #include "broker/config/topic_config.h"
+#include "broker/config/unsupported_keys.h"
 #include "raft/controller/decision.h"
 #include "raft/metadata/metadata_image.h"
 
@@ -11,50 +13,105 @@ namespace squall::broker {
 
 using raft::ConfigResource;
 
+namespace {
+
+// The broker bounds `consumer.X` by `group.consumer.min.X` and `group.consumer.max.X`.
+ConfigKey bounded_group_key(std::string_view name, const BrokerConfig& config) {
+  ConfigKey key = find_group_config_key(name)->key;
+  name.remove_prefix(name.find('.') + 1);
+  key.min = config.integer(fmt::format("group.consumer.min.{}", name));
+  key.max = config.integer(fmt::format("group.consumer.max.{}", name));
+  return key;
+}
+
+}  // namespace
+
 std::optional<std::string> BrokerConfigSchema::refuses(ConfigResource resource, const std::vector<std::string>& keys) const {
-  if (resource == ConfigResource::topic) return std::nullopt;
+  if (resource == ConfigResource::topic || resource == ConfigResource::group) return std::nullopt;
   if (resource != ConfigResource::broker) {
     return fmt::format("Unsupported resource type {}", static_cast<std::int8_t>(resource));
   }
   std::string names;
+  std::string why;
   for (const std::string& key : keys) {
-    if (find_dynamic_broker_config_key(key) == nullptr) names += (names.empty() ? "" : ",") + key;
+    if (find_dynamic_broker_config_key(key) != nullptr) continue;
+    names += (names.empty() ? "" : ",") + key;
+    if (const auto reason = reason_to_ignore(key); reason && why.empty()) why = fmt::format(" ({}: {})", quote(key), *reason);
   }
   if (names.empty()) return std::nullopt;
-  return fmt::format("Cannot update these configs dynamically: {}", quote(names));
+  return fmt::format("Cannot update these configs dynamically: {}{}", quote(names), why);
 }
 
 bool BrokerConfigSchema::knows(ConfigResource resource, std::string_view key) const {
   if (resource == ConfigResource::broker) return find_dynamic_broker_config_key(key) != nullptr;
+  if (resource == ConfigResource::group) return find_group_config_key(key) != nullptr;
   return resource == ConfigResource::topic && find_topic_config_key(key) != nullptr;
 }
 
 bool BrokerConfigSchema::is_list(ConfigResource resource, std::string_view key) const {
-  return resource == ConfigResource::topic && knows(resource, key) && find_topic_config_key(key)->key.type == ConfigType::list;
+  if (!knows(resource, key)) return false;
+  if (resource == ConfigResource::broker) return find_dynamic_broker_config_key(key)->type == ConfigType::list;
+  return resource == ConfigResource::topic && find_topic_config_key(key)->key.type == ConfigType::list;
 }
 
 std::optional<std::string> BrokerConfigSchema::check(ConfigResource resource, std::string_view key,
                                                      std::string_view value) const {
   if (resource == ConfigResource::topic) return check_topic_config(key, value);
-  const auto wrong = check_value(*find_dynamic_broker_config_key(key), value);
+  const auto wrong = resource == ConfigResource::group ? check_value(bounded_group_key(key, config_), value)
+                                                       : check_value(*find_dynamic_broker_config_key(key), value);
   if (!wrong) return std::nullopt;
   return fmt::format("Invalid value {} for configuration {}: {}", quote(value), quote(key), *wrong);
+}
+
+// The key tables allow these values, so that servers and scenarios that have them still start. Kafka rejects them.
+std::optional<std::string> BrokerConfigSchema::check_together(ConfigResource resource, std::string_view key,
+                                                              const ConfigValues& values) const {
+  const auto number = [&](std::string_view name) {
+    const auto at = values.find(name);
+    return at == values.end() ? std::nullopt : parse_integer(at->second);
+  };
+  const auto invalid = [&](std::string_view why) { return fmt::format("Invalid value for configuration {}: {}", key, why); };
+  if (resource == ConfigResource::group) {
+    const auto in_force = [&](const std::string& name) { return number(name).value_or(config_.integer("group." + name)); };
+    if (in_force("consumer.session.timeout.ms") > in_force("consumer.heartbeat.interval.ms")) return std::nullopt;
+    return invalid("consumer.session.timeout.ms must be greater than consumer.heartbeat.interval.ms");
+  }
+  if (key.ends_with("compaction.lag.ms")) {
+    const std::string prefix = resource == ConfigResource::broker ? "log.cleaner." : "";
+    const auto most = number(prefix + "max.compaction.lag.ms");
+    if (most && number(prefix + "min.compaction.lag.ms") > most)
+      return invalid("the minimum compaction lag exceeds the maximum");
+  }
+  if (key.starts_with("max.connections.per.ip") && number("max.connections.per.ip") == 0) {
+    const auto overrides = values.find("max.connections.per.ip.overrides");
+    if (overrides == values.end() ? config_.max_connections_by_address.empty() : trim(overrides->second).empty()) {
+      return invalid("max.connections.per.ip can be 0 only with max.connections.per.ip.overrides");
+    }
+  }
+  if (number(key) != 0) return std::nullopt;
+  if (key == "compression.gzip.level") return invalid("must be from 1 to 9, or -1");
+  if (key == "log.retention.ms") return invalid("must be at least 1, or -1 for no limit");
+  // Kafka accepts this one, after which no client can connect to undo it.
+  if (key == "max.connections") return invalid("0 would close every connection, including the one that could undo it");
+  return std::nullopt;
 }
 
 std::optional<std::string> BrokerConfigSchema::effective(ConfigResource resource, std::string_view key, const ConfigValues& own,
                                                          const ConfigValues& cluster) const {
   if (!knows(resource, key)) return std::nullopt;
   if (resource == ConfigResource::topic) return effective_value(*find_topic_config_key(key), own, config_, cluster).value;
-  if (const auto at = own.find(key); at != own.end()) return at->second;
-  if (const auto at = cluster.find(key); at != cluster.end()) return at->second;
-  return std::string{*find_dynamic_broker_config_key(key)->default_value};
+  if (resource == ConfigResource::group) return effective_value(*find_group_config_key(key), own, config_).value;
+  return dynamic_value(key, own, cluster, config_);
 }
 
 std::vector<protocol::CreateTopicsResponse::CreatableTopicConfigs> BrokerConfigSchema::describe_topic(
-    const ConfigValues& own) const {
+    const ConfigValues& own, const raft::MetadataImage& image) const {
+  const ConfigValues& cluster = image.config_of(ConfigResource::broker, "");
+  const ConfigValues& node = node_settings(image, config_);
   std::vector<protocol::CreateTopicsResponse::CreatableTopicConfigs> configs;
   for (const TopicConfigKey& row : topic_config_keys()) {
-    const EffectiveValue value = effective_value(row, own, config_);
+    if (is_unsupported_topic_key(row.key.name) && !own.contains(row.key.name)) continue;
+    const EffectiveValue value = effective_value(row, own, config_, cluster, node);
     auto& config = configs.emplace_back();
     config.name = row.key.name;
     config.value = value.value;

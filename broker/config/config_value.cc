@@ -7,6 +7,7 @@
 #include "base/config_text.h"
 #include "base/quote.h"
 #include "broker/config/config_keys.h"
+#include "broker/config/listener_list.h"
 
 namespace squall::broker {
 namespace {
@@ -25,6 +26,25 @@ bool is_decimal(std::string_view text) {
     }
   }
   return digits > 0 && points <= 1;
+}
+
+// Rewrites Java's other spellings of a double, such as "+5e-1" and "0.5d", as plain digits. Anything else is returned as it is.
+std::string plain_decimal(std::string_view text) {
+  constexpr std::int64_t exponent_max = 400;
+  if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
+  if (!text.empty() && std::string_view{"dDfF"}.contains(text.back())) text.remove_suffix(1);
+  const std::size_t mark = text.find_first_of("eE");
+  if (mark == std::string_view::npos || !is_decimal(text.substr(0, mark))) return std::string{text};
+  const auto exponent = parse_integer(text.substr(mark + 1));
+  if (!exponent || *exponent < -exponent_max || *exponent > exponent_max) return std::string{text};
+  const std::size_t sign = text.starts_with('-') ? 1 : 0;
+  const std::string_view mantissa = text.substr(sign, mark - sign);
+  const auto whole_digits = static_cast<std::int64_t>(std::min(mantissa.find('.'), mantissa.size()));
+  const std::string padding(exponent_max, '0');
+  std::string digits = fmt::format("{0}{1}{0}", padding, mantissa);
+  std::erase(digits, '.');
+  digits.insert(static_cast<std::size_t>(exponent_max + whole_digits + *exponent), ".");
+  return std::string{text.substr(0, sign)} + digits;
 }
 
 // Whether a decimal lies within [min, max], compared by its whole part: no floating point.
@@ -79,13 +99,17 @@ std::optional<std::string> check_number(const ConfigKey& key, std::string_view t
 }
 
 std::optional<std::string> check_words(const ConfigKey& key, std::string_view text) {
+  if (key.name == "max.connections.per.ip.overrides" && !parse_connection_overrides(text)) {
+    return fmt::format("must list entries such as 10.0.0.1:100, not '{}'", quote(text));
+  }
   if (key.choices.empty()) return std::nullopt;
+  if (key.name == "group.consumer.migration.policy" && is_choice(key.choices, lower_case(text))) return std::nullopt;
   if (key.type == ConfigType::string) {
     if (is_choice(key.choices, text)) return std::nullopt;
     return fmt::format("must be one of {}, not '{}'", key.choices, quote(text));
   }
   const std::vector<std::string> given = parse_list(text);
-  if (given.empty()) return fmt::format("must list at least one of {}", key.choices);
+  if (given.empty() && !key.name.ends_with("cleanup.policy")) return fmt::format("must list at least one of {}", key.choices);
   for (const std::string& word : given) {
     if (!is_choice(key.choices, word)) return fmt::format("must list only values from {}, not '{}'", key.choices, quote(word));
   }
@@ -112,6 +136,12 @@ std::optional<std::int64_t> parse_integer(std::string_view text) { return config
 std::optional<bool> parse_boolean(std::string_view text) { return config_text::parse_boolean(text); }
 std::vector<std::string> parse_list(std::string_view text) { return config_text::parse_list(text); }
 
+std::string lower_case(std::string_view text) {
+  std::string lower{text};
+  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return lower;
+}
+
 std::optional<std::string> check_value(const ConfigKey& key, std::string_view text) {
   switch (key.type) {
     case ConfigType::boolean:
@@ -121,7 +151,9 @@ std::optional<std::string> check_value(const ConfigKey& key, std::string_view te
     case ConfigType::int32:
     case ConfigType::int64: return check_number(key, text);
     case ConfigType::decimal:
-      if (is_decimal(trim(text)) && decimal_within(trim(text), key.min, key.max)) return std::nullopt;
+      if (const std::string plain = plain_decimal(trim(text)); is_decimal(plain) && decimal_within(plain, key.min, key.max)) {
+        return std::nullopt;
+      }
       return fmt::format("must be a number {}, not '{}'", range_text(key), quote(text));
     case ConfigType::string:
     case ConfigType::list: return check_words(key, trim(text));

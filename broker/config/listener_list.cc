@@ -35,7 +35,7 @@ std::map<std::string, std::string> protocols(std::string_view text) {
   std::map<std::string, std::string> map;
   for (const std::string& pair : parse_list(text)) {
     const std::size_t colon = pair.find(':');
-    if (colon != std::string::npos) map[pair.substr(0, colon)] = pair.substr(colon + 1);
+    if (colon != std::string::npos) map[std::string{trim(pair.substr(0, colon))}] = trim(pair.substr(colon + 1));
   }
   return map;
 }
@@ -122,7 +122,7 @@ struct ListenerParser {
         return wrong("advertised.listeners",
                      fmt::format("'{}' is not one of the listeners; add it there or remove it", address->name));
       }
-      if (address->host.empty() || address->host == "0.0.0.0" || address->host == "::") {
+      if (address->host == "0.0.0.0" || address->host == "::") {
         return wrong("advertised.listeners",
                      fmt::format("'{}' has no host that clients can connect to; give a host name or address", part));
       }
@@ -201,11 +201,52 @@ struct ListenerParser {
   }
 };
 
-}  // namespace
+std::string upper_case(std::string text) {
+  for (char& c : text) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+  return text;
+}
 
-std::expected<NodeListeners, ListenerProblem> parse_listeners(const ListenerText& text) {
+// Hosts keep their case.
+std::string with_upper_case_names(std::string_view listeners) {
+  std::vector<std::string> parts = parse_list(listeners);
+  for (std::string& part : parts) {
+    const std::size_t scheme = part.find("://");
+    if (scheme != std::string::npos) part = upper_case(part.substr(0, scheme)) + part.substr(scheme);
+  }
+  return joined(parts);
+}
+
+std::expected<NodeListeners, ListenerProblem> parse_exact_listeners(const ListenerText& text) {
   ListenerParser parser{.text = text, .controllers = {}, .protocol_of = {}, .listeners = {}, .advertised = {}};
   return parser.parse();
+}
+
+}  // namespace
+
+// Names that are spelt alike everywhere keep their case, because existing clusters have registered them that way.
+std::expected<NodeListeners, ListenerProblem> parse_listeners(const ListenerText& text) {
+  if (auto exact = parse_exact_listeners(text)) return exact;
+  ListenerText upper = text;
+  upper.listeners = with_upper_case_names(text.listeners);
+  if (text.advertised) upper.advertised = with_upper_case_names(*text.advertised);
+  upper.protocol_map = upper_case(text.protocol_map);
+  upper.controller_names = upper_case(text.controller_names);
+  if (text.inter_broker) upper.inter_broker = upper_case(*text.inter_broker);
+  return parse_exact_listeners(upper);
+}
+
+std::optional<ConnectionOverrides> parse_connection_overrides(std::string_view text) {
+  ConnectionOverrides overrides;
+  for (const std::string& entry : parse_list(text)) {
+    const std::size_t colon = entry.rfind(':');
+    if (colon == std::string::npos) return std::nullopt;
+    const auto count = parse_integer(std::string_view{entry}.substr(colon + 1));
+    std::string_view address = trim(std::string_view{entry}.substr(0, colon));
+    if (address.starts_with('[') && address.ends_with(']')) address = address.substr(1, address.size() - 2);
+    if (!count || *count < 0 || address.empty()) return std::nullopt;
+    overrides[std::string{address}] = static_cast<std::size_t>(*count);
+  }
+  return overrides;
 }
 
 }  // namespace squall::broker

@@ -38,6 +38,10 @@ struct NodeListeners {
 // The listeners of each role: the controller's are those of `listeners` whose names are controller names. Each must be
 // PLAINTEXT by the protocol map; names and addresses are unique; every advertised name is one of `listeners`; a broker
 // advertises what brokers use among themselves; no role has listeners that this node does not have the role for.
+// Names match without regard to case, as in Kafka.
 [[nodiscard]] std::expected<NodeListeners, ListenerProblem> parse_listeners(const ListenerText& text);
+
+// max.connections.per.ip.overrides: "10.0.0.1:100,[::1]:5". Empty if the text has another form.
+[[nodiscard]] std::optional<ConnectionOverrides> parse_connection_overrides(std::string_view text);
 
 }  // namespace squall::broker

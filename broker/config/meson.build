@@ -1,12 +1,17 @@
 broker_sources += files(
   'config.cc',
+  'config_advice.cc',
   'config_keys.cc',
   'config_page.cc',
   'config_schema.cc',
   'config_value.cc',
+  'environment.cc',
   'listener_list.cc',
+  'placeholders.cc',
   'properties.cc',
   'quorum_addresses.cc',
+  'stored_settings.cc',
   'throttled_replicas.cc',
   'topic_config.cc',
+  'unsupported_keys.cc',
 )

@@ -27,10 +27,10 @@ std::string_view without_leading_blanks(std::string_view line) {
 
 // Takes the next natural line off `rest`, without its end.
 std::string_view take_line(std::string_view& rest) {
-  const std::size_t end = rest.find('\n');
-  std::string_view line = rest.substr(0, end);
-  rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
-  if (line.ends_with('\r')) line.remove_suffix(1);
+  const std::size_t end = rest.find_first_of("\r\n");
+  const std::string_view line = rest.substr(0, end);
+  rest.remove_prefix(line.size());
+  if (!rest.empty()) rest.remove_prefix(rest.starts_with("\r\n") ? 2 : 1);
   return line;
 }
 
@@ -136,7 +136,6 @@ std::expected<std::vector<Property>, PropertiesError> parse_properties(std::stri
     auto key = unescaped(std::string_view{line.text}.substr(0, end));
     auto value = unescaped(rest);
     if (!key || !value) return std::unexpected(PropertiesError{line.number, "'\\u' needs four hexadecimal digits after it"});
-    if (key->empty()) return std::unexpected(PropertiesError{line.number, "the line has no key before '='"});
     properties.push_back({std::move(*key), std::string{trim(*value)}, line.number});
   }
   return properties;

@@ -14,7 +14,8 @@ namespace squall::broker {
 struct Property {
   std::string key;
   std::string value;
-  std::size_t line = 0;  // where it began, from 1; 0: not from a file
+  std::size_t line = 0;    // where it began, from 1; 0: not from a file
+  std::string variable{};  // the environment variable that it came from, if any
 };
 
 struct PropertiesError {
@@ -22,7 +23,7 @@ struct PropertiesError {
   std::string message;
 };
 
-// In file order; repeated keys are kept. Fails on a bad escape, on bytes that are no text, and on an empty key.
+// In file order; repeated keys are kept. Fails on a bad escape and on bytes that are no text.
 [[nodiscard]] std::expected<std::vector<Property>, PropertiesError> parse_properties(std::string_view text);
 
 }  // namespace squall::broker

@@ -22,11 +22,12 @@ struct Resolver {
   const ConfigValues& overrides;
   const BrokerConfig& broker;
   const ConfigValues& cluster;
+  const ConfigValues& node;
 
   std::optional<std::string> text(std::string_view key) const {
     const TopicConfigKey* row = find_topic_config_key(key);
     SQUALL_ASSERT(row != nullptr, "the key is in the table");
-    return effective_value(*row, overrides, broker, cluster).value;
+    return effective_value(*row, overrides, broker, cluster, node).value;
   }
   std::int64_t integer(std::string_view key) const {
     const auto number = parse_integer(text(key).value_or(""));
@@ -87,10 +88,15 @@ log::LogConfig resolve_log_config(const Resolver& from) {
 }  // namespace
 
 EffectiveValue effective_value(const TopicConfigKey& row, const ConfigValues& overrides, const BrokerConfig& broker,
-                               const ConfigValues& cluster) {
+                               const ConfigValues& cluster, const ConfigValues& node) {
   if (const auto at = overrides.find(row.key.name); at != overrides.end()) return {at->second, ConfigOrigin::topic, {}};
-  if (const auto at = cluster.find(row.key.name); at != cluster.end()) {
-    return {at->second, ConfigOrigin::dynamic_default, row.key.name};
+  const std::string_view dynamic_key = row.synonyms.front().broker_key;
+  for (const ConfigValues* stored : {&node, &cluster}) {
+    const auto at = stored->find(dynamic_key);
+    if (at == stored->end()) continue;
+    const ConfigKey* const key = find_dynamic_broker_config_key(dynamic_key);
+    if (key == nullptr || check_value(*key, at->second)) continue;
+    return {at->second, stored == &node ? ConfigOrigin::dynamic_broker : ConfigOrigin::dynamic_default, key->name};
   }
   const Synonym* last = nullptr;
   for (const Synonym& synonym : row.synonyms) {
@@ -110,8 +116,9 @@ EffectiveValue effective_value(const TopicConfigKey& row, const ConfigValues& ov
   return {std::string{*row.key.default_value}, ConfigOrigin::fallback, {}};
 }
 
-TopicConfig resolve_topic_config(const ConfigValues& overrides, const BrokerConfig& broker, const ConfigValues& cluster) {
-  const Resolver from{overrides, broker, cluster};
+TopicConfig resolve_topic_config(const ConfigValues& overrides, const BrokerConfig& broker, const ConfigValues& cluster,
+                                 const ConfigValues& node) {
+  const Resolver from{overrides, broker, cluster, node};
   TopicConfig config;
   config.compression = compression_named(from.word("compression.type"));
   config.compression_level = static_cast<std::int32_t>(compression_level(from, config.compression));
@@ -131,6 +138,9 @@ std::optional<std::string> check_topic_config(std::string_view name, std::string
   if (const auto wrong = check_value(row->key, value)) {
     return fmt::format("Invalid value {} for configuration {}: {}", quote(value), quote(name), *wrong);
   }
+  if (name == "remote.storage.enable" && parse_boolean(value).value_or(false)) {
+    return "Invalid value true for configuration remote.storage.enable: tiered storage is not supported";
+  }
   if (name.ends_with(".replication.throttled.replicas") && !ThrottledReplicas::parse(value)) {
     return fmt::format(
         "Invalid value {} for configuration {}: must be the literal '*' or a list of replicas in the following "
@@ -138,6 +148,13 @@ std::optional<std::string> check_topic_config(std::string_view name, std::string
         quote(value), quote(name));
   }
   return std::nullopt;
+}
+
+std::optional<std::string> compaction_warning(std::string_view policy) {
+  if (!policy.contains("compact")) return std::nullopt;
+  return fmt::format("compaction is not supported, so {}", policy.contains("delete")
+                                                               ? "only retention removes records"
+                                                               : "logs grow without limit; add 'delete' to apply retention");
 }
 
 }  // namespace squall::broker

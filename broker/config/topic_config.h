@@ -26,7 +26,14 @@ struct TopicConfig {
 };
 
 // As in DescribeConfigs.
-enum class ConfigOrigin : std::int8_t { topic = 1, dynamic_broker = 2, dynamic_default = 3, static_broker = 4, fallback = 5 };
+enum class ConfigOrigin : std::int8_t {
+  topic = 1,
+  dynamic_broker = 2,
+  dynamic_default = 3,
+  static_broker = 4,
+  fallback = 5,
+  group = 8
+};
 
 struct EffectiveValue {
   std::optional<std::string> value;
@@ -34,14 +41,18 @@ struct EffectiveValue {
   std::string_view broker_key;  // where it came from, if from the broker
 };
 
-// The value that `row` has for a topic with `overrides`, where `cluster` is set for all brokers while they run (KIP-226): that
-// wins over what a broker was started with, so that all brokers and the controller go by one value.
+// The value that `row` has for a topic or group with `overrides`. `cluster` holds the dynamic settings of all brokers, and
+// `node` those of this broker (KIP-226); stored_settings.h gives their precedence.
 [[nodiscard]] EffectiveValue effective_value(const TopicConfigKey& row, const ConfigValues& overrides,
-                                             const BrokerConfig& broker, const ConfigValues& cluster = {});
+                                             const BrokerConfig& broker, const ConfigValues& cluster = {},
+                                             const ConfigValues& node = {});
 [[nodiscard]] TopicConfig resolve_topic_config(const ConfigValues& overrides, const BrokerConfig& broker,
-                                               const ConfigValues& cluster = {});
+                                               const ConfigValues& cluster = {}, const ConfigValues& node = {});
 
 // What is wrong with setting `name` to `value` on a topic, or nothing.
 [[nodiscard]] std::optional<std::string> check_topic_config(std::string_view name, std::string_view value);
+
+// The consequence of a cleanup policy that asks for compaction. Empty for any other policy.
+[[nodiscard]] std::optional<std::string> compaction_warning(std::string_view policy);
 
 }  // namespace squall::broker

@@ -46,6 +46,7 @@ std::expected<void, StartError> KRaftPlane::register_broker() {
   if (!lifecycle.wait_until_registered(end_of_time)) return status.start_aborted();
   if (!lifecycle.wait_until_caught_up(end_of_time)) return status.start_aborted();
   setup_.host.load_partitions(UnassignedLogs::set_aside);
+  if (!setup_.partitions.is_loaded()) return status.start_aborted();
   member_.directories().start();
   lifecycle.set_ready();
   if (!lifecycle.wait_until_unfenced(end_of_time) || status.is_stop_requested() || status.failure()) {

@@ -23,7 +23,7 @@ GroupConfig group_config(const BrokerConfig& config) {
   groups.consumer_session_timeout = config.milliseconds("group.consumer.session.timeout.ms");
   groups.consumer_heartbeat_interval = config.milliseconds("group.consumer.heartbeat.interval.ms");
   groups.consumer_max_size = static_cast<std::size_t>(config.integer("group.consumer.max.size"));
-  const std::string migration = config.text("group.consumer.migration.policy").value_or("");
+  const std::string migration = lower_case(config.text("group.consumer.migration.policy").value_or(""));
   groups.upgrades = migration == "bidirectional" || migration == "upgrade";
   groups.downgrades = migration == "bidirectional" || migration == "downgrade";
   groups.offset_metadata_max_bytes = static_cast<std::size_t>(config.integer("offset.metadata.max.bytes"));

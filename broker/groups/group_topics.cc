@@ -28,4 +28,11 @@ std::expected<std::set<std::string>, std::string> MetadataTopics::matching(const
   return names;
 }
 
+std::optional<Duration> MetadataTopics::group_setting(std::string_view group, std::string_view key) const {
+  const ConfigValues& values = metadata_.image().config_of(ConfigResource::group, group);
+  const auto at = values.find(key);
+  if (at == values.end() || check_value(find_group_config_key(key)->key, at->second)) return std::nullopt;
+  return std::chrono::milliseconds{parse_integer(at->second).value_or(0)};
+}
+
 }  // namespace squall::broker

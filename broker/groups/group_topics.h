@@ -14,6 +14,7 @@ class MetadataTopics final : public GroupTopics {
   [[nodiscard]] std::optional<std::string> name_of(Uuid id) const override;
   // Internal topics match nothing: `.*` does not mean them.
   [[nodiscard]] std::expected<std::set<std::string>, std::string> matching(const std::string& regex) const override;
+  [[nodiscard]] std::optional<Duration> group_setting(std::string_view group, std::string_view key) const override;
 
  private:
   const AppliedMetadata& metadata_;

@@ -1,8 +1,9 @@
-// DescribeConfigs: what holds for a topic or for this broker, where it comes from, and what it means.
+// DescribeConfigs: what holds for a topic, a group or this broker, where it comes from, and what it means.
 #include <algorithm>
 #include <charconv>
 
 #include "base/quote.h"
+#include "broker/config/stored_settings.h"
 #include "broker/handlers/handler.h"
 #include "broker/node/metadata_image.h"
 #include "broker/node/metadata_source.h"
@@ -39,18 +40,30 @@ void add_synonym(Entry& entry, std::string_view name, std::optional<std::string>
   synonym.source = static_cast<std::int8_t>(origin);
 }
 
+// A stored value that is invalid has no effect, so it is not described.
+ConfigValues::const_iterator find_valid(const ConfigValues& stored, const ConfigKey& key) {
+  const auto at = stored.find(key.name);
+  return at == stored.end() || check_value(key, at->second) ? stored.end() : at;
+}
+
 void describe_topic(const BrokerConfig& config, const MetadataImage& image, const Resource& resource,
                     const protocol::DescribeConfigsRequest& request, Result& result) {
   const ConfigValues& set = image.config_of(ConfigResource::topic, resource.resource_name);
   const ConfigValues& cluster = image.config_of(ConfigResource::broker, "");
+  const ConfigValues& node = node_settings(image, config);
   for (const TopicConfigKey& row : topic_config_keys()) {
     if (!is_wanted(resource, row.key.name)) continue;
-    EffectiveValue value = effective_value(row, set, config, cluster);
+    EffectiveValue value = effective_value(row, set, config, cluster, node);
     Entry& entry = result.configs.emplace_back();
     if (request.include_synonyms) {
       if (value.origin == ConfigOrigin::topic) add_synonym(entry, row.key.name, value.value, ConfigOrigin::topic);
-      if (const auto at = cluster.find(row.key.name); at != cluster.end()) {
-        add_synonym(entry, row.key.name, at->second, ConfigOrigin::dynamic_default);
+      if (const ConfigKey* key = find_dynamic_broker_config_key(row.synonyms.front().broker_key)) {
+        if (const auto at = find_valid(node, *key); at != node.end()) {
+          add_synonym(entry, key->name, at->second, ConfigOrigin::dynamic_broker);
+        }
+        if (const auto at = find_valid(cluster, *key); at != cluster.end()) {
+          add_synonym(entry, key->name, at->second, ConfigOrigin::dynamic_default);
+        }
       }
       for (const Synonym& synonym : row.synonyms) {
         if (synonym.broker_key.empty()) break;
@@ -86,11 +99,11 @@ void describe_dynamic(const BrokerConfig& config, const MetadataImage& image, co
   const ConfigValues& set = own ? image.config_of(ConfigResource::broker, resource.resource_name) : none;
   for (const ConfigKey& key : dynamic_broker_config_keys()) {
     if (!is_wanted(resource, key.name)) continue;
-    const auto mine = set.find(key.name);
-    const auto all = cluster.find(key.name);
+    const auto mine = find_valid(set, key);
+    const auto all = find_valid(cluster, key);
     if (!own && all == cluster.end()) continue;
     Entry& entry = result.configs.emplace_back();
-    std::string value{*key.default_value};
+    std::optional<std::string> value{key.default_value};
     auto origin = ConfigOrigin::fallback;
     if (const auto at = config.given().find(key.name); at != config.given().end()) {
       value = at->second;
@@ -102,7 +115,7 @@ void describe_dynamic(const BrokerConfig& config, const MetadataImage& image, co
     if (request.include_synonyms && all != cluster.end()) {
       add_synonym(entry, key.name, all->second, ConfigOrigin::dynamic_default);
     }
-    if (request.include_synonyms && own) add_synonym(entry, key.name, value, origin);
+    if (request.include_synonyms && own && value) add_synonym(entry, key.name, value, origin);
     if (mine != set.end()) {
       value = mine->second;
       origin = ConfigOrigin::dynamic_broker;
@@ -111,6 +124,24 @@ void describe_dynamic(const BrokerConfig& config, const MetadataImage& image, co
       origin = ConfigOrigin::dynamic_default;
     }
     fill(entry, key, std::move(value), origin, request.include_documentation);
+  }
+}
+
+void describe_group(const BrokerConfig& config, const MetadataImage& image, const Resource& resource,
+                    const protocol::DescribeConfigsRequest& request, Result& result) {
+  const ConfigValues& set = image.config_of(ConfigResource::group, resource.resource_name);
+  for (const TopicConfigKey& row : group_config_keys()) {
+    if (!is_wanted(resource, row.key.name)) continue;
+    const EffectiveValue inherited = effective_value(row, {}, config);
+    const auto own = find_valid(set, row.key);
+    const bool is_set = own != set.end();
+    Entry& entry = result.configs.emplace_back();
+    if (request.include_synonyms) {
+      if (is_set) add_synonym(entry, row.key.name, own->second, ConfigOrigin::group);
+      add_synonym(entry, inherited.broker_key, inherited.value, inherited.origin);
+    }
+    fill(entry, row.key, is_set ? own->second : inherited.value, is_set ? ConfigOrigin::group : inherited.origin,
+         request.include_documentation);
   }
 }
 
@@ -140,8 +171,10 @@ void describe(const BrokerConfig& config, const MetadataImage& image, const Reso
       if (!resource.resource_name.empty()) describe_broker(config, resource, request, result);
       describe_dynamic(config, image, resource, request, !resource.resource_name.empty(), result);
       return;
-    case ConfigResource::client_metrics:
-    case ConfigResource::group: break;
+    case ConfigResource::group:
+      if (resource.resource_name.empty()) return refuse(result, ErrorCode::invalid_request, "Group name must not be empty");
+      return describe_group(config, image, resource, request, result);
+    case ConfigResource::client_metrics: break;
   }
   refuse(result, ErrorCode::invalid_request, "Unsupported resource type.");
 }

@@ -89,9 +89,10 @@ void Server::admit(std::unique_ptr<runtime::Connection> connection, const Listen
   const std::string host = connection->peer().host;
   ListenerBudget& budget = budget_of(listener);
   const auto from_host = budget.connections_per_host.find(host);
-  const bool too_many =
-      (admitted_ >= setup_.config.max_connections && !is_protected(listener)) ||
-      (from_host != budget.connections_per_host.end() && from_host->second >= setup_.config.max_connections_per_ip);
+  const ConnectionOverrides& overrides = setup_.config.max_connections_by_address;
+  const std::size_t host_limit = overrides.contains(host) ? overrides.at(host) : setup_.config.max_connections_per_ip;
+  const bool host_is_full = (from_host == budget.connections_per_host.end() ? 0 : from_host->second) >= host_limit;
+  const bool too_many = (admitted_ >= setup_.config.max_connections && !is_protected(listener)) || host_is_full;
   auto inside = gate_.enter();
   if (too_many || !inside) {
     setup_.metrics.rejected->add();

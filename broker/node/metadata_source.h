@@ -10,6 +10,7 @@
 
 #include "base/time.h"
 #include "broker/config/config.h"
+#include "broker/config/stored_settings.h"
 #include "broker/config/topic_config.h"
 #include "broker/node/metadata_image.h"
 
@@ -40,7 +41,7 @@ class AppliedMetadata {
 
   [[nodiscard]] TopicConfig topic_config(std::string_view topic) const {
     return resolve_topic_config(image_->config_of(ConfigResource::topic, topic), config_,
-                                image_->config_of(ConfigResource::broker, ""));
+                                image_->config_of(ConfigResource::broker, ""), node_settings(*image_, config_));
   }
 
  private:

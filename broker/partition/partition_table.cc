@@ -123,11 +123,13 @@ void PartitionTable::know_brokers(const MetadataImage& image) {
   for (const PartitionRef& partition : all()) partition->brokers_changed(brokers_);
 }
 
-// What is set for all brokers may be a default of every topic.
+// What is set for all brokers, or for this one, may be a default of every topic.
 void PartitionTable::know_defaults(const MetadataImage& image) {
   const raft::ConfigValues& defaults = image.config_of(ConfigResource::broker, "");
-  if (defaults == defaults_) return;
+  const raft::ConfigValues& own = image.config_of(ConfigResource::broker, std::to_string(setup_.self.value()));
+  if (defaults == defaults_ && own == own_defaults_) return;
   defaults_ = defaults;
+  own_defaults_ = own;
   for (const auto& [name, topic] : ordered_) configure(*topic);
 }
 

@@ -102,7 +102,8 @@ class PartitionTable {
   runtime::World& world_;
   log::LogManager& logs_;
   PartitionSetup setup_;
-  ConfigValues defaults_;  // set for all brokers
+  ConfigValues defaults_;      // set for all brokers
+  ConfigValues own_defaults_;  // set for this broker
   Brokers brokers_ = std::make_shared<const BrokerDirectory>();
   std::function<TopicConfig(std::string_view)> config_of_;
   std::unordered_map<std::string, TopicRef, NameHash, std::equal_to<>> by_name_;  // looked up only, never walked

@@ -104,9 +104,14 @@ std::string new_cluster_id(runtime::World& world) {
 
 std::expected<std::vector<std::string>, StartError> format_node(runtime::World& world, const BrokerConfig& config,
                                                                 const FormatOptions& options) {
-  if (!Uuid::parse(options.cluster_id)) {
-    return failed(ExitCode::bad_usage,
-                  fmt::format("invalid cluster id '{}'; generate one with `squall-broker random-uuid`", options.cluster_id));
+  // Kafka takes any text. These characters need no escape in meta.properties.
+  constexpr std::string_view allowed = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-.+/=";
+  constexpr std::size_t id_bytes_max = 80;
+  const std::string& id = options.cluster_id;
+  if (id.empty() || id.size() > id_bytes_max || id.find_first_not_of(allowed) != std::string::npos) {
+    return failed(ExitCode::bad_usage, fmt::format("invalid cluster id '{}'; use up to {} letters, digits and _-.+/=, or "
+                                                   "generate one with `squall-broker random-uuid`",
+                                                   id, id_bytes_max));
   }
   Random ids = world.fork_random("directory-ids");
   Uuid metadata_directory = Uuid::random(ids);

@@ -23,7 +23,7 @@ enum class FirstVoters : std::uint8_t {
 };
 
 struct FormatOptions {
-  std::string cluster_id;         // a UUID in Kafka's text form
+  std::string cluster_id;         // kept as written; usually a UUID in Kafka's text form
   bool ignore_formatted = false;  // directories that are formatted already for this cluster and node are left as they are
   FirstVoters first_voters = FirstVoters::unsaid;
   std::string initial_controllers{};                            // "1@host:9093:dirId,2@host:9093:dirId"

@@ -3,7 +3,6 @@
 #include <mutex>
 #include <set>
 
-#include "broker/config/config_keys.h"
 #include "broker/zk_mode/znode_plane.h"
 #include "zookeeper/controller/znodes.h"
 
@@ -42,7 +41,7 @@ void ZnodePlane::take_configs(const std::vector<std::string>& notes, bool some_m
   if (brokers) read_broker_configs(end_of_time);
 }
 
-// Reads the settings of every broker, as a KRaft image holds them. Other tools may have written unsupported ones: skip those.
+// Reads the settings of every broker, as a KRaft image holds them.
 void ZnodePlane::read_broker_configs(Instant deadline) {
   if (!turn_.lock_until(deadline)) return;
   const std::lock_guard turn{turn_, std::adopt_lock};
@@ -55,12 +54,8 @@ void ZnodePlane::publish_broker_configs(Instant deadline) {
   if (!entities) return;
   for (const std::string& entity : entities->response.children) {
     const auto znode = session_.call(zookeeper::GetDataRequest{.path = zookeeper::child_path(parent, entity)}, deadline);
-    auto config = znode ? zookeeper::decode_config(znode->response.data.value_or(ByteBuffer{})) : std::nullopt;
+    const auto config = znode ? zookeeper::decode_config(znode->response.data.value_or(ByteBuffer{})) : std::nullopt;
     if (!config) continue;
-    std::erase_if(*config, [](const auto& setting) {
-      const ConfigKey* const key = find_dynamic_broker_config_key(setting.first);
-      return key == nullptr || check_value(*key, setting.second).has_value();
-    });
     publish(records_of(*image_, entity == zookeeper::default_entity ? "" : entity, *config, raft::ConfigResource::broker),
             false);
   }

@@ -107,7 +107,7 @@ void ZnodePlane::publish(raft::Records records, bool complete) {
     publish_broker_configs(end_of_time);  // no write may be accepted under a weaker static min.insync.replicas
     if (stopped_) return;
     setup_.host.load_partitions(led_by_quorum_ ? UnassignedLogs::set_aside : UnassignedLogs::remove_moved);
-    loaded_ = true;
+    loaded_ = setup_.partitions.is_loaded();
   }
   news_.tell();
 }

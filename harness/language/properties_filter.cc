@@ -17,19 +17,8 @@ namespace {
 
 constexpr std::string_view rack_aware_selector = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 
-// Java also ends a line at a lone CR, and allows an empty key, as in a ruler of '='. The broker's reader does neither.
-std::string with_java_lines(std::string_view text) {
-  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
-  std::string result;
-  while (!text.empty()) {
-    const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
-    const std::string_view content = broker::trim(line);
-    if ((content.starts_with('=') || content.starts_with(':')) && !result.ends_with("\\\n")) result += '?';
-    result.append(line).push_back('\n');
-    text.remove_prefix(line.size());
-    if (!text.empty()) text.remove_prefix(text.starts_with("\r\n") ? 2 : 1);
-  }
-  return result;
+std::string_view without_byte_order_mark(std::string_view text) {
+  return text.substr(text.starts_with("\xEF\xBB\xBF") ? 3 : 0);
 }
 
 // Returns an empty reason for a setting that is used.
@@ -92,7 +81,7 @@ std::expected<FilteredProperties, LanguageError> filter_properties(
     return reject(0, "", fmt::format("exceeds the limit of {}MiB; is it a server.properties?", limits::properties_bytes >> 20));
   }
   if (file.text.contains('\0')) return reject(0, "", "is binary or UTF-16; save it as UTF-8 or ISO 8859-1 text");
-  const auto properties = broker::parse_properties(with_java_lines(file.text));
+  const auto properties = broker::parse_properties(without_byte_order_mark(file.text));
   if (!properties) return reject(properties.error().line, "", properties.error().message);
   std::map<std::string_view, const broker::Property*> last;
   for (const broker::Property& property : *properties) last[property.key] = &property;

@@ -52,6 +52,13 @@ std::optional<Obstacle> group_obstacle(const Plan& plan, const GroupPlan& group,
                                          limit, config.integer(limit))};
 }
 
+// The checks follow only these dynamic broker settings. The other ones are topic defaults, or limits that reject correct
+// clients.
+bool is_step_setting(std::string_view key) {
+  return broker::find_dynamic_broker_config_key(key) != nullptr &&
+         (key == "min.insync.replicas" || key.ends_with(".throttled.rate"));
+}
+
 std::optional<std::string> dynamic_setting_error(const StepSpec& step, const std::string& key, const std::string& value) {
   std::vector<std::string_view> names;
   if (!step.topic.empty()) {
@@ -60,15 +67,17 @@ std::optional<std::string> dynamic_setting_error(const StepSpec& step, const std
     return "no such topic setting" + suggestion(key, names);
   }
   if (key == "min.insync.replicas" && step.broker > 0) return "cannot be set for one broker; remove `broker`";
-  if (const broker::ConfigKey* row = broker::find_dynamic_broker_config_key(key)) return broker::check_value(*row, value);
+  if (is_step_setting(key)) return broker::check_value(*broker::find_dynamic_broker_config_key(key), value);
   if (broker::find_topic_config_key(key) != nullptr) return "can only be changed per topic; name the `topic`";
   if (broker::find_broker_config_key(key) != nullptr) return "needs a restart; put it in the `config` of a rolling_restart";
-  for (const broker::ConfigKey& row : broker::dynamic_broker_config_keys()) names.push_back(row.name);
+  for (const broker::ConfigKey& row : broker::dynamic_broker_config_keys()) {
+    if (is_step_setting(row.name)) names.push_back(row.name);
+  }
   return "no such dynamic broker setting" + suggestion(key, names);
 }
 
 std::optional<std::string> static_setting_error(const std::string& key, const std::string& value) {
-  if (broker::find_dynamic_broker_config_key(key) != nullptr) return "is a dynamic setting; use an alter_config step";
+  if (is_step_setting(key)) return "is a dynamic setting; use an alter_config step";
   if (key == "offsets.topic.num.partitions") return "cannot change in a running cluster; set it in [cluster] config";
   if (const broker::ConfigKey* row = broker::find_broker_config_key(key)) return broker::check_value(*row, value);
   const std::string_view near = broker::nearest_broker_config_key(key);

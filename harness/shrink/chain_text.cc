@@ -49,6 +49,7 @@ constexpr auto event_wordings = std::to_array<EventWording>({
     {EventName::topic_deleted, "metadata", "deletes its replicas of topic {topic}"},
     {EventName::partitions_added, "metadata", "learns that topic {topic} has {partitions} partitions"},
     {EventName::config_changed, "metadata", "changes the settings of {name}"},
+    {EventName::setting_ignored, "metadata", "ignores the setting {key}: {reason}"},
     {EventName::controller_elected, "election", "becomes the active controller in epoch {epoch}"},
     {EventName::controller_phase, "metadata", "enters the controller phase \"{phase}\" in epoch {epoch}"},
     {EventName::controller_missing, "election", "has known no active controller for {for_ms} ms"},

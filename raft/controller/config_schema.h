@@ -29,12 +29,19 @@ class ConfigSchema {
   // What is wrong with setting `key` to `value`, or nothing. The key is known.
   [[nodiscard]] virtual std::optional<std::string> check(ConfigResource resource, std::string_view key,
                                                          std::string_view value) const = 0;
+  // What is wrong with `values`, all the settings of a resource after a change of `key`, taken together.
+  [[nodiscard]] virtual std::optional<std::string> check_together(ConfigResource /*resource*/, std::string_view /*key*/,
+                                                                  const ConfigValues& /*values*/) const {
+    return std::nullopt;
+  }
   // What holds for `key` of a resource that has `own` set, if the cluster's dynamic configuration is `cluster`.
   [[nodiscard]] virtual std::optional<std::string> effective(ConfigResource resource, std::string_view key,
                                                              const ConfigValues& own, const ConfigValues& cluster) const = 0;
   // All that holds for a new topic, for the answer to its maker.
   [[nodiscard]] virtual std::vector<protocol::CreateTopicsResponse::CreatableTopicConfigs> describe_topic(
-      const ConfigValues& own) const = 0;
+      const ConfigValues& own, const MetadataImage& image) const = 0;
+  // The broker resource whose dynamic settings apply to this controller, before those of the cluster.
+  [[nodiscard]] virtual std::string node_resource() const { return {}; }
 
   [[nodiscard]] virtual std::int32_t num_partitions() const = 0;
   [[nodiscard]] virtual std::int16_t default_replication_factor() const = 0;

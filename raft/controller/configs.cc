@@ -136,7 +136,9 @@ void clear_eligible(const Target& target, Records& records) {
 Verdict alter_one(const Target& target, const Alteration& change, Records& records) {
   const bool remove = removes(change);
   if (!remove && !target.context.schema.knows(target.resource, change.name)) {
-    const std::string_view kind = target.resource == ConfigResource::topic ? "topic " : "";
+    const std::string_view kind = target.resource == ConfigResource::topic   ? "topic "
+                                  : target.resource == ConfigResource::group ? "group "
+                                                                             : "";
     return Refusal{ErrorCode::invalid_config, fmt::format("Unknown {}config name: {}", kind, quote(change.name))};
   }
   if (change.name == min_isr_key) {
@@ -184,10 +186,32 @@ Verdict check_resource(const DecisionContext& context, const Alterations& resour
     if (!removes(change)) keys.push_back(change.name);
   }
   if (const auto why = context.schema.refuses(type, keys)) return Refusal{ErrorCode::invalid_request, *why};
+  if (type == ConfigResource::group && resource.resource_name.empty()) {
+    return Refusal{ErrorCode::invalid_request, "Default group resources are not allowed."};
+  }
   if (type == ConfigResource::broker) return check_broker_resource(context.image, resource.resource_name);
   if (type == ConfigResource::topic && !context.image.topics.contains(resource.resource_name)) {
     return Refusal{ErrorCode::unknown_topic_or_partition,
                    fmt::format("The topic '{}' does not exist.", quote(resource.resource_name))};
+  }
+  return std::nullopt;
+}
+
+// `records` are the changes of `target` alone.
+Verdict check_result(const Target& target, const Records& records) {
+  ConfigValues values = target.set;
+  std::vector<std::string_view> changed;
+  for (const protocol::MetadataRecord& record : records) {
+    const auto* const change = std::get_if<protocol::ConfigRecord>(&record);
+    if (change == nullptr) continue;
+    changed.emplace_back(change->name);
+    values.erase(change->name);
+    if (change->value) values.emplace(change->name, *change->value);
+  }
+  for (const std::string_view key : changed) {
+    if (auto wrong = target.context.schema.check_together(target.resource, key, values)) {
+      return Refusal{ErrorCode::invalid_config, *wrong};
+    }
   }
   return std::nullopt;
 }
@@ -203,7 +227,7 @@ Verdict alter_resource(const DecisionContext& context, const Alterations& resour
     }
     if (auto wrong = alter_one(target, change, records)) return wrong;
   }
-  return std::nullopt;
+  return check_result(target, records);
 }
 
 }  // namespace

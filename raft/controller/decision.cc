@@ -37,9 +37,10 @@ std::size_t min_in_sync_replicas(const ConfigSchema& schema, const MetadataImage
 }
 
 bool unclean_election_enabled(const ConfigSchema& schema, const MetadataImage& image, std::string_view topic) {
-  const auto text =
-      schema.effective(ConfigResource::topic, "unclean.leader.election.enable", image.config_of(ConfigResource::topic, topic),
-                       image.config_of(ConfigResource::broker, ""));
+  constexpr std::string_view key = "unclean.leader.election.enable";
+  const ConfigValues& node = image.config_of(ConfigResource::broker, schema.node_resource());
+  const auto text = schema.effective(ConfigResource::topic, key, image.config_of(ConfigResource::topic, topic),
+                                     node.contains(key) ? node : image.config_of(ConfigResource::broker, ""));
   return config_text::parse_boolean(text.value_or("")).value_or(false);
 }
 

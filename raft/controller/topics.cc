@@ -109,6 +109,10 @@ Verdict check_configs(const ConfigSchema& schema, const protocol::CreateTopicsRe
     }
     configs[config.name] = *config.value;
   }
+  for (const auto& [key, value] : configs) {
+    if (auto wrong = schema.check_together(ConfigResource::topic, key, configs))
+      return Refusal{ErrorCode::invalid_config, *wrong};
+  }
   return std::nullopt;
 }
 
@@ -161,7 +165,7 @@ Verdict create_one(const DecisionContext& context, const protocol::CreateTopicsR
   std::ranges::move(partitions, std::back_inserter(records));
   result.num_partitions = static_cast<std::int32_t>(layout.assignments.size());
   result.replication_factor = static_cast<std::int16_t>(layout.assignments.front().size());
-  result.configs = context.schema.describe_topic(configs);
+  result.configs = context.schema.describe_topic(configs, context.image);
   return std::nullopt;
 }
 

@@ -98,6 +98,7 @@ EventLevel level_of(EventName name) {
     case EventName::log_damaged:
     case EventName::request_rejected:
     case EventName::producer_fenced:
+    case EventName::setting_ignored:
     case EventName::sequence_gap:
     case EventName::controller_missing:
     case EventName::registration_refused:

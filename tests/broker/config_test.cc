@@ -390,14 +390,14 @@ TEST(TopicConfigs, AListGrowsNoLongerThanAStringMayBe) {
   EXPECT_EQ(raft::decide_alter_configs(context, request).records.size(), 1U);
 }
 
-TEST(BrokerConfigs, OnlyTheRatesOfThrottledReplicationCanBeAltered) {
+TEST(BrokerConfigs, OnlyDynamicKeysCanBeAltered) {
   const auto made = parsed("");
   const BrokerConfigSchema schema{made.config};
   const auto broker = raft::ConfigResource::broker;
   const std::string rate = "leader.replication.throttled.rate";
   EXPECT_EQ(schema.refuses(broker, {rate, "follower.replication.throttled.rate"}), std::nullopt);
-  EXPECT_EQ(schema.refuses(broker, {rate, "num.io.threads", "nope"}),
-            "Cannot update these configs dynamically: num.io.threads,nope");
+  EXPECT_EQ(schema.refuses(broker, {rate, "log.retention.hours", "nope"}),
+            "Cannot update these configs dynamically: log.retention.hours,nope");
   EXPECT_TRUE(schema.knows(broker, rate));
   EXPECT_FALSE(schema.knows(raft::ConfigResource::topic, rate));
   EXPECT_FALSE(schema.is_list(broker, rate));

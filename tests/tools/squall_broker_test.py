@@ -68,7 +68,7 @@ class SquallBrokerTest(unittest.TestCase):
             (("format", "--config", "server.properties"), "--cluster-id is required; squall-broker format --help"),
             (("--override", "num.partitions=x"), "remove the setting to use it"),
             (("--override", "listeners=SSL://127.0.0.1:0"), "listener 'SSL': TLS is not supported; only PLAINTEXT"),
-            (("format", "--config", "server.properties", "--cluster-id", "mine"), "invalid cluster id 'mine'"),
+            (("format", "--config", "server.properties", "--cluster-id", "my id"), "invalid cluster id 'my id'"),
             (("format", "--config", "nope", "--cluster-id", CLUSTER), "cannot read nope"),
             (("format", "--config", "server.properties", "--cluster-id", "AAAAAAAAAAAAAAAAAAAAew"), "belongs to node 3 of cluster"),
             (("nonsense",), "nonsense"),
@@ -82,7 +82,7 @@ class SquallBrokerTest(unittest.TestCase):
         for policy, effect in (("compact", "logs grow without limit"), ("compact,delete", "only retention removes records")):
             done = self.format("--ignore-formatted", "--override", f"log.cleanup.policy={policy}")
             self.assertEqual(done.returncode, 0, done.stderr)
-            self.assertIn(f"warning: log.cleanup.policy: compaction is not supported, so {effect}", done.stderr)
+            self.assertIn(f"warning: override: log.cleanup.policy: compaction is not supported, so {effect}", done.stderr)
 
     def test_help_shows_keys_as_properties_and_format_names_its_config(self):
         keys = self.run_it("--help-config").stdout

@@ -2,6 +2,7 @@
 //
 // Each write names the version that was read. If a leader has written in between, that partition is done over.
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/config_text.h"
@@ -22,6 +23,14 @@ LeaderAndIsr without_dead_brokers(const Cluster& cluster, LeaderAndIsr state) {
     if (!cluster.is_live(member) && !is_settled) state = shrink(state, member).value_or(state);
   }
   return state;
+}
+
+// An invalid value forbids unclean elections.
+std::optional<bool> stored_unclean_setting(const ZnodeResponse& response) {
+  const auto* const znode = std::get_if<GetDataResponse>(&response);
+  const auto config = znode == nullptr ? std::nullopt : decode_config(znode->data.value_or(ByteBuffer{}));
+  if (!config || !config->contains("unclean.leader.election.enable")) return std::nullopt;
+  return config_text::parse_boolean(config->at("unclean.leader.election.enable")).value_or(false);
 }
 
 }  // namespace
@@ -50,13 +59,20 @@ void Controller::read_unclean(const std::vector<PartitionRef>& partitions) {
   const auto path = [this, topics](std::size_t i) -> ZnodeRequest {
     return GetDataRequest{.path = child_path(topic_configs_path, cluster_.find(topics[i])->name)};
   };
-  const auto read = [this, topics](std::size_t i, ErrorCode, ZnodeResponse& response) {
-    const auto* const znode = std::get_if<GetDataResponse>(&response);
-    const auto config = znode == nullptr ? std::nullopt : decode_config(znode->data.value_or(ByteBuffer{}));
-    const bool overrides = config && config->contains("unclean.leader.election.enable");
-    const bool enabled = overrides ? config_text::parse_boolean(config->at("unclean.leader.election.enable")).value_or(false)
-                                   : settings_.unclean_elections;
-    if (enabled) unclean_.insert(topics[i]);
+  if (topics.empty()) return;
+  // In rising precedence: the static setting, the dynamic default of the cluster, and that of this broker.
+  const auto defaults = std::make_shared<std::array<std::optional<bool>, 2>>();
+  const auto default_path = [this](std::size_t i) -> ZnodeRequest {
+    const std::string entity = i == 0 ? std::string{default_entity} : std::to_string(settings_.node_id.value());
+    return GetDataRequest{.path = child_path(broker_configs_path, entity)};
+  };
+  const auto read_default = [defaults](std::size_t i, ErrorCode, ZnodeResponse& response) {
+    (*defaults)[i] = stored_unclean_setting(response);
+  };
+  work_.ask({.count = defaults->size(), .request = default_path, .answer = read_default});
+  const auto read = [this, topics, defaults](std::size_t i, ErrorCode, ZnodeResponse& response) {
+    const bool by_default = defaults->back().value_or(defaults->front().value_or(settings_.unclean_elections));
+    if (stored_unclean_setting(response).value_or(by_default)) unclean_.insert(topics[i]);
   };
   work_.ask({.count = topics.size(), .request = path, .answer = read});
 }

@@ -99,12 +99,14 @@ GroupCoordinator::Verdict GroupCoordinator::follow_heartbeat(const GroupCall& ca
   move_on(call.at, group, id, reported);
 
   ConsumerMember& member = *consumer.find(id);
-  member.session_ends = call.at.now + config_.consumer_session_timeout;
+  member.session_ends =
+      call.at.now + call.at.setting(group.id, "consumer.session.timeout.ms", config_.consumer_session_timeout);
   arm(group, member.session_ends);
+  const Duration interval = call.at.setting(group.id, "consumer.heartbeat.interval.ms", config_.consumer_heartbeat_interval);
   ConsumerGroupHeartbeatResponse response;
   response.member_id = id;
   response.member_epoch = member.epoch;
-  response.heartbeat_interval_ms = static_cast<std::int32_t>(to_ms(config_.consumer_heartbeat_interval));
+  response.heartbeat_interval_ms = static_cast<std::int32_t>(to_ms(interval));
   // Who states everything has lost an answer, or fears so.
   const bool states_all = request.rebalance_timeout_ms >= 0 && request.subscribed_topic_names && request.topic_partitions;
   // A heartbeat that was given up may come after later ones, by the old connection. Nobody reads its answer, or asks again.

@@ -98,8 +98,9 @@ void GroupCoordinator::expire_consumers(const GroupMoment& at, Group& group) {
 void GroupCoordinator::resume_consumers(const GroupMoment& at, Group& group) {
   for (auto& [id, member] : group.consumer->members) {
     const auto& classic = member.metadata.classic_member_metadata;
-    member.session_ends = at.now + (classic ? std::chrono::milliseconds{std::max(classic->session_timeout_ms, 1)}
-                                            : config_.consumer_session_timeout);
+    member.session_ends =
+        at.now + (classic ? std::chrono::milliseconds{std::max(classic->session_timeout_ms, 1)}
+                          : at.setting(group.id, "consumer.session.timeout.ms", config_.consumer_session_timeout));
     if (member.state == MemberState::unrevoked && !classic) {
       member.revocation_ends = at.now + std::chrono::milliseconds{std::max(member.metadata.rebalance_timeout_ms, 1)};
     }

@@ -57,6 +57,10 @@ class GroupTopics {
   [[nodiscard]] virtual std::optional<std::string> name_of(Uuid id) const = 0;
   // Those whose whole name matches. The error says what is wrong with the expression.
   [[nodiscard]] virtual std::expected<std::set<std::string>, std::string> matching(const std::string& regex) const = 0;
+  // A dynamic setting of one group, such as `consumer.session.timeout.ms`. Nothing if the broker's default applies.
+  [[nodiscard]] virtual std::optional<Duration> group_setting(std::string_view /*group*/, std::string_view /*key*/) const {
+    return std::nullopt;
+  }
 
  protected:
   ~GroupTopics() = default;
@@ -67,6 +71,10 @@ struct GroupMoment {
   Instant now;
   std::int64_t wall_ms = 0;
   const GroupTopics* topics = nullptr;
+
+  [[nodiscard]] Duration setting(std::string_view group, std::string_view key, Duration fallback) const {
+    return topics == nullptr ? fallback : topics->group_setting(group, key).value_or(fallback);
+  }
 };
 
 // The shell's name for a request, by which it is answered; never used twice.

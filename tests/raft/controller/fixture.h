@@ -42,7 +42,8 @@ class TestSchema final : public ConfigSchema {
     if (key == "cleanup.policy") return "delete";
     return "false";
   }
-  std::vector<protocol::CreateTopicsResponse::CreatableTopicConfigs> describe_topic(const ConfigValues&) const override {
+  std::vector<protocol::CreateTopicsResponse::CreatableTopicConfigs> describe_topic(const ConfigValues&,
+                                                                                    const MetadataImage&) const override {
     return {};
   }
   std::int32_t num_partitions() const override { return 1; }

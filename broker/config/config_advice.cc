@@ -1,0 +1,99 @@
+#include "broker/config/config_advice.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/quote.h"
+#include "broker/config/config_keys.h"
+#include "broker/config/topic_config.h"
+
+namespace squall::broker {
+namespace {
+
+class ConfigAdviser {
+ public:
+  explicit ConfigAdviser(const BrokerConfig& config) : config_{config} {}
+
+  [[nodiscard]] std::vector<ConfigAdvice> all() && {
+    on_logs();
+    on_connections();
+    on_replication();
+    on_groups();
+    return std::move(advice_);
+  }
+
+ private:
+  void rejected_by_kafka(bool applies, std::string_view key, std::string_view why) {
+    if (applies) advice_.push_back({key, fmt::format("{}; Apache Kafka rejects this", why)});
+  }
+
+  void at_least(std::string_view key, std::int64_t minimum) {
+    rejected_by_kafka(config_.integer(key) < minimum, key, fmt::format("is below {}", minimum));
+  }
+
+  // Names the key that was set.
+  void ordered(std::string_view low, std::string_view high) {
+    const bool blames_low = config_.given().contains(low);
+    rejected_by_kafka(config_.integer(low) > config_.integer(high), blames_low ? low : high,
+                      blames_low ? fmt::format("is above {}", high) : fmt::format("is below {}", low));
+  }
+
+  void on_logs() {
+    if (auto warning = compaction_warning(config_.text("log.cleanup.policy").value_or(""))) {
+      advice_.push_back({"log.cleanup.policy", *std::move(warning)});
+    }
+    const EffectiveValue retention = effective_value(*find_topic_config_key("retention.ms"), {}, config_);
+    rejected_by_kafka(parse_integer(retention.value.value_or("")) == 0, retention.broker_key,
+                      "0 deletes records at the next retention check, and -1 means no limit");
+    rejected_by_kafka(config_.integer("compression.gzip.level") == 0, "compression.gzip.level", "level 0 does not compress");
+    at_least("log.segment.bytes", std::int64_t{1} << 20);
+    at_least("metadata.log.segment.bytes", std::int64_t{8} << 20);
+    ordered("log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms");
+  }
+
+  void on_connections() {
+    rejected_by_kafka(config_.max_connections_per_ip == 0 && config_.max_connections_by_address.empty(),
+                      "max.connections.per.ip", "0 without max.connections.per.ip.overrides closes every connection");
+    if (config_.queued_max_request_bytes > 0) ordered("socket.request.max.bytes", "queued.max.request.bytes");
+    for (const auto& [address, limit] : config_.max_connections_by_address) {
+      if (address.contains(':') || address.find_first_not_of("0123456789.") == std::string::npos) continue;
+      advice_.push_back({"max.connections.per.ip.overrides",
+                         fmt::format("'{}' has no effect: host names are not resolved; write its IP address", quote(address))});
+    }
+    for (const auto* listeners : {&config_.listeners, &config_.controller_listeners}) {
+      for (const ListenerConfig& listener : *listeners) {
+        if (std::ranges::none_of(listener.name, [](char c) { return c >= 'a' && c <= 'z'; })) continue;
+        advice_.push_back(
+            {"listeners", fmt::format("'{}' is registered as written, but Apache Kafka nodes look for it in upper "
+                                      "case; spell it the same way on all nodes",
+                                      quote(listener.name))});
+      }
+    }
+  }
+
+  void on_replication() {
+    ordered("replica.fetch.wait.max.ms", "replica.socket.timeout.ms");
+    const std::string selector = config_.text("replica.selector.class").value_or("");
+    if (selector.empty() || selector.ends_with("RackAwareReplicaSelector") || selector.ends_with(".LeaderSelector")) return;
+    advice_.push_back({"replica.selector.class", "Java plug-ins are not supported, so consumers read from the leader"});
+  }
+
+  void on_groups() {
+    ordered("group.min.session.timeout.ms", "group.max.session.timeout.ms");
+    rejected_by_kafka(
+        config_.integer("group.consumer.heartbeat.interval.ms") >= config_.integer("group.consumer.session.timeout.ms"),
+        "group.consumer.heartbeat.interval.ms",
+        "is not below group.consumer.session.timeout.ms, so members expire between heartbeats");
+  }
+
+  const BrokerConfig& config_;
+  std::vector<ConfigAdvice> advice_;
+};
+
+}  // namespace
+
+std::vector<ConfigAdvice> advice_on(const BrokerConfig& config) { return ConfigAdviser{config}.all(); }
+
+}  // namespace squall::broker

@@ -1,0 +1,107 @@
+#include "broker/config/stored_settings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "base/assert.h"
+#include "base/quote.h"
+#include "broker/config/config_keys.h"
+#include "broker/config/listener_list.h"
+#include "broker/config/topic_config.h"
+#include "broker/config/unsupported_keys.h"
+
+namespace squall::broker {
+namespace {
+
+using raft::ConfigResource;
+
+std::vector<std::string> comparable_listeners(std::string_view text) {
+  std::vector<std::string> listeners = parse_list(lower_case(text));
+  std::ranges::sort(listeners);
+  return listeners;
+}
+
+// Kafka can replace a plaintext listener while it runs. Starting from server.properties alone would open it again.
+std::optional<std::string> unsafe_stored_listeners(const ConfigValues& stored, const BrokerConfig& config) {
+  const auto listeners = stored.find("listeners");
+  if (listeners != stored.end() &&
+      comparable_listeners(listeners->second) != comparable_listeners(config.text("listeners").value_or(""))) {
+    return fmt::format(
+        "listeners: the cluster's metadata stores '{}' for this broker, and dynamic listeners are not supported; put the same "
+        "value in server.properties, or delete the dynamic setting with kafka-configs",
+        quote(listeners->second));
+  }
+  const auto map = stored.find("listener.security.protocol.map");
+  if (map == stored.end()) return std::nullopt;
+  for (const std::string& entry : parse_list(lower_case(map->second))) {
+    const std::string_view name = trim(std::string_view{entry}.substr(0, entry.find(':')));
+    const std::string_view protocol = trim(std::string_view{entry}.substr(entry.find(':') + 1));
+    const auto is_named = [&](const ListenerConfig& listener) { return lower_case(listener.name) == name; };
+    if (protocol == "plaintext" || std::ranges::none_of(config.listeners, is_named)) continue;
+    return fmt::format(
+        "listener.security.protocol.map: the cluster's metadata stores '{}', but TLS and SASL are not supported; delete the "
+        "dynamic setting with kafka-configs to serve that listener unencrypted",
+        quote(entry));
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+const ConfigValues& node_settings(const raft::MetadataImage& image, const BrokerConfig& config) {
+  return image.config_of(ConfigResource::broker, std::to_string(config.node_id.value()));
+}
+
+std::optional<std::string> dynamic_value(std::string_view key, const ConfigValues& node, const ConfigValues& cluster,
+                                         const BrokerConfig& config) {
+  const ConfigKey* const row = find_dynamic_broker_config_key(key);
+  SQUALL_ASSERT(row != nullptr, "the key is dynamic");
+  for (const ConfigValues* values : {&node, &cluster, &config.given()}) {
+    const auto at = values->find(key);
+    if (at != values->end() && !check_value(*row, at->second)) return at->second;
+  }
+  return row->default_value ? std::optional<std::string>{*row->default_value} : std::nullopt;
+}
+
+void apply_connection_limits(const raft::MetadataImage& image, BrokerConfig& config) {
+  const auto text = [&](std::string_view key) {
+    return dynamic_value(key, node_settings(image, config), image.config_of(ConfigResource::broker, ""), config).value_or("");
+  };
+  config.max_connections = static_cast<std::size_t>(parse_integer(text("max.connections")).value_or(0));
+  config.max_connections_per_ip = static_cast<std::size_t>(parse_integer(text("max.connections.per.ip")).value_or(0));
+  if (auto overrides = parse_connection_overrides(text("max.connections.per.ip.overrides"))) {
+    config.max_connections_by_address = *std::move(overrides);
+  }
+}
+
+std::optional<std::string> unsafe_stored_setting(const raft::MetadataImage& image, const BrokerConfig& config) {
+  ConfigValues stored = node_settings(image, config);
+  const ConfigValues& cluster = image.config_of(ConfigResource::broker, "");
+  stored.insert(cluster.begin(), cluster.end());
+  if (auto unsafe = unsafe_stored_listeners(stored, config)) return unsafe;
+  for (const auto& [resource, values] : image.configs) {
+    if (resource.first != ConfigResource::topic) continue;
+    const auto tiered = values->find("remote.storage.enable");
+    if (tiered == values->end() || !parse_boolean(tiered->second).value_or(false)) continue;
+    return fmt::format(
+        "topic '{}' has remote.storage.enable=true, but tiered storage is not supported and its remote records would be "
+        "unreadable; delete the topic or disable its tiered storage with Apache Kafka first",
+        quote(resource.second));
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> stored_setting_warning(ConfigResource resource, std::string_view key, std::string_view value) {
+  if (key.ends_with("cleanup.policy")) return compaction_warning(value);
+  if (resource == ConfigResource::topic) {
+    if (find_topic_config_key(key) == nullptr) return "unknown key";
+    return key == "remote.storage.enable" ? check_topic_config(key, value) : std::nullopt;
+  }
+  if (const ConfigKey* const row = find_dynamic_broker_config_key(key)) return check_value(*row, value);
+  if (find_broker_config_key(key) != nullptr) return "only the value in server.properties applies";
+  return std::string{reason_to_ignore(key).value_or("unknown key")};
+}
+
+}  // namespace squall::broker

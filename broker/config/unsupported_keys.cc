@@ -1,0 +1,199 @@
+#include "broker/config/unsupported_keys.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace squall::broker {
+namespace {
+
+// clang-format off
+constexpr std::string_view security_key_names[] = {
+    "allow.everyone.if.no.acl.found", "connection.failed.authentication.delay.ms", "connections.max.reauth.ms",
+    "delegation.token.expiry.check.interval.ms", "delegation.token.expiry.time.ms", "delegation.token.max.lifetime.ms",
+    "delegation.token.secret.key", "principal.builder.class", "sasl.client.callback.handler.class", "sasl.enabled.mechanisms",
+    "sasl.jaas.config", "sasl.kerberos.kinit.cmd", "sasl.kerberos.min.time.before.relogin",
+    "sasl.kerberos.principal.to.local.rules", "sasl.kerberos.service.name", "sasl.kerberos.ticket.renew.jitter",
+    "sasl.kerberos.ticket.renew.window.factor", "sasl.login.callback.handler.class", "sasl.login.class",
+    "sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms", "sasl.login.refresh.buffer.seconds",
+    "sasl.login.refresh.min.period.seconds", "sasl.login.refresh.window.factor", "sasl.login.refresh.window.jitter",
+    "sasl.login.retry.backoff.max.ms", "sasl.login.retry.backoff.ms", "sasl.mechanism.controller.protocol",
+    "sasl.mechanism.inter.broker.protocol", "sasl.oauthbearer.allow.unverified.audience",
+    "sasl.oauthbearer.allow.unverified.issuer", "sasl.oauthbearer.assertion.algorithm", "sasl.oauthbearer.assertion.claim.aud",
+    "sasl.oauthbearer.assertion.claim.exp.seconds", "sasl.oauthbearer.assertion.claim.iss",
+    "sasl.oauthbearer.assertion.claim.jti.include", "sasl.oauthbearer.assertion.claim.nbf.seconds",
+    "sasl.oauthbearer.assertion.claim.sub", "sasl.oauthbearer.assertion.file", "sasl.oauthbearer.assertion.private.key.file",
+    "sasl.oauthbearer.assertion.private.key.passphrase", "sasl.oauthbearer.assertion.template.file",
+    "sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.client.credentials.client.secret",
+    "sasl.oauthbearer.clock.skew.seconds", "sasl.oauthbearer.expected.audience", "sasl.oauthbearer.expected.issuer",
+    "sasl.oauthbearer.jwks.endpoint.refresh.ms", "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
+    "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "sasl.oauthbearer.jwks.endpoint.url",
+    "sasl.oauthbearer.jwt.retriever.class", "sasl.oauthbearer.jwt.validator.class", "sasl.oauthbearer.scope",
+    "sasl.oauthbearer.scope.claim.name", "sasl.oauthbearer.sub.claim.name", "sasl.oauthbearer.token.endpoint.url",
+    "sasl.server.callback.handler.class", "sasl.server.max.receive.size", "security.providers", "ssl.allow.dn.changes",
+    "ssl.allow.san.changes", "ssl.cipher.suites", "ssl.client.auth", "ssl.enabled.protocols",
+    "ssl.endpoint.identification.algorithm", "ssl.engine.factory.class", "ssl.key.password", "ssl.keymanager.algorithm",
+    "ssl.keystore.certificate.chain", "ssl.keystore.key", "ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.type",
+    "ssl.principal.mapping.rules", "ssl.protocol", "ssl.provider", "ssl.secure.random.implementation",
+    "ssl.trustmanager.algorithm", "ssl.truststore.certificates", "ssl.truststore.location", "ssl.truststore.password",
+    "ssl.truststore.type", "super.users",
+};
+constexpr std::string_view transactions_key_names[] = {
+    "add.partitions.to.txn.retry.backoff.max.ms", "add.partitions.to.txn.retry.backoff.ms",
+    "transaction.abort.timed.out.transaction.cleanup.interval.ms", "transaction.max.timeout.ms",
+    "transaction.partition.verification.enable", "transaction.remove.expired.transaction.cleanup.interval.ms",
+    "transaction.state.log.load.buffer.size", "transaction.state.log.num.partitions", "transaction.state.log.segment.bytes",
+    "transaction.two.phase.commit.enable", "transactional.id.expiration.ms",
+};
+constexpr std::string_view share_groups_key_names[] = {
+    "errors.deadletterqueue.auto.create.topics.enable", "errors.deadletterqueue.topic.name.prefix",
+    "group.share.assignment.interval.ms", "group.share.assignor.offload.enable", "group.share.assignors",
+    "group.share.delivery.count.limit", "group.share.dlq.manager.class.name", "group.share.heartbeat.interval.ms",
+    "group.share.initialize.retry.interval.ms", "group.share.max.assignment.interval.ms",
+    "group.share.max.delivery.count.limit", "group.share.max.heartbeat.interval.ms",
+    "group.share.max.partition.max.record.locks", "group.share.max.record.lock.duration.ms",
+    "group.share.max.session.timeout.ms", "group.share.max.share.sessions", "group.share.max.size",
+    "group.share.min.assignment.interval.ms", "group.share.min.delivery.count.limit", "group.share.min.heartbeat.interval.ms",
+    "group.share.min.partition.max.record.locks", "group.share.min.record.lock.duration.ms",
+    "group.share.min.session.timeout.ms", "group.share.partition.max.record.locks", "group.share.persister.class.name",
+    "group.share.record.lock.duration.ms", "group.share.session.timeout.ms", "share.coordinator.append.linger.ms",
+    "share.coordinator.cached.buffer.max.bytes", "share.coordinator.cold.partition.snapshot.interval.ms",
+    "share.coordinator.load.buffer.size", "share.coordinator.snapshot.update.records.per.snapshot",
+    "share.coordinator.state.topic.compression.codec", "share.coordinator.state.topic.num.partitions",
+    "share.coordinator.state.topic.prune.interval.ms", "share.coordinator.state.topic.segment.bytes",
+    "share.coordinator.threads", "share.coordinator.write.timeout.ms", "share.fetch.purgatory.purge.interval.requests",
+};
+constexpr std::string_view streams_groups_key_names[] = {
+    "group.streams.acceptable.recovery.lag", "group.streams.assignment.interval.ms", "group.streams.assignor.offload.enable",
+    "group.streams.assignors", "group.streams.heartbeat.interval.ms", "group.streams.initial.rebalance.delay.ms",
+    "group.streams.max.assignment.interval.ms", "group.streams.max.heartbeat.interval.ms",
+    "group.streams.max.session.timeout.ms", "group.streams.max.size", "group.streams.max.standby.replicas",
+    "group.streams.max.warmup.replicas", "group.streams.min.assignment.interval.ms", "group.streams.min.heartbeat.interval.ms",
+    "group.streams.min.session.timeout.ms", "group.streams.min.task.offset.interval.ms", "group.streams.num.standby.replicas",
+    "group.streams.num.warmup.replicas", "group.streams.rack.aware.assignment.tags", "group.streams.session.timeout.ms",
+    "group.streams.task.offset.interval.ms", "group.streams.topology.description.plugin.class",
+};
+constexpr std::string_view tiered_storage_key_names[] = {
+    "follower.fetch.last.tiered.offset.enable", "log.local.retention.bytes", "log.local.retention.ms",
+    "log.remote.copy.lag.bytes", "log.remote.copy.lag.ms", "remote.fetch.max.wait.ms", "remote.list.offsets.request.timeout.ms",
+    "remote.log.index.file.cache.total.size.bytes", "remote.log.index.file.cache.ttl.ms",
+    "remote.log.manager.copier.thread.pool.size", "remote.log.manager.copy.max.bytes.per.second",
+    "remote.log.manager.copy.quota.window.num", "remote.log.manager.copy.quota.window.size.seconds",
+    "remote.log.manager.expiration.thread.pool.size", "remote.log.manager.fetch.max.bytes.per.second",
+    "remote.log.manager.fetch.quota.window.num", "remote.log.manager.fetch.quota.window.size.seconds",
+    "remote.log.manager.follower.thread.pool.size", "remote.log.manager.task.interval.ms",
+    "remote.log.manager.task.retry.backoff.max.ms", "remote.log.manager.task.retry.backoff.ms",
+    "remote.log.manager.task.retry.jitter", "remote.log.manager.thread.pool.size",
+    "remote.log.metadata.custom.metadata.max.bytes", "remote.log.metadata.manager.class.name",
+    "remote.log.metadata.manager.class.path", "remote.log.metadata.manager.impl.prefix",
+    "remote.log.metadata.manager.listener.name", "remote.log.reader.max.pending.tasks", "remote.log.reader.threads",
+    "remote.log.storage.manager.class.name", "remote.log.storage.manager.class.path", "remote.log.storage.manager.impl.prefix",
+};
+constexpr std::string_view compaction_key_names[] = {
+    "log.cleaner.backoff.ms", "log.cleaner.dedupe.buffer.size", "log.cleaner.enable", "log.cleaner.io.buffer.load.factor",
+    "log.cleaner.io.buffer.size", "log.cleaner.io.max.bytes.per.second", "log.cleaner.threads",
+};
+constexpr std::string_view quotas_key_names[] = {
+    "alter.log.dirs.replication.quota.window.num", "alter.log.dirs.replication.quota.window.size.seconds",
+    "client.quota.callback.class", "controller.quota.window.num", "controller.quota.window.size.seconds",
+    "max.connection.creation.rate", "quota.window.num", "quota.window.size.seconds",
+};
+constexpr std::string_view java_metrics_key_names[] = {
+    "kafka.metrics.polling.interval.secs", "kafka.metrics.reporters", "metric.reporters", "metrics.num.samples",
+    "metrics.recording.level", "metrics.sample.window.ms", "telemetry.max.bytes",
+};
+constexpr std::string_view assignors_key_names[] = {
+    "group.consumer.assignors",
+};
+constexpr std::string_view group_protocols_key_names[] = {
+    "group.coordinator.rebalance.protocols",
+};
+constexpr std::string_view cordon_key_names[] = {
+    "cordoned.log.dirs",
+};
+constexpr std::string_view decompression_key_names[] = {
+    "max.decompressed.message.bytes",
+};
+constexpr std::string_view tuning_key_names[] = {
+    "controller.performance.always.log.threshold.ms", "controller.performance.sample.period.ms",
+    "controller.quorum.fetch.max.bytes", "controller.quorum.fetch.snapshot.max.bytes", "controller.socket.timeout.ms",
+    "delete.records.purgatory.purge.interval.requests", "early.start.listeners", "group.consumer.assignment.interval.ms",
+    "group.consumer.assignor.offload.enable", "group.consumer.max.assignment.interval.ms",
+    "group.consumer.min.assignment.interval.ms", "group.consumer.regex.refresh.interval.ms",
+    "group.coordinator.append.linger.ms", "group.coordinator.background.threads", "group.coordinator.cached.buffer.max.bytes",
+    "group.coordinator.threads", "internal.metadata.delete.delay.millis", "internal.metadata.log.segment.bytes",
+    "internal.metadata.max.batch.size.in.bytes", "log.initial.task.delay.ms", "num.replica.alter.log.dirs.threads",
+    "producer.purgatory.purge.interval.requests", "replica.socket.receive.buffer.bytes", "server.max.startup.time.ms",
+    "socket.connection.setup.timeout.max.ms", "socket.connection.setup.timeout.ms", "unstable.api.versions.enable",
+    "unstable.feature.versions.enable",
+};
+constexpr std::string_view removed_key_names[] = {
+    "auto.include.jmx.reporter", "control.plane.listener.name", "delegation.token.master.key", "inter.broker.protocol.version",
+    "leader.imbalance.per.broker.percentage", "log.message.downconversion.enable", "log.message.format.version",
+    "log.message.timestamp.difference.max.ms", "offsets.commit.required.acks", "zookeeper.clientCnxnSocket",
+    "zookeeper.connection.timeout.ms", "zookeeper.metadata.migration.min.batch.size", "zookeeper.sync.time.ms",
+};
+// clang-format on
+
+constexpr std::string_view no_security = "TLS, SASL and ACLs are not supported";
+constexpr std::string_view no_tiered_storage = "tiered storage is not supported";
+constexpr std::string_view removed_in_kafka_4 = "Kafka 4 no longer has this key";
+
+constexpr IgnoredKeys ignored_key_table[] = {
+    {no_security, security_key_names},
+    {"transactions are not supported", transactions_key_names},
+    {"share groups are not supported", share_groups_key_names},
+    {"the streams group protocol is not supported", streams_groups_key_names},
+    {no_tiered_storage, tiered_storage_key_names},
+    {"compaction is not supported", compaction_key_names},
+    {"quotas are not supported", quotas_key_names},
+    {"metrics are served at squall.metrics.port", java_metrics_key_names},
+    {"the uniform and range assignors are always available, and uniform is the default", assignors_key_names},
+    {"the classic and consumer protocols are always enabled", group_protocols_key_names},
+    {"new replicas may be placed in any log directory", cordon_key_names},
+    {"a batch may decompress to at most 64 MiB", decompression_key_names},
+    {"it tunes a part of Apache Kafka that Squall does not have", tuning_key_names},
+    {removed_in_kafka_4, removed_key_names},
+};
+
+constexpr auto ignored_key_prefixes = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"listener.name.", "per-listener settings are not supported"},
+    {"rlmm.config.", no_tiered_storage},
+    {"rsm.config.", no_tiered_storage},
+    {"zookeeper.ssl.", no_security},
+    {"password.encoder.", removed_in_kafka_4},
+});
+
+constexpr RejectedKey rejected_key_table[] = {
+    {"alter.config.policy.class.name", "", "Java plug-ins are not supported, so any client could change any setting"},
+    {"create.topic.policy.class.name", "", "Java plug-ins are not supported, so any client could create any topic"},
+    {"remote.log.storage.system.enable", "false",
+     "tiered storage is not supported, so records in remote storage would be unreadable and no more would be copied there"},
+    {"security.inter.broker.protocol", "PLAINTEXT",
+     "TLS and SASL are not supported, so replication would be unencrypted and unauthenticated"},
+    {"zookeeper.set.acl", "false", "ZooKeeper ACLs are not supported, so any ZooKeeper client could change the metadata"},
+    {"zookeeper.ssl.client.enable", "false", "TLS is not supported, so the connection to ZooKeeper would be unencrypted"},
+};
+
+}  // namespace
+
+std::span<const IgnoredKeys> ignored_broker_keys() { return ignored_key_table; }
+std::span<const RejectedKey> rejected_broker_keys() { return rejected_key_table; }
+
+std::optional<std::string_view> reason_to_ignore(std::string_view name) {
+  if (find_rejected_key(name) != nullptr) return std::nullopt;
+  for (const IgnoredKeys& keys : ignored_key_table) {
+    if (std::ranges::find(keys.names, name) != keys.names.end()) return keys.reason;
+  }
+  for (const auto& [prefix, reason] : ignored_key_prefixes) {
+    if (name.starts_with(prefix)) return reason;
+  }
+  return std::nullopt;
+}
+
+const RejectedKey* find_rejected_key(std::string_view name) {
+  const auto* found = std::ranges::find(rejected_key_table, name, &RejectedKey::name);
+  return found == std::end(rejected_key_table) ? nullptr : found;
+}
+
+}  // namespace squall::broker

@@ -104,7 +104,8 @@ bool Migration::begin_next() {
     // Who is new is told everything: what is decided and not in the znodes yet comes first.
     read_brokers();
     work_.then([this] { mirror(); });
-  } else if (all_ || !changed_.empty() || registered_is_news_ || !stale_broker_configs().empty()) {
+  } else if (all_ || !changed_.empty() || registered_is_news_ || image_->next_producer_id != next_producer_id_ ||
+             !stale_broker_configs().empty()) {
     mirror();
   } else {
     return false;

@@ -1,6 +1,7 @@
 // The core of the migration from ZooKeeper mode, by plain calls.
 #include <algorithm>
 
+#include "protocol/messages/allocate_producer_ids.h"
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/delete_topics.h"
 #include "tests/broker/zk_mode/migration/quorum_model.h"
@@ -30,6 +31,28 @@ void delete_topic(QuorumModel& model, const std::string& name) {
   protocol::DeleteTopicsRequest request;
   request.topics.push_back({.name = name, .topic_id = {}});
   static_cast<void>(model.quorum.submit(request));
+}
+
+std::int16_t allocate_producer_ids(QuorumModel& model, std::int32_t broker) {
+  protocol::AllocateProducerIdsRequest request;
+  request.broker_id = broker;
+  request.broker_epoch = model.quorum.epoch_of(broker);
+  return model.quorum.submit(request).error_code;
+}
+
+TEST(Migration, MirrorsAProducerIdBlockThoughNothingElseChanges) {
+  QuorumModel model{1, 3};
+  model.create_znode_topic("orders", {all_three});
+  model.register_in_quorum(3);
+  QuorumModel::Node& node = *model.nodes[0];
+  model.elect(node);
+  model.settle();
+  ASSERT_EQ(allocate_producer_ids(model, 0), 0);
+  model.publish(node);
+  EXPECT_FALSE(node.core.is_up_to_date()) << "after a rollback, a broker would get the same block";
+  model.settle();
+  EXPECT_TRUE(node.core.is_up_to_date());
+  model.expect_mirrored();
 }
 
 TEST(Migration, WaitsForEveryBrokerThenCopiesAndMirrors) {
@@ -353,6 +376,9 @@ TEST(Migration, RandomFaults) {
           break;
         case 7:
         case 8: model.publish(node); break;
+        case 9:
+          if (raft::has_migrated(*model.quorum.controller.image())) static_cast<void>(allocate_producer_ids(model, broker));
+          break;
         default: static_cast<void>(model.serve(node)); static_cast<void>(model.deliver(node));
       }
     }

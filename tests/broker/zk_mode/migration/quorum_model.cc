@@ -192,6 +192,11 @@ void QuorumModel::expect_mirrored() const {
   const raft::MetadataImage& image = *quorum.controller.committed_image();
   const auto* const topics = tree.find(std::string{zookeeper::topics_path});
   ASSERT_EQ(topics->children.size(), image.topics.size());
+  const auto* const ids = tree.find(std::string{zookeeper::producer_ids_path});
+  ASSERT_NE(ids, nullptr);
+  const auto block = zookeeper::decode_producer_ids(ids->data.value_or(ByteBuffer{}));
+  ASSERT_TRUE(block);
+  EXPECT_EQ(block->last + 1, image.next_producer_id);
   for (const auto& [name, topic] : image.topics) {
     const auto* const znode = tree.find(zookeeper::topic_path(name));
     ASSERT_NE(znode, nullptr) << name;

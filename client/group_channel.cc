@@ -172,8 +172,10 @@ Result<GroupAnswer> GroupChannel::join(const GroupRequest& request, Connection& 
     message.protocols.push_back(
         {.name = std::string{to_string(assignor)}, .metadata = write_subscription(assignor, subscription)});
   }
+  const Instant sent = cluster_.world().now();
   auto response = connection.call(message, deadline);
   if (!response) return std::unexpected{response.error()};
+  join_duration_ = cluster_.world().now() - sent;
   GroupAnswer answer{.error = static_cast<ErrorCode>(response->error_code),
                      .as = {.generation = response->generation_id, .member_id = response->member_id},
                      .leads = response->leader == response->member_id && !response->member_id.empty(),
@@ -228,8 +230,10 @@ Result<Assignments> GroupChannel::assign(const GroupRequest& request, Instant de
   assigned_ = std::move(*partitions);
   Assignments assignments = assign_partitions(*assignor, subscriptions, assigned_);
   const bool has_static = std::ranges::any_of(request.members, [](const auto& one) { return one.instance_id.has_value(); });
+  // The coordinator removes an absent static member when its SyncGroup is overdue by the group's rebalance timeout, and every
+  // rebalance restarts that timer. The last JoinGroup waited about as long for the member, so wait longer than it took.
   follow_up_deadline_ = has_static && withholds_partitions(assignments, assigned_)
-                            ? runtime::deadline_in(cluster_.world(), options_.session_timeout)
+                            ? runtime::deadline_in(cluster_.world(), join_duration_ + options_.session_timeout)
                             : end_of_time;
   return assignments;
 }

@@ -128,6 +128,42 @@ assign_time = "400ms"
   }
 }
 
+// The stopped members still claim partitions, so the leader withholds these. Its session is shorter than the rebalance timeout.
+TEST(GroupRunWithStaticFollower, FollowUpRebalancesDoNotKeepAStoppedMemberInTheGroup) {
+  std::string text = R"toml(title = "x"
+[cluster]
+brokers = 1
+config = { "group.initial.rebalance.delay.ms" = 0, "group.min.session.timeout.ms" = 1, "offsets.topic.num.partitions" = 1 }
+[run]
+duration = "6s"
+[[topic]]
+name = "orders"
+partitions = 12
+[[workload]]
+produce = "orders"
+rate = "10/s"
+)toml";
+  for (const std::string_view lines :
+       {"name = 'leader'\nsession_timeout = '1s'",
+        "name = 'static'\nsession_timeout = '10s'\nclients = 2\ninstance_ids = true\nstart = '500ms'\nstop = '3500ms'",
+        "name = 'late'\nsession_timeout = '1s'\nclients = 2\nstart = '4s'",
+        "name = 'early'\nsession_timeout = '1s'\nstart = '2s'"}) {
+    text += R"toml([[workload]]
+consume = "orders"
+group = "billing"
+protocol = "cooperative"
+heartbeat_interval = "100ms"
+max_poll_interval = "2s"
+)toml";
+    text += fmt::format("{}\n", lines);
+  }
+  const auto scenario = parse_scenario(text, "x.toml", "x");
+  ASSERT_TRUE(scenario.has_value()) << scenario.error().to_string();
+  const auto result = run_scenario(*scenario, {});
+  ASSERT_TRUE(result.has_value());
+  EXPECT_EQ(result->verdict, Verdict::held) << (result->findings.empty() ? "" : result->findings[0].what);
+}
+
 TEST(GroupRunByRegex, TheCoordinatorResolvesTheSubscription) {
   const RunResult result = run_members(consumer, "regex = true\nassignor = \"range\"\n");
   EXPECT_EQ(result.verdict, Verdict::held) << (result.findings.empty() ? "" : result.findings[0].what);

@@ -109,6 +109,10 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
   if (auto cut = segment->truncate_to(position, end); !cut) return log.failed(cut.error(), "truncate");
   log.not_in_use(segment);
   log.tail_dirty = log.truncating = false;
+  // With the old checkpoint, the next start would delete the records that are appended below the old log start.
+  if (end < before.log_start) {
+    if (auto written = log.dir->checkpoint_log_starts(); !written) return std::unexpected(written.error());
+  }
   if (auto rebuilt = rebuild_producers(log); !rebuilt) return std::unexpected(rebuilt.error());
   log.check_invariants();
   tell_truncated(log, end, before);

@@ -50,16 +50,21 @@ void StorageClaims::truncated(const StoredLog& log, Offset end) const {
   check_.require(log.are_removals_durable(), "{} truncated {} to {}, but a power cut could undo that", node_, log.path(), end);
   const std::string directory = log::parent_of(log.path());
   const auto partition = log::parse_directory_name(std::string_view{log.path()}.substr(directory.size() + 1));
-  const auto bytes = log.disk().peek(fmt::format("{}/{}", directory, log::recovery_point_checkpoint_name));
-  if (!partition || !bytes) return;
+  if (!partition) return;
   const std::string key = fmt::format("\n{} {} ", partition->topic, partition->partition);
-  std::string_view text = as_text(*bytes);
-  const std::size_t line = text.find(key);
-  if (line == std::string_view::npos) return;
-  text.remove_prefix(line + key.size());
-  const Offset point{log::parse_number<std::int64_t>(text.substr(0, text.find('\n'))).value_or(0)};
-  check_.require(point <= end, "{} truncated {} to {}, but its checkpoint still has the recovery point {}", node_, log.path(),
-                 end, point);
+  const auto check = [&](std::string_view checkpoint, std::string_view what) {
+    const auto bytes = log.disk().peek(fmt::format("{}/{}", directory, checkpoint));
+    if (!bytes) return;
+    std::string_view text = as_text(*bytes);
+    const std::size_t line = text.find(key);
+    if (line == std::string_view::npos) return;
+    text.remove_prefix(line + key.size());
+    const Offset stored{log::parse_number<std::int64_t>(text.substr(0, text.find('\n'))).value_or(0)};
+    check_.require(stored <= end, "{} truncated {} to {}, but its checkpoint still has the {} {}", node_, log.path(), end, what,
+                   stored);
+  };
+  check(log::recovery_point_checkpoint_name, "recovery point");
+  check(log::log_start_checkpoint_name, "log start");
 }
 
 void StorageClaims::recovered(sim::Disk& disk, const std::string& path, bool has_truncated) const {

@@ -52,6 +52,24 @@ TEST_F(TruncateTest, RecoverySyncsATruncationThatACrashInterrupted) {
   EXPECT_EQ(disk_.file(segment)->durable.size(), disk_.file(segment)->cached.size());
 }
 
+// After an unclean election, the leader's log can end below its follower's log start.
+TEST_F(TruncateTest, RecordsAppendedAfterATruncationBelowTheLogStartSurviveACrash) {
+  with_log(
+      [&](Log& log) {
+        for (int i = 0; i < 10; ++i) ASSERT_TRUE(append(log).has_value());
+        log.update_high_watermark(Offset{10});
+        ASSERT_TRUE(log.delete_records_before(Offset{8}).has_value());
+        ASSERT_EQ(log.truncate_to(Offset{3}), Offset{3});
+        ASSERT_TRUE(append(log, {.records = 2}, AppendOrigin::client, 1).has_value());
+        ASSERT_TRUE(log.flush().has_value());
+      },
+      End::crash);
+  with_log([&](Log& log) {
+    EXPECT_EQ(log.log_start_offset(), Offset{3});
+    EXPECT_EQ(log.log_end_offset(), Offset{5});
+  });
+}
+
 TEST_F(TruncateTest, AnEpochThatWroteNothingGoesWithATruncationToTheLogEnd) {
   with_log([&](Log& log) {
     ASSERT_TRUE(append(log, {.records = 3}, AppendOrigin::client, 1).has_value());

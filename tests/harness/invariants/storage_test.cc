@@ -92,6 +92,14 @@ TEST_F(StorageInvariants, TruncationLowersTheCheckpointedRecoveryPoint) {
   expect_violation("durability_claims_true", "still has the recovery point 10");
 }
 
+TEST_F(StorageInvariants, TruncationLowersTheCheckpointedLogStart) {
+  append("/data/log-start-offset-checkpoint", as_bytes("0\n1\norders 0 10\n"));
+  claims.truncated(log, Offset{10});
+  expect_none();
+  claims.truncated(log, Offset{9});
+  expect_violation("durability_claims_true", "still has the log start 10");
+}
+
 TEST_F(StorageInvariants, TruncationIsDurable) {
   append_batch(0);
   sim::FileImage& file = append_batch(1);

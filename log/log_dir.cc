@@ -89,15 +89,18 @@ std::expected<void, LogError> LogDir::forget_departed(const TopicPartition& part
 std::expected<void, LogError> LogDir::write(Checkpoint& checkpoint, Shortage shortage) {
   std::lock_guard turn{checkpointing_};
   if (!online_) return std::unexpected(LogError::storage_error);
-  std::set<TopicPartition> departed = std::exchange(checkpoint.departed, {});
+  // They stay in the set until the file is durable, so that `forget_departed` waits for this write.
+  const std::set<TopicPartition> departed = checkpoint.departed;
   std::string text = offset_checkpoint_header(logs_.size());
   logs_.for_each([&](const std::string&, PartitionIndex, const LogState* log) {
     append_offset(text, log->partition, checkpoint.value(*log));
   });
   const std::string path = path_ + "/" + std::string{checkpoint.name};
   auto done = write_file_atomically(world_, path, as_bytes(text));
-  if (done) return {};
-  checkpoint.departed.merge(departed);
+  if (done) {
+    for (const TopicPartition& partition : departed) checkpoint.departed.erase(partition);
+    return {};
+  }
   if (done.error() == IoError::too_many_open && shortage == Shortage::keeps_old) return {};  // the next one may do
   if (done.error() == IoError::no_space && shortage == Shortage::keeps_old) {
     reached<"log: a checkpoint is put off, since the disk is full">();

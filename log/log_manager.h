@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <expected>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,6 +31,8 @@ struct LogManagerOptions {
   std::vector<std::string> log_dirs;  // log.dirs; created if absent (their parents must exist)
   std::string cluster_id;             // written to a new directory; must equal that of an old one
   NodeId node_id = no_node;
+  // Directories for which the sync of a parent has failed. Such a directory goes offline unless it is formatted already.
+  std::map<std::string, runtime::IoError> unsynced_dirs{};
   // The configuration of a topic's logs, asked at open and at create_log.
   std::function<LogConfig(std::string_view topic)> config_of;
   std::function<void(const std::string& dir)> on_dir_failed;

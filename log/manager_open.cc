@@ -111,9 +111,15 @@ std::expected<std::optional<MetaProperties>, OpenError> ManagerState::claim_dir(
       return std::unexpected(wrong_identity(dir, "meta.properties: " + theirs.error() + "; restore it from a backup"));
     return *std::move(theirs);
   }
-  if (!holds_logs(dir)) return std::nullopt;
-  return std::unexpected(wrong_identity(
-      dir, "contains logs but no meta.properties; restore that file from a backup, or delete the directory to start over"));
+  if (holds_logs(dir)) {
+    return std::unexpected(wrong_identity(
+        dir, "contains logs but no meta.properties; restore that file from a backup, or delete the directory to start over"));
+  }
+  // Invariant: meta.properties is written only into a directory that a power cut cannot remove.
+  if (const auto unsynced = options.unsynced_dirs.find(dir.path()); unsynced != options.unsynced_dirs.end()) {
+    (void)dir.fail(unsynced->second, "create directory");
+  }
+  return std::nullopt;
 }
 
 std::expected<void, OpenError> ManagerState::check_owner(const LogDir& dir, const MetaProperties& theirs) const {

@@ -74,14 +74,22 @@ std::expected<bool, StartError> check_dir(runtime::World& world, const BrokerCon
 
 }  // namespace
 
-void create_dirs(runtime::World& world, const std::string& path) {
+runtime::Result<void> create_dirs(runtime::World& world, const std::string& path) {
+  using enum runtime::IoError;
+  runtime::Result<void> durable;
+  const auto note = [&](const runtime::Result<void>& synced) {
+    if (synced) return;
+    // Other errors mean that the parent is missing, or that this process can never sync it.
+    if (synced.error() == io_failure || synced.error() == no_space || synced.error() == too_many_open) durable = synced;
+  };
   for (std::size_t slash = path.find('/', 1); slash != std::string::npos; slash = path.find('/', slash + 1)) {
     const std::string part = path.substr(0, slash);
     (void)world.create_dir(part);
-    (void)world.sync_dir(log::parent_of(part));
+    note(world.sync_dir(log::parent_of(part)));
   }
   (void)world.create_dir(path);
-  (void)world.sync_dir(log::parent_of(path));
+  note(world.sync_dir(log::parent_of(path)));
+  return durable;
 }
 
 std::expected<std::string, StartError> formatted_cluster(runtime::World& world, const BrokerConfig& config) {
@@ -131,7 +139,11 @@ std::expected<std::vector<std::string>, StartError> format_node(runtime::World& 
   }
   std::vector<std::string> report;
   for (const std::string& dir : wanting) {
-    create_dirs(world, dir);
+    if (const auto created = create_dirs(world, dir); !created) {
+      return failed(ExitCode::storage_failed,
+                    fmt::format("{}: cannot sync a parent directory: {}; check the disk and try again", dir,
+                                runtime::to_string(created.error())));
+    }
     if (dir == config.metadata_log_dir && config.is_controller) {
       // Of a format that was cut short before the directory was its node's: there are no logs beside it.
       (void)world.remove(fmt::format("{}/{}", dir, raft::bootstrap_file_name));

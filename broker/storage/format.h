@@ -30,7 +30,8 @@ namespace squall::broker {
 // A random cluster id.
 [[nodiscard]] std::string new_cluster_id(runtime::World& world);
 
-// May wait. Creates `path` and what is missing above it, durably. Errors show when the directory is used.
-void create_dirs(runtime::World& world, const std::string& path);
+// May wait. Creates `path` and what is missing above it, durably. Returns the error of a failed sync, after which a power
+// cut may remove the directory. Other errors show when the directory is used.
+[[nodiscard]] runtime::Result<void> create_dirs(runtime::World& world, const std::string& path);
 
 }  // namespace squall::broker

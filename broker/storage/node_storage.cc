@@ -20,8 +20,11 @@ std::expected<void, StartError> NodeStorage::open(std::string& cluster_id) {
   const std::vector<std::string> log_dirs =
       config_.is_broker ? config_.log_dirs : std::vector<std::string>{config_.metadata_log_dir};
   const bool shared = std::ranges::find(log_dirs, config_.metadata_log_dir) != log_dirs.end();
-  for (const std::string& dir : log_dirs) create_dirs(world_, dir);
-  if (!shared) create_dirs(world_, config_.metadata_log_dir);
+  const auto create = [&](const std::string& dir) {
+    if (const auto created = create_dirs(world_, dir); !created) unsynced_dirs_.emplace(dir, created.error());
+  };
+  for (const std::string& dir : log_dirs) create(dir);
+  if (!shared) create(config_.metadata_log_dir);
 
   auto logs = open_manager(log_dirs, cluster_id);
   if (!logs) return std::unexpected(logs.error());
@@ -81,6 +84,7 @@ std::expected<void, StartError> NodeStorage::read_cluster_id(std::string& cluste
 log::LogManagerOptions NodeStorage::manager_options(const std::vector<std::string>& dirs, const std::string& cluster_id) const {
   log::LogManagerOptions options;
   options.log_dirs = dirs;
+  options.unsynced_dirs = unsynced_dirs_;
   options.cluster_id = cluster_id;
   options.node_id = config_.node_id;
   options.config_of = [this](std::string_view topic) {

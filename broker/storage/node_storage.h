@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <expected>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -56,6 +57,7 @@ class NodeStorage {
   const BrokerConfig& config_;
   const AppliedMetadata& metadata_;
   Callbacks callbacks_;
+  std::map<std::string, runtime::IoError> unsynced_dirs_;  // see `log::LogManagerOptions`
   std::unique_ptr<log::LogManager> logs_;
   std::unique_ptr<log::LogManager> metadata_logs_;  // null: the metadata log is in one of `log.dirs`
 };

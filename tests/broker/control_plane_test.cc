@@ -229,8 +229,8 @@ TEST_F(ControlPlaneTest, WhenTheMetadataVersionRisesControllersAndDirectoriesAre
     protocol::FeatureLevelRecord level;
     level.name = raft::metadata_version_feature;
     level.feature_level = 11;
-    create_dirs(world, "/meta");
-    create_dirs(world, "/logs/data");
+    ASSERT_TRUE(create_dirs(world, "/meta").has_value());
+    ASSERT_TRUE(create_dirs(world, "/logs/data").has_value());
     ASSERT_TRUE(raft::format_metadata_dir(
         world, {.metadata_log_dir = "/meta", .bootstrap = {level}, .initial_voters = std::nullopt, .now_ms = 1}));
     for (const char* dir : {"/meta", "/logs/data"}) {

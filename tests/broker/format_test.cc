@@ -19,7 +19,7 @@ using Formatted = std::expected<std::vector<std::string>, StartError>;
 using Prepare = std::function<void(runtime::World&)>;
 
 void put(runtime::World& world, const std::string& path, std::string_view text) {
-  create_dirs(world, path.substr(0, path.rfind('/')));
+  EXPECT_TRUE(create_dirs(world, path.substr(0, path.rfind('/'))).has_value());
   EXPECT_TRUE(log::write_file_atomically(world, path, as_bytes(text)).has_value());
 }
 
@@ -102,9 +102,10 @@ TEST_F(FormatTest, WhatCannotBeFormattedIsLeftAsItWas) {
        "/b/meta.properties: belongs to node 1 of cluster AAAAAAAAAAAAAAAAAAAAfA"},
       {"another node", properties("/b", this_cluster, 2), again, ExitCode::bad_usage,
        "/b/meta.properties: belongs to node 2 of cluster"},
-      {"logs that are nobody's", [](runtime::World& world) { create_dirs(world, "/b/orders-0"); }, again, ExitCode::bad_usage,
-       "/b: contains logs but no meta.properties"},
-      {"metadata that is nobody's", [](runtime::World& world) { create_dirs(world, "/b/__cluster_metadata-0"); }, again,
+      {"logs that are nobody's", [](runtime::World& world) { ASSERT_TRUE(create_dirs(world, "/b/orders-0").has_value()); },
+       again, ExitCode::bad_usage, "/b: contains logs but no meta.properties"},
+      {"metadata that is nobody's",
+       [](runtime::World& world) { ASSERT_TRUE(create_dirs(world, "/b/__cluster_metadata-0").has_value()); }, again,
        ExitCode::bad_usage, "/b: contains logs but no meta.properties"},
       {"properties that make no sense", [](runtime::World& world) { put(world, "/b/meta.properties", "version=9\n"); }, again,
        ExitCode::corrupt_metadata, "/b/meta.properties: "},
@@ -182,6 +183,31 @@ TEST_F(FormatTest, ANodeOfAClusterDoesNotStartWithoutIt) {
     EXPECT_THAT(refused->message, HasSubstr("squall-broker format"));
     EXPECT_FALSE(has("/a/meta.properties"));
   }
+}
+
+TEST_F(FormatTest, AFailedSyncOfTheParentLeavesTheDirectoryUnformatted) {
+  node_->disk().fail({.operation = sim::DiskOperation::sync, .times = 1});
+  const Formatted failed = format({.cluster_id = std::string{this_cluster}});
+  ASSERT_FALSE(failed.has_value());
+  EXPECT_EQ(failed.error().code, ExitCode::storage_failed);
+  EXPECT_THAT(failed.error().message, HasSubstr("/a: cannot sync a parent directory"));
+  EXPECT_FALSE(has("/a/meta.properties"));
+  ASSERT_TRUE(format({.cluster_id = std::string{this_cluster}}).has_value());
+  EXPECT_TRUE(node_->disk().names().is_durable("/a/meta.properties"));
+}
+
+TEST_F(FormatTest, ASingleNodeDoesNotUseANewDirectoryThatAPowerCutCouldRemove) {
+  node_->disk().fail({.operation = sim::DiskOperation::sync, .times = 1});
+  run([](runtime::World& world) {
+    auto parsed = broker_config_from({{"listeners", "PLAINTEXT://n:9092"}, {"log.dirs", "/var/logs"}});
+    ASSERT_TRUE(parsed.has_value()) << parsed.error();
+    Broker broker{world, std::move(parsed->config)};
+    const auto started = broker.start();
+    ASSERT_FALSE(started.has_value());
+    EXPECT_EQ(started.error().code, ExitCode::storage_failed);
+    EXPECT_THAT(started.error().message, HasSubstr("/var/logs: create directory"));
+  });
+  EXPECT_FALSE(has("/var/logs/meta.properties"));
 }
 
 TEST_F(FormatTest, ARandomClusterIdIsOne) {

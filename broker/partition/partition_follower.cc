@@ -93,13 +93,17 @@ std::expected<void, log::LogError> Partition::append_fetched(MutableBytes record
   if (!first) return std::unexpected(log::LogError::corrupt_message);
   const Offset start = log_->log_start_offset();
   const bool in_the_middle = *first < log_->log_end_offset() && holds_end && start == log_->log_end_offset();
+  const auto restart_at = [this](Offset offset) {
+    if (observer_ != nullptr) observer_->truncating(*this, offset);
+    return log_->truncate_fully_and_start_at(offset);
+  };
   if (in_the_middle) {
     reached<"broker: a follower's log begins in the middle of a batch">();
-    if (const auto cut = log_->truncate_fully_and_start_at(*first); !cut) return cut;
+    if (const auto cut = restart_at(*first); !cut) return cut;
   }
   const auto appended = log_->append(records.first(whole), epoch, log::AppendOrigin::replication);
   if (in_the_middle) {
-    const auto restored = appended ? log_->advance_log_start(start) : log_->truncate_fully_and_start_at(start);
+    const auto restored = appended ? log_->advance_log_start(start) : restart_at(start);
     if (!restored) return restored;
   }
   if (!appended) return std::unexpected(appended.error().code);

@@ -39,6 +39,28 @@ TEST(FalseAlarms, RemovedZooKeeperModeBrokerKeepsAReplicaOfANewTopic) {
   EXPECT_GT(std::ranges::count(runs, Verdict::held, &RunResult::verdict), 0);
 }
 
+// A follower recovers an empty log that starts inside one of its leader's batches. It moves that log back to the start of the
+// batch, and crashes before the append.
+TEST(FalseAlarms, EmptyLogMovesBackToTheStartOfABatch) {
+  std::string rest = "[[workload]]\nadmin = 'orders'\noperations = ['delete-records']\nstop = '2s'\n" +
+                     fault_at("100ms", "restart = { node = 'broker.3', for = '3s' }");
+  for (const int count : {1, 2}) {
+    rest += fmt::format(
+        "[[fault]]\non = {{ event = 'log-truncated', count = {}, where = {{ node = 'broker-3' }} }}\n"
+        "crash = {{ node = 'broker.3', for = '100ms' }}\n",
+        count);
+  }
+  const Incident incident{
+      .cluster = kraft_mode + "\nconfig.broker.session.timeout.ms = 1000\nconfig.broker.heartbeat.interval.ms = 200",
+      .producer = "rate = '100/s'\nlinger = '200ms'",
+      .rest = rest};
+  const auto crashed_twice = [](const RunResult& run) {
+    return std::ranges::count_if(run.timeline, [](const TimelineEntry& one) { return one.text.contains("broker-3 killed"); }) ==
+           2;
+  };
+  EXPECT_TRUE(std::ranges::any_of(runs_without_violations(incident, 3), crashed_twice));
+}
+
 // The first write after the restart raises the zxid by about 2^32. It comes when the cluster is quiet again.
 TEST(FalseAlarms, NewZooKeeperEpochIsNoBurstOfWrites) {
   const Played run{{.cluster = zookeeper_mode,

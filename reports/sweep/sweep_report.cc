@@ -62,14 +62,17 @@ std::string sweep_verdict_line(const SweepOutcome& outcome, JsonView impact, boo
   const auto part = [](auto count, std::string_view what) {
     return count == 0 ? std::string{} : fmt::format(", {} {}", count, what);
   };
-  return fmt::format("{}: {} of {} of {}{}{}{}{}{}{}{}{}\n", outcome.good() ? "passed" : "FAILED",
-                     outcome.good() ? runs : outcome.broken().size(), counted(runs, "run"),
+  const bool only_interrupted = outcome.interrupted && outcome.broken().empty() && !outcome.aborted;
+  const std::string verdict = only_interrupted ? "interrupted: no failure in"
+                              : outcome.good() ? fmt::format("passed: {} of", runs)
+                                               : fmt::format("FAILED: {} of", outcome.broken().size());
+  return fmt::format("{} {} of {}{}{}{}{}{}{}{}{}\n", verdict, counted(runs, "run"),
                      outcome.generated ? "generated scenarios"
                                        : counted(static_cast<std::int64_t>(outcome.scenarios), varied ? "variant" : "scenario"),
                      part(std::ranges::count_if(outcome.runs, &RunRow::inconclusive), "of them inconclusive"),
                      part(outcome.inconclusive, "more inconclusive"), part(outcome.branches, "forked"),
                      part(outcome.known, "already in the database"), part(outcome.verified, "verified"),
-                     part(outcome.left, "not run"), outcome.interrupted ? ", interrupted" : "",
+                     part(outcome.left, "not run"), outcome.interrupted && !only_interrupted ? ", interrupted" : "",
                      outcome.generated ? "" : loss_clause(impact));
 }
 

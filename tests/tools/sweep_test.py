@@ -223,7 +223,8 @@ class SweepTest(unittest.TestCase):
         sweep.send_signal(signal.SIGINT)
         out, _ = sweep.communicate(timeout=60)
         self.assertEqual(sweep.returncode, 130)
-        self.assertIn("interrupted", out)
+        self.assertRegex(out, r"(?m)^interrupted: no failure in \d+ runs? of ")
+        self.assertNotRegex(out, r"(?m)^passed")
 
     def test_a_budget_ends_it(self):
         run = self.sweep("good", "--seeds", "1..100000", "--budget", "1s")

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <sqlite3.h>
+#include <unistd.h>
 
 #include <filesystem>
 #include <utility>
@@ -330,9 +331,13 @@ std::expected<void, std::string> Database::merge(const std::string& path) {
     address += c == '?' || c == '#' || c == '%' ? fmt::format("%{:02x}", static_cast<int>(c)) : std::string{c};
   // On a file system that cannot be written to there is nobody to be careful of, either.
   Statement attach{connection_.get(), "ATTACH ?1 AS other"};
-  const std::string read_only = address + "?mode=ro";
   const std::string immutable = address + "?mode=ro&immutable=1";
-  auto attached = attach.bind(1, read_only).run();
+  // A read-only connection creates the -wal and -shm files, but cannot remove them. Nothing is written in any of these modes.
+  std::string preferred = address + "?mode=ro";
+  if (std::error_code error; !std::filesystem::exists(std::filesystem::canonical(path, error).concat("-wal"), error)) {
+    preferred = access(path.c_str(), W_OK) == 0 ? address + "?mode=rw" : immutable;
+  }
+  auto attached = attach.bind(1, preferred).run();
   if (attached) attached = readable();
   if (!attached) {
     (void)execute(connection_.get(), "DETACH other");

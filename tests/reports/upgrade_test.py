@@ -55,6 +55,12 @@ class UpgradeTest(SweepCase):
         self.assertIn("impact: not measured\n", self.squall("report", "r.db"))
         self.assertEqual((self.folder / "r.db").read_bytes(), before)
 
+    def test_report_leaves_no_journal_files(self):
+        self.squall("sweep", "quiet.toml", "--results", "new.db")
+        before = (self.folder / "new.db").read_bytes()
+        self.squall("report", "new.db")
+        self.assertEqual({path.name: path.read_bytes() for path in self.folder.glob("new.db*")}, {"new.db": before})
+
     def test_report_merges_old_and_new_files_from_a_read_only_folder(self):
         self.squall("sweep", "quiet.toml", "--results", "new.db")
         archive = self.folder / "archive"

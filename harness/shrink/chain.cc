@@ -225,8 +225,9 @@ class EventChainBuilder {
       if (entry.kind == EntryKind::phase) {
         // Before the heal, a phase is a step of a migration.
         const bool heals = entry.text == "all faults are healed";
-        const bool matters = heals ? !faults_.empty() : !healed && subject_.kind == ChainSubject::Kind::quorum;
+        const bool matters = heals || (!healed && subject_.kind == ChainSubject::Kind::quorum);
         healed = healed || heals;
+        if (heals && faults_.empty()) continue;
         steps_.push_back({{entry.at, "phase", {}, entry.text}, matters ? Relevance::important : Relevance::context, 0});
       } else if (entry.kind == EntryKind::event && gave_up && subject_.nodes.contains(entry.node)) {
         steps_.push_back({{entry.at, "node", entry.node, "reports: " + entry.text}, Relevance::important, 0});

@@ -29,6 +29,7 @@ class MadeUpRun {
     events_.add({tick(), 0, node, name, {fields.begin(), fields.size()}});
   }
   void fault(std::string text) { result_.timeline.push_back({tick(), EntryKind::fault, std::move(text), {}, {}}); }
+  void heal() { result_.timeline.push_back({tick(), EntryKind::phase, "all faults are healed", {}, {}}); }
 
   void group(const std::string& name, const std::string& topic) {
     WorkloadPlan& workload = plan_.workloads.emplace_back();
@@ -56,6 +57,15 @@ class MadeUpRun {
   Plan plan_;
   Instant now_{};
 };
+
+TEST(EventChain, MentionsTheHealOnlyAfterAFault) {
+  for (const bool has_fault : {false, true}) {
+    MadeUpRun run{"orders/1 has no leader"};
+    if (has_fault) run.fault("crash#1: broker-1 crashed");
+    run.heal();
+    EXPECT_EQ(std::ranges::count(run.lines(), "all faults are healed"), has_fault ? 1 : 0);
+  }
+}
 
 TEST(EventChain, FollowsALostRecordAndLeavesOutOtherPartitionsRecordsAndNodes) {
   MadeUpRun run{"record 3 of client 1 (offset 7 of orders/1) was acknowledged and is missing"};

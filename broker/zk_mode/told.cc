@@ -6,6 +6,7 @@
 #include "broker/zk_mode/znode_plane.h"
 #include "client/connection.h"
 #include "log/log_manager.h"
+#include "protocol/internal_topics.h"
 #include "runtime/cost.h"
 #include "runtime/deadline.h"
 #include "zookeeper/controller/znodes.h"
@@ -18,7 +19,6 @@ namespace {
 
 // Of a StopReplica: the topic is being deleted.
 constexpr std::int32_t told_of_deletion = -2;
-constexpr std::string_view consumer_offsets_topic = "__consumer_offsets";
 
 // The controller sends a new partition only once it has a live replica, but a group's coordinator depends on the partition
 // count of the offsets topic. If `records` create that topic, this adds placeholders for the rest of its assignment.
@@ -27,12 +27,12 @@ void complete_offsets_topic(SessionKeeper& session, std::int64_t configured_part
   std::int32_t known = 0;
   for (const protocol::MetadataRecord& record : records) {
     const auto* const topic = std::get_if<protocol::TopicRecord>(&record);
-    if (topic != nullptr && topic->name == consumer_offsets_topic) id = topic->topic_id;
+    if (topic != nullptr && topic->name == protocol::offsets_topic_name) id = topic->topic_id;
     const auto* const partition = std::get_if<protocol::PartitionRecord>(&record);
     if (partition != nullptr && id == partition->topic_id) ++known;
   }
   if (!id || known == configured_partitions) return;
-  const auto znodes = session.read_all({zookeeper::topic_path(consumer_offsets_topic)});
+  const auto znodes = session.read_all({zookeeper::topic_path(protocol::offsets_topic_name)});
   const auto assignment = znodes.front() ? zookeeper::decode_topic(*znodes.front()) : std::nullopt;
   if (!assignment || assignment->id != *id) return;
   for (; known < std::ssize(assignment->partitions); ++known) {

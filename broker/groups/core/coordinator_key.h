@@ -5,9 +5,11 @@
 #include <cstdint>
 #include <string_view>
 
+#include "protocol/internal_topics.h"
+
 namespace squall::broker {
 
-inline constexpr std::string_view offsets_topic_name = "__consumer_offsets";
+using protocol::offsets_topic_name;
 
 // abs(hashCode) % partitions, where hashCode is that of a Java string: over its UTF-16 code units. What is not UTF-8 counts as
 // Java's decoder would have it, a replacement character for each bad byte. `partitions` > 0.

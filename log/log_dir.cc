@@ -47,6 +47,7 @@ void LogDir::remove(const LogState& log) {
   if (logs_.get(partition.topic, partition.partition) != &log) return;
   logs_.erase(partition.topic, partition.partition);
   departed(partition);
+  if (log.recovery_point > Offset{0}) note_stale_recovery_point();
 }
 
 runtime::Result<void> LogDir::sync_names() {
@@ -89,16 +90,20 @@ std::expected<void, LogError> LogDir::forget_departed(const TopicPartition& part
 std::expected<void, LogError> LogDir::write(Checkpoint& checkpoint, Shortage shortage) {
   std::lock_guard turn{checkpointing_};
   if (!online_) return std::unexpected(LogError::storage_error);
-  // They stay in the set until the file is durable, so that `forget_departed` waits for this write.
+  const bool has_recovery_points = &checkpoint == &recovery_points_;
+  auto done = has_recovery_points ? write_damage_list() : runtime::Result<void>{};
+  // They stay listed during the write, so that `forget_departed` waits for it.
   const std::set<TopicPartition> departed = checkpoint.departed;
+  const std::uint64_t stale = has_recovery_points ? stale_recovery_points_ : 0;
   std::string text = offset_checkpoint_header(logs_.size());
   logs_.for_each([&](const std::string&, PartitionIndex, const LogState* log) {
     append_offset(text, log->partition, checkpoint.value(*log));
   });
   const std::string path = path_ + "/" + std::string{checkpoint.name};
-  auto done = write_file_atomically(world_, path, as_bytes(text));
+  if (done) done = write_file_atomically(world_, path, as_bytes(text));
   if (done) {
     for (const TopicPartition& partition : departed) checkpoint.departed.erase(partition);
+    stale_recovery_points_ -= stale;
     return {};
   }
   if (done.error() == IoError::too_many_open && shortage == Shortage::keeps_old) return {};  // the next one may do
@@ -118,6 +123,57 @@ std::expected<void, LogError> LogDir::checkpoint_high_watermarks(Shortage shorta
   return write(high_watermarks_, shortage);
 }
 
+std::optional<Damage> LogDir::damage_of(const TopicPartition& partition) const {
+  const auto found = damage_.find(partition);
+  return found == damage_.end() ? std::nullopt : std::optional{found->second};
+}
+
+void LogDir::set_damage(const TopicPartition& partition, std::optional<Damage> damage) {
+  if (damage_of(partition) == damage) return;
+  has_damage_changed_ = true;
+  damage_.erase(partition);
+  if (damage) damage_.emplace(partition, *damage);
+}
+
+std::expected<void, LogError> LogDir::store_damage(Shortage shortage) {
+  if (!has_damage_changed_) return {};
+  return write(recovery_points_, shortage);
+}
+
+// The checkpoint that follows makes a removal durable.
+runtime::Result<void> LogDir::write_damage_list() {
+  if (!std::exchange(has_damage_changed_, false)) return {};
+  const std::string path = path_ + "/" + std::string{damage_list_name};
+  const std::string text = damage_list_text(damage_);
+  const bool is_empty = text == damage_list_text({});
+  auto done = is_empty ? remove_if_exists(world_, path) : write_file_atomically(world_, path, as_bytes(text));
+  if (!done) has_damage_changed_ = true;
+  return done;
+}
+
+std::expected<void, LogError> LogDir::load_damage() {
+  const auto bytes = read_file(world_, path_ + "/" + std::string{damage_list_name});
+  if (!bytes) return std::unexpected(fail(bytes.error(), damage_list_name));
+  auto list = *bytes ? parse_damage_list(as_text(**bytes)) : DamageList{};
+  if (list) {
+    damage_ = *std::move(list);
+    return {};
+  }
+  world_.emit(EventName::checkpoint_ignored, {{"dir", path_}, {"file", damage_list_name}});
+  has_damage_changed_ = true;
+  return std::unexpected(LogError::corrupt_message);
+}
+
+void LogDir::report_damage(const TopicPartition& partition, std::string_view remedy) const {
+  const auto damage = damage_of(partition);
+  if (!damage) return;
+  world_.emit(EventName::log_damaged, {{"partition", directory_name(partition)},
+                                       {"from", damage->from.value()},
+                                       {"to", damage->to.value()},
+                                       {"reason", to_string(damage->kind)},
+                                       {"remedy", remedy}});
+}
+
 void LogDir::release_lock() {
   const std::lock_guard turn{checkpointing_};
   lock.reset();
@@ -127,6 +183,28 @@ void LogDir::delete_later(std::vector<std::string> paths, std::int64_t delay_ms)
   const Instant due = world_.now() + std::chrono::milliseconds{delay_ms};
   for (std::string& path : paths) deletions_.emplace(due, std::move(path));
   deletions_changed_.notify_all();
+}
+
+runtime::Result<void> LogDir::delete_path(const std::string& path) {
+  if (stale_recovery_points_ > 0 && path.ends_with("-delete")) {
+    // The files go first, because the checkpoint may need their space.
+    const auto files = world_.list(path);
+    if (!files) return files.error() == IoError::not_found ? runtime::Result<void>{} : std::unexpected(files.error());
+    for (const runtime::DirectoryEntry& file : *files) {
+      if (auto removed = remove_if_exists(world_, path + "/" + file.name); !removed) return removed;
+    }
+    if (!checkpoint_recovery_points(Shortage::keeps_old)) return {};
+    if (stale_recovery_points_ > 0) {
+      constexpr std::int64_t retry_ms = 1'000;
+      delete_later({path}, retry_ms);
+      return {};
+    }
+  }
+  auto removed = remove_if_exists(world_, path);
+  if (!removed && (removed.error() == IoError::is_a_directory || removed.error() == IoError::not_empty)) {
+    removed = remove_directory(world_, path);
+  }
+  return removed;
 }
 
 void LogDir::run_deletions() {
@@ -142,11 +220,7 @@ void LogDir::run_deletions() {
     }
     const std::string path = std::move(deletions_.begin()->second);
     deletions_.erase(deletions_.begin());
-    auto removed = remove_if_exists(world_, path);
-    if (!removed && (removed.error() == IoError::is_a_directory || removed.error() == IoError::not_empty)) {
-      removed = remove_directory(world_, path);
-    }
-    if (!removed) (void)fail(removed.error(), "delete");
+    if (auto removed = delete_path(path); !removed) (void)fail(removed.error(), "delete");
   }
 }
 

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -15,6 +16,7 @@
 #include "base/partition_map.h"
 #include "base/types.h"
 #include "base/uuid.h"
+#include "log/damage.h"
 #include "log/log_error.h"
 #include "log/topic_partition.h"
 #include "protocol/compression.h"
@@ -64,6 +66,9 @@ class LogDir {
   runtime::Result<void> sync_names();
   // The checkpoints on the disk may tell of a log that is not here (any more).
   void departed(const TopicPartition& partition);
+  // The checkpoint on the disk may have a recovery point above 0 for such a log. Until it is rewritten, the directories of
+  // removed logs stay: a start after a crash would otherwise report their records as lost.
+  void note_stale_recovery_point() { ++stale_recovery_points_; }
   // May wait. They do not tell of such a log from now on: it would be taken for a new one of the same name. An error: the
   // directory has failed.
   std::expected<void, LogError> forget_departed(const TopicPartition& partition);
@@ -72,6 +77,17 @@ class LogDir {
   std::expected<void, LogError> checkpoint_recovery_points(Shortage shortage = Shortage::fails);
   std::expected<void, LogError> checkpoint_log_starts(Shortage shortage = Shortage::fails);
   std::expected<void, LogError> checkpoint_high_watermarks(Shortage shortage = Shortage::fails);
+
+  // ---- damaged logs ----
+  [[nodiscard]] const DamageList& damage() const { return damage_; }
+  [[nodiscard]] std::optional<Damage> damage_of(const TopicPartition& partition) const;
+  // Stored before the next recovery point checkpoint, which overwrites the evidence.
+  void set_damage(const TopicPartition& partition, std::optional<Damage> damage);
+  // Stores the list and the recovery points now, if the list has changed. May wait.
+  std::expected<void, LogError> store_damage(Shortage shortage);
+  // Reads the stored list. May wait.
+  std::expected<void, LogError> load_damage();
+  void report_damage(const TopicPartition& partition, std::string_view remedy) const;
 
   // ---- deletion after file.delete.delay.ms: files already marked `.deleted`, directories already marked `-delete` ----
   void delete_later(std::vector<std::string> paths, std::int64_t delay_ms);
@@ -103,6 +119,8 @@ class LogDir {
     std::set<TopicPartition> departed{};  // logs that the file may tell of though they are not here
   };
   std::expected<void, LogError> write(Checkpoint& checkpoint, Shortage shortage);
+  runtime::Result<void> write_damage_list();
+  runtime::Result<void> delete_path(const std::string& path);
 
   runtime::World& world_;
   std::string path_;
@@ -116,6 +134,9 @@ class LogDir {
   Checkpoint recovery_points_;
   Checkpoint log_starts_;
   Checkpoint high_watermarks_;
+  std::uint64_t stale_recovery_points_ = 0;
+  DamageList damage_;
+  bool has_damage_changed_ = false;
   runtime::Gate gate_;
   runtime::Condition deletions_changed_;
   runtime::Condition stopped_;

@@ -219,6 +219,9 @@ std::expected<std::shared_ptr<Log>, LogError> ManagerState::create_log(const Top
     const auto size_of = [](const LogDir& one) { return one.size() + one.in_the_making; };
     if (dir->online() && (place == nullptr || size_of(*dir) < size_of(*place))) place = dir;
   }
+  for (const auto& dir : dirs) {  // a log's damage is listed in its own directory
+    if (only_in.empty() && dir->online() && dir->damage_of(partition)) place = dir;
+  }
   if (place == nullptr || stopping_) return std::unexpected(LogError::storage_error);
   ++place->in_the_making;
   struct Making {  // here, until it is among the logs
@@ -243,6 +246,7 @@ std::expected<std::string, LogError> ManagerState::take_out(const TopicPartition
   state.closed = state.removed = true;
   state.background.close_and_wait();
   while (state.flushing) state.flushed.wait();
+  state.dir->set_damage(partition, std::nullopt);
   if (state.lacks_files) {
     logs.erase(partition.topic, partition.partition);
     return std::string{};
@@ -293,8 +297,31 @@ std::expected<void, LogError> LogManager::set_aside(const TopicPartition& partit
 }
 
 std::optional<Offset> LogManager::lost_below(const TopicPartition& partition) const {
-  const auto found = state_->lost_below.find(partition);
-  return found == state_->lost_below.end() ? std::nullopt : std::optional{found->second};
+  const std::shared_ptr<Log> log = find(partition);
+  for (const auto& dir : state_->dirs) {
+    const auto damage = dir->damage_of(partition);
+    if (damage && (log == nullptr || log->log_end_offset() < damage->to)) return damage->to;
+  }
+  return std::nullopt;
+}
+
+std::expected<void, LogError> LogManager::set_aside_for_repair(const TopicPartition& partition) {
+  const std::shared_ptr<Log> log = find(partition);
+  if (log == nullptr) return std::unexpected(LogError::not_found);
+  const Offset end = std::max(log->log_end_offset(), lost_below(partition).value_or(Offset{0}));
+  const Damage missing{.kind = DamageKind::directory_missing, .from = log->log_start_offset(), .to = end};
+  if (auto moved = set_aside(partition); !moved) return moved;
+  log->state().dir->set_damage(partition, missing);
+  return log->state().dir->store_damage(Shortage::keeps_old);
+}
+
+void LogManager::retain_damage(const std::function<bool(const TopicPartition&)>& is_needed) {
+  for (const auto& dir : state_->dirs) {
+    for (const auto& [partition, damage] : DamageList{dir->damage()}) {
+      if (!is_needed(partition)) dir->set_damage(partition, std::nullopt);
+    }
+    (void)dir->store_damage(Shortage::keeps_old);
+  }
 }
 
 void LogManager::config_changed(std::string_view topic) {

@@ -104,8 +104,12 @@ class LogManager {
   // Renames it to `<name>.<id>-stray`: kept for the operator, served to nobody.
   std::expected<void, LogError> set_aside(const TopicPartition& partition);
   // What the recovery point says was synced when the directories were opened, if the log ended below it, or was not there:
-  // synced records are gone. Nothing where all of them were found.
+  // synced records are gone. It holds across restarts, until the damage is forgotten. Nothing where all of them were found.
   [[nodiscard]] std::optional<Offset> lost_below(const TopicPartition& partition) const;
+  // Like `set_aside`, for a damaged log that a peer will replace. The next log of the partition inherits the damage.
+  std::expected<void, LogError> set_aside_for_repair(const TopicPartition& partition);
+  // Forgets the damage (log/damage.h) of each partition for which `is_needed` is false. May wait if there is any.
+  void retain_damage(const std::function<bool(const TopicPartition&)>& is_needed);
   // Asks `config_of` again for the logs of `topic`.
   void config_changed(std::string_view topic);
 
@@ -113,7 +117,7 @@ class LogManager {
   // Whether no directory has failed and no log is quarantined. Costs nothing, however many logs there are.
   [[nodiscard]] bool all_usable() const;
   [[nodiscard]] std::string cluster_id() const;
-  // True if every directory had its clean-shutdown mark; the broker epoch that they agree on, or -1.
+  // True if every directory had its clean-shutdown mark and no log is damaged; the broker epoch that they agree on, or -1.
   [[nodiscard]] bool was_clean_shutdown() const;
   [[nodiscard]] std::int64_t previous_broker_epoch() const;
 

@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "base/reached.h"
 #include "log/checkpoint_text.h"
 #include "log/files.h"
 #include "log/log_state.h"
@@ -263,11 +262,19 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
       if (!here.contains(partition)) dir->departed(partition);
     }
   }
+  const RetiredLogs retired{*entries};
   for (const auto& [partition, offset] : checkpoints->recovery_points) {
-    if (!here.contains(partition) && offset > Offset{0}) {
-      reached<"log: a start finds a log gone that held records">();
-      lost_below[partition] = offset;
-    }
+    if (here.contains(partition) || offset == Offset{0}) continue;
+    dir->note_stale_recovery_point();
+    const Offset start = std::min(entry_of(checkpoints->log_starts, partition).value_or(Offset{0}), offset);
+    absent_logs_.push_back({.dir = dir.get(),
+                            .partition = partition,
+                            .damage = {.kind = DamageKind::directory_missing, .from = start, .to = offset},
+                            .is_retired = retired.contains(partition)});
+  }
+  if (std::ranges::count(*entries, damage_list_name, &runtime::DirectoryEntry::name) > 0 && !dir->load_damage()) {
+    was_clean = false;  // the list had entries, whatever they were
+    previous_broker_epoch = -1;
   }
   if (!dir->was_clean && !found.empty()) {
     // The name of a log that was made just before the end may not be on the disk.
@@ -296,10 +303,9 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
                             .recovery_point = entry_of(checkpoints->recovery_points, partition),
                             .log_start = entry_of(checkpoints->log_starts, partition),
                             .high_watermark = entry_of(checkpoints->high_watermarks, partition)};
-      if (id) (void)load_log(*state, input);  // if it fails, the directory is offline, and the log says so
-      if (input.recovery_point && *input.recovery_point > state->log_end) {
-        reached<"log: a start finds less than was flushed">();
-        lost_below[partition] = *input.recovery_point;
+      if (id) {
+        // If it fails, the directory is offline, and the log says so.
+        if (const auto report = load_log(*state, input)) note_load_damage(*state, input, *report);
       }
       logs.set(partition.topic, partition.partition, std::make_shared<Log>(std::move(state)));
     }
@@ -335,6 +341,8 @@ std::expected<void, OpenError> ManagerState::open() {
     if (!dir->online()) continue;
     if (auto loaded = load_dir(dir); !loaded) return loaded;
   }
+  settle_damage();
+  for (const auto& dir : dirs) (void)dir->store_damage(Shortage::keeps_old);
   if (!online()) return std::unexpected(none_usable());
   return {};
 }

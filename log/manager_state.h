@@ -51,13 +51,19 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   LogManagerOptions options;
   std::vector<std::shared_ptr<LogDir>> dirs;
   PartitionMap<std::string, std::shared_ptr<Log>> logs;
-  std::map<TopicPartition, Offset> lost_below;  // recovery points above what was found
   std::string cluster_id;
   bool was_clean = false;
   std::int64_t previous_broker_epoch = -1;
 
  private:
   class CreationTurn;
+  // A log that a directory's checkpoint lists with flushed records, and that is not in that directory.
+  struct AbsentLog {
+    LogDir* dir = nullptr;
+    TopicPartition partition;
+    Damage damage;
+    bool is_retired = false;  // see RetiredLogs
+  };
 
   std::expected<void, OpenError> claim_dirs();
   [[nodiscard]] OpenError none_usable() const;
@@ -67,6 +73,10 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   std::expected<void, OpenError> take_clean_mark(LogDir& dir);
   std::expected<void, OpenError> load_dir(const std::shared_ptr<LogDir>& dir);
   void resolve_duplicates();
+  // manager_damage.cc; once all directories are loaded.
+  void settle_damage();
+  void note_absent_logs();
+  void revise_damage(LogDir& dir) const;
   // The directories of the logs that could not be closed.
   std::vector<std::shared_ptr<LogDir>> close_logs();
   std::expected<std::shared_ptr<Log>, LogError> make_log(const std::shared_ptr<LogDir>& dir, const TopicPartition& partition,
@@ -76,7 +86,8 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   void every(std::string_view name, std::int64_t interval_ms, Work work);
 
   Random ids_;
-  std::set<TopicPartition> creating_;  // each by one fiber at a time
+  std::vector<AbsentLog> absent_logs_;  // while opening
+  std::set<TopicPartition> creating_;   // each by one fiber at a time
   runtime::Condition created_;
   runtime::Condition stopped_;
   runtime::Gate gate_;

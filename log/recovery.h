@@ -48,6 +48,7 @@
 
 #include "base/types.h"
 #include "log/batch_scanner.h"
+#include "log/damage.h"
 #include "log/log_error.h"
 
 namespace squall::log {
@@ -95,6 +96,7 @@ struct LoadInput {
 struct RecoveryReport {
   std::vector<RecoveryCase> cases;  // the rows that applied, each once, in the order they were found
   std::uint64_t bytes_cut = 0;
+  std::optional<Damage> corrupt;  // spans the batches of row 10
 
   void note(RecoveryCase found);
   [[nodiscard]] bool has(RecoveryCase found) const;
@@ -102,6 +104,9 @@ struct RecoveryReport {
 
 // Fills `log` from its directory. storage_error: the directory is offline. A quarantined log is loaded, and refuses. May wait.
 std::expected<RecoveryReport, LogError> load_log(LogState& log, const LoadInput& input);
+
+// Lists the log as damaged in its directory if the load found less than `input` says.
+void note_load_damage(LogState& log, const LoadInput& input, const RecoveryReport& report);
 
 // ---- the steps ----
 

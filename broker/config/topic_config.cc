@@ -123,6 +123,7 @@ TopicConfig resolve_topic_config(const ConfigValues& overrides, const BrokerConf
   config.compression = compression_named(from.word("compression.type"));
   config.compression_level = static_cast<std::int32_t>(compression_level(from, config.compression));
   config.min_insync_replicas = from.integer("min.insync.replicas");
+  config.unclean_leader_election = from.boolean("unclean.leader.election.enable");
   const auto throttled = [&](std::string_view key) {
     return ThrottledReplicas::parse(from.text(key).value_or("")).value_or(ThrottledReplicas{});
   };

@@ -19,6 +19,7 @@ struct TopicConfig {
   TopicCompression compression = TopicCompression::producer;
   std::int32_t compression_level = 0;  // of that codec; unused for codecs without levels
   std::int64_t min_insync_replicas = 1;
+  bool unclean_leader_election = false;
   ThrottledReplicas throttled_leaders;    // leader.replication.throttled.replicas
   ThrottledReplicas throttled_followers;  // follower.replication.throttled.replicas
   log::LogConfig log;

@@ -219,6 +219,7 @@ std::expected<void, StartError> QuorumMember::open(OnImage on_image) {
   if (!metadata_log) return cannot_start(ExitCode::corrupt_metadata, metadata_log.error());
   const log::TopicPartition name{std::string{raft::metadata_topic_name}, PartitionIndex{0}};
   if (auto whole = check_nothing_lost(setup_, name, (*metadata_log)->log_end()); !whole) return whole;
+  setup_.storage.metadata_logs().retain_damage([&](const log::TopicPartition& other) { return other != name; });
   parts->log = std::move(*metadata_log);
 
   raft::QuorumNodeOptions for_quorum = quorum_options(setup_);

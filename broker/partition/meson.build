@@ -1,4 +1,5 @@
 broker_sources += files(
+  'damaged_replica.cc',
   'partition.cc',
   'partition_follower.cc',
   'partition_leader.cc',

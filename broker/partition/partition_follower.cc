@@ -1,6 +1,7 @@
 // A partition that this broker follows: what its core wants of the log is done here, one order at a time.
 #include "base/assert.h"
 #include "base/reached.h"
+#include "broker/partition/damaged_replica.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_writing.h"
 #include "protocol/record_batch.h"
@@ -36,7 +37,10 @@ std::optional<FetchTag> Partition::fetch_answered(FetchAnswered answer, MutableB
     const log::EpochEnd own = log_->end_offset_for_epoch(answer.diverging->epoch);
     answer.own_epoch_end = {own.epoch, own.end_offset};
   }
-  return carry_out(core_.follower()->step(world_.now(), answer), records);
+  const auto tag = carry_out(core_.follower()->step(world_.now(), answer), records);
+  if (answer.error == protocol::ErrorCode::none && !answer.diverging)
+    note_repair_progress(world_, *log_, answer.high_watermark);
+  return tag;
 }
 
 std::optional<FetchTag> Partition::leader_ends_found(const LeaderEndsFound& found) {

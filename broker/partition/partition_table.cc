@@ -5,6 +5,8 @@
 
 #include "base/reached.h"
 #include "broker/node/metadata_image.h"
+#include "broker/partition/damaged_replica.h"
+#include "log/damage.h"
 #include "log/log_manager.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/shell/metadata_loader.h"
@@ -99,6 +101,7 @@ void PartitionTable::set_strays_aside() {
     reached<"broker: a start sets aside a log that is not to be here">();
     (void)logs_.set_aside(name);
   }
+  logs_.retain_damage([&](const log::TopicPartition& name) { return find(name.topic, name.partition.value()) != nullptr; });
 }
 
 // By the same words by which a broker that is there lets go of them. A partition without replicas has not been told of yet.
@@ -111,6 +114,12 @@ void PartitionTable::remove_moved() {
     if (wanted == nullptr || wanted->replicas.empty() || holds(*wanted, setup_.self)) continue;
     (void)logs_.remove_log(name);
   }
+  logs_.retain_damage([&](const log::TopicPartition& name) {
+    const auto topic = by_name_.find(name.topic);
+    if (topic == by_name_.end()) return false;
+    const PartitionImage* const wanted = topic->second->applied->partition(name.partition.value());
+    return wanted == nullptr || wanted->replicas.empty() || holds(*wanted, setup_.self);
+  });
 }
 
 void PartitionTable::know_brokers(const MetadataImage& image) {
@@ -206,6 +215,9 @@ void PartitionTable::put(Topic& held, const TopicImage& topic, std::size_t index
     partition = opened(topic, index, age);
     partition->configure(held.config);
   }
+  if (ours && !partition->directory().is_zero() && log::damage_of(partition->log())) {
+    partition = handle_damage(held, topic, index, std::move(partition));
+  }
   if (partition != nullptr) {
     const PartitionRegistration& known = partition->core().registration();
     const bool news = known.partition_epoch.value() != wanted.partition_epoch || known.leader_epoch != wanted.leader_epoch;
@@ -218,6 +230,25 @@ void PartitionTable::put(Topic& held, const TopicImage& topic, std::size_t index
     partition = nullptr;
   }
   held.partitions[index] = std::move(partition);
+}
+
+PartitionRef PartitionTable::handle_damage(const Topic& held, const TopicImage& topic, std::size_t index,
+                                           PartitionRef partition) {
+  const PartitionImage& wanted = topic.partitions[index];
+  const DamagedReplicaRole role{.leads = wanted.leader == setup_.self,
+                                .has_leader = wanted.leader != no_node,
+                                .has_peers = wanted.replicas.size() > 1,
+                                .allows_unclean_election = held.config.unclean_leader_election};
+  const DamageAction action = decide_on_damage(partition->log(), role);
+  // A replica that went offline follows again as soon as another broker leads.
+  const bool reopens = !partition->online() && !partition->log().is_offline() && role.has_leader;
+  if (action == DamageAction::go_offline) partition->fail();
+  if (action == DamageAction::go_offline || (action == DamageAction::none && !reopens)) return partition;
+  partition->remove();
+  if (action == DamageAction::replace && !logs_.set_aside_for_repair(partition->name())) return partition;
+  partition = opened(topic, index, log::PartitionAge::made_now);
+  partition->configure(held.config);
+  return partition;
 }
 
 PartitionRef PartitionTable::opened(const TopicImage& topic, std::size_t index, log::PartitionAge age) {

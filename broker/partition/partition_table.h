@@ -97,6 +97,8 @@ class PartitionTable {
   void put(Topic& held, const raft::TopicImage& topic, std::size_t index, log::PartitionAge age);
   void configure(Topic& held);
   void configure_deferred();
+  // The replica that takes the role: `partition`, whose log is damaged, or its replacement.
+  PartitionRef handle_damage(const Topic& held, const raft::TopicImage& topic, std::size_t index, PartitionRef partition);
   PartitionRef opened(const raft::TopicImage& topic, std::size_t index, log::PartitionAge age);
 
   runtime::World& world_;

@@ -324,6 +324,11 @@ void Atlas::damaged(NodeId server) {
   }
 }
 
+void Atlas::reports_damage(PartitionId id, NodeId server) {
+  const auto partition = seen(id);
+  if (partition && partition->leader == server && damaged_servers_.contains(server)) waive_corrupt(id);
+}
+
 void Atlas::recovered(NodeId server, Instant now) {
   for (auto& [replica, unclean] : unclean_) {
     if (replica.second == server && !unclean.served) unclean.served = now;

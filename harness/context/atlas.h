@@ -84,6 +84,8 @@ class Atlas {
   void votes_again(NodeId server) { lost_controllers_.erase(server); }
   // What the server has stored is damaged, and may be found to be at any time.
   void damaged(NodeId server);
+  // The server has found its replica damaged. If it is the elected leader, it may take the partition offline without `leads`.
+  void reports_damage(PartitionId partition, NodeId server);
   // The server serves again.
   void recovered(NodeId server, Instant now);
   // Flushes may be late from now until `until`: the disk or the processor is slow, or stands still.

@@ -116,6 +116,9 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
       if (is_checked()) lifecycle_->directory_failed(failed_directories_.back() == broker_->config().metadata_log_dir);
       return;
     case EventName::log_recovered: return log_recovered(event);
+    case EventName::log_damaged:
+      if (is_checked()) claims_.reported_damage(event.text("partition").value_or(""), event.text("reason").value_or(""));
+      return;
     case EventName::log_removed:
       if (!is_checked() || !failed_directories_.empty()) return;
       for (const std::string& path : broker_->config().log_dirs) {

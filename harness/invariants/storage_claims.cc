@@ -94,6 +94,10 @@ void StorageClaims::starts_using(sim::Disk& disk, const std::string& path) const
                  "{} uses the recovered log {}, but a power cut could still change its last segment", node_, path);
 }
 
+void StorageClaims::reported_damage(std::string_view partition, std::string_view reason) const {
+  check_.require(false, "{} reports damage to {} ({}), but no fault has destroyed durable data", node_, partition, reason);
+}
+
 void StorageClaims::opened(const StoredLog& log) const {
   const std::string marker = fmt::format("{}/{}", log::parent_of(log.path()), log::clean_shutdown_name);
   const sim::NameTree& names = log.disk().names();

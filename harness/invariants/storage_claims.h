@@ -33,6 +33,8 @@ class StorageClaims {
   void renaming(sim::Disk& disk, const std::string& from, const std::string& to) const;
   // The node relies on the file `path`, if that exists. `moment` says when, as in "started".
   void relies_on(sim::Disk& disk, const std::string& path, std::string_view moment) const;
+  // The node reports that it has lost durable records, although no fault has corrupted a disk.
+  void reported_damage(std::string_view partition, std::string_view reason) const;
   // The process has stopped using the log directory `path`.
   void stopped(sim::Disk& disk, const std::string& path) const;
 

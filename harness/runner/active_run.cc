@@ -44,6 +44,7 @@ void ActiveRun::on_event(const runtime::ProductEvent& event) {
     if (ServerNode* server = context.server_at(event.node)) server->dir_failed = true;
   }
   if (event.name == runtime::EventName::leader_elected) on_leader_elected(event);
+  if (event.name == runtime::EventName::log_damaged) on_log_damaged(event);
   if (options.on_state && under_faults) {
     if (const auto state = states_.at(event)) options.on_state(*state, context.now() - context.begun);
   }
@@ -61,6 +62,14 @@ void ActiveRun::on_node_started(const runtime::ProductEvent& event) {
   if (!cluster_id) return;  // a ZooKeeper server
   context.cluster_id = *cluster_id;
   context.checks.nodes().identity->started(event.node_name, *cluster_id, event.at);
+}
+
+void ActiveRun::on_log_damaged(const runtime::ProductEvent& event) {
+  const auto partition = log::parse_directory_name(event.text("partition").value_or(""));
+  const ServerNode* server = context.server_at(event.node);
+  if (!partition || server == nullptr) return;
+  const std::optional<PartitionId> tracked = tracked_partitions.get(partition->topic, partition->partition);
+  if (tracked) context.atlas.reports_damage(*tracked, server->plan->id);
 }
 
 void ActiveRun::on_leader_elected(const runtime::ProductEvent& event) {

@@ -56,6 +56,7 @@ class ActiveRun {
  private:
   void on_event(const runtime::ProductEvent& event);
   void on_node_started(const runtime::ProductEvent& event);
+  void on_log_damaged(const runtime::ProductEvent& event);
   void on_leader_elected(const runtime::ProductEvent& event);
   void on_log_cut(const runtime::ProductEvent& event);
   void sample();

@@ -67,6 +67,11 @@ TEST_F(StorageInvariants, RecoveryPointNeedsDurableBytesAndADurableName) {
   expect_violation("durability_claims_true", "durable up to 1, but its recovery point requires 2");
 }
 
+TEST_F(StorageInvariants, DamageWithoutACorruptingFaultIsAViolation) {
+  claims.reported_damage("orders-0", "end-missing");
+  expect_violation("durability_claims_true", "reports damage to orders-0 (end-missing)");
+}
+
 TEST_F(StorageInvariants, DeletedRecordsNeedNotBeDurable) {
   append_batch(0);
   EXPECT_EQ(log.load(Offset{0}, Offset{1}).end, Offset{1});

@@ -1,0 +1,30 @@
+// The roles that a replica may take while its log has less than it once made durable (log/damage.h).
+#pragma once
+
+#include <cstdint>
+
+#include "base/types.h"
+#include "log/log.h"
+
+namespace squall::broker {
+
+struct DamagedReplicaRole {
+  bool leads = false;
+  bool has_leader = false;
+  bool has_peers = false;
+  bool allows_unclean_election = false;
+};
+
+enum class DamageAction : std::uint8_t {
+  none,        // take the role
+  replace,     // set the log aside and replicate all of it again
+  go_offline,  // as a leader it would make its peers truncate the records that it lacks
+};
+
+// Reports a loss that no peer can repair, and forgets one that is accepted. May wait if the log is damaged.
+[[nodiscard]] DamageAction decide_on_damage(log::Log& log, const DamagedReplicaRole& role);
+
+// A follower has applied a fetch response with this high watermark. May wait if that completes a repair.
+void note_repair_progress(runtime::World& world, log::Log& log, Offset leader_high_watermark);
+
+}  // namespace squall::broker

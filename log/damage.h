@@ -1,0 +1,65 @@
+// Logs that have less than they once made durable. A start finds them by comparing the logs with the checkpoints, and each log
+// directory lists them in a file until they are repaired (docs/reference/storage-faults.md).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "base/types.h"
+#include "log/topic_partition.h"
+#include "runtime/io.h"
+
+namespace squall::log {
+
+class Log;
+
+inline constexpr std::string_view damage_list_name = "damaged-logs";
+
+enum class DamageKind : std::uint8_t {
+  directory_missing,
+  end_missing,    // the log ends below its recovery point
+  start_missing,  // the first segment begins above the log start offset
+  corrupt_batch,
+  unreadable,  // the log is quarantined; every start finds that again, so it is not stored
+};
+
+[[nodiscard]] std::string_view to_string(DamageKind kind);
+
+struct Damage {
+  DamageKind kind = DamageKind::end_missing;
+  Offset from{0};
+  Offset to{0};  // exclusive
+
+  // What is left is an intact prefix, so ordinary replication repairs the log.
+  [[nodiscard]] bool is_at_end() const { return kind == DamageKind::directory_missing || kind == DamageKind::end_missing; }
+  bool operator==(const Damage&) const = default;
+};
+
+using DamageList = std::map<TopicPartition, Damage>;
+
+[[nodiscard]] std::string damage_list_text(const DamageList& list);
+[[nodiscard]] std::optional<DamageList> parse_damage_list(std::string_view text);
+
+// The directories `<topic>-<partition>.<id>-{delete,stray,future}` of a log directory. After a crash, they explain checkpoint
+// entries that have no log.
+class RetiredLogs {
+ public:
+  explicit RetiredLogs(std::span<const runtime::DirectoryEntry> entries);
+  [[nodiscard]] bool contains(const TopicPartition& partition) const;
+
+ private:
+  std::set<std::string> names_;  // with an id of zeros
+};
+
+[[nodiscard]] std::optional<Damage> damage_of(const Log& log);
+// Emits `log-damaged` for a log that has damage.
+void report_damage(const Log& log, std::string_view remedy);
+// The log is repaired, or its loss is accepted. May wait.
+void forget_damage(Log& log);
+
+}  // namespace squall::log

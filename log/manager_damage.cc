@@ -1,0 +1,95 @@
+// Finds the logs that have less than their checkpoints say.
+//
+// No crash or power cut leads to a finding, because of the order of writes:
+//   - A recovery point is checkpointed after its flush, and is lowered durably before a truncation.
+//   - A removed log is renamed first. The renamed directory stays until the checkpoint no longer lists the log.
+//   - A checkpoint stops listing a removed log before a log of the same name gets its directory.
+//   - The log start checkpoint can lag behind the first segment, so it is compared only after a clean shutdown.
+#include <algorithm>
+
+#include "base/reached.h"
+#include "log/log_state.h"
+#include "log/manager_state.h"
+#include "log/recovery.h"
+
+namespace squall::log {
+namespace {
+
+// Damage inside a log needs the more thorough repair, so its kind wins.
+Damage merged_damage(const Damage& known, const Damage& found) {
+  return {.kind = known.is_at_end() && !found.is_at_end() ? found.kind : known.kind,
+          .from = std::min(known.from, found.from),
+          .to = std::max(known.to, found.to)};
+}
+
+void add_damage(LogDir& dir, const TopicPartition& partition, const Damage& found) {
+  const auto known = dir.damage_of(partition);
+  dir.set_damage(partition, known ? merged_damage(*known, found) : found);
+}
+
+}  // namespace
+
+void note_load_damage(LogState& log, const LoadInput& input, const RecoveryReport& report) {
+  LogDir& dir = *log.dir;
+  const Offset flushed = input.recovery_point.value_or(Offset{0});
+  const auto add = [&](DamageKind kind, Offset from, Offset to) {
+    add_damage(dir, log.partition, {.kind = kind, .from = from, .to = to});
+  };
+  if (log.quarantined) return add(DamageKind::unreadable, log.log_start, std::max(flushed, log.log_end));
+  if (report.corrupt) add_damage(dir, log.partition, *report.corrupt);
+  if (input.clean && input.log_start && *input.log_start < log.log_start) {
+    add(DamageKind::start_missing, *input.log_start, log.log_start);
+  }
+  // A power cut in a truncation of the whole log can keep the deletion of the old segments and lose the new, empty one.
+  const bool was_emptied = !input.clean && report.has(RecoveryCase::no_segment) && report.has(RecoveryCase::deleted_file);
+  if (flushed <= log.log_end || was_emptied) return;
+  reached<"log: a start finds less than was flushed">();
+  add(DamageKind::end_missing, log.log_end, flushed);
+}
+
+void ManagerState::note_absent_logs() {
+  const bool is_exact = was_clean && std::ranges::all_of(dirs, [](const auto& dir) { return dir->online(); });
+  for (const AbsentLog& absent : std::exchange(absent_logs_, {})) {
+    const std::shared_ptr<Log> moved = find(absent.partition);
+    if (absent.is_retired && (!is_exact || moved != nullptr)) continue;
+    if (moved == nullptr) {
+      reached<"log: a start finds a log gone that held records">();
+      add_damage(*absent.dir, absent.partition, absent.damage);
+    } else if (!moved->is_offline() && moved->log_end_offset() < absent.damage.to) {
+      add_damage(*moved->state().dir, absent.partition,
+                 {.kind = DamageKind::end_missing, .from = moved->log_end_offset(), .to = absent.damage.to});
+    }
+  }
+}
+
+// An operator may have moved or restored a log since its damage was listed.
+void ManagerState::revise_damage(LogDir& dir) const {
+  for (const auto& [partition, damage] : DamageList{dir.damage()}) {
+    const std::shared_ptr<Log> log = find(partition);
+    if (log == nullptr && !damage.is_at_end()) {
+      dir.set_damage(partition, Damage{.kind = DamageKind::directory_missing, .from = damage.from, .to = damage.to});
+    }
+    if (log == nullptr || log->is_offline()) continue;
+    const bool is_restored = damage.is_at_end() && log->log_end_offset() >= damage.to;
+    if (!is_restored && log->state().dir.get() == &dir) continue;
+    dir.set_damage(partition, std::nullopt);
+    if (!is_restored) add_damage(*log->state().dir, partition, damage);
+  }
+}
+
+void ManagerState::settle_damage() {
+  note_absent_logs();
+  for (const auto& dir : dirs) {
+    if (dir->online()) revise_damage(*dir);
+  }
+  for (const auto& dir : dirs) {
+    if (!dir->online() || dir->damage().empty()) continue;
+    was_clean = false;
+    previous_broker_epoch = -1;
+    for (const auto& [partition, damage] : dir->damage()) {
+      dir->report_damage(partition, "a broker copies a partition's log from its leader, if another replica leads");
+    }
+  }
+}
+
+}  // namespace squall::log

@@ -1,0 +1,127 @@
+#!/usr/bin/python3
+"""A broker that has less than it made durable says so, and its peers repair it."""
+
+import shutil
+import subprocess
+import unittest
+
+from cluster_harness import Cluster, until
+from harness import BrokerTest, consume, produce
+
+VALUES = [b"amount=%05d " % i + b"x" * 600 for i in range(5000)]  # three segments of the smallest size
+CORRUPT_METADATA = 5
+
+
+def segments(node, partition="orders-0"):
+    return sorted((node.data / partition).glob("*.log"))
+
+
+def stored(node):
+    return b"".join(path.read_bytes() for path in segments(node))
+
+
+class OneNode(BrokerTest):
+    def test_a_removed_partition_is_named_once(self):
+        broker = self.broker()
+        produce(broker, "orders", VALUES[:100])
+        self.assertEqual(broker.stop(), 0)
+        shutil.rmtree(broker.log_dir / "orders-0")
+        broker.start()
+        self.assertRegex(broker.output(), "level=warn event=log-damaged partition=orders-0 from=0 to=100 reason=directory-missing "
+                                          "remedy=.there is no other replica.*restore the log directory from a backup")
+        self.assertEqual(broker.stop(), 0)
+        self.assertNotIn("log-damaged", broker.start().output())
+
+    def test_a_voter_with_a_shortened_metadata_log_is_refused_at_every_start(self):
+        broker = self.broker()
+        self.assertEqual(broker.stop(), 0)
+        segment = max((broker.log_dir / "__cluster_metadata-0").glob("*.log"))
+        before = segment.read_bytes()
+        produce(broker.start(), "orders", VALUES[:100])
+        self.assertEqual(broker.stop(), 0)
+        whole = segment.read_bytes()
+        segment.write_bytes(before)
+        for _ in range(2):
+            broker.launch()
+            self.assertEqual(broker.wait(), CORRUPT_METADATA, broker.output())
+            self.assertIn("this voter had synced it up to", broker.output())
+        segment.write_bytes(whole)
+        self.assertEqual(consume(broker.start(), "orders"), VALUES[:100])
+
+
+class ThreeReplicas(BrokerTest):
+    def filled(self, **config):
+        cluster = Cluster(self.directory, controllers=1, broker_session_timeout_ms=4000, replica_lag_time_max_ms=10000, **config)
+        self.addCleanup(cluster.kill)
+        self.cluster = cluster.start()
+        self.kcat("-P", "-X", "acks=all", "-X", "batch.num.messages=100", given=b"".join(value + b"\n" for value in VALUES))
+        cluster.wait_whole(topic="orders", partitions=1)
+        self.assertTrue(until(lambda: len({stored(node) for node in cluster.brokers}) == 1, 20, 0.05))
+        self.records = stored(cluster.brokers[0])
+        return cluster.brokers
+
+    def kcat(self, *arguments, given=None):
+        return subprocess.run(["kcat", "-b", self.cluster.bootstrap, "-t", "orders", *arguments], input=given, capture_output=True,
+                              check=True, timeout=60).stdout
+
+    def wait_for(self, node, words, times=1):
+        self.assertTrue(until(lambda: node.output().count(words) >= times, 30, 0.05), self.cluster.last_words())
+
+    def stop_all(self):
+        for node in self.cluster.brokers:
+            self.assertEqual(node.stop(), 0)
+
+    def assert_repaired(self):
+        self.cluster.wait_whole(topic="orders", partitions=1)
+        for node in self.cluster.brokers:
+            self.assertTrue(stored(node) == self.records, f"broker {node.id} differs\n{self.cluster.last_words()}")
+            self.assertTrue(until(lambda node=node: not (node.data / "damaged-logs").exists(), 10, 0.05))
+        self.assertEqual(self.kcat("-C", "-q", "-e", "-o", "beginning", "-X", "check.crcs=true").splitlines(), VALUES)
+
+    def test_the_last_leader_loses_its_directory_and_starts_first(self):
+        first, second, last = self.filled()
+        self.stop_all()
+        shutil.rmtree(last.data / "orders-0")
+        for start in (1, 2):  # the second start follows a clean shutdown
+            last.start()
+            self.wait_for(last, "event=node-started", 1 + start)
+            self.wait_for(last, "partition=orders-0 from=0 to=5000 reason=directory-missing", start)
+            self.assertEqual(self.cluster.metadata().partitions[0].leader, -1)
+            self.assertEqual(last.stop(), 0)
+        for node in (last, first, second):
+            node.start()
+        self.wait_for(last, "event=log-repaired partition=orders-0 end=5000")
+        self.assert_repaired()
+
+    def test_a_log_with_a_hole_is_set_aside_and_replicated_again(self):
+        first, second, last = self.filled()
+        self.stop_all()
+        segments(first)[0].unlink()
+        with open(segments(last)[-1], "r+b") as file:
+            file.truncate(1000)
+        for node in (first, last, second):
+            node.start()
+        for node, reason in ((first, "start-missing"), (last, "unreadable")):
+            self.wait_for(node, "event=log-repaired partition=orders-0")
+            self.assertIn(f"reason={reason}", node.output())
+            self.assertEqual(len(list(node.data.glob("orders-0.*-stray"))), 1)
+        self.assert_repaired()
+
+    def test_the_only_eligible_replica_stays_offline_until_the_loss_is_accepted(self):
+        first, _, last = self.filled(min_insync_replicas=1)
+        self.stop_all()
+        segments(last)[-1].unlink()
+        last.start()
+        self.wait_for(last, "the partition is offline")
+        self.assertIn(f"delete its line in {last.data}/damaged-logs", last.output())
+        first.start()
+        self.wait_for(first, "event=node-started", 2)
+        self.assertTrue(stored(first) == self.records)
+        self.assertEqual(last.stop(), 0)
+        (last.data / "damaged-logs").unlink()
+        last.start()
+        self.wait_for(first, "event=log-truncated partition=orders-0")
+
+
+if __name__ == "__main__":
+    unittest.main()

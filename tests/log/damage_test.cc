@@ -1,0 +1,197 @@
+#include "log/damage.h"
+
+#include <gtest/gtest.h>
+
+#include "runtime/deadline.h"
+#include "runtime/events.h"
+#include "runtime/task.h"
+#include "tests/log/log_fixture.h"
+
+namespace squall::log {
+namespace {
+
+class DamageTest : public LogFixture {
+ protected:
+  // Segments 0, 2 and 4 of two records each, all flushed and checkpointed.
+  void fill(End end = End::clean) {
+    boot(
+        [&](LogManager& manager) {
+          const auto log = *manager.create_log(orders, orders_id);
+          for (int i = 0; i < 3; ++i) {
+            ASSERT_TRUE(log->roll().has_value());
+            ASSERT_TRUE(append(*log, {.records = 2}).has_value());
+          }
+          ASSERT_TRUE(log->flush().has_value());
+          manager.checkpoint();
+        },
+        end);
+  }
+  void remove_log_directory() {
+    world_->run([&] { ASSERT_TRUE(remove_directory(*world_, "/d1/orders-0").has_value()); });
+  }
+  [[nodiscard]] std::string segment(std::int64_t base) const { return path(segment_file_name(Offset{base}, log_suffix)); }
+  void expect_damage(DamageKind kind, std::int64_t from, std::int64_t to, End end = End::clean) {
+    boot(
+        [&](LogManager& manager) {
+          EXPECT_FALSE(manager.was_clean_shutdown());
+          EXPECT_EQ(manager.previous_broker_epoch(), -1);
+          EXPECT_EQ(world_->count(runtime::EventName::log_damaged), 1U);
+          const auto log = manager.create_log(orders, orders_id, PartitionAge::known, {}, LogFiles::with_first_record);
+          ASSERT_TRUE(log.has_value());
+          EXPECT_EQ(damage_of(**log), (Damage{.kind = kind, .from = Offset{from}, .to = Offset{to}}));
+        },
+        end);
+  }
+  void expect_no_damage() {
+    boot([&](LogManager&) { EXPECT_EQ(world_->count(runtime::EventName::log_damaged), 0U); });
+  }
+
+  // Everything that legitimately shortens or removes a flushed log. It ends at the first failure.
+  void shorten_and_recreate(LogManager& manager) {
+    const auto grow = [&](Log& log) {
+      for (int i = 0; i < 3; ++i) {
+        if (!log.roll() || !append(log, {.records = 2})) return false;
+      }
+      (void)log.update_high_watermark(log.log_end_offset() - 2);
+      const bool is_flushed = log.flush().has_value();
+      manager.checkpoint();
+      return is_flushed;
+    };
+    const auto first = manager.create_log(orders, orders_id);
+    if (!first || !grow(**first) || !(*first)->truncate_to(Offset{4}) || !grow(**first)) return;
+    if (!(*first)->delete_records_before(Offset{5}) || !(*first)->delete_old_segments()) return;
+    if (!(*first)->truncate_fully_and_start_at(Offset{50}) || !grow(**first)) return;
+    if (!(*first)->truncate_fully_and_start_at(Offset{3}) || !grow(**first)) return;
+    auto checkpointer = runtime::start_task(*world_, "checkpointer", [&] { manager.checkpoint(); });
+    const bool is_removed = manager.remove_log(orders).has_value();
+    const auto second = manager.create_log(orders, Uuid{7, 7});
+    (void)checkpointer.join();
+    if (!is_removed || !second || !grow(**second) || !manager.remove_log(orders)) return;
+    world_->sleep_until(runtime::deadline_in(*world_, std::chrono::milliseconds{10}));
+    const auto third = manager.create_log(orders, Uuid{8, 8});
+    if (third && grow(**third)) (void)manager.set_aside(orders);
+  }
+};
+
+TEST_F(DamageTest, MissingDirectoryIsReportedByEveryStartUntilItIsForgotten) {
+  fill();
+  remove_log_directory();
+  expect_damage(DamageKind::directory_missing, 0, 6);
+  EXPECT_EQ(as_text(disk_.file("/d1/damaged-logs")->durable), "0\n1\norders 0 0 6 directory-missing\n");
+  expect_damage(DamageKind::directory_missing, 0, 6, End::crash);
+  boot([&](LogManager& manager) { forget_damage(**manager.create_log(orders, orders_id)); }, End::crash);
+  EXPECT_EQ(disk_.file("/d1/damaged-logs"), nullptr);
+  expect_no_damage();
+}
+
+TEST_F(DamageTest, FindingSurvivesAPowerCutAtEveryDiskCall) {
+  bool completed = false;
+  for (std::uint64_t cut = 0; !completed && !HasFailure(); ++cut) {
+    SCOPED_TRACE(cut);
+    disk_ = {};
+    fill();
+    disk_.erase(segment(4));
+    completed = boot([](LogManager&) {}, End::clean, cut, [&](tests::MemoryWorld& world) { world.cut_after = cut; });
+    Random fate{cut};
+    disk_.cut_power(fate);
+    expect_damage(DamageKind::end_missing, 4, 6);
+  }
+}
+
+TEST_F(DamageTest, RestoredSegmentEndsTheFinding) {
+  fill();
+  const ByteBuffer saved = disk_.file(segment(4))->cached;
+  disk_.erase(segment(4));
+  expect_damage(DamageKind::end_missing, 4, 6);
+  disk_.put(segment(4), saved);
+  expect_no_damage();
+}
+
+TEST_F(DamageTest, MissingFirstSegmentIsFoundAfterACleanShutdown) {
+  fill();
+  disk_.erase(segment(0));
+  expect_damage(DamageKind::start_missing, 0, 2);
+  expect_damage(DamageKind::start_missing, 0, 2);
+}
+
+TEST_F(DamageTest, CorruptFlushedBatchIsFoundByRecovery) {
+  fill(End::crash);
+  ByteBuffer bytes = disk_.file(segment(4))->cached;
+  bytes.back() ^= 1U;
+  disk_.put(segment(4), bytes);
+  expect_damage(DamageKind::corrupt_batch, 4, 6);
+  expect_damage(DamageKind::corrupt_batch, 4, 6);
+}
+
+TEST_F(DamageTest, ReplacementOfAQuarantinedLogInheritsTheDamage) {
+  fill();
+  disk_.put(segment(4), as_bytes("not a batch"));
+  expect_damage(DamageKind::unreadable, 0, 6);
+  boot([&](LogManager& manager) { ASSERT_TRUE(manager.set_aside_for_repair(orders).has_value()); });
+  expect_damage(DamageKind::directory_missing, 0, 6);
+}
+
+TEST_F(DamageTest, DamageOfAPartitionThatIsNoLongerAssignedIsForgotten) {
+  fill();
+  remove_log_directory();
+  boot([](LogManager& manager) { manager.retain_damage([](const TopicPartition&) { return false; }); }, End::crash);
+  expect_no_damage();
+}
+
+TEST_F(DamageTest, LogThatAnOperatorMovedToAnotherDirectoryIsWhole) {
+  dirs_ = {"/d1", "/d2"};
+  fill();
+  world_->run([&] {
+    ASSERT_TRUE(world_->create_dir("/d2/orders-0").has_value());
+    for (const auto& [name, file] : disk_.directory("/d1/orders-0")->files) disk_.put("/d2/orders-0/" + name, file->cached);
+  });
+  remove_log_directory();
+  expect_no_damage();
+}
+
+TEST_F(DamageTest, UnreadableListMakesTheStartUnclean) {
+  fill();
+  disk_.put("/d1/damaged-logs", as_bytes("0\n1\norders 0 9 6 end-missing\n"));
+  boot([](LogManager& manager) { EXPECT_FALSE(manager.was_clean_shutdown()); });
+  boot([](LogManager& manager) { EXPECT_TRUE(manager.was_clean_shutdown()); });
+}
+
+TEST_F(DamageTest, NoCrashOrPowerCutLeadsToAFinding) {
+  config_.file_delete_delay_ms = 0;
+  bool completed = false;
+  for (std::uint64_t cut = 0; !completed && !HasFailure(); ++cut) {
+    SCOPED_TRACE(cut);
+    disk_ = {};
+    completed = boot([&](LogManager& manager) { shorten_and_recreate(manager); }, End::crash, cut,
+                     [&](tests::MemoryWorld& world) { world.cut_after = cut; });
+    Random fate{cut};
+    if (cut % 3 != 0) disk_.cut_power(fate);
+    expect_no_damage();
+  }
+}
+
+TEST_F(DamageTest, RemovedLogOnAFullDiskKeepsItsDirectoryUntilTheCheckpointIsWritten) {
+  config_.file_delete_delay_ms = 0;
+  fill();
+  boot(
+      [&](LogManager& manager) {
+        world_->fault = [](std::string_view call, const std::string& file) -> std::optional<runtime::IoError> {
+          if (call != "remove" && file.ends_with(temporary_suffix)) return runtime::IoError::no_space;
+          return std::nullopt;
+        };
+        ASSERT_TRUE(manager.remove_log(orders).has_value());
+        world_->sleep_until(runtime::deadline_in(*world_, std::chrono::seconds{2}));
+        EXPECT_TRUE(manager.all_usable());
+        ASSERT_EQ(disk_.directory("/d1")->directories.size(), 1U);
+        EXPECT_TRUE(disk_.directory("/d1")->directories.begin()->second->files.empty());
+      },
+      End::crash);
+  boot([&](LogManager&) {
+    EXPECT_EQ(world_->count(runtime::EventName::log_damaged), 0U);
+    world_->sleep_until(runtime::deadline_in(*world_, std::chrono::seconds{1}));
+    EXPECT_TRUE(disk_.directory("/d1")->directories.empty());
+  });
+}
+
+}  // namespace
+}  // namespace squall::log

@@ -14,6 +14,7 @@ using DescribedConfigs = protocol::DescribeConfigsResponse::DescribeConfigsResul
 
 constexpr std::int8_t topic_resource = 2;
 constexpr std::int8_t broker_resource = 4;
+constexpr std::int8_t group_resource = 32;
 constexpr std::int8_t set_operation = 0;
 constexpr std::int8_t delete_operation = 1;
 constexpr std::int8_t append_operation = 2;
@@ -37,6 +38,9 @@ constexpr auto config_limits = std::to_array<ConfigLimits>({
     {"flush.messages", {"1", "2"}, {"0", "1.5"}},
     {"compression.zstd.level", {"-131072", "22"}, {"-131073", "23"}},
     {"min.cleanable.dirty.ratio", {"0", "1"}, {"-0.1", "1.1"}},
+    {"compression.gzip.level", {"-1", "9"}, {"0", "10"}},
+    {"retention.bytes", {"-2", "9223372036854775807"}, {"1k", ""}},
+    {"local.retention.ms", {"-2", "-1"}, {"-3", "x"}},
     {"preallocate", {"true", "false"}, {"yes", "1"}},
     {"compression.type", {"uncompressed", "producer"}, {"none", "gzip,lz4"}},
     {"cleanup.policy", {"compact", "delete,compact"}, {"keep", "delete,keep"}},
@@ -128,6 +132,31 @@ std::optional<DescribedConfigs> describe_configs(ApiClient& api, std::int8_t typ
                entry.name);
   }
   return *result;
+}
+
+// A cluster default is only validated, because it would change the topics of the other workloads.
+void test_dynamic_limits(ApiClient& api) {
+  constexpr auto broker_limits = std::to_array<ConfigLimits>({
+      {"log.retention.ms", {"-1", "1"}, {"0", "x"}},
+      {"message.max.bytes", {"0", "2147483647"}, {"-1", "2147483648"}},
+      {"log.cleanup.policy", {"", "compact,delete"}, {"keep", "delete,keep"}},
+      {"unclean.leader.election.enable", {"true", "false"}, {"yes", "1"}},
+      {"max.connections.per.ip", {"1", "2147483647"}, {"0", "-1"}},
+  });
+  const ConfigLimits& limits = broker_limits[api.random.below(broker_limits.size())];
+  const bool is_valid = api.random.chance(1, 2);
+  const std::string value{(is_valid ? limits.valid : limits.invalid)[api.random.below(2)]};
+  send_edits(api, broker_resource, "", {{std::string{limits.key}, set_operation, value}}, true,
+             is_valid ? Code::none : Code::invalid_config, fmt::format("{}={} for all brokers", limits.key, value));
+}
+
+void test_group_configs(ApiClient& api) {
+  const bool is_named = api.random.chance(3, 4);
+  const auto described = describe_configs(api, group_resource, is_named ? api.new_name() : "", {"consumer.session.timeout.ms"},
+                                          is_named ? Code::none : Code::invalid_request);
+  if (!described || described->configs.empty()) return;
+  api.expect(described->configs.front().config_source >= static_broker_source && described->configs.front().value,
+             "did not return the broker's default for a group without settings");
 }
 
 void test_cluster_defaults(ApiClient& api) {
@@ -228,7 +257,10 @@ void test_broker_configs(ApiClient& api) {
   const auto describe = [&](std::int8_t type, const std::string& name, Code error) {
     describe_configs(api, type, name, {}, error);
   };
-  switch (api.random.below(12)) {
+  switch (api.random.below(15)) {
+    case 12:
+    case 13: return test_dynamic_limits(api);
+    case 14: return test_group_configs(api);
     case 0: return describe(broker_resource, std::to_string(unknown_broker_id), Code::invalid_request);
     case 1:
     case 8: return test_cluster_defaults(api);

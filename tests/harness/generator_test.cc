@@ -81,7 +81,7 @@ TEST(Generator, SamplesEveryNumericSetting) {
       // The simulator sets these, or the workloads name their own.
       "node.id", "broker.id", "zookeeper.metadata.migration.enable", "squall.metrics.port", "num.partitions",
       "default.replication.factor", "auto.create.topics.enable", "delete.topic.enable",
-      // Bounds of group settings, which only the conformance workload validates.
+      // Bounds of group settings, which no workload changes.
       "group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms",
       "group.consumer.min.heartbeat.interval.ms", "group.consumer.max.heartbeat.interval.ms",
       // A low value makes the broker reject correct clients.

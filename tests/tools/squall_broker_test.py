@@ -78,6 +78,32 @@ class SquallBrokerTest(unittest.TestCase):
                 self.assertEqual(done.returncode, BAD_USAGE, done.stdout + done.stderr)
                 self.assertIn(error, done.stderr)
 
+    def test_cluster_ids_of_common_compose_files_are_kept_as_written(self):
+        for number, cluster in enumerate(("MkU3OEVBNTcwNTJENDM2Qk", "abcdefghijklmnopqrstuv", "my-cluster")):
+            self.assertEqual(self.format("--data-dir", f"d{number}", cluster=cluster).returncode, 0)
+            self.assertEqual(self.properties(f"d{number}")["cluster.id"], cluster)
+
+    def test_container_variables_configure_and_format_a_node(self):
+        environment = {"SQUALL_KAFKA_ENV": "true", "CLUSTER_ID": "my-cluster", "KAFKA_NODE_ID": "7", "KAFKA_LOG_DIRS": "data",
+                       "KAFKA_LISTENERS": "PLAINTEXT://127.0.0.1:0"}
+        for _ in range(2):
+            with subprocess.Popen(["timeout", "60", PROGRAM], cwd=self.folder.name, env={**os.environ, **environment}, text=True,
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as node:
+                started = next((line for line in node.stdout if "node-started" in line), "")
+                node.terminate()
+                node.communicate()
+            self.assertIn("node_id=7 cluster=my-cluster", started)
+
+    def test_check_config_reads_providers_and_writes_nothing(self):
+        pathlib.Path(self.folder.name, "values").write_text("count=many\n")
+        arguments = ("--config", str(self.config), "--check-config", "--override", "config.providers=file",
+                     "config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider")
+        self.assertEqual(self.run_it(*arguments).returncode, 0)
+        done = self.run_it(*arguments, "num.partitions=${file:values:count}")
+        self.assertEqual(done.returncode, BAD_USAGE)
+        self.assertIn("not 'many'", done.stderr)
+        self.assertFalse(pathlib.Path(self.folder.name, "one").exists())
+
     def test_compaction_gives_a_warning(self):
         for policy, effect in (("compact", "logs grow without limit"), ("compact,delete", "only retention removes records")):
             done = self.format("--ignore-formatted", "--override", f"log.cleanup.policy={policy}")

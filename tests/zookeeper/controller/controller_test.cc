@@ -165,6 +165,22 @@ TEST(ZnodeController, AnUncleanElectionIsHeldWhereTheTopicAllowsIt) {
   EXPECT_EQ(cluster.state("careless")->recovery, LeaderRecovery::recovering);
 }
 
+TEST(ZnodeController, DynamicDefaultOfUncleanElectionsWinsOverTheStaticOne) {
+  for (const bool stored : {false, true}) {
+    ControllerSettings settings;
+    settings.unclean_elections = !stored;
+    Cluster3 cluster{settings};
+    cluster.create_topic("orders", {ids({1, 2})});
+    cluster.tree().create(child_path(broker_configs_path, default_entity),
+                          encode_config({{"unclean.leader.election.enable", stored ? "true" : "false"}}));
+    cluster.settle();
+    cluster.kill(1);
+    cluster.kill(2);
+    cluster.restart(1);
+    EXPECT_EQ(cluster.state("orders")->leader, stored ? NodeId{1} : no_node);
+  }
+}
+
 TEST(ZnodeController, UncleanElectionSettingIgnoresCaseAndSurroundingSpaces) {
   Cluster3 cluster;
   cluster.create_topic("orders", {ids({1, 2})});

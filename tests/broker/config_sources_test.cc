@@ -1,0 +1,156 @@
+// Reading server.properties as Apache Kafka does: its keys, spellings, config providers and environment variables.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "broker/config/config.h"
+#include "broker/config/config_keys.h"
+#include "broker/config/environment.h"
+#include "broker/config/topic_config.h"
+#include "broker/config/unsupported_keys.h"
+
+namespace squall::broker {
+namespace {
+
+class ConfigSources : public testing::Test {
+ protected:
+  [[nodiscard]] std::expected<ParsedConfig, std::string> read(const std::string& text) {
+    source.file = "f";
+    source.text = text;
+    source.read_file = [](const std::string& path) -> std::expected<std::string, std::string> {
+      if (path == "/etc/a/values") return "rack=first\nrack = ${env:ZONE}\ncount=4\n";
+      if (path == "/etc/a/rack") return "west\n";
+      return std::unexpected("No such file or directory");
+    };
+    return parse_broker_config(source);
+  }
+  // The error, or else all warnings.
+  [[nodiscard]] std::string messages(const std::string& text) {
+    const auto result = read(text);
+    if (!result) return "error: " + result.error();
+    std::string lines;
+    for (const auto* list : {&result->warnings, &result->advice}) {
+      for (const std::string& line : *list) lines += line + "\n";
+    }
+    return lines;
+  }
+  [[nodiscard]] std::string rack(const std::string& text) {
+    const auto result = read(
+        "config.providers=env,file,dir,vault\n"
+        "config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n"
+        "config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n"
+        "config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n"
+        "config.providers.vault.class=com.example.Vault\nssl.key.password=${vault:a:b}\nbroker.rack=" +
+        text);
+    if (!result) return result.error();
+    return result->config.rack.value_or("") + (result->advice.empty() ? "" : " (warning)");
+  }
+
+  ConfigSource source;
+};
+
+TEST_F(ConfigSources, EveryKeyHasOneClass) {
+  for (const IgnoredKeys& keys : ignored_broker_keys()) {
+    for (const std::string_view name : keys.names) EXPECT_EQ(find_broker_config_key(name), nullptr) << name;
+  }
+  for (const RejectedKey& key : rejected_broker_keys()) EXPECT_EQ(find_broker_config_key(key.name), nullptr) << key.name;
+}
+
+TEST_F(ConfigSources, KeysThatAskForAProtectionStopTheStart) {
+  for (const std::string line :
+       {"security.inter.broker.protocol=SSL", "create.topic.policy.class.name=a.B", "alter.config.policy.class.name=a.B",
+        "remote.log.storage.system.enable=true", "zookeeper.set.acl=TRUE", "zookeeper.ssl.client.enable=true"}) {
+    EXPECT_THAT(messages(line), testing::AllOf(testing::StartsWith("error: f:1: " + line.substr(0, line.find('='))),
+                                               testing::HasSubstr("not supported")));
+  }
+  EXPECT_EQ(messages("security.inter.broker.protocol=PLAINTEXT\nzookeeper.set.acl=False\ncreate.topic.policy.class.name="), "");
+}
+
+TEST_F(ConfigSources, IgnoredKeysGiveTheirReasonButNotTheirValue) {
+  EXPECT_EQ(messages("ssl.key.password=secret"), "f:1: ssl.key.password: ignored: TLS, SASL and ACLs are not supported\n");
+  EXPECT_THAT(messages("zookeeper.clientCnxnSocket=a"), testing::Not(testing::HasSubstr("unknown")));
+  EXPECT_THAT(messages("listener.name.a.max.connections=1"), testing::HasSubstr("per-listener"));
+  EXPECT_THAT(read("ssl.key.password=secret")->config.given(), testing::IsEmpty());
+}
+
+TEST_F(ConfigSources, HarmlessValuesThatKafkaRejectsAreAdvice) {
+  for (const std::string line :
+       {"group.consumer.heartbeat.interval.ms=50000", "replica.socket.timeout.ms=100", "max.connections.per.ip=0",
+        "compression.gzip.level=0", "log.retention.hours=0", "replica.selector.class=com.example.Nearest",
+        "log.cleanup.policy=compact", "max.connections.per.ip.overrides=example:1"}) {
+    EXPECT_THAT(messages(line), testing::StartsWith("f:1: " + line.substr(0, line.find('='))));
+    EXPECT_THAT(read(line)->warnings, testing::IsEmpty()) << "scenarios may use " << line;
+  }
+}
+
+TEST_F(ConfigSources, KafkasSpellingsAreAccepted) {
+  EXPECT_EQ(messages("advertised.listeners=PLAINTEXT://:9092\ngroup.consumer.migration.policy=BIDIRECTIONAL"), "");
+  EXPECT_GT(read("connections.max.idle.ms=-1")->config.connections_max_idle, std::chrono::years{100});
+  const log::LogConfig unlimited = resolve_topic_config({}, read("log.cleanup.policy=\nlog.retention.hours=-5")->config).log;
+  EXPECT_FALSE(unlimited.cleanup_delete);
+  EXPECT_LT(unlimited.retention_ms, 0);
+  for (const char* ratio : {"5e-1", "+.5", "0.5d", "100E-2", "0e9"}) {
+    EXPECT_EQ(check_topic_config("min.cleanable.dirty.ratio", ratio), std::nullopt) << ratio;
+  }
+  for (const char* ratio : {"101e-2", "-1e-3", "1e", "e1", "d", "1e400", "1e999"}) {
+    EXPECT_NE(check_topic_config("min.cleanable.dirty.ratio", ratio), std::nullopt) << ratio;
+  }
+}
+
+TEST_F(ConfigSources, ACarriageReturnEndsALine) {
+  EXPECT_EQ(read("# comment\rnode.id=\\\r  4\r")->config.node_id, NodeId{4});
+  EXPECT_THAT(messages("\r\n\r\nnum.partitions=x"), testing::StartsWith("error: f:3:"));
+}
+
+TEST_F(ConfigSources, ListenerNamesIgnoreCase) {
+  const std::string rest = "\nlistener.security.protocol.map=INTERNAL:plaintext\ninter.broker.listener.name=Internal";
+  const auto mixed = read("listeners=internal://Host:1" + rest);
+  ASSERT_TRUE(mixed) << mixed.error();
+  EXPECT_EQ(mixed->config.inter_broker_listener, "INTERNAL");
+  EXPECT_EQ(mixed->config.listeners.at(0).host, "Host");
+  EXPECT_THAT(messages("listeners=ssl://:1"), testing::HasSubstr("TLS is not supported"));
+  const auto alike = read("listeners=in://:1\nlistener.security.protocol.map=in:PLAINTEXT\ninter.broker.listener.name=in");
+  EXPECT_EQ(alike->config.inter_broker_listener, "in") << "as running clusters have registered it";
+}
+
+TEST_F(ConfigSources, ProvidersReplacePlaceholders) {
+  source.environment = {{"ZONE", "east"}};
+  EXPECT_EQ(rack("a-${env:ZONE}-${file:/etc/a/values:count}"), "a-east-4");
+  EXPECT_EQ(rack("${file:/etc/a/values:rack}"), "${env:ZONE}") << "the last line wins, and is not expanded again";
+  EXPECT_EQ(rack("${dir:/etc/a:rack}"), "west");
+  EXPECT_EQ(rack("${env:ZONE"), "${env:ZONE");
+  for (const std::string text : {"${env:NONE}", "${other:ZONE}", "${ZONE}", "${file:/etc/a/values:none}"}) {
+    EXPECT_EQ(rack(text), text + " (warning)");
+  }
+  EXPECT_THAT(rack("${vault:a:b}"), testing::HasSubstr("f:7: broker.rack: ${vault:a:b}: config provider 'com.example.Vault'"));
+  EXPECT_THAT(rack("${file:/none:rack}"), testing::HasSubstr("cannot read /none"));
+}
+
+TEST_F(ConfigSources, ProvidersKeepToTheirAllowLists) {
+  source.environment = {{"ZONE", "east"}};
+  const std::string pattern = "${env:ZONE}\nconfig.providers.env.param.allowlist.pattern=";
+  EXPECT_EQ(rack(pattern + "Z.*"), "east");
+  EXPECT_EQ(rack(pattern + "Z"), "${env:ZONE} (warning)");
+  EXPECT_THAT(rack(pattern + "("), testing::HasSubstr("allowlist.pattern is not valid"));
+  const std::string paths = ":count}\nconfig.providers.file.param.allowed.paths=";
+  EXPECT_EQ(rack("${file:/etc/a/values" + paths + "/x,/etc/a/"), "4");
+  EXPECT_THAT(rack("${file:/etc/a/values" + paths + "/et"), testing::EndsWith("(warning)"));
+  EXPECT_THAT(rack("${file:/x/../etc/a/values" + paths + "/x"), testing::EndsWith("(warning)"));
+}
+
+TEST_F(ConfigSources, KafkaVariablesAreReadOnlyOnRequest) {
+  source.environment = {{"KAFKA_NODE_ID", "7"}, {"KAFKA_CFG_NUM_PARTITIONS", "3"}, {"KAFKA_HEAP_OPTS", "-Xmx1G"}};
+  EXPECT_EQ(messages(""), "KAFKA_CFG_NUM_PARTITIONS, KAFKA_NODE_ID: ignored; pass --kafka-env to read KAFKA_* variables\n");
+  EXPECT_EQ(read("node.id=2")->config.node_id, NodeId{2});
+  source.reads_kafka_variables = true;
+  EXPECT_EQ(messages("node.id=2"), "");
+  EXPECT_EQ(read("node.id=2")->config.node_id, NodeId{7});
+  EXPECT_EQ(read("")->config.num_partitions, 3);
+  source.overrides = {{"node.id", "8"}};
+  EXPECT_EQ(read("")->config.node_id, NodeId{8});
+  source.environment = {{"KAFKA_NUM_PARTITIONS", "x"}};
+  EXPECT_THAT(messages(""), testing::StartsWith("error: KAFKA_NUM_PARTITIONS: num.partitions: must be"));
+  EXPECT_EQ(key_of_variable("KAFKA_A_B__C___D"), "a.b_c-d");
+}
+
+}  // namespace
+}  // namespace squall::broker

@@ -14,7 +14,8 @@ bool below_high_watermark(const LogState& log, std::size_t index) {
   return end <= log.high_watermark;
 }
 
-// The number of oldest segments that are too old. A segment is as old as its newest record.
+// The number of oldest segments that are too old. A segment is as old as its newest record or, if no
+// record has a timestamp, as its file's last modification.
 SegmentResult<std::size_t> too_old(LogState& log, std::int64_t now_ms) {
   if (!log.config->cleanup_delete || log.config->retention_ms < 0) return 0;
   const std::vector<std::shared_ptr<Segment>> segments = log.segments;
@@ -24,7 +25,12 @@ SegmentResult<std::size_t> too_old(LogState& log, std::int64_t now_ms) {
     const auto newest_ms = segments[count]->max_timestamp();
     if (!newest_ms) return std::unexpected(newest_ms.error());
     log.used(segments[count]);
-    const std::int64_t time_ms = *newest_ms >= 0 ? *newest_ms : log.segment_created_ms;
+    std::int64_t time_ms = *newest_ms;
+    if (time_ms < 0) {
+      const auto modified = segments[count]->file()->modified_at();
+      if (!modified) return segment_error(modified.error());
+      time_ms = to_ms(*modified);
+    }
     if (now_ms - time_ms <= log.config->retention_ms) break;
   }
   return count;

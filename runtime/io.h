@@ -71,6 +71,8 @@ class File {
   // Reserves room without changing what reads return below the current size. A hint: it may do nothing.
   virtual Result<void> preallocate(std::uint64_t size) = 0;
   virtual Result<std::uint64_t> size() = 0;
+  // When the file was created, written or truncated last, by the node's wall clock.
+  virtual Result<WallTime> modified_at() = 0;
 };
 
 struct DirectoryEntry {

@@ -180,6 +180,7 @@ Result<std::size_t> Disk::write_on(Thread thread, NodeWorld& world, const InodeR
   bytes = bytes.first(static_cast<std::size_t>(total));
   if (position < image.size()) ++inode->rewrites;
   image.write(bytes, position, node_.simulation().now());
+  inode->modified_at = node_.clock().wall(node_.simulation().now());
   dirty_bytes_ += total;
   used_bytes_ += image.allocated() - std::min(allocated_before, image.allocated());
   list_dirty(inode);
@@ -224,6 +225,7 @@ Result<void> Disk::truncate(NodeWorld& world, const InodeRef& inode, const std::
     const std::uint64_t before = inode->image.allocated();
     if (size < inode->image.size()) ++inode->rewrites;
     inode->image.truncate(size, node_.simulation().now());
+    inode->modified_at = node_.clock().wall(node_.simulation().now());
     used_bytes_ += inode->image.allocated();
     used_bytes_ -= std::min(used_bytes_, before);
     list_dirty(inode);

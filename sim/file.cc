@@ -69,6 +69,11 @@ Result<std::uint64_t> SimFile::size() {
   return inode_->image.size();
 }
 
+Result<WallTime> SimFile::modified_at() {
+  if (world_.refuse()) return std::unexpected{IoError::closed};
+  return inode_->modified_at;
+}
+
 SimFileLock::SimFileLock(NodeWorld& world, std::string path) : world_{world}, path_{std::move(path)} {
   world_.locked_paths.push_back(path_);
 }

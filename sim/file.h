@@ -21,6 +21,7 @@ class SimFile final : public runtime::File {
   runtime::Result<void> truncate(std::uint64_t size) override;
   runtime::Result<void> preallocate(std::uint64_t size) override;
   runtime::Result<std::uint64_t> size() override;
+  runtime::Result<WallTime> modified_at() override;
 
   // For send_file.
   [[nodiscard]] Disk& disk() const { return disk_; }

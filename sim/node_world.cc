@@ -186,6 +186,7 @@ Result<std::unique_ptr<runtime::File>> NodeWorld::open_on(Disk& disk, const std:
     auto created = disk.names().create_file(path);
     if (!created) return std::unexpected{failed(Crossing::open, created.error())};
     inode = std::move(*created);
+    inode->modified_at = node_.clock().wall(scheduler_.now());
     node_.note_dirty();
   }
   record(Crossing::open, static_cast<std::uint64_t>(mode), inode->id, digest_of(path));

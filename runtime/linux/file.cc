@@ -123,6 +123,14 @@ Result<std::uint64_t> LinuxFile::size() {
   return static_cast<std::uint64_t>(status.st_size);
 }
 
+Result<WallTime> LinuxFile::modified_at() {
+  const auto pinned = pin();
+  if (!pinned) return std::unexpected{pinned.error()};
+  struct stat status{};
+  if (fstat(fd(), &status) != 0) return last_error();
+  return wall_time_ms(std::int64_t{status.st_mtim.tv_sec} * 1000 + status.st_mtim.tv_nsec / 1'000'000);
+}
+
 bool LinuxFile::byte_cached(std::uint64_t at) const {
   char byte = 0;
   const iovec vector{.iov_base = &byte, .iov_len = 1};

@@ -22,6 +22,7 @@ class LinuxFile final : public File {
   Result<void> truncate(std::uint64_t size) override;
   Result<void> preallocate(std::uint64_t size) override;
   Result<std::uint64_t> size() override;
+  Result<WallTime> modified_at() override;
 
   // May wait, if the descriptor has been evicted. `fd` is valid while the pin lives.
   [[nodiscard]] Result<FileCache::Pin> pin(FileCache::Access access = FileCache::Access::read) {

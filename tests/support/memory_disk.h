@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/random.h"
+#include "base/time.h"
 
 namespace squall::tests {
 
@@ -23,6 +24,7 @@ struct MemoryFile {
   ByteBuffer durable;
   std::vector<Change> changes;
   bool lost = false;  // the durable image lacks more than `changes`
+  WallTime modified_at{};
 
   void write(ByteView bytes, std::uint64_t at);
   void truncate(std::uint64_t size);

@@ -28,6 +28,7 @@ class OpenFile final : public runtime::File {
     const ByteView first = from.front();
     const std::size_t bytes = std::max<std::size_t>(first.size() / 2, std::min<std::size_t>(first.size(), 64));
     file_->write(first.first(bytes), at);
+    file_->modified_at = world_.wall_now();
     return bytes;
   }
   Result<void> sync() override {
@@ -41,11 +42,14 @@ class OpenFile final : public runtime::File {
   }
   Result<void> truncate(std::uint64_t size) override {
     auto called = world_.call("truncate", path_);
-    if (called) file_->truncate(size);
+    if (!called) return called;
+    file_->truncate(size);
+    file_->modified_at = world_.wall_now();
     return called;
   }
   Result<void> preallocate(std::uint64_t) override { return {}; }
   Result<std::uint64_t> size() override { return file_->cached.size(); }
+  Result<WallTime> modified_at() override { return file_->modified_at; }
 
  private:
   MemoryWorld& world_;
@@ -135,6 +139,7 @@ Result<std::unique_ptr<runtime::File>> MemoryWorld::open(const std::string& path
   if (!file) {
     if (mode == OpenMode::read || mode == OpenMode::read_write) return std::unexpected(IoError::not_found);
     file = std::make_shared<MemoryFile>();
+    file->modified_at = wall_now();
     dir->change({.removed = {}, .added = name, .file = file, .directory = nullptr});
   }
   return std::make_unique<OpenFile>(*this, path, file);

@@ -172,7 +172,9 @@ class FieldCode:
             least = Sizes(self.message).element(field)
             return f'read_array(r, {name}, {self.compact}, {self.nullable}, {least}, [&](auto& e) {{ {self.read_one("e", True)} }});'
         if field.struct and field.nullable:
-            return f'if (r.present()) {{ read(r, v, {name}.emplace()); }} else {{ {name}.reset(); }}'
+            # Commit a6a95d1 wrote a null tagged struct as -1, which must stay readable.
+            present = 'r.present()' if field.tag is None else 'r.integer<std::int8_t>() > 0'
+            return f'if ({present}) {{ read(r, v, {name}.emplace()); }} else {{ {name}.reset(); }}'
         return f'{source}.value({name});' if self.bytes else self.read_one(name, False)
 
     def read_one(self, name, in_array):
@@ -192,7 +194,8 @@ class FieldCode:
             each = self.write_one('e', True)
             return f'write_array(w, {name}, {self.compact}, {self.nullable}, {self.where}, [&](const auto& e) {{ {each} }});'
         if field.struct and field.nullable:
-            return f'w.present({name}.has_value()); if ({name}) write(w, v, *{name});'
+            marker = f'w.present({name}.has_value())' if field.tag is None else f'w.unsigned_varint({name} ? 1U : 0U)'
+            return f'{marker}; if ({name}) write(w, v, *{name});'
         return f'{target}.value({name});' if self.bytes else self.write_one(name, False)
 
     def write_one(self, name, in_array):

@@ -33,16 +33,13 @@ bool decoded(ByteView bytes, Message& message) {
   return decode(reader, version, message).has_value() && reader.remaining() == 0;
 }
 
-protocol::LeaderChangeMessage leader_change(const AppendEpochStart& append, std::int16_t kraft_version) {
+// Always version 0, without directory ids: Kafka decodes this record as version 0 whatever it says. Commit a6a95d1 wrote
+// version 1 under dynamic voters, and that is still read.
+protocol::LeaderChangeMessage leader_change(const AppendEpochStart& append) {
   protocol::LeaderChangeMessage message;
-  message.version = kraft_version >= dynamic_voters_version ? 1 : 0;
   message.leader_id = append.leader.value();
-  for (const ReplicaKey& key : append.voters) message.voters.push_back({key.id.value(), key.directory});
-  for (const ReplicaKey& key : append.granting_voters) message.granting_voters.push_back({key.id.value(), key.directory});
-  if (message.version == 0) {
-    for (auto& voter : message.voters) voter.voter_directory_id = {};
-    for (auto& voter : message.granting_voters) voter.voter_directory_id = {};
-  }
+  for (const ReplicaKey& key : append.voters) message.voters.push_back({key.id.value(), Uuid{}});
+  for (const ReplicaKey& key : append.granting_voters) message.granting_voters.push_back({key.id.value(), Uuid{}});
   return message;
 }
 
@@ -106,9 +103,9 @@ class ControlBatch {
 
 }  // namespace
 
-ByteBuffer build_batch(const AppendEpochStart& append, std::int16_t kraft_version, std::int64_t timestamp_ms) {
+ByteBuffer build_batch(const AppendEpochStart& append, std::int64_t timestamp_ms) {
   ControlBatch batch{append.base, append.epoch, timestamp_ms};
-  batch.add(ControlType::leader_change, leader_change(append, kraft_version));
+  batch.add(ControlType::leader_change, leader_change(append));
   if (append.kraft_version) batch.add(*append.kraft_version);
   if (append.voter_set) batch.add(*append.voter_set);
   return batch.take();

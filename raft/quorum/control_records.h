@@ -37,7 +37,7 @@ struct KRaftVersion {
 using ControlRecord = std::variant<LeaderChange, SnapshotHeader, SnapshotFooter, KRaftVersion, VoterSet>;
 
 // The batches that the effects of the same names ask for, ready to be written.
-[[nodiscard]] ByteBuffer build_batch(const AppendEpochStart& append, std::int16_t kraft_version, std::int64_t timestamp_ms);
+[[nodiscard]] ByteBuffer build_batch(const AppendEpochStart& append, std::int64_t timestamp_ms);
 [[nodiscard]] ByteBuffer build_batch(const AppendVoters& append, std::int64_t timestamp_ms);
 // The first batch of a snapshot: its header and, with dynamic voters, the kraft.version and the voters at its end.
 [[nodiscard]] ByteBuffer build_snapshot_start(std::int64_t last_timestamp_ms, std::int16_t kraft_version,

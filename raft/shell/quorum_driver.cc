@@ -301,7 +301,7 @@ void QuorumNode::State::wait_for_room() {
 std::optional<ByteBuffer> QuorumNode::State::batches_of(const LogOperation& operation) {
   const std::int64_t now_ms = to_ms(world.wall_now());
   if (const auto* start = std::get_if<AppendEpochStart>(&operation)) {
-    return build_batch(*start, start->kraft_version.value_or(core.kraft_version()), now_ms);
+    return build_batch(*start, now_ms);
   }
   if (const auto* voters = std::get_if<AppendVoters>(&operation)) {
     auto batch = build_batch(*voters, now_ms);

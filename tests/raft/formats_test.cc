@@ -133,12 +133,12 @@ TEST(ControlRecords, TheFirstBatchOfAnEpochStandsAtItsOffsetsInItsEpoch) {
                                 .granting_voters = {key(1)},
                                 .kraft_version = 1,
                                 .voter_set = std::make_shared<const VoterSet>(voters({1, 2}))};
-  const ByteBuffer bytes = build_batch(append, 1, 1000);
+  const ByteBuffer bytes = build_batch(append, 1000);
   EXPECT_EQ(protocol::RecordBatchView{bytes}.partition_leader_epoch(), LeaderEpoch{3});
   const auto records = open(bytes);
   ASSERT_EQ(records.size(), 3U);
   EXPECT_EQ(records[0].offset, Offset{7}) << "KAFKA-12331";
-  EXPECT_EQ(records[0].record, ControlRecord{(LeaderChange{NodeId{1}, {key(1), key(2)}, {key(1)}})});
+  EXPECT_EQ(records[0].record, ControlRecord{(LeaderChange{NodeId{1}, {{NodeId{1}, {}}, {NodeId{2}, {}}}, {{NodeId{1}, {}}}})});
   EXPECT_EQ(records[1].record, ControlRecord{KRaftVersion{1}});
   EXPECT_EQ(records[2].record, ControlRecord{voters({1, 2})});
   EXPECT_EQ(records[2].offset, Offset{9});
@@ -147,7 +147,7 @@ TEST(ControlRecords, TheFirstBatchOfAnEpochStandsAtItsOffsetsInItsEpoch) {
 TEST(ControlRecords, UnderStaticVotersNoDirectoryIsWritten) {
   const AppendEpochStart append{
       .base = Offset{0}, .epoch = LeaderEpoch{1}, .leader = NodeId{1}, .voters = {key(1)}, .granting_voters = {key(1)}};
-  const auto records = open(build_batch(append, static_voters_version, 0));
+  const auto records = open(build_batch(append, 0));
   ASSERT_EQ(records.size(), 1U);
   EXPECT_EQ(records[0].record, ControlRecord{(LeaderChange{NodeId{1}, {{NodeId{1}, {}}}, {{NodeId{1}, {}}}})});
 }
@@ -159,7 +159,7 @@ TEST(ControlRecords, ValuesAreKafkasByteForByte) {
                                 .voters = {key(1)},
                                 .granting_voters = {key(1)},
                                 .kraft_version = 1};
-  const ByteBuffer bytes = build_batch(append, static_voters_version, 0);
+  const ByteBuffer bytes = build_batch(append, 0);
   const protocol::RecordBatchView batch{bytes};
   protocol::RecordReader reader{batch, batch.payload()};
   protocol::RecordView view;

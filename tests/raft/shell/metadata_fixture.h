@@ -72,7 +72,7 @@ inline ByteBuffer joined(std::initializer_list<ByteBuffer> parts) {
 
 // The first batch of an epoch: one record.
 inline ByteBuffer epoch_start(std::int64_t base, std::int32_t epoch) {
-  return build_batch(AppendEpochStart{.base = Offset{base}, .epoch = LeaderEpoch{epoch}, .leader = NodeId{1}}, 0, 1000 + base);
+  return build_batch(AppendEpochStart{.base = Offset{base}, .epoch = LeaderEpoch{epoch}, .leader = NodeId{1}}, 1000 + base);
 }
 
 inline OffsetAndEpoch at(std::int64_t offset, std::int32_t epoch) { return {LeaderEpoch{epoch}, Offset{offset}}; }

@@ -28,25 +28,51 @@ GroupShard::GroupShard(runtime::World& world, PartitionRef partition, protocol::
 GroupMoment GroupShard::moment() const { return {world().now(), to_ms(world().wall_now()), &topics_}; }
 
 void GroupShard::begin_load() {
+  pending_offsets_ = {};
   if (observer_) observer_->load_began();
   coordinator_ = std::make_unique<GroupCoordinator>(config_, Random{random_.next()});
 }
 
-// Skips record types from later versions.
 void GroupShard::replay(const protocol::RecordBatchView& batch, const protocol::RecordView& record) {
   SQUALL_ASSERT(!has_finished_loading(), "no request is admitted while the log is replayed");
   if (observer_) observer_->replayed(record);
-  if (batch.is_control() || !record.key) return;
-  const auto key = protocol::decode_group_key(*record.key);
+  if (!record.key) return;
+  if (batch.is_control()) {
+    const auto type = protocol::control_type_of(record);
+    const bool commit = type == protocol::ControlType::commit;
+    if (commit || type == protocol::ControlType::abort) end_transaction(batch.producer_id(), commit);
+  } else if (batch.is_transactional()) {
+    PendingOffsets::Record pending{
+        .key = ByteBuffer{record.key->begin(), record.key->end()}, .value = {}, .offset = record.offset};
+    if (record.value) pending.value.emplace(record.value->begin(), record.value->end());
+    pending_offsets_.add(batch.producer_id(), std::move(pending));
+  } else {
+    apply_record(*record.key, record.value, record.offset);
+  }
+}
+
+void GroupShard::end_transaction(ProducerId producer, bool commit) {
+  const std::vector<PendingOffsets::Record> records = pending_offsets_.take(producer);
+  if (!commit) return;
+  for (const PendingOffsets::Record& record : records) {
+    apply_record(record.key, record.value ? protocol::NullableBytes{*record.value} : std::nullopt, record.offset);
+  }
+}
+
+// Skips record types from later versions.
+void GroupShard::apply_record(ByteView key_bytes, protocol::NullableBytes value_bytes, Offset offset) {
+  pending_offsets_.supersede(key_bytes, offset);
+  const auto key = protocol::decode_group_key(key_bytes);
   if (!key) return;
-  if (!record.value) {
+  if (!value_bytes) {
     coordinator_->replay(*key, nullptr);
-  } else if (const auto value = protocol::decode_group_value(load_be<std::int16_t>(record.key->data()), *record.value)) {
+  } else if (const auto value = protocol::decode_group_value(load_be<std::int16_t>(key_bytes.data()), *value_bytes)) {
     coordinator_->replay(*key, &*value);
   }
 }
 
 void GroupShard::end_load() {
+  pending_offsets_ = {};  // transactions that are still open have no effect
   const GroupMoment at = moment();
   GroupEffects effects = coordinator_->loaded(at);
   SQUALL_ASSERT(coordinator_->position() == loaded_position + effects.records.size(), "the loaded log counts as one record");

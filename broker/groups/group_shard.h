@@ -11,6 +11,7 @@
 #include "broker/coordinator/request_shard.h"
 #include "broker/groups/core/group_coordinator.h"
 #include "broker/groups/group_observer.h"
+#include "broker/groups/pending_offsets.h"
 
 namespace squall::broker {
 
@@ -51,6 +52,10 @@ class GroupShard final : public RequestShard<GroupAnswer> {
   void carry_out(const GroupStep::Input& input, const GroupMoment& at, GroupEffects effects);
   void emit(const GroupNews& news) const;
 
+  void apply_record(ByteView key_bytes, protocol::NullableBytes value_bytes, Offset offset);
+  void end_transaction(ProducerId producer, bool commit);
+
+  PendingOffsets pending_offsets_;  // only during the load
   const GroupTopics& topics_;
   GroupConfig config_;
   Random random_;

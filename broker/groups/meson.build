@@ -3,4 +3,5 @@ broker_sources += files(
   'group_shard.cc',
   'group_topics.cc',
   'offsets_topic.cc',
+  'pending_offsets.cc',
 )

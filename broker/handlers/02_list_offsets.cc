@@ -1,4 +1,5 @@
 // ListOffsets: the offset of a time, or of the start or the end.
+#include <algorithm>
 #include <map>
 
 #include "broker/handlers/handler.h"
@@ -83,7 +84,9 @@ void look_up_for(Partition& partition, std::int64_t timestamp, Reader reader, st
   const Offset end = end_for(partition.log(), reader);
   const Offset epoch_start = partition.epoch_start();
   const Found found = look_up(partition.log(), timestamp, end);
-  if (is_available(found, timestamp, end, epoch_start)) return answer_with(found, version, answer);
+  // An open transaction holds the last stable offset back however far the leader has committed.
+  const Offset committed = std::max(end, partition.log().high_watermark());
+  if (is_available(found, timestamp, committed, epoch_start)) return answer_with(found, version, answer);
   answer.error_code =
       wire(version >= first_with_not_available ? ErrorCode::offset_not_available : ErrorCode::leader_not_available);
 }

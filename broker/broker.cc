@@ -3,11 +3,24 @@
 #include <utility>
 
 #include "broker/broker_node.h"
+#include "broker/storage/dry_run_world.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/quorum_node.h"
 
 namespace squall::broker {
+
+std::expected<void, StartError> check_directories(runtime::World& world, const BrokerConfig& config) {
+  const auto dry_run = [&](DryRunWorld::Faults faults) {
+    DryRunWorld dry_world{world, faults};
+    auto checked = BrokerNode::create(dry_world, config, nullptr)->check_storage();
+    dry_world.end_fibers();
+    return checked;
+  };
+  // The real start logs storage faults. If there will be none, a second dry run logs them instead.
+  if (dry_run(DryRunWorld::Faults::silent)) return {};
+  return dry_run(DryRunWorld::Faults::logged);
+}
 
 Broker::Broker(runtime::World& world, BrokerConfig config, NodeObserver* observer)
     : node_{BrokerNode::create(world, std::move(config), observer)} {}

@@ -98,4 +98,8 @@ class Broker {
   std::shared_ptr<BrokerNode> node_;  // held by its fibers, too: on a dead node they are unwound in any order
 };
 
+// May wait. Returns the error with which `Broker::start` would reject the node's directories, and changes nothing in them. It
+// is a dry run of the start up to the replay of the local metadata log. Topic logs are not read.
+[[nodiscard]] std::expected<void, StartError> check_directories(runtime::World& world, const BrokerConfig& config);
+
 }  // namespace squall::broker

@@ -7,6 +7,7 @@
 
 #include "broker/config/stored_settings.h"
 #include "broker/control/kraft_plane.h"
+#include "broker/storage/format.h"
 #include "broker/zk_mode/migration_driver.h"
 #include "broker/zk_mode/zookeeper_plane.h"
 #include "raft/shell/metadata_loader.h"
@@ -86,6 +87,22 @@ std::expected<void, StartError> BrokerNode::start_subsystems() {
   if (auto opened = storage_.open(identity_.cluster_id); !opened) return opened;
   if (auto bound = bind_listeners(); !bound) return bound;
   return control_->join_cluster();
+}
+
+std::expected<void, StartError> BrokerNode::check_storage() {
+  // In ZooKeeper mode, `start` compares this id with the ensemble's before it writes.
+  auto cluster_id = formatted_cluster(world_, config_);
+  if (!cluster_id) return std::unexpected(cluster_id.error());
+  if (auto opened = storage_.open_metadata_only(*cluster_id); !opened) return opened;
+  if (config_.uses_znodes()) return {};
+  const auto image = member_.read_stored_metadata();
+  if (!image) return std::unexpected(image.error());
+  // Other nodes may have removed a setting since this one stopped. In a larger cluster, `load_partitions` decides.
+  const bool single =
+      config_.is_broker && config_.is_controller && (*image)->brokers.size() <= 1 && (*image)->controllers.size() <= 1;
+  if (!single) return {};
+  if (auto unsafe = unsafe_stored_setting(**image, config_)) return cannot_start(ExitCode::bad_usage, *std::move(unsafe));
+  return {};
 }
 
 std::expected<void, StartError> BrokerNode::bind_listeners() {

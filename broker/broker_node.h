@@ -37,6 +37,8 @@ class BrokerNode final : private ControlPlaneHost {
   // As in Broker.
   [[nodiscard]] std::expected<void, StartError> start();
   void stop();
+  // May wait. Instead of `start`, on a DryRunWorld: runs the steps of a start that can reject the directories.
+  [[nodiscard]] std::expected<void, StartError> check_storage();
   [[nodiscard]] std::optional<StartError> wait_until_failed() { return status_.wait_until_failed(); }
 
   void observe_groups(GroupObserver* observer) { groups_.observe(observer); }

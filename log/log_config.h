@@ -36,6 +36,8 @@ struct LogConfig {
   bool survives_full_disk = false;
   // No topic configuration either: what one append adds may be more than segment_bytes, and then has a segment of its own.
   bool exceeds_segment_bytes = false;
+  // Not a topic configuration: a new segment gets its index files at once, because Kafka's tools expect them.
+  bool create_empty_indexes = false;
 
   bool operator==(const LogConfig&) const = default;
 };

@@ -296,6 +296,8 @@ std::expected<void, LogError> LogManager::set_aside(const TopicPartition& partit
   return {};
 }
 
+bool LogManager::has_skipped_logs() const { return !state_->skipped.empty(); }
+
 std::optional<Offset> LogManager::lost_below(const TopicPartition& partition) const {
   const std::shared_ptr<Log> log = find(partition);
   for (const auto& dir : state_->dirs) {

@@ -35,6 +35,7 @@ struct LogManagerOptions {
   std::map<std::string, runtime::IoError> unsynced_dirs{};
   // The configuration of a topic's logs, asked at open and at create_log.
   std::function<LogConfig(std::string_view topic)> config_of;
+  std::optional<std::string> only_topic;  // for a dry run: `open` skips the logs of all other topics
   std::function<void(const std::string& dir)> on_dir_failed;
   std::function<void(const TopicPartition&)> on_log_start_moved;    // by retention; may be empty
   std::int64_t retention_check_interval_ms = 300'000;               // log.retention.check.interval.ms
@@ -110,6 +111,8 @@ class LogManager {
   std::expected<void, LogError> set_aside_for_repair(const TopicPartition& partition);
   // Forgets the damage (log/damage.h) of each partition for which `is_needed` is false. May wait if there is any.
   void retain_damage(const std::function<bool(const TopicPartition&)>& is_needed);
+  // Whether `open` found logs that it skipped because of `only_topic`.
+  [[nodiscard]] bool has_skipped_logs() const;
   // Asks `config_of` again for the logs of `topic`.
   void config_changed(std::string_view topic);
 

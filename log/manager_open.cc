@@ -250,11 +250,15 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
     if (entry.name.ends_with(delete_kind)) dir->delete_later({dir->path() + "/" + entry.name}, 0);
     const auto partition = parse_directory_name(entry.name);
     if (!partition) continue;
-    if (find(*partition) != nullptr || !here.insert(*partition).second) {
+    if (find(*partition) != nullptr || skipped.contains(*partition) || !here.insert(*partition).second) {
       return std::unexpected(
           wrong(*dir, fmt::format("{} also exists in another log directory; move one of the copies away", entry.name)));
     }
-    found.push_back(*partition);
+    if (options.only_topic && partition->topic != *options.only_topic) {
+      skipped.insert(*partition);
+    } else {
+      found.push_back(*partition);
+    }
   }
   for (const OffsetCheckpoint* told :
        {&checkpoints->recovery_points, &checkpoints->log_starts, &checkpoints->high_watermarks}) {

@@ -51,6 +51,7 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   LogManagerOptions options;
   std::vector<std::shared_ptr<LogDir>> dirs;
   PartitionMap<std::string, std::shared_ptr<Log>> logs;
+  std::set<TopicPartition> skipped;  // because of `only_topic`
   std::string cluster_id;
   bool was_clean = false;
   std::int64_t previous_broker_epoch = -1;

@@ -1,7 +1,7 @@
 raft_lib = static_library('squall_raft',
   files(
     'controller/alter_partition.cc', 'controller/configs.cc', 'controller/controller.cc', 'controller/decision.cc', 'controller/directories.cc',
-    'controller/elections.cc', 'controller/features.cc', 'controller/heartbeat.cc', 'controller/leadership.cc', 'controller/migration.cc',
+    'controller/elections.cc', 'controller/feature_support.cc', 'controller/features.cc', 'controller/heartbeat.cc', 'controller/leadership.cc', 'controller/migration.cc',
     'controller/partition_change.cc', 'controller/partitions.cc', 'controller/placement.cc', 'controller/producer_ids.cc',
     'controller/reassignment.cc', 'controller/registration.cc', 'controller/sessions.cc', 'controller/submit.cc',
     'controller/topics.cc',

@@ -62,6 +62,7 @@ constexpr std::array every_fields{
     Fields{EventName::coordinator_loaded, {"partition", "groups"}},
     Fields{EventName::coordinator_unavailable, {"topic", "reason"}},
     Fields{EventName::replication_reduced, {"topic", "replicas", "default"}},
+    Fields{EventName::feature_not_implemented, {"feature", "finalized"}},
     Fields{EventName::coordinator_unloaded, {"partition"}},
     Fields{EventName::zab_role_changed, {"role", "epoch", "leader", "serves"}},
     Fields{EventName::transaction_applied, {"zxid", "crc"}},

@@ -150,6 +150,11 @@ int serve(BrokerConfig config, const Arguments& arguments) {
   squall::runtime::LinuxWorld world{server_options(arguments)};
   std::optional<StartError> wrong;
   world.run([&] {
+    config.create_empty_indexes = true;
+    if (const auto checked = squall::broker::check_directories(world, config); !checked) {
+      wrong = checked.error();
+      return;
+    }
     Broker broker{world, std::move(config)};
     bool asked = false;
     auto stopper = squall::runtime::start_task(world, "stop", [&] {

@@ -79,6 +79,8 @@ class BrokerConfig {
   std::int32_t num_partitions = 1;
   std::int16_t default_replication_factor = 1;
   bool auto_create_topics = true;
+  // Has no key. squall-broker sets it for Kafka's tools; in the simulator nothing would read the files.
+  bool create_empty_indexes = false;
 
  private:
   friend struct ConfigBuilder;

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/control/ip_address.h"
 #include "protocol/messages/envelope.h"
 #include "protocol/messages/principal.h"
 #include "protocol/writer.h"
@@ -212,7 +213,9 @@ ControllerResult<ByteBuffer> ControllerChannel::forward(ByteView request, const 
     if (envelope.request_data.empty()) {
       envelope.request_data.assign(request.begin(), request.end());
       envelope.request_principal = encode_principal(principal);
-      envelope.client_host_address.assign(client_address.begin(), client_address.end());
+      // Kafka requires 4 or 16 bytes. Only simulated peers have a name instead of an address.
+      envelope.client_host_address =
+          ip_address_bytes(as_text(client_address)).value_or(ByteBuffer{client_address.begin(), client_address.end()});
     }
     auto answer = peer.call(envelope, deadline);
     if (!answer && state->options.on_forward_unanswered) state->options.on_forward_unanswered();

@@ -8,6 +8,7 @@
 
 #include "protocol/messages/controller_registration.h"
 #include "raft/controller/decision.h"
+#include "raft/controller/feature_support.h"
 #include "raft/metadata/record_version.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/metadata_loader.h"
@@ -28,8 +29,11 @@ void tell_listeners(const NodeIdentity& identity, protocol::ControllerRegistrati
   }
 }
 
-void tell_features(protocol::ControllerRegistrationRequest& request) {
-  for (const auto& [name, levels] : raft::supported_features()) {
+void tell_features(const raft::MetadataImage& image, protocol::ControllerRegistrationRequest& request) {
+  raft::SupportedFeatures features = raft::supported_features();
+  features.merge(raft::tolerated_features(image));
+  request.features.clear();
+  for (const auto& [name, levels] : features) {
     auto& feature = request.features.emplace_back();
     feature.name = name;
     feature.min_supported_version = levels.min;
@@ -55,7 +59,6 @@ runtime::FiberId announce_controller(runtime::World& world, const BrokerConfig& 
     request.controller_id = config.node_id.value();
     request.incarnation_id = identity.incarnation;
     tell_listeners(identity, request);
-    tell_features(request);
     constexpr Duration pause = std::chrono::seconds{1};
     Watch stop{world, 1};
     stop.add(status.stop_watchers());
@@ -64,7 +67,10 @@ runtime::FiberId announce_controller(runtime::World& world, const BrokerConfig& 
       const raft::ControllerImage* known = image->controllers.get(config.node_id);
       const bool due = raft::MetadataVersion::of(*image).has_controller_registration() &&
                        (known == nullptr || known->incarnation != identity.incarnation);
-      if (due) (void)member.client_channel().ask(request, runtime::deadline_in(world, pause));
+      if (due) {
+        tell_features(*image, request);
+        (void)member.client_channel().ask(request, runtime::deadline_in(world, pause));
+      }
       (void)stop.wait_until(runtime::deadline_in(world, pause));
     }
   });
@@ -84,6 +90,11 @@ void watch_controller(runtime::World& world, const BrokerConfig& config, NodeSta
     stop.add(status.stop_watchers());
     while (!status.is_stopping() && !status.failure()) {
       (void)stop.wait_until(runtime::deadline_in(world, interval));
+      // An image that lags may hold a level that was lowered since.
+      if (member.loader().lag() == 0 && !status.is_stopping()) {
+        if (auto why = raft::unsupported_feature(*member.loader().image()))
+          status.fail(std::move(*why), ExitCode::not_admitted);
+      }
       const Instant now = world.now();
       const Offset before = std::exchange(committed, quorum.committed());
       const bool missing = !quorum.leader().has_value() || (shows_life && committed == before);

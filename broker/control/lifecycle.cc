@@ -9,6 +9,7 @@
 #include "broker/node/metadata_image.h"
 #include "protocol/messages/broker_heartbeat.h"
 #include "protocol/messages/broker_registration.h"
+#include "raft/controller/feature_support.h"
 #include "raft/metadata/record_version.h"
 #include "raft/shell/metadata_loader.h"
 #include "runtime/condition.h"
@@ -135,7 +136,10 @@ Duration BrokerLifecycle::State::register_once() {
     out.port = listener.port;
     out.security_protocol = listener.security_protocol;
   }
-  for (const auto& [name, levels] : options.features) {
+  raft::SupportedFeatures features = raft::tolerated_features(*surroundings.image());
+  features.insert(options.features.begin(), options.features.end());
+  const bool knows_features = !surroundings.image()->features.empty();
+  for (const auto& [name, levels] : features) {
     auto& out = request.features.emplace_back();
     out.name = name;
     out.min_supported_version = levels.min;
@@ -152,7 +156,8 @@ Duration BrokerLifecycle::State::register_once() {
   if (ended()) return {};
   last_error = answer ? static_cast<ErrorCode>(answer->error_code) : answer.error();
   if (last_error != ErrorCode::none) {
-    if (answer) tell_refusal();
+    // Until the metadata is loaded, the request lacks the tolerated features, so this rejection is expected.
+    if (answer && (knows_features || last_error != ErrorCode::unsupported_version)) tell_refusal();
     if (first && world.now() >= give_up) {
       const ErrorCode why = told_error != ErrorCode::none ? told_error : last_error;
       fail(fmt::format(

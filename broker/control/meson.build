@@ -2,8 +2,10 @@ broker_sources += files(
   'controller_channel.cc',
   'controller_watch.cc',
   'directory_reporter.cc',
+  'ip_address.cc',
   'kraft_plane.cc',
   'lifecycle.cc',
   'producer_ids.cc',
   'quorum_member.cc',
+  'stored_metadata.cc',
 )

@@ -6,19 +6,19 @@
 #include <map>
 
 #include "broker/control/lifecycle.h"
-#include "broker/storage/format.h"
+#include "broker/control/stored_metadata.h"
 #include "log/log_manager.h"
 #include "raft/controller/controller.h"
-#include "raft/controller/features.h"
+#include "raft/controller/feature_support.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/metadata/record_version.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/controller_node.h"
-#include "raft/shell/format.h"
 #include "raft/shell/metadata_loader.h"
 #include "raft/shell/metadata_log.h"
 #include "raft/shell/quorum_node.h"
 #include "runtime/deadline.h"
+#include "runtime/events.h"
 
 namespace squall::broker {
 namespace {
@@ -147,6 +147,7 @@ std::expected<std::shared_ptr<log::Log>, StartError> open_log(const ControlPlane
                                     (*opened)->path(), state.config.metadata_log_dir));
   }
   const bool others =
+      state.storage.logs().has_skipped_logs() ||
       std::ranges::any_of(state.storage.logs().logs(), [&](const auto& held) { return held->partition() != name; });
   const bool empty = (*opened)->log_end_offset() == Offset{0} && !(*opened)->quarantined();
   if (state.config.is_controller && empty && others) {
@@ -210,17 +211,41 @@ raft::MetadataLoader& QuorumMember::loader() const { return *parts_->loader; }
 raft::ControllerNode* QuorumMember::controller() const { return parts_->controller.get(); }
 std::int64_t QuorumMember::broker_epoch() const { return lifecycle_ ? lifecycle_->broker_epoch() : -1; }
 
-std::expected<void, StartError> QuorumMember::open(OnImage on_image) {
+std::expected<void, StartError> QuorumMember::open_metadata_log(Parts& parts) {
   auto opened = open_log(setup_);
   if (!opened) return std::unexpected(opened.error());
-  auto parts = std::make_unique<Parts>();
   auto metadata_log = raft::MetadataLog::open(setup_.world, std::move(*opened),
                                               {.dir = log_path(setup_), .static_voters = static_voters(setup_)});
   if (!metadata_log) return cannot_start(ExitCode::corrupt_metadata, metadata_log.error());
   const log::TopicPartition name{std::string{raft::metadata_topic_name}, PartitionIndex{0}};
   if (auto whole = check_nothing_lost(setup_, name, (*metadata_log)->log_end()); !whole) return whole;
   setup_.storage.metadata_logs().retain_damage([&](const log::TopicPartition& other) { return other != name; });
-  parts->log = std::move(*metadata_log);
+  parts.log = std::move(*metadata_log);
+  return {};
+}
+
+std::expected<ImageRef, StartError> QuorumMember::read_stored_metadata() {
+  Parts parts;
+  if (auto opened = open_metadata_log(parts); !opened) return std::unexpected(opened.error());
+  std::expected<raft::Records, StartError> bootstrap;
+  if (setup_.config.is_controller) bootstrap = load_bootstrap_records(setup_.world, setup_.config, *parts.log);
+  if (!bootstrap) return std::unexpected(bootstrap.error());
+  return replay_stored_metadata(setup_.config, *parts.log, *bootstrap);
+}
+
+void QuorumMember::warn_of_tolerated_features(const raft::MetadataImage& image) {
+  raft::SupportedFeatures tolerated = raft::tolerated_features(image);
+  for (const auto& [name, levels] : tolerated) {
+    if (tolerated_features_.contains(name)) continue;
+    setup_.world.emit(runtime::EventName::feature_not_implemented,
+                      {{"feature", name}, {"finalized", std::int64_t{levels.max}}});
+  }
+  tolerated_features_ = std::move(tolerated);
+}
+
+std::expected<void, StartError> QuorumMember::open(OnImage on_image) {
+  auto parts = std::make_unique<Parts>();
+  if (auto opened = open_metadata_log(*parts); !opened) return opened;
 
   raft::QuorumNodeOptions for_quorum = quorum_options(setup_);
   for_quorum.on_failure = [this](std::string reason) {
@@ -234,6 +259,7 @@ std::expected<void, StartError> QuorumMember::open(OnImage on_image) {
 
   raft::MetadataLoaderOptions for_loader = loader_options(setup_);
   for_loader.on_image = [this, apply = std::move(on_image)](const ImageRef& image, const ImageChange& change) {
+    warn_of_tolerated_features(*image);
     apply(image, change);
     if (parts_->extension) parts_->extension->published(image, change);
     if (lifecycle_) lifecycle_->metadata_changed(*image);
@@ -252,11 +278,11 @@ std::expected<void, StartError> QuorumMember::open(OnImage on_image) {
 }
 
 std::expected<void, StartError> QuorumMember::open_controller(Parts& parts) {
-  auto bootstrap = raft::read_bootstrap_records(setup_.world, setup_.config.metadata_log_dir);
-  if (!bootstrap) return cannot_start(ExitCode::corrupt_metadata, bootstrap.error());
+  auto bootstrap = load_bootstrap_records(setup_.world, setup_.config, *parts.log);
+  if (!bootstrap) return std::unexpected(bootstrap.error());
   raft::ControllerNodeOptions options;
   options.settings = controller_settings(setup_);
-  options.bootstrap = *bootstrap ? std::move(**bootstrap) : first_records(setup_.config);
+  options.bootstrap = std::move(*bootstrap);
   options.on_failure = [this](std::string reason) { setup_.status.fail(std::move(reason)); };
   options.on_active = [this] { on_controller_active(); };
   parts.controller = std::make_unique<raft::ControllerNode>(setup_.world, *parts.quorum, schema_, std::move(options));

@@ -49,6 +49,8 @@ class QuorumMember {
   // May wait. Opens the metadata log and the channels. The listeners must be bound, because a voter advertises them.
   // `on_image` gets each committed image before it is published, and may wait.
   [[nodiscard]] std::expected<void, StartError> open(OnImage on_image);
+  // May wait. For a dry run, instead of `open`: opens the metadata log with the same checks, and replays all of it.
+  [[nodiscard]] std::expected<ImageRef, StartError> read_stored_metadata();
   void start();
   // Creates `lifecycle` without starting it.
   void open_lifecycle();
@@ -84,6 +86,8 @@ class QuorumMember {
   struct Parts;
 
   [[nodiscard]] std::expected<void, StartError> open_controller(Parts& parts);
+  [[nodiscard]] std::expected<void, StartError> open_metadata_log(Parts& parts);
+  void warn_of_tolerated_features(const raft::MetadataImage& image);
   void on_controller_active();
   [[nodiscard]] std::unique_ptr<ControllerChannel> open_channel(Duration request_timeout);
 
@@ -96,6 +100,7 @@ class QuorumMember {
   std::unique_ptr<ControllerChannel> replication_channel_;
   std::unique_ptr<BrokerLifecycle> lifecycle_;
   DirectoryReporter directories_;
+  raft::SupportedFeatures tolerated_features_;  // of the latest image
 };
 
 }  // namespace squall::broker

@@ -20,10 +20,10 @@ namespace {
 std::unexpected<std::string> wrong(std::string message) { return std::unexpected(std::move(message)); }
 
 // "4.0-IV3" and the like, from level `metadata_version_min` on.
-constexpr std::array<std::string_view, 23> releases{"3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0",
-                                                    "3.6-IV1", "3.6-IV2", "3.7-IV0", "3.7-IV1", "3.7-IV2", "3.7-IV3",
-                                                    "3.7-IV4", "3.8-IV0", "3.9-IV0", "4.0-IV0", "4.0-IV1", "4.0-IV2",
-                                                    "4.0-IV3", "4.1-IV0", "4.1-IV1", "4.2-IV0", "4.2-IV1"};
+constexpr std::array<std::string_view, 27> releases{"3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1",
+                                                    "3.6-IV2", "3.7-IV0", "3.7-IV1", "3.7-IV2", "3.7-IV3", "3.7-IV4", "3.8-IV0",
+                                                    "3.9-IV0", "4.0-IV0", "4.0-IV1", "4.0-IV2", "4.0-IV3", "4.1-IV0", "4.1-IV1",
+                                                    "4.2-IV0", "4.2-IV1", "4.3-IV0", "4.4-IV0", "4.4-IV1", "4.4-IV2"};
 static_assert(releases.size() == raft::metadata_version_max - raft::metadata_version_min + 1);
 
 // Where others reach the controller: the first of its listeners, as it advertises itself.
@@ -162,7 +162,7 @@ std::expected<raft::Records, std::string> format_records(const BrokerConfig& con
   constexpr std::int16_t first_with_consumer_protocol = 22;
   constexpr std::int16_t first_with_eligible_replicas = 26;
   const auto version = levels.find(std::string{raft::metadata_version_feature});
-  const std::int16_t level = version == levels.end() ? raft::metadata_version_max : version->second;
+  const std::int16_t level = version == levels.end() ? raft::metadata_version_default : version->second;
   if (level >= first_with_consumer_protocol) levels.try_emplace(std::string{raft::group_version_feature}, 1);
   const bool migrates = config.boolean("zookeeper.metadata.migration.enable");  // znodes have no place for them
   if (level >= first_with_eligible_replicas && !migrates) levels.try_emplace(std::string{raft::elr_version_feature}, 1);

@@ -1,4 +1,6 @@
 broker_sources += files(
+  'dry_run_disk.cc',
+  'dry_run_world.cc',
   'format.cc',
   'format_options.cc',
   'node_storage.cc',

@@ -37,6 +37,11 @@ std::expected<void, StartError> NodeStorage::open(std::string& cluster_id) {
   return {};
 }
 
+std::expected<void, StartError> NodeStorage::open_metadata_only(std::string& cluster_id) {
+  metadata_only_ = true;
+  return open(cluster_id);
+}
+
 void NodeStorage::start() {
   logs_->start();
   if (metadata_logs_) metadata_logs_->start();
@@ -89,8 +94,10 @@ log::LogManagerOptions NodeStorage::manager_options(const std::vector<std::strin
   options.node_id = config_.node_id;
   options.config_of = [this](std::string_view topic) {
     if (topic != raft::metadata_topic_name) return metadata_.topic_config(topic).log;
-    return raft::metadata_log_config(static_cast<std::int32_t>(config_.integer("metadata.log.segment.bytes")),
-                                     config_.integer("metadata.log.segment.ms"));
+    log::LogConfig metadata_log = raft::metadata_log_config(
+        static_cast<std::int32_t>(config_.integer("metadata.log.segment.bytes")), config_.integer("metadata.log.segment.ms"));
+    metadata_log.create_empty_indexes = config_.create_empty_indexes;
+    return metadata_log;
   };
   options.retention_check_interval_ms = config_.integer("log.retention.check.interval.ms");
   options.recovery_point_checkpoint_interval_ms = config_.integer("log.flush.offset.checkpoint.interval.ms");
@@ -99,6 +106,7 @@ log::LogManagerOptions NodeStorage::manager_options(const std::vector<std::strin
   options.producer_id_expiration_ms = config_.integer("producer.id.expiration.ms");
   options.producer_id_expiration_check_interval_ms = config_.integer("producer.id.expiration.check.interval.ms");
   options.recovery_fibers_per_dir = static_cast<std::int32_t>(config_.integer("num.recovery.threads.per.data.dir"));
+  if (metadata_only_) options.only_topic = raft::metadata_topic_name;
   options.on_dir_failed = callbacks_.on_dir_failed;
   options.on_log_start_moved = callbacks_.on_log_start_moved;
   return options;

@@ -31,6 +31,8 @@ class NodeStorage {
   // May wait. Recovers the logs. In ZooKeeper mode `cluster_id` is the ensemble's, and the directories must match it.
   // Otherwise it is set from the directories; a single-node cluster formats itself with a new one.
   [[nodiscard]] std::expected<void, StartError> open(std::string& cluster_id);
+  // Like `open`, but loads no topic logs. Only for a dry run, because checkpoints would lose their entries.
+  [[nodiscard]] std::expected<void, StartError> open_metadata_only(std::string& cluster_id);
   // Starts retention, flushing and checkpoints.
   void start();
   // May wait. Flushes what is open and writes the clean-shutdown markers.
@@ -58,6 +60,7 @@ class NodeStorage {
   const AppliedMetadata& metadata_;
   Callbacks callbacks_;
   std::map<std::string, runtime::IoError> unsynced_dirs_;  // see `log::LogManagerOptions`
+  bool metadata_only_ = false;
   std::unique_ptr<log::LogManager> logs_;
   std::unique_ptr<log::LogManager> metadata_logs_;  // null: the metadata log is in one of `log.dirs`
 };

@@ -20,7 +20,7 @@ namespace {
 std::shared_ptr<const raft::MetadataImage> first_image() {
   protocol::FeatureLevelRecord level;
   level.name = raft::metadata_version_feature;
-  level.feature_level = raft::metadata_version_max;
+  level.feature_level = raft::metadata_version_default;
   return updated(raft::MetadataImage{}, {level}).image;
 }
 

@@ -169,7 +169,7 @@ Records bootstrap_records(const std::map<std::string, std::int16_t>& features, c
   Records records;
   // First of all: the versions of what follows depend on it.
   const auto version = features.find(std::string{metadata_version_feature});
-  const std::int16_t level = version == features.end() ? metadata_version_max : version->second;
+  const std::int16_t level = version == features.end() ? metadata_version_default : version->second;
   records.emplace_back(level_record(std::string{metadata_version_feature}, level));
   for (const auto& [name, wanted] : features) {
     if (name == metadata_version_feature || name == kraft_version_feature || wanted == 0) continue;

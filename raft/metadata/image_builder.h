@@ -61,6 +61,7 @@ class ImageBuilder {
   bool apply(const protocol::RemoveDelegationTokenRecord& record);
   bool apply(const protocol::RegisterControllerRecord& record);
   bool apply(const protocol::ClearElrRecord& record);
+  bool apply(const protocol::UnregisterControllerRecord& record);
 
   MetadataImage image_;
   PartitionIndexChanges index_changes_;  // not in the image's index yet

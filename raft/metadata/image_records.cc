@@ -50,6 +50,7 @@ void visit_nodes(const MetadataImage& image, const Visit& visit) {
     record.fenced = broker.fenced;
     record.in_controlled_shutdown = broker.in_controlled_shutdown;
     record.log_dirs = broker.log_dirs;
+    record.cordoned_log_dirs = broker.cordoned_log_dirs;
     fill(record, broker.endpoints, broker.features);
     visit(record);
   }

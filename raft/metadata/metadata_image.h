@@ -110,6 +110,7 @@ struct BrokerImage {
   bool fenced = true;
   bool in_controlled_shutdown = false;
   SupportedFeatures features;
+  std::optional<std::vector<Uuid>> cordoned_log_dirs;  // KIP-1066; nothing until the broker has reported them
 
   // May lead and be in sync (KIP-841).
   [[nodiscard]] bool is_active() const { return !fenced && !in_controlled_shutdown; }

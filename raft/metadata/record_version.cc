@@ -7,7 +7,7 @@ namespace squall::raft {
 namespace {
 
 // Levels that changed what records hold.
-constexpr std::array<std::int16_t, 9> changing{7, 8, 11, 13, 14, 15, 17, 23, 30};
+constexpr std::array<std::int16_t, 11> changing{7, 8, 11, 13, 14, 15, 17, 23, 30, 32, 33};
 
 }  // namespace
 
@@ -23,6 +23,7 @@ std::int16_t record_version(const protocol::MetadataRecord& record, MetadataVers
   constexpr std::int16_t migration_level = 8;
   switch (protocol::type_of(record)) {
     case protocol::RegisterBrokerRecord::record_type:
+      if (version.has_cordoned_directories()) return 4;
       if (version.has_directories()) return 3;
       return version.level >= migration_level ? std::int16_t{2} : std::int16_t{1};
     case protocol::PartitionRecord::record_type:
@@ -30,6 +31,7 @@ std::int16_t record_version(const protocol::MetadataRecord& record, MetadataVers
       if (version.has_eligible_replicas()) return 2;
       return version.has_directories() ? std::int16_t{1} : std::int16_t{0};
     case protocol::BrokerRegistrationChangeRecord::record_type:
+      if (version.has_cordoned_directories()) return 3;
       return version.has_directories() ? std::int16_t{2} : std::int16_t{1};
     default: return 0;
   }

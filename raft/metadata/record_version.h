@@ -1,6 +1,6 @@
 // What each level of `metadata.version` allows, and the versions that records are written in under it.
 //
-// Levels are Kafka's, 7 (3.3-IV3) to 29 (4.2-IV1).
+// Levels are Kafka's, 7 (3.3-IV3) to 33 (4.4-IV2).
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,9 @@ inline constexpr std::string_view elr_version_feature = "eligible.leader.replica
 inline constexpr std::string_view group_version_feature = "group.version";  // 1: the consumer protocol (KIP-848)
 
 inline constexpr std::int16_t metadata_version_min = 7;
-inline constexpr std::int16_t metadata_version_max = 29;
+inline constexpr std::int16_t metadata_version_max = 33;
+// The level of a new cluster: 4.2-IV1, which every release of Squall can open.
+inline constexpr std::int16_t metadata_version_default = 29;
 
 struct MetadataVersion {
   std::int16_t level = metadata_version_min;
@@ -30,6 +32,8 @@ struct MetadataVersion {
   [[nodiscard]] bool has_controller_registration() const { return level >= 15; }
   [[nodiscard]] bool has_directories() const { return level >= 17; }
   [[nodiscard]] bool has_eligible_replicas() const { return level >= 23; }
+  [[nodiscard]] bool has_cordoned_directories() const { return level >= 30; }
+  [[nodiscard]] bool has_controller_unregistration() const { return level >= 33; }
 };
 
 // Whether going down from level `from` to `to` would lose what was written since: a level between them changed the records.

@@ -54,7 +54,8 @@ bool ImageBuilder::apply(const protocol::RegisterBrokerRecord& record, Offset of
                      .log_dirs = record.log_dirs,
                      .fenced = record.fenced,
                      .in_controlled_shutdown = record.in_controlled_shutdown,
-                     .features = features_of(record.features)};
+                     .features = features_of(record.features),
+                     .cordoned_log_dirs = record.cordoned_log_dirs};
   const NodeId id = broker.id;
   image_.brokers.set(id, std::move(broker));
   return true;
@@ -89,6 +90,7 @@ bool ImageBuilder::apply(const protocol::BrokerRegistrationChangeRecord& record)
   if (record.fenced == no) broker->fenced = false;
   if (record.in_controlled_shutdown == yes) broker->in_controlled_shutdown = true;
   if (!record.log_dirs.empty()) broker->log_dirs = record.log_dirs;
+  if (record.cordoned_log_dirs) broker->cordoned_log_dirs = record.cordoned_log_dirs;
   return true;
 }
 
@@ -99,6 +101,11 @@ bool ImageBuilder::apply(const protocol::RegisterControllerRecord& record) {
                              .features = features_of(record.features)};
   const NodeId id = controller.id;
   image_.controllers.set(id, std::move(controller));
+  return true;
+}
+
+bool ImageBuilder::apply(const protocol::UnregisterControllerRecord& record) {
+  image_.controllers.erase(NodeId{record.controller_id});
   return true;
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/reached.h"
+#include "raft/controller/feature_support.h"
 #include "raft/metadata/image_builder.h"
 #include "raft/metadata/image_records.h"
 #include "raft/metadata/record_version.h"
@@ -120,7 +121,7 @@ void MetadataLoader::State::catch_up() {
   while (!ended()) {
     auto next = follower.next();
     if (stopped) return;
-    if (!next) return fail(std::move(next.error()));
+    if (!next) return fail(unsupported_feature(*replayed).value_or(next.error()));
     if (std::holds_alternative<std::monostate>(*next)) return;
     if (auto* snapshot = std::get_if<LogFollower::LoadedSnapshot>(&*next)) {
       take(std::move(*snapshot));

@@ -219,7 +219,13 @@ MetadataLogResult<std::vector<CommittedBatch>> MetadataLog::read_records(Offset 
     for (protocol::RecordView record; reader->next(record);) {
       if (record.offset < from) continue;
       auto decoded = protocol::decode_metadata_record(record.value.value_or(ByteView{}));
-      if (!decoded) return broken(decoded.error().what);
+      if (!decoded) {
+        // The earlier batches come first: they may name the feature level that explains this record.
+        batches.pop_back();
+        if (!batches.empty()) return batches;
+        return std::unexpected(fmt::format("{}: cannot decode the record at offset {} ({}); {}", state.options.dir,
+                                           record.offset, decoded.error().what, written_by_newer_version));
+      }
       out.records.push_back(std::move(*decoded));
     }
     if (reader->failed()) return broken("its records cannot be read");

@@ -156,18 +156,22 @@ class HeadReader {
   bool whole_ = false;
 };
 
-std::expected<void, std::string> visit_batch(const RecordBatchView& batch, protocol::Compressor& compressor,
-                                             ByteBuffer& scratch, const RecordVisitor& visit) {
+SnapshotResult<void> visit_batch(const std::string& path, const RecordBatchView& batch, protocol::Compressor& compressor,
+                                 ByteBuffer& scratch, const RecordVisitor& visit) {
   auto reader = protocol::RecordReader::open(batch, compressor, scratch, decompressed_bytes_max);
-  if (!reader) return std::unexpected(std::string{to_string(reader.error())});
+  if (!reader) return broken(path, to_string(reader.error()));
   protocol::RecordView record;
   while (reader->next(record)) {
     const auto decoded = protocol::decode_metadata_record(record.value.value_or(ByteView{}));
-    if (!decoded) return std::unexpected(fmt::format("record {}: {}", record.offset, decoded.error().what));
+    if (!decoded) {
+      return std::unexpected(UnreadableSnapshot{.cause = UnreadableSnapshot::Cause::content,
+                                                .what = fmt::format("{}: cannot decode record {}: {}; {}", path, record.offset,
+                                                                    decoded.error().what, written_by_newer_version)});
+    }
     visit(*decoded);
   }
   if (reader->failed())
-    return std::unexpected(fmt::format("the records of the batch at offset {} cannot be read", batch.base_offset()));
+    return broken(path, fmt::format("the records of the batch at offset {} cannot be read", batch.base_offset()));
   return {};
 }
 
@@ -306,7 +310,8 @@ std::expected<SnapshotHead, UnreadableSnapshot> read_snapshot_file(runtime::Worl
       if (!head.begun()) return broken(path, "it does not begin with a snapshot header");
       if (visit) {
         world.charge(Cost::metadata_record, static_cast<std::uint64_t>(batch.record_count()));
-        if (const auto visited = visit_batch(batch, compressor, scratch, visit); !visited) return broken(path, visited.error());
+        if (const auto visited = visit_batch(path, batch, compressor, scratch, visit); !visited)
+          return std::unexpected(visited.error());
       }
     }
     next = batch.next_offset();

@@ -38,6 +38,10 @@ struct SnapshotHead {
 
 using RecordVisitor = std::function<void(const protocol::MetadataRecord&)>;
 
+// For a record that has a valid checksum and cannot be decoded.
+inline constexpr std::string_view written_by_newer_version =
+    "its checksum is valid, so a newer version of Kafka or Squall probably wrote it; run this node with that version";
+
 inline constexpr std::string_view checkpoint_suffix = ".checkpoint";
 inline constexpr std::string_view part_suffix = ".checkpoint.part";
 // Whole, and taking the place of the log at this moment: a start that finds it goes on with that.

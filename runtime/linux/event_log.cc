@@ -104,6 +104,7 @@ EventLevel level_of(EventName name) {
     case EventName::registration_refused:
     case EventName::coordinator_unavailable:
     case EventName::replication_reduced:
+    case EventName::feature_not_implemented:
     case EventName::voter_unreachable:
     case EventName::isr_shrunk: return EventLevel::warn;
     default: return EventLevel::info;

@@ -109,7 +109,8 @@ TEST(FirstFeatures, HaveTheLevelsThatAreAskedFor) {
     const char* refusal;
   };
   const std::vector<Case> cases{
-      {"the newest", {}, std::nullopt, false, 29, ""},
+      {"the default", {}, std::nullopt, false, 29, ""},
+      {"the newest", {}, "4.4", false, 33, ""},
       {"by level", {{"metadata.version", 20}}, std::nullopt, false, 20, ""},
       {"by release", {}, "4.0", false, 25, ""},
       {"by its step", {}, "3.7-IV2", false, 17, ""},
@@ -117,7 +118,7 @@ TEST(FirstFeatures, HaveTheLevelsThatAreAskedFor) {
       {"no such release", {}, "2.8", false, 0, "unknown release"},
       {"part of a name", {}, "4", false, 0, "unknown release"},
       {"no such feature", {{"metadata.versoin", 1}}, std::nullopt, false, 0, "unknown feature"},
-      {"no such level", {{"metadata.version", 31}}, std::nullopt, false, 0, "7 to 29"},
+      {"no such level", {{"metadata.version", 34}}, std::nullopt, false, 0, "7 to 33"},
       {"dynamic", {{"kraft.version", 1}}, std::nullopt, true, 29, ""},
       {"dynamic and static", {{"kraft.version", 0}}, std::nullopt, true, 0, "with dynamic voters"},
       {"static and dynamic", {{"kraft.version", 1}}, std::nullopt, false, 0, "static voters"},

@@ -33,7 +33,7 @@ TEST(UpdateFeatures, Table) {
   const auto refused = ErrorCode::invalid_update_version;
   const std::vector<Row> table{
       {"one up", "metadata.version", 24, upgrade, ErrorCode::none},
-      {"beyond what there is", "metadata.version", 30, upgrade, refused},
+      {"beyond what there is", "metadata.version", 34, upgrade, refused},
       {"below what there is", "metadata.version", 6, safe, refused},
       {"down without saying so", "metadata.version", 21, upgrade, refused},
       {"down over a change of records (23)", "metadata.version", 22, safe, refused},

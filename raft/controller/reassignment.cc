@@ -46,11 +46,18 @@ Verdict cancel(const DecisionContext& context, const TopicImage& topic, Partitio
                                "election.",
                                topic.name, key.partition)};
   }
+  // An eligible replica that is down may return without its unflushed records. The last known leader then takes over, so that
+  // replica may be deleted only if another one leads at once.
+  const bool keeps_last_leader =
+      std::ranges::any_of(replicas, [&](NodeId node) { return partition.last_known_leaders().contains(node); });
+  const bool needs_leader = unclean || (isr.empty() && !keeps_last_leader);
   PartitionChange change{image, key, min_in_sync_replicas(context.schema, image, topic.name)};
   change.replicas(std::move(replicas)).isr(std::move(isr)).adding({}).removing({});
   auto record = change.elect(unclean ? Election::unclean : Election::online).build();
-  if (record && unclean && (!record->isr || record->isr->empty())) {
-    return Refusal{ErrorCode::invalid_replica_assignment, "None of the replicas to revert to is active."};
+  if (record && needs_leader && (!record->isr || record->isr->empty())) {
+    return Refusal{ErrorCode::invalid_replica_assignment, unclean
+                                                              ? "None of the replicas to revert to is active."
+                                                              : "None of the eligible leader replicas to revert to is active."};
   }
   if (record) records.emplace_back(std::move(*record));
   return std::nullopt;

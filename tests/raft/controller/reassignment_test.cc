@@ -101,6 +101,23 @@ TEST(Reassignment, IsNotCancelledForReplicasThatWereEligibleUntilTheFeatureWasTu
   EXPECT_EQ(told(cluster.partition("t")), "leader 2 isr[2] elr[1] replicas[2,3,0,1] +[2,3] -[0,1]");
 }
 
+TEST(Reassignment, CancellationKeepsTheLastLeaderWhileTheEligibleReplicasAreDown) {
+  Cluster cluster{elr_features};
+  cluster.start_brokers(3);
+  cluster.create("t", {{0, 1}}, {{"min.insync.replicas", "2"}});
+  ASSERT_EQ(reassign(cluster, "t", Assignment{2, 1}), ErrorCode::none);
+  cluster.change_isr("t", {0, 2});
+  cluster.fence(0);
+  EXPECT_EQ(reassign(cluster, "t", std::nullopt), ErrorCode::invalid_replica_assignment);
+  EXPECT_EQ(told(cluster.partition("t")), "leader 2 isr[2] elr[0] replicas[2,1,0] +[2] -[0]");
+  cluster.fence(2);
+  EXPECT_EQ(reassign(cluster, "t", std::nullopt), ErrorCode::invalid_replica_assignment);
+  cluster.heartbeat(2);
+  cluster.heartbeat(0);
+  EXPECT_EQ(reassign(cluster, "t", std::nullopt), ErrorCode::none);
+  EXPECT_THAT(told(cluster.partition("t")), testing::StartsWith("leader 0 isr[0] replicas["));
+}
+
 TEST(Reassignment, AnotherTargetTakesThePlaceOfTheFirst) {
   Cluster cluster;
   cluster.start_brokers(5);

@@ -137,7 +137,8 @@ struct ConfigBuilder {
 
   std::expected<void, std::string> resolve_identity() {
     BrokerConfig& config = parsed.config;
-    const auto old_name = config.optional_integer("broker.id");
+    auto old_name = config.optional_integer("broker.id");
+    if (old_name == -1) old_name.reset();
     const bool named = config.given().contains("node.id");
     if (named && old_name && *old_name != config.integer("node.id")) {
       return std::unexpected(problem("broker.id", "differs from node.id; remove it"));

@@ -174,10 +174,29 @@ bool SessionKeeper::register_in(zookeeper::Session& session) {
         broker_epoch_ = there->response.stat.created_zxid;
         return true;
       }
+      if (there && broker_epoch_ < zookeeper::Zxid{0}) note_rival(there->response);
       (void)news_.wait_until(runtime::deadline_in(world_, registration_pause), [this] { return stopped_; });
     }
   }
   return false;
+}
+
+// A znode with this broker's own listeners is most likely that of its previous incarnation. Elections in the ensemble can keep
+// such a session alive for any length of time, so it is only reported.
+void SessionKeeper::note_rival(const zookeeper::GetDataResponse& znode) {
+  const Instant now = world_.now();
+  if (!rival_ || rival_->session != znode.stat.ephemeral_owner)
+    rival_ = Rival{.session = znode.stat.ephemeral_owner, .since = now};
+  const auto holder = zookeeper::decode_broker(znode.data.value_or(ByteBuffer{}));
+  const bool is_other = holder && !holder->endpoints.empty() && holder->endpoints != registration_.endpoints;
+  const bool overdue = now - rival_->since >= options_.id_patience;
+  if ((is_other || overdue) && !std::exchange(rival_->reported, true)) {
+    world_.emit(runtime::EventName::registration_refused,
+                {{"node_id", id_.value()}, {"error", "DUPLICATE_BROKER_REGISTRATION"}});
+  }
+  if (is_other && overdue && options_.on_id_taken) {
+    options_.on_id_taken(to_string(runtime::Endpoint{holder->endpoints.front().host, holder->endpoints.front().port}));
+  }
 }
 
 void SessionKeeper::end_waits() {

@@ -2,6 +2,7 @@
 // ephemeral znode, /brokers/ids/ID. The write that makes it is the broker's epoch.
 //
 // A broker that comes back sooner than its last session ends finds its own znode there, and waits until it has gone.
+// If its first registration finds a session there that does not expire, the id belongs to another broker: see `on_id_taken`.
 // While no server answers, `controller-missing` names them every five seconds.
 #pragma once
 
@@ -33,6 +34,9 @@ class SessionKeeper final : public zookeeper::SessionListener {
     std::function<void(SessionRef)> on_opened;
     std::function<void(zookeeper::WatchFired)> on_watch;
     std::function<void()> on_expired;
+    // Must not wait. Another session, with other listeners, has kept the broker's znode for `id_patience`.
+    std::function<void(const std::string& holder)> on_id_taken{};
+    Duration id_patience = Duration::max();
   };
 
   SessionKeeper(runtime::World& world, Options options);
@@ -81,6 +85,7 @@ class SessionKeeper final : public zookeeper::SessionListener {
   [[nodiscard]] SessionRef connected(Instant deadline);
   void run();
   [[nodiscard]] bool register_in(zookeeper::Session& session);
+  void note_rival(const zookeeper::GetDataResponse& znode);
 
   runtime::World& world_;
   Options options_;
@@ -90,6 +95,12 @@ class SessionKeeper final : public zookeeper::SessionListener {
   NodeId id_ = no_node;
   zookeeper::BrokerRegistration registration_;
   zookeeper::Zxid broker_epoch_{-1};
+  struct Rival {  // the session that holds this broker's znode
+    zookeeper::SessionId session;
+    Instant since;
+    bool reported = false;
+  };
+  std::optional<Rival> rival_;
   Instant silent_since_;  // if the session is not connected
   Instant told_missing_;
   SessionRef session_;  // last: it tells of what happens to the above

@@ -63,6 +63,15 @@ SessionKeeper::Options ZnodePlane::session_options() {
     driver_.expired();
     look_at_configs();  // their watch is gone
   };
+  // A dead broker's session expires at the first tick after its timeout.
+  options.id_patience =
+      std::max(setup_.config.milliseconds("initial.broker.registration.timeout.ms"), options.session.timeout * 5 / 4);
+  options.on_id_taken = [this](const std::string& holder) {
+    setup_.status.fail(fmt::format("broker id {} is taken by the live broker at {}; give each broker its own broker.id (ids "
+                                   "are not generated, and the default is 1)",
+                                   setup_.config.node_id, holder),
+                       ExitCode::not_admitted);
+  };
   return options;
 }
 

@@ -13,7 +13,7 @@ import unittest
 
 from cluster_clients import idempotent, kcat, kcat_consumer
 from cluster_harness import HOST, Cluster, kafka_frames, until
-from harness import PROGRAM, free_port, idempotent_program, needs
+from harness import PROGRAM, Broker, free_port, idempotent_program, needs
 from zookeeper_servers import JAR, OurServer, RealServer
 
 needs(PROGRAM, PROGRAM.is_file(), "it is not built")
@@ -115,6 +115,26 @@ class ZooKeeperMode(unittest.TestCase):
         if self.znodes.exists("/controller") is None:
             return None
         return cluster.node(json.loads(self.znodes.get("/controller")[0])["brokerid"])
+
+    def test_a_second_broker_without_an_id_exits_and_names_the_first(self):
+        (server,) = self.serve(OurServer)
+        brokers = []
+        for name in ("first", "second"):
+            (self.directory / name).mkdir()
+            broker = Broker(self.directory / name, zookeeper_connect=server.address, zookeeper_session_timeout_ms=2000,
+                            initial_broker_registration_timeout_ms=1)
+            del broker.properties["process.roles"], broker.properties["node.id"]
+            self.addCleanup(broker.kill)
+            brokers.append(broker)
+        first, second = brokers
+        first.start()
+        while "node-started" not in first.lines.get(timeout=30):
+            pass
+        second.properties["broker.id"] = "-1"
+        second.launch()
+        self.assertEqual(second.wait(), 6, second.output())
+        self.assertIn(f"broker id 1 is taken by the live broker at {first.address}", second.output())
+        self.assertEqual(first.stop(), 0, first.output())
 
     def move(self, cluster, topic, partition, replicas):
         """Returns when every broker says that the partition has these replicas, and they are in sync, and no znode says that it moves."""

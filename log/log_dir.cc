@@ -207,6 +207,16 @@ runtime::Result<void> LogDir::delete_path(const std::string& path) {
   return removed;
 }
 
+void LogDir::expedite_deletions() {
+  const Instant now = world_.now();
+  for (auto later = deletions_.upper_bound(now); later != deletions_.end();) {
+    auto deletion = deletions_.extract(later++);
+    deletion.key() = now;
+    deletions_.insert(std::move(deletion));
+  }
+  deletions_changed_.notify_all();
+}
+
 void LogDir::run_deletions() {
   while (!stopping_ && online_) {
     if (deletions_.empty()) {

@@ -91,6 +91,8 @@ class LogDir {
 
   // ---- deletion after file.delete.delay.ms: files already marked `.deleted`, directories already marked `-delete` ----
   void delete_later(std::vector<std::string> paths, std::int64_t delay_ms);
+  // Cancels the delay of all pending deletions.
+  void expedite_deletions();
   // The body of the fiber that does it, until `stop`. What is left over is deleted by the next start.
   void run_deletions();
   void stop();
@@ -109,6 +111,8 @@ class LogDir {
   // Of all logs here, whose appends may take turns: no call of it waits.
   protocol::Compressor compressor;
   std::size_t quarantined_logs = 0;
+  std::uint64_t reserved_bytes = 0;  // by this process; see disk_reserve.cc
+  bool short_of_space = false;       // the reserve is incomplete
   bool was_clean = false;
   std::int64_t previous_broker_epoch = -1;
 

@@ -78,6 +78,11 @@ void ManagerState::start() {
     if (!inside) return;
     world.spawn("log-deletions", [self = shared_from_this(), in = std::move(*inside), dir] { dir->run_deletions(); });
   }
+  if (options.reserve_bytes > 0) {
+    reclaim_space();
+    restore_reserves();
+    every("log-reserves", 1'000, [](ManagerState& self) { self.restore_reserves(); });
+  }
   every("log-retention", options.retention_check_interval_ms, [](ManagerState& self) { self.run_retention(); });
   every("log-recovery-points", options.recovery_point_checkpoint_interval_ms, [](ManagerState& self) {
     for (const auto& dir : self.dirs) (void)dir->checkpoint_recovery_points(Shortage::keeps_old);

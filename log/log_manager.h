@@ -37,6 +37,10 @@ struct LogManagerOptions {
   std::function<LogConfig(std::string_view topic)> config_of;
   std::optional<std::string> only_topic;  // for a dry run: `open` skips the logs of all other topics
   std::function<void(const std::string& dir)> on_dir_failed;
+  // Disk space to set aside in each directory for a start on a full disk; 0: none. Such a start applies retention at once, to
+  // the topics for which `knows_topic` is true.
+  std::uint64_t reserve_bytes = 0;
+  std::function<bool(std::string_view topic)> knows_topic{};
   std::function<void(const TopicPartition&)> on_log_start_moved;    // by retention; may be empty
   std::int64_t retention_check_interval_ms = 300'000;               // log.retention.check.interval.ms
   std::int64_t recovery_point_checkpoint_interval_ms = 60'000;      // log.flush.offset.checkpoint.interval.ms

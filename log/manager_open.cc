@@ -322,15 +322,17 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
 OpenError ManagerState::none_usable() const {
   std::string why;
   for (const auto& dir : dirs) why += fmt::format("{}{}: {}", why.empty() ? "" : "; ", dir->path(), dir->failure());
-  return {
-      dirs.empty() ? "" : dirs.front()->path(),
-      fmt::format(
-          "no log directory is usable ({}); check the disk and the permissions, or choose another directory in log.dirs", why)};
+  const bool full =
+      std::ranges::any_of(dirs, [](const auto& dir) { return dir->failure().ends_with(to_string(IoError::no_space)); });
+  const std::string_view remedy = full ? "the disk is full: free some space, then restart the node"
+                                       : "check the disk and the permissions, or choose another directory in log.dirs";
+  return {dirs.empty() ? "" : dirs.front()->path(), fmt::format("no log directory is usable ({}); {}", why, remedy)};
 }
 
 std::expected<void, OpenError> ManagerState::open() {
   const auto online = [&] { return std::ranges::any_of(dirs, [](const auto& dir) { return dir->online(); }); };
   if (auto claimed = claim_dirs(); !claimed) return claimed;
+  release_reserves();
   for (const auto& dir : dirs) {
     if (!dir->online()) continue;
     if (auto taken = take_clean_mark(*dir); !taken) return taken;

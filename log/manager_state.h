@@ -78,6 +78,10 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   void settle_damage();
   void note_absent_logs();
   void revise_damage(LogDir& dir) const;
+  // disk_reserve.cc
+  void release_reserves();
+  void restore_reserves();
+  void reclaim_space();
   // The directories of the logs that could not be closed.
   std::vector<std::shared_ptr<LogDir>> close_logs();
   std::expected<std::shared_ptr<Log>, LogError> make_log(const std::shared_ptr<LogDir>& dir, const TopicPartition& partition,

@@ -69,7 +69,8 @@ namespace squall::runtime {
   X(coordinator_unavailable, 52, "coordinator-unavailable") \
   X(replication_reduced, 53, "replication-reduced")         \
   X(setting_ignored, 54, "setting-ignored")                 \
-  X(feature_not_implemented, 55, "feature-not-implemented")
+  X(feature_not_implemented, 55, "feature-not-implemented") \
+  X(disk_full, 56, "disk-full")
 
 enum class EventName : std::uint16_t {
 #define SQUALL_EVENT_VALUE(name, value, text) name = value,

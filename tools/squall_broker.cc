@@ -254,6 +254,7 @@ int run(const Arguments& arguments) {
   }
   if (arguments.check_config) return 0;
   advertise(parsed->config);
+  parsed->config.default_log_reserve_bytes = std::int64_t{64} << 20U;
   if (arguments.format) return format(parsed->config, *arguments.format);
   const auto cluster_id = source->environment.find("CLUSTER_ID");
   if (arguments.kafka_env && cluster_id != source->environment.end() && !parsed->config.uses_znodes()) {

@@ -81,6 +81,7 @@ class BrokerConfig {
   bool auto_create_topics = true;
   // Has no key. squall-broker sets it for Kafka's tools; in the simulator nothing would read the files.
   bool create_empty_indexes = false;
+  std::int64_t default_log_reserve_bytes = 0;  // if squall.log.reserve.bytes is unset; the program that runs the node chooses
 
  private:
   friend struct ConfigBuilder;

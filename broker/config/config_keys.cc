@@ -34,7 +34,8 @@ constexpr ConfigKey broker_table[] = {
     // ---- identity and roles ----
     number("node.id", int32, "1", 0, int_max,
            "This node's id. It must match meta.properties once the directories are formatted."),
-    number("broker.id", int32, none, 0, int_max, "Older name of `node.id`; used where `node.id` is not set."),
+    number("broker.id", int32, none, -1, int_max,
+           "Older name of `node.id`; used where `node.id` is not set. -1 means unset: ids are not generated."),
     words("process.roles", list, "broker,controller", "broker,controller", "This node's roles: broker, controller or both."),
     text("broker.rack", none, "This node's rack. Replicas are spread across racks, and Metadata responses include it."),
     // ---- listeners ----
@@ -295,6 +296,9 @@ constexpr ConfigKey broker_table[] = {
            "Time from the start of the broker, or from the end of a scrub, to the next scrub, in ms."),
     number("squall.metrics.port", int32, "0", 0, 65535, "Port of the Prometheus metrics endpoint; 0: disabled."),
     text("squall.metrics.host", "127.0.0.1", "Bind address of the metrics endpoint."),
+    number("squall.log.reserve.bytes", int64, none, 0, long_max,
+           "Space set aside in each log directory so that the node can restart on a full disk, in bytes; at most 1/16 of the "
+           "disk is taken. 0: none. Unset: 64 MiB, and none in the simulator."),
     number("squall.shutdown.grace.ms", int64, "5000", 0, long_max, "How long a shutdown waits for requests in flight, in ms."),
 };
 

@@ -324,7 +324,14 @@ void QuorumMember::open_lifecycle() {
     surroundings.register_broker = observed(surroundings.register_broker);
     surroundings.heartbeat = observed(surroundings.heartbeat);
   }
-  lifecycle_ = std::make_unique<BrokerLifecycle>(setup_.world, std::move(surroundings), lifecycle_options(setup_));
+  LifecycleOptions options = lifecycle_options(setup_);
+  options.on_failure = [this, not_admitted = std::move(options.on_failure)](std::string reason) {
+    if (!quorum().disk_is_full()) return not_admitted(std::move(reason));
+    setup_.status.fail(
+        fmt::format("{}: the disk is full, so the node cannot join its cluster; free some space, then restart the node",
+                    setup_.config.metadata_log_dir));
+  };
+  lifecycle_ = std::make_unique<BrokerLifecycle>(setup_.world, std::move(surroundings), std::move(options));
   directories_.attach(loader(), *lifecycle_, *client_channel_);
 }
 

@@ -107,6 +107,9 @@ log::LogManagerOptions NodeStorage::manager_options(const std::vector<std::strin
   options.producer_id_expiration_check_interval_ms = config_.integer("producer.id.expiration.check.interval.ms");
   options.recovery_fibers_per_dir = static_cast<std::int32_t>(config_.integer("num.recovery.threads.per.data.dir"));
   if (metadata_only_) options.only_topic = raft::metadata_topic_name;
+  options.reserve_bytes = static_cast<std::uint64_t>(
+      config_.optional_integer("squall.log.reserve.bytes").value_or(config_.default_log_reserve_bytes));
+  options.knows_topic = [this](std::string_view topic) { return metadata_.image().find(topic) != nullptr; };
   options.on_dir_failed = callbacks_.on_dir_failed;
   options.on_log_start_moved = callbacks_.on_log_start_moved;
   return options;

@@ -26,6 +26,7 @@ constexpr auto event_wordings = std::to_array<EventWording>({
     {EventName::node_started, "node", "has started"},
     {EventName::node_stopped, "node", "has shut down"},
     {EventName::log_dir_failed, "node", "takes log directory {dir} offline: {error}"},
+    {EventName::disk_full, "node", "finds the disk of {dir} full"},
     {EventName::log_recovered, "recovery", "recovers its log{:of}, which ends at offset {end}"},
     {EventName::log_truncated, "truncation",
      "truncates its log{:of} to offset {offset}; its high watermark was {high_watermark}"},

@@ -92,6 +92,7 @@ MetadataLogResult<std::unique_ptr<MetadataLog>> MetadataLog::open(runtime::World
 }
 
 const Restored& MetadataLog::restored() const { return state_->restored; }
+const std::string& MetadataLog::directory() const { return state_->options.dir; }
 
 // ---- effects ----
 

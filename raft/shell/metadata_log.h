@@ -70,6 +70,7 @@ class MetadataLog {
 
   // What a quorum core starts from. All of it is durable.
   [[nodiscard]] const Restored& restored() const;
+  [[nodiscard]] const std::string& directory() const;
 
   // ---- effects; may wait ----
   // False: the disk is full, and what was stored before still is.

@@ -101,6 +101,7 @@ EventLevel level_of(EventName name) {
     case EventName::setting_ignored:
     case EventName::sequence_gap:
     case EventName::controller_missing:
+    case EventName::disk_full:
     case EventName::registration_refused:
     case EventName::coordinator_unavailable:
     case EventName::replication_reduced:

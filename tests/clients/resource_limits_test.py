@@ -1,14 +1,16 @@
 #!/usr/bin/python3
-"""A real broker under a low limit of open files."""
+"""A real broker under a low limit of open files, and on a full disk."""
 
 import os
 import resource
 import socket
 import struct
+import subprocess
+import time
 import unittest
 import urllib.request
 
-from harness import BrokerTest, connect, consume, frame, kcat, read_frame, request
+from harness import BrokerTest, connect, consume, frame, kcat, produce, read_frame, request
 from ports import free_port
 
 
@@ -56,6 +58,52 @@ class OpenFiles(BrokerTest):
         with socket.create_connection(("127.0.0.1", peers), timeout=20) as peer:
             peer.sendall(frame(request(18, 0, 7)))
             self.assertEqual(read_frame(peer)[:6], struct.pack(">ih", 7, 0))
+
+
+class FullDisk(BrokerTest):
+    def setUp(self):
+        super().setUp()
+        self.disk = self.directory / "disk"
+        self.disk.mkdir()
+        if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=16m", "squall-test", str(self.disk)], capture_output=True, check=False).returncode:
+            self.skipTest("mounting a tmpfs is not allowed here")
+
+    def tearDown(self):
+        for broker in self.brokers:
+            broker.kill()
+        subprocess.run(["umount", "-l", str(self.disk)], check=True)
+        super().tearDown()
+
+    def crashed_on_a_full_disk(self, values, **properties):
+        broker = self.broker(log_dir=self.disk / "data", log_segment_bytes=1 << 20, **properties)
+        produce(broker, "orders", values, "-X", "batch.num.messages=1")
+        broker.kill()
+        with self.assertRaises(OSError):
+            (self.disk / "other").write_bytes(bytes(16 << 20))
+        return broker
+
+    def test_a_restart_applies_retention_and_restores_the_reserve(self):
+        values = [b"%050000d" % i for i in range(200)]
+        broker = self.crashed_on_a_full_disk(values)
+        broker.properties["log.retention.bytes"] = "2000000"
+        broker.start()
+        self.assertIn("disk-full", broker.output())
+        kept = consume(broker, "orders")
+        self.assertIn(len(kept), range(40, 61))
+        self.assertEqual(kept, values[-len(kept):])
+        reserve = broker.log_dir / ".squall_reserve"
+        deadline = time.monotonic() + 20
+        while not (reserve.exists() and reserve.stat().st_blocks * 512 == 1 << 20) and time.monotonic() < deadline:
+            kcat(broker, "-L")
+        self.assertEqual(reserve.stat().st_blocks * 512, 1 << 20)
+        produce(broker, "orders", values[:60])
+        self.assertEqual(broker.stop(), 0, broker.output())
+
+    def test_without_a_reserve_the_node_says_that_the_disk_is_full(self):
+        broker = self.crashed_on_a_full_disk([b"one"], squall_log_reserve_bytes=0, initial_broker_registration_timeout_ms=1000)
+        broker.launch()
+        self.assertEqual(broker.wait(), 4, broker.output())
+        self.assertIn("the disk is full", broker.output())
 
 
 if __name__ == "__main__":

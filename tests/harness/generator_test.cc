@@ -84,6 +84,8 @@ TEST(Generator, SamplesEveryNumericSetting) {
       // Bounds of group settings, which no workload changes.
       "group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms",
       "group.consumer.min.heartbeat.interval.ms", "group.consumer.max.heartbeat.interval.ms",
+      // Preallocation reserves nothing on a simulated disk.
+      "squall.log.reserve.bytes",
       // A low value makes the broker reject correct clients.
       "socket.request.max.bytes", "max.connections", "max.connections.per.ip", "message.timestamp.before.max.ms",
       "message.timestamp.after.max.ms", "offset.metadata.max.bytes"};

@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <cstring>
 #include <expected>
+#include <filesystem>
 #include <fstream>
 #include <optional>
 #include <sstream>
@@ -41,26 +42,79 @@ std::string at_line(const std::string& file, std::size_t line, std::string_view 
   return line == 0 ? fmt::format("{}: {}", file, what) : fmt::format("{}:{}: {}", file, line, what);
 }
 
-std::expected<NodeConfig, std::string> read_config(const std::string& file) {
-  if (file.empty()) return std::unexpected("zookeeper needs --config FILE: the path of a zoo.cfg");
+std::expected<void, std::string> read_lines(const std::string& file, bool is_dynamic,
+                                            std::vector<zookeeper::ConfigLine>& lines) {
   const auto text = read_text(file);
   if (!text) return std::unexpected(text.error());
   const auto properties = broker::parse_properties(*text);
   if (!properties) return std::unexpected(at_line(file, properties.error().line, properties.error().message));
-  std::vector<zookeeper::ConfigLine> lines;
-  for (const broker::Property& one : *properties) lines.push_back({.key = one.key, .value = one.value, .line = one.line});
-  auto parsed = zookeeper::parse_node_config(lines);
-  if (!parsed) return std::unexpected(at_line(file, parsed.error().line, parsed.error().message));
-  for (const auto& warning : parsed->warnings) {
-    fmt::print(stderr, "squall-broker: warning: {}\n", printable(at_line(file, warning.line, warning.message)));
+  for (const broker::Property& one : *properties) {
+    std::string value = one.value.substr(0, one.value.find_last_not_of(" \t") + 1);
+    std::error_code error;
+    if (one.key == "dataDir" && !value.empty()) value = std::filesystem::absolute(value, error).string();
+    lines.push_back({.key = one.key, .value = std::move(value), .line = one.line, .in_dynamic_file = is_dynamic});
   }
-  if (parsed->config.peers.empty()) return std::move(parsed->config);
-  const std::string id_file = parsed->config.data_dir + "/myid";
+  return {};
+}
+
+// The dynamic file that lists the servers; empty if there is none, or zoo.cfg lists them itself.
+std::string dynamic_file_of(const std::vector<zookeeper::ConfigLine>& lines) {
+  std::string file;
+  for (const zookeeper::ConfigLine& line : lines) {
+    if (line.key.starts_with("server.")) return {};
+    if (line.key == "dynamicConfigFile") file = line.value;
+  }
+  return file;
+}
+
+std::expected<void, std::string> read_server_id(NodeConfig& config) {
+  if (config.peers.empty()) return {};
+  const std::string id_file = config.data_dir + "/myid";
   const auto myid = read_text(id_file);
   if (!myid)
     return std::unexpected(fmt::format("{}; write this server's id into it (the N of its server.N line)", myid.error()));
-  if (const auto set = set_server_id(parsed->config, *myid); !set) {
-    return std::unexpected(fmt::format("{}: {}", id_file, set.error()));
+  if (const auto set = set_server_id(config, *myid); !set) return std::unexpected(fmt::format("{}: {}", id_file, set.error()));
+  return {};
+}
+
+// A server that ignored dynamicConfigFile ran alone. Such servers used the same zxids for different transactions, which Zab
+// cannot detect, so their data must not meet in an ensemble.
+std::expected<void, std::string> mark_ensemble_member(const std::string& data_dir) {
+  const std::string marker = data_dir + "/ensemble-member";
+  std::error_code error;
+  if (std::filesystem::exists(marker, error)) return {};
+  for (std::filesystem::directory_iterator at{data_dir, error}, end; !error && at != end; at.increment(error)) {
+    const std::string name = at->path().filename().string();
+    if (!name.starts_with("log.") && !name.starts_with("snapshot.")) continue;
+    return std::unexpected(fmt::format(
+        "{}: this data may be from a standalone server, because earlier versions ignored dynamicConfigFile; if so, replace the "
+        "data of "
+        "all servers, except myid, with that of one; then, or if the servers already were an ensemble, create the file {}",
+        data_dir, marker));
+  }
+  if (std::ofstream{marker}) return {};
+  return std::unexpected(fmt::format("cannot create {}: {}", marker, std::strerror(errno)));
+}
+
+std::expected<NodeConfig, std::string> read_config(const std::string& file) {
+  if (file.empty()) return std::unexpected("zookeeper needs --config FILE: the path of a zoo.cfg");
+  std::vector<zookeeper::ConfigLine> lines;
+  if (auto read = read_lines(file, false, lines); !read) return std::unexpected(read.error());
+  const std::string dynamic_file = dynamic_file_of(lines);
+  if (!dynamic_file.empty()) {
+    if (auto read = read_lines(dynamic_file, true, lines); !read)
+      return std::unexpected(fmt::format("{}: dynamicConfigFile: {}", file, read.error()));
+  }
+  const auto located = [&](const zookeeper::ConfigProblem& problem) {
+    return at_line(problem.in_dynamic_file ? dynamic_file : file, problem.line, problem.message);
+  };
+  auto parsed = zookeeper::parse_node_config(lines);
+  if (!parsed) return std::unexpected(located(parsed.error()));
+  if (auto read = read_server_id(parsed->config); !read) return std::unexpected(read.error());
+  if (auto resolved = resolve_client_port(*parsed); !resolved) return std::unexpected(located(resolved.error()));
+  for (const auto& warning : parsed->warnings) fmt::print(stderr, "squall-broker: warning: {}\n", printable(located(warning)));
+  if (!dynamic_file.empty() && !parsed->config.peers.empty()) {
+    if (auto marked = mark_ensemble_member(parsed->config.data_dir); !marked) return std::unexpected(marked.error());
   }
   return std::move(parsed->config);
 }

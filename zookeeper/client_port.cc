@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 #include "runtime/cost.h"
 #include "runtime/deadline.h"
@@ -117,18 +118,35 @@ void NodeState::hand_out(std::map<ConnectionId, ClientOutput> outputs) {
 // ---- four-letter words, for operators ----
 
 std::string NodeState::answer_command(std::string_view command) const {
-  const bool known = command == "ruok" || command == "srvr" || command == "mntr";
-  if (!known) return {};
-  if (!config.commands.contains("*") && !config.commands.contains(std::string{command})) {
+  constexpr std::array<std::string_view, 6> served{"ruok", "srvr", "mntr", "stat", "conf", "isro"};
+  constexpr std::array<std::string_view, 12> others{"cons", "crst", "dirs", "dump", "envi", "gtmk",
+                                                    "hash", "srst", "stmk", "wchc", "wchp", "wchs"};
+  const bool is_served = std::ranges::count(served, command) > 0;
+  if (!is_served && std::ranges::count(others, command) == 0) return {};
+  // ZooKeeper always permits srvr, which its zkServer.sh needs.
+  if (command != "srvr" && !config.commands.contains("*") && !config.commands.contains(std::string{command})) {
     return fmt::format("{} is not executed because it is not in the whitelist.\n", command);
   }
+  if (!is_served) return fmt::format("{} is not supported by this server.\n", command);
   if (command == "ruok") return "imok";
   const Zab& zab = server->zab();
+  if (command == "isro") return zab.is_broadcasting() ? "rw" : "null";
   if (!zab.is_broadcasting()) return "This ZooKeeper instance is not currently serving requests\n";
   const std::string_view mode = config.peers.empty() ? "standalone" : zab.may_propose() ? "leader" : "follower";
   const Tree& tree = server->tree();
-  if (command == "srvr") {
-    return fmt::format("Zookeeper version: 3.8.0-squall\nConnections: {}\nZxid: 0x{:x}\nMode: {}\nNode count: {}\n",
+  if (command == "conf") {
+    return fmt::format(
+        "clientPort={}\ndataDir={}\ntickTime={}\nmaxClientCnxns={}\nminSessionTimeout={}\nmaxSessionTimeout={}\nserverId={}\n",
+        client_port->local().port, config.data_dir, to_ms(config.tick_time), config.client_connections_max,
+        to_ms(config.timeout_min()), to_ms(config.timeout_max()), config.peers.empty() ? 0 : config.id.value());
+  }
+  if (command == "srvr" || command == "stat") {
+    std::string listed = command == "stat" ? "Clients:\n" : "";
+    if (command == "stat") {
+      for (const auto& [id, socket] : clients) listed += fmt::format(" /{}\n", to_string(socket->connection->peer()));
+      listed += '\n';
+    }
+    return fmt::format("Zookeeper version: 3.8.0-squall\n{}Connections: {}\nZxid: 0x{:x}\nMode: {}\nNode count: {}\n", listed,
                        server->connections(), tree.applied().value(), mode, tree.size());
   }
   return fmt::format(

@@ -50,10 +50,11 @@ NodeResult<void> Node::start() {
   node.client_port = std::move(*client_port);
   if (const PeerConfig* own = node.peer(node.config.id)) {
     const std::string key = fmt::format("server.{}", own->id);
-    auto quorum_port = listen_on(node.world, {.host = own->host, .port = own->quorum_port}, key);
+    const std::string host = node.config.peers_on_all_addresses ? std::string{} : own->host;
+    auto quorum_port = listen_on(node.world, {.host = host, .port = own->quorum_port}, key);
     if (!quorum_port) return std::unexpected(std::move(quorum_port.error()));
     node.quorum_port = std::move(*quorum_port);
-    auto election_port = listen_on(node.world, {.host = own->host, .port = own->election_port}, key);
+    auto election_port = listen_on(node.world, {.host = host, .port = own->election_port}, key);
     if (!election_port) return std::unexpected(std::move(election_port.error()));
     node.election_port = std::move(*election_port);
     node.quorum_port->set_priority(runtime::AcceptPriority::high);

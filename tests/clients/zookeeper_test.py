@@ -88,6 +88,14 @@ def talk_znodes(server):
     zk.stop()
 
 
+def talk_commands(server):
+    yield server.say("ruok"), server.say("isro")
+    stat = server.say("stat").splitlines()
+    yield stat[1], "Mode: standalone" in stat
+    conf = dict(line.split("=", 1) for line in server.say("conf").splitlines())
+    yield conf["clientPort"] == str(server.port), [conf[key] for key in ("tickTime", "maxClientCnxns", "maxSessionTimeout", "serverId")]
+
+
 def talk_versions(server):
     zk = session(server)
     zk.create("/v", b"0")
@@ -341,6 +349,7 @@ class ZooKeeperTest(unittest.TestCase):
         config = self.directory / "zoo.cfg"
         cases = {"dataDir=/tmp/x\ntickTime=soon\n": "zoo.cfg:2: tickTime: 'soon' is not a number",
                  "dataDir=/tmp/x\n\nserver.1=here:2888\n": "zoo.cfg:3: server.1: 'here:2888' is not host:port:port",
+                 f"dataDir=/tmp/x\ndynamicConfigFile={self.directory}/none\n": "dynamicConfigFile: cannot read",
                  "clientPort=1\n": "zoo.cfg: dataDir is missing",
                  f"dataDir={self.directory}\ninitLimit=1\nsyncLimit=1\nserver.1=a:1:2\nserver.2=b:1:2\n": "myid"}
         for text_, complaint in cases.items():
@@ -348,6 +357,30 @@ class ZooKeeperTest(unittest.TestCase):
             ended = subprocess.run([PROGRAM, "zookeeper", "--config", config], capture_output=True, text=True, timeout=60)
             self.assertEqual(ended.returncode, 2, ended.stderr)
             self.assertIn(complaint, ended.stderr)
+
+    def test_a_dynamic_file_makes_one_ensemble_and_never_of_standalone_data(self):
+        from harness import free_port
+
+        members = self.directory / "members"
+        servers = [OurServer(self.directory / str(number), number, [f"dynamicConfigFile={members}"]) for number in (1, 2, 3)]
+        self.servers += servers
+        members.write_text("version=100000000\n" + "".join(
+            f"server.{number}=127.0.0.1:{free_port()}:{free_port()}:participant;127.0.0.1:{server.port}\n"
+            for number, server in enumerate(servers, 1)))
+        for server in servers:
+            lines = server.config.read_text().splitlines(keepends=True)
+            server.config.write_text("".join(line for line in lines if not line.startswith(("clientPort", "4lw"))) + "4lw.commands.whitelist=ruok\n")
+            server.launch()
+        for server in servers:
+            server.wait_until_serving()
+        self.assertEqual(sorted(server.mode() for server in servers), ["follower", "follower", "leader"])
+        first = servers[0]
+        self.assertEqual(first.stop(), 0)
+        self.assertEqual(first.start().stop(), 0)
+        (first.directory / "data" / "ensemble-member").unlink()
+        ended = subprocess.run(first.command(), capture_output=True, text=True, timeout=60)
+        self.assertEqual(ended.returncode, 2, ended.stderr)
+        self.assertIn("may be from a standalone server", ended.stderr)
 
     def test_three_servers_lose_their_leader_and_nothing_else(self):
         servers = self.ensemble()

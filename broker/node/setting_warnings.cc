@@ -8,7 +8,7 @@
 
 namespace squall::broker {
 
-void SettingWarnings::update(const MetadataImage& image, const ImageChange& change) {
+void SettingWarnings::update(const MetadataImage& image, const raft::MetadataDelta& change) {
   if (change.brokers || change.all) {
     update_resource(image, ConfigResource::broker, "");
     update_resource(image, ConfigResource::broker, std::to_string(self_.value()));

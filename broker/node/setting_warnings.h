@@ -6,6 +6,7 @@
 
 #include "broker/config/config.h"
 #include "broker/node/metadata_image.h"
+#include "raft/shell/metadata_loader.h"
 #include "runtime/world.h"
 
 namespace squall::broker {
@@ -15,7 +16,7 @@ class SettingWarnings {
   SettingWarnings(runtime::World& world, NodeId self) : world_{world}, self_{self} {}
 
   // Never waits. A warning is logged once, and again only after its reason has changed.
-  void update(const MetadataImage& image, const ImageChange& change);
+  void update(const MetadataImage& image, const raft::MetadataDelta& change);
 
  private:
   void update_resource(const MetadataImage& image, ConfigResource resource, const std::string& name);

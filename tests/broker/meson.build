@@ -1,6 +1,6 @@
 test('broker', executable('broker_test',
   files('../raft/shell/controller_cluster.cc', 'admin_client_test.cc', 'broker_test.cc', 'config_schema_test.cc', 'config_test.cc',
-    'config_sources_test.cc', 'dynamic_settings_test.cc',
+    'config_sources_test.cc', 'dry_run_test.cc', 'ip_address_test.cc', 'dynamic_settings_test.cc',
     'control_plane_test.cc', 'controller_channel_test.cc', 'coordinator_shard_test.cc',
     'fetch_session_test.cc', 'format_test.cc', 'group_requests_test.cc', 'hostile_test.cc',
     'lifecycle_test.cc', 'lone_node_test.cc', 'node_start_test.cc', 'refusals_test.cc'),

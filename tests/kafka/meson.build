@@ -1,5 +1,7 @@
 # Tests that run Apache Kafka next to Squall. Only `tools/test --kafka` and `--full` download Kafka and run them.
 kafka_tests = [
+  'directory',
+  'replacement',
 ]
 foreach name : kafka_tests
   test('kafka ' + name, python, args: files(name + '_test.py'), suite: 'kafka', env: client_environment, timeout: 900,

@@ -36,6 +36,25 @@ TEST_F(RetentionTest, ByTime) {
   });
 }
 
+TEST_F(RetentionTest, ASegmentWithoutTimestampsExpiresByItsModificationTime) {
+  config_.retention_ms = 6000;
+  with_log([&](Log& log) {
+    const auto append_after = [&](Duration pause) {
+      world_->advance(pause);
+      ASSERT_TRUE(append(log, {.timestamp_ms = -1}).has_value());
+      log.update_high_watermark(log.log_end_offset());
+    };
+    append_after(std::chrono::seconds{0});
+    append_after(std::chrono::seconds{10});
+    EXPECT_EQ(log.delete_old_segments(), 0U) << "the segment is old, but its last record is new";
+    ASSERT_TRUE(log.roll().has_value());
+    append_after(std::chrono::seconds{7});
+    ASSERT_TRUE(log.roll().has_value());
+    EXPECT_EQ(log.delete_old_segments(), 1U) << "the age of the active segment does not matter";
+    EXPECT_EQ(log.log_start_offset(), Offset{2});
+  });
+}
+
 TEST_F(RetentionTest, BySize) {
   with_log([&](Log& log) {
     fill(log);

@@ -22,6 +22,20 @@ TEST(MetadataRecord, StandsBehindFrameTypeAndVersion) {
   EXPECT_EQ(std::get<FeatureLevelRecord>(*read).feature_level, 29);
 }
 
+TEST(GroupRecord, ANullTaggedStructIsWrittenAsZeroAndReadInBothForms) {
+  ConsumerGroupMemberMetadataValue member;
+  member.classic_member_metadata.reset();
+  ByteBuffer bytes;
+  Writer writer{bytes};
+  ASSERT_TRUE(encode_record_value(writer, 0, GroupValue{member}).has_value());
+  writer.finish();
+  EXPECT_EQ((ByteBuffer{bytes.end() - 4, bytes.end()}), (ByteBuffer{1, 0, 1, 0})) << "one tagged field: tag 0, one byte";
+  for (const std::uint8_t marker : ByteBuffer{0x00, 0xff}) {  // Kafka's, and that of commit a6a95d1
+    bytes.back() = marker;
+    EXPECT_EQ(decode_group_value(ConsumerGroupMemberMetadataValue::record_type, bytes), GroupValue{member});
+  }
+}
+
 TEST(MetadataRecord, IsRefusedWithAnUnknownFrameTypeOrVersion) {
   for (const ByteBuffer& bytes : {ByteBuffer{2, 20, 0, 0}, ByteBuffer{1, 6, 0, 0}, ByteBuffer{1, 20, 9, 0},
                                   ByteBuffer{1, 20, 0, 0, 0}, ByteBuffer{1, 20, 0}, ByteBuffer{}}) {

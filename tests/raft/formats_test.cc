@@ -183,6 +183,15 @@ TEST(ControlRecords, ValuesAreKafkasByteForByte) {
             "00");
 }
 
+TEST(ControlRecords, ALeaderChangeOfVersion1IsStillRead) {
+  ByteBuffer value{0, 1, 0, 0, 0, 7, 2, 0, 0, 0, 7};  // version, leader, one voter and its id
+  value.resize(value.size() + 15);
+  value.insert(value.end(), {9, 0, 1, 0});  // the end of its directory id, no tags, no granting voters, no tags
+  const ByteBuffer type{0, 0, 0, 2};
+  const ControlRecord expected = LeaderChange{NodeId{7}, {{NodeId{7}, Uuid{0, 9}}}, {}};
+  EXPECT_EQ(parse_control_record(control(type, value)).value(), expected);
+}
+
 TEST(ControlRecords, ASnapshotBeginsAndEndsWithThem) {
   const VoterSet set = voters({1, 2, 3});
   const auto start = open(build_snapshot_start(1234, dynamic_voters_version, &set, LeaderEpoch{1}));

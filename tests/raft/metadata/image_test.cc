@@ -157,6 +157,25 @@ TEST(Replay, WhatWasBeforeATransactionEndsWhereItBegins) {
   EXPECT_EQ(open->before_transaction->end_offset, Offset{1});
 }
 
+TEST(Replay, KeepsCordonedDirectoriesAndUnregistersControllers) {
+  protocol::RegisterBrokerRecord broker;
+  broker.broker_id = 1;
+  protocol::BrokerRegistrationChangeRecord unfence;
+  unfence.broker_id = 1;
+  unfence.fenced = -1;
+  protocol::BrokerRegistrationChangeRecord cordon = unfence;
+  cordon.cordoned_log_dirs = std::vector{Uuid{1, 2}};
+  protocol::RegisterControllerRecord controller;
+  controller.controller_id = 9;
+  const Image image = replayed(empty, {broker, cordon, unfence, controller});
+  Records snapshot;
+  visit_records(*image, [&](const protocol::MetadataRecord& record) { snapshot.push_back(record); });
+  const Image restored = replayed(empty, snapshot);
+  EXPECT_EQ(restored->brokers.get(NodeId{1})->cordoned_log_dirs, cordon.cordoned_log_dirs);
+  EXPECT_EQ(restored->controllers.size(), 1U);
+  EXPECT_TRUE(replayed(restored, {protocol::UnregisterControllerRecord{.controller_id = 9}})->controllers.empty());
+}
+
 TEST(RecordVersion, FollowsTheLevelOfMetadataVersion) {
   struct Row {
     std::int16_t level;
@@ -164,8 +183,8 @@ TEST(RecordVersion, FollowsTheLevelOfMetadataVersion) {
     std::int16_t partition;
     std::int16_t registration_change;
   };
-  const std::vector<Row> table{{7, 1, 0, 1},  {8, 2, 0, 1},  {16, 2, 0, 1}, {17, 3, 1, 2},
-                               {22, 3, 1, 2}, {23, 3, 2, 2}, {29, 3, 2, 2}};
+  const std::vector<Row> table{{7, 1, 0, 1},  {8, 2, 0, 1},  {16, 2, 0, 1}, {17, 3, 1, 2}, {22, 3, 1, 2},
+                               {23, 3, 2, 2}, {29, 3, 2, 2}, {30, 4, 2, 3}, {33, 4, 2, 3}};
   for (const Row& row : table) {
     const MetadataVersion version{row.level};
     EXPECT_EQ(record_version(protocol::RegisterBrokerRecord{}, version), row.register_broker) << row.level;

@@ -1,0 +1,183 @@
+#!/usr/bin/python3
+"""Apache Kafka, then Squall, then Kafka again run on one directory, and Kafka's tools decode what Squall wrote."""
+
+import re
+import struct
+import subprocess
+import tempfile
+import time
+import unittest
+
+import clients
+from apache_kafka import CLUSTER_ID, LAST_WITH_ZOOKEEPER, LATEST, PROGRAM, Node, run_tool
+from clients import TIMEOUT, admin, confluent_kafka, results, until
+from harness import connect, frame, read_frame, request, text
+
+CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
+# Older than the default retention, so the records survive only under the cluster's dynamic default.
+OLD_TIMESTAMP = int((time.time() - 30 * 86400) * 1000)
+PROPERTIES = {"log.retention.check.interval.ms": 500, "metadata.log.max.record.bytes.between.snapshots": 1000}
+DUMP_LOG = {LATEST: "org.apache.kafka.tools.DumpLogSegments", LAST_WITH_ZOOKEEPER: "kafka.tools.DumpLogSegments"}
+
+
+def set_cluster_default(node, key, value):
+    """IncrementalAlterConfigs v0: librdkafka cannot name the default broker resource."""
+    body = struct.pack(">ib", 1, 4) + text("") + struct.pack(">i", 1) + text(key) + b"\0" + text(value) + b"\0"
+    with connect(node) as stream:
+        stream.sendall(frame(request(44, 0, 1, body)))
+        assert read_frame(stream)[12:14] == b"\0\0"
+
+
+class RoundTrip(unittest.TestCase):
+    def create_node(self, version, dynamic):
+        self.node = self.enterContext(Node(self.enterContext(tempfile.TemporaryDirectory(prefix="squall-test-")), PROPERTIES, version))
+        if dynamic:
+            self.node.properties |= {"controller.quorum.voters": None, "controller.quorum.bootstrap.servers": self.node.controller_address}
+        self.address = self.node.address
+        self.admin = clients.admin_client(self.address)
+        self.protocols = ["classic", "consumer"] if version == LATEST else ["classic"]
+        self.records = []
+        self.topics = {}  # name -> (partitions, max.message.bytes)
+        self.offsets = {}  # group -> offset in orders-0
+        self.open_transaction = None
+
+    def write(self, writer):
+        """Adds records, topics, settings and committed offsets, each named after the server that stores them."""
+        if not self.topics:
+            set_cluster_default(self.node, "log.retention.ms", "-1")
+            results(self.admin.create_topics([admin.NewTopic("orders", 1, 1, config={"max.message.bytes": "123456"})]))
+            self.topics["orders"] = (1, "123456")
+        results(self.admin.create_topics([admin.NewTopic(name, 1, 1) for name in (writer, "deleted")]))
+        results(self.admin.create_partitions([admin.NewPartitions(writer, 2)]))
+        results(self.admin.delete_topics(["deleted"]))
+        clients.set_config(self.admin, "topic", writer, "max.message.bytes", "54321")
+        self.topics[writer] = (2, "54321")
+        for codec in CODECS:
+            producer = clients.producer(self.address, {"compression.type": codec})
+            for _ in range(20):
+                number = len(self.records)
+                record = (b"key-%d" % number, f"{writer} {codec} ".encode() * 5, [("writer", writer.encode())], OLD_TIMESTAMP + number)
+                producer.produce("orders", key=record[0], value=record[1], headers=record[2], timestamp=record[3])
+                self.records.append(record)
+            producer.produce(writer, b"in a new log", partition=0)
+            self.assertEqual(producer.flush(TIMEOUT), 0)
+        for protocol in self.protocols:
+            for group in (f"shared-{protocol}", f"{writer}-{protocol}"):
+                with clients.consumer(self.address, group, {"group.protocol": protocol}) as consumer:
+                    consumer.subscribe(["orders"])
+                    message = consumer.poll(TIMEOUT)
+                    self.assertEqual(message.offset(), self.offsets.get(group, 0))
+                    consumer.commit(message, asynchronous=False)
+                    self.offsets[group] = message.offset() + 1
+
+    def write_transactions(self):
+        """Commits offset 3000, aborts 4000 and leaves 5000 open. Only Kafka can do this."""
+        results(self.admin.create_topics([admin.NewTopic("payments", 1, 1)]))
+        self.topics["payments"] = (1, "1048588")
+        producer = clients.producer(self.address, {"transactional.id": "payments", "transaction.timeout.ms": 900_000})
+        producer.init_transactions(TIMEOUT)
+        with clients.consumer(self.address, "transactional") as consumer:
+            for offset, end in ((3000, producer.commit_transaction), (4000, producer.abort_transaction), (5000, producer.flush)):
+                producer.begin_transaction()
+                producer.produce("payments", b"%d" % offset)
+                producer.flush(TIMEOUT)
+                producer.send_offsets_to_transaction([confluent_kafka.TopicPartition("orders", 0, offset)],
+                                                     consumer.consumer_group_metadata(), TIMEOUT)
+                end(TIMEOUT)
+        self.offsets["transactional"] = 3000
+        self.open_transaction = producer
+
+    def verify(self):
+        metadata = self.admin.list_topics(timeout=TIMEOUT)
+        self.assertEqual(metadata.cluster_id, CLUSTER_ID)
+        topics = {name: (len(topic.partitions), clients.topic_config(self.admin, name)["max.message.bytes"])
+                  for name, topic in metadata.topics.items() if not name.startswith("__")}
+        self.assertEqual(topics, self.topics)
+        self.assertEqual(clients.topic_config(self.admin, "orders")["retention.ms"], "-1")
+        self.assertEqual({group: clients.committed_offset(self.address, group, "orders") for group in self.offsets}, self.offsets)
+        read = [(message.key(), message.value(), message.headers(), message.timestamp()[1])
+                for message in clients.read_partition(self.address, "orders", 0)]
+        self.assertEqual(read, self.records)
+        if self.open_transaction is not None:
+            self.assertEqual([message.value() for message in clients.read_partition(self.address, "payments", 0)], [b"3000"])
+            latest = {confluent_kafka.TopicPartition("payments", 0): admin.OffsetSpec.latest()}
+            committed = confluent_kafka.IsolationLevel.READ_COMMITTED
+            (stable,) = until("ListOffsets", lambda: results(self.admin.list_offsets(latest, isolation_level=committed)), 20)
+            self.assertEqual(stable.offset, 4)
+
+    def dump_log(self, option, *patterns):
+        files = [path for pattern in patterns for path in sorted(self.node.data.glob(pattern))]
+        self.assertTrue(files, patterns)
+        result = run_tool(DUMP_LOG[self.node.version], option, "--files", ",".join(map(str, files)), version=self.node.version)
+        self.assertNotRegex(result.stdout + result.stderr, r"Error at offset|Exception|[Uu]nknown record|isvalid: false|[Mm]ismatch")
+        return result.stdout
+
+    def assert_kafka_decodes_the_files(self, dynamic):
+        metadata = self.dump_log("--cluster-metadata-decoder", "__cluster_metadata-0/*.log", "__cluster_metadata-0/*.checkpoint")
+        self.assertLessEqual({"REGISTER_BROKER_RECORD", "TOPIC_RECORD", "PARTITION_RECORD", "CONFIG_RECORD", "PARTITION_CHANGE_RECORD",
+                              "REMOVE_TOPIC_RECORD", "FEATURE_LEVEL_RECORD", "PRODUCER_IDS_RECORD", "BROKER_REGISTRATION_CHANGE_RECORD",
+                              "NO_OP_RECORD", "REGISTER_CONTROLLER_RECORD"}, set(re.findall(r'"type":"(\w+)"', metadata)))
+        for control_record in ["LeaderChange", "SnapshotHeader", "SnapshotFooter"] + ["KRaftVersion", "KRaftVoters"] * dynamic:
+            self.assertIn(control_record, metadata)
+        groups = self.dump_log("--offsets-decoder", "__consumer_offsets-0/*.log")
+        types = set(re.findall(r'key: \{"type":"(\d+)","data":\{"group(?:Id)?":"squall-', groups))
+        self.assertEqual(types, {"1", "2", "3", "5", "6", "7", "8"} if "consumer" in self.protocols else {"1", "2"})
+
+    def run_squall(self, dynamic):
+        self.node.start_squall()
+        if self.topics:
+            self.verify()
+        self.write("squall")
+        self.verify()
+        self.assertIn("passed sanity check", self.dump_log("--index-sanity-check", "squall-0/*index", "orders-0/*index"))
+        self.assertEqual(self.node.stop(), 0, self.node.output())
+        self.assert_kafka_decodes_the_files(dynamic)
+
+    def run_kafka_after_squall(self):
+        self.node.start_kafka()
+        self.verify()
+        self.write("kafka-again")
+        self.verify()
+        self.assertEqual(re.findall(r".*\] ERROR .*", self.node.output()), [])
+
+    def round_trip(self, version, dynamic):
+        self.create_node(version, dynamic)
+        self.node.format(*["--standalone"] * dynamic)
+        self.node.start_kafka()
+        self.write("kafka")
+        self.write_transactions()
+        self.node.stop()
+        self.run_squall(dynamic)
+        if version == LATEST:
+            self.assertIn("event=feature-not-implemented feature=transaction.version finalized=2", self.node.output())
+        self.run_kafka_after_squall()
+
+    def test_4_4_static_quorum(self):
+        self.round_trip(LATEST, dynamic=False)
+
+    def test_4_4_dynamic_quorum(self):
+        self.round_trip(LATEST, dynamic=True)
+
+    def test_3_9_static_quorum(self):
+        self.round_trip(LAST_WITH_ZOOKEEPER, dynamic=False)
+
+    def test_3_9_dynamic_quorum(self):
+        self.round_trip(LAST_WITH_ZOOKEEPER, dynamic=True)
+
+    def test_squall_runs_first_on_a_directory_that_kafka_formatted(self):
+        self.create_node(LATEST, dynamic=False)
+        self.node.format()
+        self.run_squall(dynamic=False)
+        self.assertIn("feature=share.version finalized=2", self.node.output())
+        self.run_kafka_after_squall()
+
+    def test_kafka_opens_a_cluster_that_squall_created(self):
+        self.create_node(LATEST, dynamic=True)
+        subprocess.run([PROGRAM, "format", "--config", self.node.write_properties(), "--cluster-id", CLUSTER_ID, "--standalone"],
+                       check=True, capture_output=True, timeout=TIMEOUT)
+        self.run_squall(dynamic=True)
+        self.run_kafka_after_squall()
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,114 @@
+#!/usr/bin/python3
+"""A three-node Apache Kafka cluster under acks=all load is replaced by Squall node by node, and back."""
+
+import pathlib
+import struct
+import tempfile
+import threading
+import unittest
+
+import clients
+from apache_kafka import LATEST, Node
+from clients import TIMEOUT, admin, confluent_kafka, results, until
+from harness import connect, frame, read_frame, request, text
+
+PARTITIONS = 3
+PROPERTIES = {"offsets.topic.replication.factor": 3, "min.insync.replicas": 2, "default.replication.factor": 3}
+
+
+def create_topic(node, name):
+    """Sends CreateTopics v2 to this node, which forwards it to the active controller. Returns the error code."""
+    body = struct.pack(">i", 1) + text(name) + struct.pack(">ihiii?", 1, 3, 0, 0, 15_000, False)
+    with connect(node) as stream:
+        stream.sendall(frame(request(19, 2, 1, body)))
+        return struct.unpack_from(">h", read_frame(stream), 12 + len(text(name)))[0]
+
+
+class Load(threading.Thread):
+    """An idempotent producer that numbers the records of each partition."""
+
+    def __init__(self, bootstrap):
+        super().__init__(daemon=True)
+        self.producer = clients.producer(bootstrap, {"message.timeout.ms": 0, "linger.ms": 50})
+        self.stopping = threading.Event()
+        self.sent = 0  # per partition
+        self.acknowledged = [0] * PARTITIONS
+        self.errors = []
+
+    def delivered(self, error, message):
+        if error:
+            self.errors.append(error)
+        else:
+            self.acknowledged[message.partition()] += 1
+
+    def run(self):
+        while not self.stopping.wait(0.02):
+            for partition in range(PARTITIONS):
+                self.producer.produce("orders", b"%d" % self.sent, partition=partition, on_delivery=self.delivered)
+            self.sent += 1
+            self.producer.poll(0)
+        self.producer.flush(TIMEOUT)
+
+    def stop(self):
+        self.stopping.set()
+        self.join()
+
+
+class Replacement(unittest.TestCase):
+    def start_kafka_cluster(self):
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="squall-test-")))
+        self.nodes = [self.enterContext(Node(directory / str(node_id), PROPERTIES, LATEST, node_id)) for node_id in (1, 2, 3)]
+        self.bootstrap = ",".join(node.address for node in self.nodes)
+        for node in self.nodes:
+            node.properties["controller.quorum.voters"] = ",".join(f"{voter.id}@{voter.controller_address}" for voter in self.nodes)
+            node.format()
+        for node in self.nodes:
+            node.start_kafka(wait=False)
+        for node in self.nodes:
+            node.wait_until_ready()
+        self.admin = clients.admin_client(self.bootstrap)
+
+    def all_in_sync(self):
+        partitions = [partition for topic in self.admin.list_topics(timeout=10).topics.values() for partition in topic.partitions.values()]
+        return all(len(partition.isrs) == 3 for partition in partitions)
+
+    def replace(self, node, server, load):
+        node.stop()
+        {"squall": node.start_squall, "kafka": node.start_kafka}[server]()
+        until(f"node {node.id} to rejoin as {server}", self.all_in_sync)
+        # The new server must also lead: a partition, with followers of the other kind.
+        self.admin.elect_leaders(confluent_kafka.ElectionType.PREFERRED).result(TIMEOUT)
+        self.topics.add(name := f"{server}-{node.id}")
+        self.assertEqual(create_topic(node, name), 0)
+        target = load.sent + 20
+        until("acknowledgements", lambda: min(load.acknowledged) >= target)
+        self.assertEqual(clients.committed_offset(self.bootstrap, "billing", "orders"), self.commit)
+        self.commit_offset(target)
+
+    def commit_offset(self, offset):
+        partitions = [confluent_kafka.TopicPartition("orders", 0, offset)]
+        offsets = [confluent_kafka.ConsumerGroupTopicPartitions("billing", partitions)]
+        until("the commit", lambda: not results(self.admin.alter_consumer_group_offsets(offsets))[0].topic_partitions[0].error)
+        self.commit = offset
+
+    def test_nothing_is_lost(self):
+        self.start_kafka_cluster()
+        results(self.admin.create_topics([admin.NewTopic("orders", PARTITIONS, 3)]))
+        self.topics = {"orders", "__consumer_offsets"}
+        self.commit_offset(1)
+        load = Load(self.bootstrap)
+        load.start()
+        self.addCleanup(load.stop)
+        for server in ("squall", "kafka"):
+            for node in self.nodes:
+                self.replace(node, server, load)
+        load.stop()
+        self.assertEqual((load.errors, load.acknowledged), ([], [load.sent] * PARTITIONS))
+        for partition in range(PARTITIONS):
+            values = [int(message.value()) for message in clients.read_partition(self.bootstrap, "orders", partition)]
+            self.assertEqual(values, list(range(load.sent)))
+        self.assertEqual(set(self.admin.list_topics(timeout=TIMEOUT).topics), self.topics)
+
+
+if __name__ == "__main__":
+    unittest.main()

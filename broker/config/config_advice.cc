@@ -56,6 +56,8 @@ class ConfigAdviser {
   void on_connections() {
     rejected_by_kafka(config_.max_connections_per_ip == 0 && config_.max_connections_by_address.empty(),
                       "max.connections.per.ip", "0 without max.connections.per.ip.overrides closes every connection");
+    // Kafka's bound is its default delay after a failed authentication.
+    if (config_.integer("connections.max.idle.ms") >= 0) at_least("connections.max.idle.ms", 101);
     if (config_.queued_max_request_bytes > 0) ordered("socket.request.max.bytes", "queued.max.request.bytes");
     for (const auto& [address, limit] : config_.max_connections_by_address) {
       if (address.contains(':') || address.find_first_not_of("0123456789.") == std::string::npos) continue;
@@ -81,6 +83,13 @@ class ConfigAdviser {
   }
 
   void on_groups() {
+    for (const std::string_view timer : {"session.timeout.ms", "heartbeat.interval.ms"}) {
+      const auto key = [&](std::string_view bound) {
+        return find_broker_config_key(fmt::format("group.consumer.{}{}", bound, timer))->name;
+      };
+      ordered(key("min."), key(""));
+      ordered(key(""), key("max."));
+    }
     ordered("group.min.session.timeout.ms", "group.max.session.timeout.ms");
     rejected_by_kafka(
         config_.integer("group.consumer.heartbeat.interval.ms") >= config_.integer("group.consumer.session.timeout.ms"),

@@ -39,18 +39,18 @@ constexpr ConfigKey broker_table[] = {
     words("process.roles", list, "broker,controller", "broker,controller", "This node's roles: broker, controller or both."),
     text("broker.rack", none, "This node's rack. Replicas are spread across racks, and Metadata responses include it."),
     // ---- listeners ----
-    text("listeners", "PLAINTEXT://:9092",
-         "Comma-separated `NAME://host:port`. An empty host means all interfaces, and port 0 any free port. Listeners in "
-         "`controller.listener.names` belong to the controller role and the others to the broker role; a node may have "
-         "listeners only for its own roles."),
-    text("advertised.listeners", none,
-         "Addresses that clients connect to; unset: `listeners`, with this host's name in place of an empty host."),
+    words("listeners", list, "PLAINTEXT://:9092", "",
+          "Comma-separated `NAME://host:port`. An empty host means all interfaces, and port 0 any free port. Listeners in "
+          "`controller.listener.names` belong to the controller role and the others to the broker role; a node may have "
+          "listeners only for its own roles."),
+    words("advertised.listeners", list, none, "",
+          "Addresses that clients connect to; unset: `listeners`, with this host's name in place of an empty host."),
     text("listener.security.protocol.map",
          "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
          "The security protocol of each listener name. Only PLAINTEXT is supported."),
     text("inter.broker.listener.name", none, "The advertised listener for traffic between brokers; unset: PLAINTEXT."),
-    text("controller.listener.names", "CONTROLLER",
-         "The controller role's listeners. Brokers use the first to reach the controllers."),
+    words("controller.listener.names", list, "CONTROLLER", "",
+          "The controller role's listeners. Brokers use the first to reach the controllers."),
     // ---- ZooKeeper mode ----
     text("zookeeper.connect", none,
          "Comma-separated `host:port` of the ZooKeeper servers, optionally followed by a chroot path. Setting it selects "
@@ -61,10 +61,12 @@ constexpr ConfigKey broker_table[] = {
     flag("zookeeper.metadata.migration.enable", "false",
          "Enables migration from ZooKeeper mode to KRaft. Set it on the brokers and the controllers."),
     // ---- the metadata quorum ----
-    text("controller.quorum.voters", none,
-         "Comma-separated `id@host:port` of a static quorum. If neither this nor `controller.quorum.bootstrap.servers` is set, "
-         "a node with both roles forms a single-node cluster."),
-    text("controller.quorum.bootstrap.servers", none, "Comma-separated `host:port` used to discover a dynamic quorum."),
+    words(
+        "controller.quorum.voters", list, none, "",
+        "Comma-separated `id@host:port` of a static quorum. If neither this nor `controller.quorum.bootstrap.servers` is set, "
+        "a node with both roles forms a single-node cluster."),
+    words("controller.quorum.bootstrap.servers", list, none, "",
+          "Comma-separated `host:port` used to discover a dynamic quorum."),
     number("controller.quorum.election.timeout.ms", int32, "1000", 1, int_max,
            "Wait for votes before a new election, randomised up to twice this value, in ms."),
     number("controller.quorum.fetch.timeout.ms", int32, "2000", 1, int_max,
@@ -129,7 +131,8 @@ constexpr ConfigKey broker_table[] = {
     number("num.network.threads", int32, "3", 1, int_max, "Accepted; no effect. One thread serves all connections."),
     number("num.io.threads", int32, "8", 1, int_max, "Accepted; no effect. One thread handles all requests."),
     number("background.threads", int32, "10", 1, int_max, "Accepted; no effect. Background tasks run as fibers."),
-    number("request.timeout.ms", int32, "30000", 1, int_max, "Timeout of a request that needs the controller, in ms."),
+    number("request.timeout.ms", int32, "30000", 1, int_max,
+           "Timeout of a request that needs the controller, in ms. A forwarded request is retried for at least 30 s."),
     text("authorizer.class.name", "", "Must be empty: ACLs are not supported, and every client has full access."),
     // ---- topics ----
     number("num.partitions", int32, "1", 1, int_max, "Default partition count of a new topic."),
@@ -142,8 +145,8 @@ constexpr ConfigKey broker_table[] = {
     number("unclean.leader.election.interval.ms", int64, "300000", 1, long_max,
            "Interval between unclean elections for leaderless partitions that allow them, in ms."),
     // ---- log ----
-    text("log.dir", "/tmp/kafka-logs", "The log directory, if `log.dirs` is not set."),
-    text("log.dirs", none, "Comma-separated log directories; unset: `log.dir`."),
+    words("log.dir", list, "/tmp/kafka-logs", "", "The log directory, if `log.dirs` is not set."),
+    words("log.dirs", list, none, "", "Comma-separated log directories; unset: `log.dir`."),
     text("metadata.log.dir", none, "The directory of the metadata log; unset: the first of `log.dirs`."),
     number("log.segment.bytes", int32, "1073741824", 14, int_max,
            "Size at which a segment is rolled, in bytes. Kafka 4's minimum is 1 MiB."),

@@ -14,11 +14,13 @@ std::size_t header_bytes(const RequestContext& context) {
 
 }  // namespace
 
-Disposition forward_to_controller(RequestContext& context, ControlPlane& control, const ApiHandler& handler) {
+Disposition forward_to_controller(RequestContext& context, const BrokerConfig& config, ControlPlane& control,
+                                  const ApiHandler& handler) {
   // Where there are znodes, any broker writes them, until a quorum does.
   if (!control.forwards_requests()) return handler.handle(context);
   context.slot.release();
-  constexpr Duration patience = std::chrono::seconds{30};  // request.timeout.ms of most clients
+  // Most clients wait for 30 s.
+  const Duration patience = std::max<Duration>(std::chrono::seconds{30}, config.milliseconds("request.timeout.ms"));
   const Instant deadline = runtime::deadline_in(context.world, patience);
   const auto answer = control.forward(context.frame, as_bytes(context.connection.peer_host), deadline);
   if (!answer || answer->size() < header_bytes(context)) {

@@ -8,6 +8,7 @@ namespace squall::broker {
 // The handler of such an API on a broker's listener. May wait. Whoever is the active controller is asked: this node by a call,
 // another in an Envelope; again while there is none, or when who was asked is deposed before it has decided, for as long as the
 // client waits for an answer at most. `handler` is the controller's own.
-[[nodiscard]] Disposition forward_to_controller(RequestContext& context, ControlPlane& control, const ApiHandler& handler);
+[[nodiscard]] Disposition forward_to_controller(RequestContext& context, const BrokerConfig& config, ControlPlane& control,
+                                                const ApiHandler& handler);
 
 }  // namespace squall::broker

@@ -70,7 +70,8 @@ struct Replica {
               .node_id = NodeId{0},
               .config_of = [](std::string_view) { return log::LogConfig{}; },
               .on_dir_failed = [](const std::string&) {},
-              .on_log_start_moved = {}}} {
+              .on_log_start_moved = {},
+              .only_topic = {}}} {
     EXPECT_TRUE(logs.open().has_value());
     const log::TopicPartition name{"counters", PartitionIndex{0}};
     PartitionSetup setup{.self = NodeId{0}, .replication = {}};

@@ -2,6 +2,8 @@
 kafka_tests = [
   'directory',
   'replacement',
+  'properties',
+  'stored_settings',
 ]
 foreach name : kafka_tests
   test('kafka ' + name, python, args: files(name + '_test.py'), suite: 'kafka', env: client_environment, timeout: 900,

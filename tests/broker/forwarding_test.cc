@@ -61,6 +61,17 @@ TEST(Forwarding, ARequestWithoutAControllerTimesOutAndIsToldSo) {
   });
 }
 
+TEST(Forwarding, AHigherRequestTimeoutExtendsTheWait) {
+  ReplicaCluster cluster{1, {{"request.timeout.ms", "40000"}}};
+  cluster.controller().crash();
+  cluster.talk([&](runtime::World& world) {
+    Caller caller{world, "b0"};
+    const Instant asked = world.now();
+    EXPECT_EQ(created(caller, "t"), ErrorCode::request_timed_out);
+    EXPECT_GE(world.now() - asked, 39s);
+  });
+}
+
 // The request takes effect, and its answer is lost.
 TEST(Forwarding, ARequestWhoseAnswerIsLostIsAskedAgain) {
   ReplicaCluster cluster;

@@ -2,7 +2,7 @@ log_lib = static_library('squall_log',
   files('batch_info.cc', 'batch_scanner.cc', 'checkpoint_text.cc', 'damage.cc', 'disk_reserve.cc', 'files.cc', 'indexes.cc', 'leader_epochs.cc',
         'log_append.cc', 'log_dir.cc', 'log_error.cc', 'log_flush.cc', 'log_manager.cc', 'log_read.cc', 'log_state.cc',
         'log_truncate.cc', 'manager_damage.cc', 'manager_open.cc', 'meta_properties.cc', 'producer_snapshot.cc', 'producer_state.cc',
-        'recovery.cc', 'recovery_check.cc', 'recovery_replay.cc', 'replaced_logs.cc', 'retention.cc', 'segment.cc', 'topic_partition.cc',
-        'validation.cc'),
+        'recovery.cc', 'recovery_check.cc', 'recovery_replay.cc', 'replaced_logs.cc', 'retention.cc', 'scrub.cc', 'segment.cc',
+        'segment_check.cc', 'topic_partition.cc', 'validation.cc', 'verify.cc', 'verify_log.cc'),
   implicit_include_directories: false, include_directories: root, dependencies: [base, protocol, runtime])
 log = declare_dependency(link_with: log_lib, include_directories: root, dependencies: [base, protocol, runtime])

@@ -23,6 +23,7 @@
 #include "broker/broker.h"
 #include "broker/config/config.h"
 #include "broker/storage/format.h"
+#include "broker/storage/verify.h"
 #include "runtime/linux/linux_world.h"
 #include "runtime/task.h"
 #include "tools/squall_broker_zookeeper.h"
@@ -44,6 +45,8 @@ struct Arguments {
   std::optional<squall::broker::FormatOptions> format;  // format the directories and end
   bool kafka_env = false;
   bool check_config = false;
+  bool verify = false;
+  bool json = false;
   bool show_version = false;
   bool show_config_help = false;
   bool show_config_reference = false;
@@ -193,6 +196,24 @@ int format(const BrokerConfig& config, const squall::broker::FormatOptions& opti
   return code;
 }
 
+int verify(const BrokerConfig& config, bool json) {
+  squall::runtime::LinuxWorld world{{}};
+  squall::log::VerifyReport report;
+  world.run([&] { report = squall::broker::verify_node(world, config); });
+  fmt::print("{}", json ? squall::broker::verify_report_json(report) : squall::broker::verify_report_text(report));
+  return squall::broker::verify_exit_code(report);
+}
+
+void add_verify(CLI::App& app, Arguments& into) {
+  CLI::App* verify =
+      app.add_subcommand("verify", "check the log directories of a stopped node without changing them, and exit");
+  verify->footer(
+      "Give the node's server.properties with --config FILE, or one directory with --data-dir.\n"
+      "Exit codes: 0 no damage; 1 damage; 2 bad usage; 4 a file is unreadable, or the node is running.");
+  verify->add_flag("--json", into.json, "print JSON on standard output");
+  verify->callback([&into] { into.verify = true; });
+}
+
 // The options of `format` as they stand on the command line.
 struct FormatArguments {
   squall::broker::FormatOptions options;
@@ -253,6 +274,7 @@ int run(const Arguments& arguments) {
     for (const std::string& line : *lines) fmt::print(stderr, "squall-broker: warning: {}\n", squall::printable(line));
   }
   if (arguments.check_config) return 0;
+  if (arguments.verify) return verify(parsed->config, arguments.json);
   advertise(parsed->config);
   parsed->config.default_log_reserve_bytes = std::int64_t{64} << 20U;
   if (arguments.format) return format(parsed->config, *arguments.format);
@@ -289,6 +311,7 @@ int main(int argc, char** argv) {
   app.fallthrough();
   FormatArguments format_arguments;
   const CLI::App* format = add_format(app, format_arguments);
+  add_verify(app, arguments);
   const CLI::App* zookeeper = app.add_subcommand(
       "zookeeper", "run a ZooKeeper-compatible server; --config names its zoo.cfg (docs/reference/zookeeper.md)");
   const CLI::App* random_uuid = app.add_subcommand("random-uuid", "print a new cluster id, and exit");
@@ -296,7 +319,9 @@ int main(int argc, char** argv) {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     const bool asked = error.get_exit_code() == 0;
-    const std::string_view help = format->parsed() ? "format --help" : "--help";
+    const std::string_view help = format->parsed()               ? "format --help"
+                                  : app.got_subcommand("verify") ? "verify --help"
+                                                                 : "--help";
     if (!asked) return complain(ExitCode::bad_usage, fmt::format("{}; squall-broker {} lists the options", error.what(), help));
     (void)app.exit(error);
     return 0;

@@ -3,4 +3,5 @@ broker_sources += files(
   'replica_manager.cc',
   'replica_manager_isr.cc',
   'replication_service.cc',
+  'scrubber.cc',
 )

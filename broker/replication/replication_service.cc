@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "broker/partition/topic_lookup.h"
+#include "broker/replication/scrubber.h"
 
 namespace squall::broker {
 namespace {
@@ -48,6 +49,8 @@ std::int64_t rate_of(const MetadataImage& image, NodeId id, std::string_view key
 ReplicationService::ReplicationService(runtime::World& world, const BrokerConfig& config, const AppliedMetadata& metadata,
                                        FetchService& fetch, ControlPlane& control)
     : world_{world}, config_{config}, metadata_{metadata}, fetch_{fetch}, control_{control} {}
+
+ReplicationService::~ReplicationService() = default;
 
 ReplicaManagerOptions ReplicationService::manager_options() {
   const BrokerConfig& config = config_;
@@ -94,6 +97,7 @@ std::unique_ptr<PartitionTable> ReplicationService::load(log::LogManager& logs, 
   } else {
     partitions->set_strays_aside();
   }
+  scrubber_ = std::make_unique<Scrubber>(world_, config_, metadata_, logs);
   return partitions;
 }
 
@@ -107,7 +111,12 @@ void ReplicationService::start() {
   if (manager_) manager_->start();
 }
 
+void ReplicationService::scrub_if_due() {
+  if (scrubber_) scrubber_->start_if_due();
+}
+
 void ReplicationService::stop() {
+  if (scrubber_) scrubber_->stop();
   if (manager_) manager_->stop();
 }
 

@@ -13,10 +13,15 @@
 
 namespace squall::broker {
 
+class Scrubber;
+
 class ReplicationService final : private AlterPartitionSender {
  public:
   ReplicationService(runtime::World& world, const BrokerConfig& config, const AppliedMetadata& metadata, FetchService& fetch,
                      ControlPlane& control);
+  ~ReplicationService();
+  ReplicationService(const ReplicationService&) = delete;
+  ReplicationService& operator=(const ReplicationService&) = delete;
 
   // May wait. Opens the replicas of the applied image, and gives them their roles.
   [[nodiscard]] std::unique_ptr<PartitionTable> load(log::LogManager& logs, UnassignedLogs unassigned, NodeObserver* observer);
@@ -25,6 +30,8 @@ class ReplicationService final : private AlterPartitionSender {
   // Both do nothing before `load`. `stop` may wait.
   void start();
   void stop();
+  // Call it periodically. Does nothing before `load` or after `stop`.
+  void scrub_if_due();
 
  private:
   client::Result<protocol::AlterPartitionResponse> send(const protocol::AlterPartitionRequest& request,
@@ -37,6 +44,7 @@ class ReplicationService final : private AlterPartitionSender {
   FetchService& fetch_;
   ControlPlane& control_;
   std::shared_ptr<ReplicaManager> manager_;  // null before `load`
+  std::unique_ptr<Scrubber> scrubber_;       // likewise
 };
 
 }  // namespace squall::broker

@@ -4,4 +4,5 @@ broker_sources += files(
   'format.cc',
   'format_options.cc',
   'node_storage.cc',
+  'verify.cc',
 )

@@ -111,6 +111,7 @@ log::LogManagerOptions NodeStorage::manager_options(const std::vector<std::strin
       config_.optional_integer("squall.log.reserve.bytes").value_or(config_.default_log_reserve_bytes));
   options.knows_topic = [this](std::string_view topic) { return metadata_.image().find(topic) != nullptr; };
   options.on_dir_failed = callbacks_.on_dir_failed;
+  options.on_tick = callbacks_.on_tick;
   options.on_log_start_moved = callbacks_.on_log_start_moved;
   return options;
 }

@@ -24,6 +24,7 @@ class NodeStorage {
   struct Callbacks {
     std::function<void(const std::string& dir)> on_dir_failed;
     std::function<void(const log::TopicPartition& name)> on_log_start_moved;
+    std::function<void()> on_tick{};  // see log::LogManagerOptions
   };
 
   NodeStorage(runtime::World& world, const BrokerConfig& config, const AppliedMetadata& metadata, Callbacks callbacks);

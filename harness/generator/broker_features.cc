@@ -39,6 +39,8 @@ constexpr auto broker_settings = std::to_array<Setting>({
     {"replica.high.watermark.checkpoint.interval.ms", 60, Range::timer, 50, 2000},
     {"log.retention.check.interval.ms", 80, Range::timer, 50, 400},
     {"log.segment.delete.delay.ms", 80, Range::timer, 0, 400},
+    {"squall.log.scrub.interval.ms", 40, Range::timer, 50, 400},
+    {"squall.log.scrub.bytes.per.second", 20, Range::number, 4096, 1 << 20},
     {"producer.id.expiration.check.interval.ms", 20, Range::timer, 100, 800},
     {"unclean.leader.election.interval.ms", 100, Range::timer, 100, 800},
     // Defaults of topics, which also apply to the offsets topic and to those of admin clients.

@@ -95,7 +95,9 @@ void StorageClaims::starts_using(sim::Disk& disk, const std::string& path) const
 }
 
 void StorageClaims::reported_damage(std::string_view partition, std::string_view reason) const {
-  check_.require(false, "{} reports damage to {} ({}), but no fault has destroyed durable data", node_, partition, reason);
+  // A read can fail on an intact disk.
+  check_.require(reason == "read-error", "{} reports damage to {} ({}), but no fault has destroyed durable data", node_,
+                 partition, reason);
 }
 
 void StorageClaims::opened(const StoredLog& log) const {

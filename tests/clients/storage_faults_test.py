@@ -1,15 +1,19 @@
 #!/usr/bin/python3
 """A broker that has less than it made durable says so, and its peers repair it."""
 
+import json
 import shutil
 import subprocess
 import unittest
+import urllib.request
 
 from cluster_harness import Cluster, until
-from harness import BrokerTest, consume, produce
+from harness import PROGRAM, BrokerTest, consume, free_port, produce
 
 VALUES = [b"amount=%05d " % i + b"x" * 600 for i in range(5000)]  # three segments of the smallest size
 CORRUPT_METADATA = 5
+SCRUB_SOON = {"squall_log_scrub_interval_ms": 100, "replica_high_watermark_checkpoint_interval_ms": 100,
+              "squall_log_scrub_bytes_per_second": 20 << 20}
 
 
 def segments(node, partition="orders-0"):
@@ -18,6 +22,74 @@ def segments(node, partition="orders-0"):
 
 def stored(node):
     return b"".join(path.read_bytes() for path in segments(node))
+
+
+def flip(path, position):
+    with open(path, "r+b") as file:
+        file.seek(position)
+        byte = file.read(1)[0]
+        file.seek(position)
+        file.write(bytes([byte ^ 1]))
+
+
+def contents(directory):
+    return {path: (path.stat().st_mtime_ns, path.is_file() and path.read_bytes()) for path in directory.rglob("*")}
+
+
+class Verify(BrokerTest):
+    def setUp(self):
+        super().setUp()
+        self.node = self.broker(log_segment_bytes=1 << 20, metadata_log_max_record_bytes_between_snapshots=100)
+        self.data = self.node.data = self.node.log_dir
+        produce(self.node, "orders", VALUES, "-X", "batch.num.messages=10")
+
+    def verify(self, *options):
+        return subprocess.run([str(PROGRAM), "verify", "--config", str(self.node.write_properties()), *options], capture_output=True,
+                              text=True, timeout=60)
+
+    def findings(self, code):
+        before = contents(self.data)
+        run = self.verify("--json")
+        self.assertEqual(run.returncode, code, run.stdout + run.stderr)
+        self.assertTrue(contents(self.data) == before, "verify changed the directory")
+        return [(one["severity"], one["problem"], one["path"].rpartition("/")[2]) for one in json.loads(run.stdout)["findings"]]
+
+    def test_running_killed_and_stopped_nodes(self):
+        run = self.verify()
+        self.assertEqual((run.returncode, run.stdout.splitlines()[0]), (4, f"unreadable: {self.data}: in-use"))
+        self.node.kill()
+        active = segments(self.node)[-1]
+        active.write_bytes(active.read_bytes()[:-7])
+        self.assertIn(("note", "bad-length", active.name), self.findings(0))
+        self.assertEqual(self.node.start().stop(), 0)
+        self.assertEqual(self.findings(0), [])
+        self.assertEqual(self.verify("--data-dir", str(self.directory / "nowhere")).returncode, 4)
+        self.assertFalse((self.directory / "nowhere").exists())
+        self.assertEqual(self.verify("--nonsense").returncode, 2)
+
+    def test_each_kind_of_damage_is_named(self):
+        self.assertEqual(self.node.stop(), 0)
+        first, second, *_, last = segments(self.node)
+        metadata = self.data / "__cluster_metadata-0"
+        flips = [(second, 7, "bad-offset"), (second, 8, "bad-length"), (second, 15, "bad-leader-epoch"), (second, 16, "bad-magic"),
+                 (second, 100, "bad-crc"), (first.with_suffix(".index"), 7, "bad-index"), (first.with_suffix(".timeindex"), 1, "bad-index"),
+                 (self.data / "recovery-point-offset-checkpoint", 0, "bad-checkpoint"), (min(metadata.glob("*.log")), 70, "bad-crc"),
+                 (max(metadata.glob("*.checkpoint")), 70, "bad-snapshot"), (metadata / "quorum-state", 0, "bad-quorum-state")]
+        for path, position, problem in flips:
+            with self.subTest(path=path.name, problem=problem):
+                flip(path, position)
+                found = self.findings(1)
+                flip(path, position)
+                self.assertEqual(found, [("error", problem, path.name)])
+        for path, problem, named in [(first, "start-missing", "orders-0"), (second, "offsets-missing", first.name),
+                                     (last, "end-missing", "orders-0"), (first.parent, "directory-missing", "orders-0")]:
+            with self.subTest(problem=problem):
+                path.rename(self.directory / "aside")
+                found = self.findings(1)
+                (self.directory / "aside").rename(path)
+                self.assertEqual(found, [("error", problem, named)])
+        flip(second, 100)
+        self.assertRegex(self.verify().stdout, f"error: {second}: bad-crc at byte 0, offsets {int(second.stem)} to [0-9]+\n  remedy: ")
 
 
 class OneNode(BrokerTest):
@@ -31,6 +103,20 @@ class OneNode(BrokerTest):
                                           "remedy=.there is no other replica.*restore the log directory from a backup")
         self.assertEqual(broker.stop(), 0)
         self.assertNotIn("log-damaged", broker.start().output())
+
+    def test_the_scrubber_reports_and_counts_what_no_replica_can_repair(self):
+        port = free_port()
+        broker = self.broker(log_segment_bytes=1 << 20, squall_metrics_port=port, **SCRUB_SOON)
+        produce(broker, "orders", VALUES)
+        flip(min((broker.log_dir / "orders-0").glob("*.log")), 100)
+
+        def metrics():
+            with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=10) as response:
+                return response.read().decode()
+        self.assertTrue(until(lambda: "squall_broker_scrub_unrepaired 1\n" in metrics(), 30, 0.05), metrics())
+        self.assertIn("squall_broker_scrub_repairs_total 0\n", metrics())
+        self.assertEqual(broker.stop(), 0)
+        self.assertRegex(broker.output(), "event=log-damaged partition=orders-0 from=0 to=[0-9]+ reason=bad-crc remedy=.there is no other")
 
     def test_a_voter_with_a_shortened_metadata_log_is_refused_at_every_start(self):
         broker = self.broker()
@@ -105,6 +191,15 @@ class ThreeReplicas(BrokerTest):
             self.wait_for(node, "event=log-repaired partition=orders-0")
             self.assertIn(f"reason={reason}", node.output())
             self.assertEqual(len(list(node.data.glob("orders-0.*-stray"))), 1)
+        self.assert_repaired()
+
+    def test_the_scrubber_repairs_the_leader_and_the_followers_in_place(self):
+        brokers = self.filled(**SCRUB_SOON)
+        for node, (segment, position) in zip(brokers, [(0, 100), (1, 9), (2, 15)], strict=True):
+            flip(segments(node)[segment], position)
+        for node in brokers:
+            self.wait_for(node, "event=log-repaired partition=orders-0")
+            self.assertNotIn("isr-shrunk", node.output())
         self.assert_repaired()
 
     def test_the_only_eligible_replica_stays_offline_until_the_loss_is_accepted(self):

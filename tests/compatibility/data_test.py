@@ -2,12 +2,14 @@
 
 import json
 import shutil
+import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
 import contents
 from deployments import Deployment
+from harness import PROGRAM
 
 RELEASES = sorted((Path(__file__).resolve().parent / "fixtures").iterdir())
 
@@ -34,6 +36,9 @@ class DataDirectories(unittest.TestCase):
                 shutil.unpack_archive(release / f"{kind}.tar.xz", directory)
                 for pattern in (snapshot_pattern, "orders-0/*.snapshot", "orders-0/*[1-9]*.log"):
                     self.assertTrue(list(directory.rglob(pattern)), f"the fixture has no {pattern}")
+                for identity in directory.glob("node-*/data/meta.properties"):
+                    run = subprocess.run([PROGRAM, "verify", "--data-dir", identity.parent], capture_output=True, text=True, timeout=60)
+                    self.assertEqual((run.returncode, run.stdout.count("\n")), (0, 1), run.stdout + run.stderr)
                 metadata = json.loads((directory / "metadata.json").read_text())
                 with Deployment(kind, directory).running() as deployment:
                     self.assert_contents(deployment, metadata, contents.RECORDS)

@@ -4,6 +4,7 @@ kafka_tests = [
   'replacement',
   'properties',
   'stored_settings',
+  'verify',
 ]
 foreach name : kafka_tests
   test('kafka ' + name, python, args: files(name + '_test.py'), suite: 'kafka', env: client_environment, timeout: 900,

@@ -1,0 +1,155 @@
+#include "broker/replication/scrubber.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "broker/partition/topic_lookup.h"
+#include "client/connection.h"
+#include "protocol/messages/fetch.h"
+#include "runtime/deadline.h"
+#include "runtime/events.h"
+
+namespace squall::broker {
+namespace {
+
+// A copy is held in memory.
+constexpr std::uint64_t repair_bytes_max = std::uint64_t{64} << 20U;
+
+// A consumer's request, which followers serve too (KIP-392).
+protocol::FetchRequest scrub_fetch_request(const log::Log& log, Offset from, std::size_t bytes) {
+  protocol::FetchRequest request;
+  request.max_wait_ms = 0;
+  request.max_bytes = static_cast<std::int32_t>(bytes);
+  auto& topic = request.topics.emplace_back();
+  topic.topic = log.partition().topic;
+  topic.topic_id = log.topic_id();
+  auto& partition = topic.partitions.emplace_back();
+  partition.partition = log.partition().partition.value();
+  partition.fetch_offset = from.value();
+  partition.partition_max_bytes = request.max_bytes;
+  return request;
+}
+
+}  // namespace
+
+Scrubber::Scrubber(runtime::World& world, const BrokerConfig& config, const AppliedMetadata& metadata, log::LogManager& logs)
+    : world_{world},
+      config_{config},
+      metadata_{metadata},
+      logs_{logs},
+      bytes_per_second_{config.integer("squall.log.scrub.bytes.per.second")},
+      interval_{config.milliseconds("squall.log.scrub.interval.ms")},
+      first_due_{runtime::deadline_in(world, interval_)},
+      bytes_read_{world.metrics().counter("squall_broker_scrub_bytes_total")},
+      passes_{world.metrics().counter("squall_broker_scrub_passes_total")},
+      findings_{world.metrics().counter("squall_broker_scrub_findings_total")},
+      repairs_{world.metrics().counter("squall_broker_scrub_repairs_total")},
+      unrepaired_{world.metrics().gauge("squall_broker_scrub_unrepaired")} {}
+
+void Scrubber::start_if_due() {
+  if (task_ || is_stopped_ || bytes_per_second_ == 0 || world_.now() < first_due_) return;
+  task_ = runtime::start_task(world_, "log-scrubber", [this] { run(); });
+}
+
+void Scrubber::stop() {
+  is_stopped_ = true;
+  task_ = {};
+}
+
+void Scrubber::run() {
+  while (!is_stopped_) {
+    const std::uint64_t before = findings_.value - repairs_.value;
+    scrub_all();
+    unrepaired_.set(static_cast<std::int64_t>(findings_.value - repairs_.value - before));
+    passes_.add();
+    world_.sleep_until(runtime::deadline_in(world_, interval_));
+  }
+}
+
+void Scrubber::scrub_all() {
+  // Weak, so that a long pass keeps no removed log open.
+  std::vector<std::weak_ptr<log::Log>> queue;
+  for (const auto& log : logs_.logs()) {
+    if (log->segment_count() > 1 && metadata_.image().find(log->topic_id()) != nullptr) queue.emplace_back(log);
+  }
+  if (queue.empty()) return;
+  // A broker that restarts more often than a pass takes still covers all logs.
+  const std::uint64_t first = world_.fork_random("log-scrubber").below(queue.size());
+  std::ranges::rotate(queue, queue.begin() + static_cast<std::ptrdiff_t>(first));
+  for (const auto& entry : queue) {
+    const std::shared_ptr<log::Log> log = entry.lock();
+    if (log == nullptr) continue;
+    log::scrub_log(*log, {.on_read = [this](std::uint64_t bytes) { pace(bytes); },
+                          .on_finding = [&](const log::ScrubFinding& finding) { repair(*log, finding); }});
+  }
+}
+
+void Scrubber::pace(std::uint64_t bytes) {
+  bytes_read_.add(bytes);
+  const Duration pause = Duration{std::chrono::seconds{1}} * static_cast<std::int64_t>(bytes) / bytes_per_second_;
+  world_.sleep_until(runtime::deadline_in(world_, pause));
+}
+
+void Scrubber::repair(log::Log& log, const log::ScrubFinding& finding) {
+  const log::SegmentFlaw& flaw = finding.flaw;
+  const std::string name = log::directory_name(log.partition());
+  const raft::PartitionImage* state =
+      metadata_.image().find(raft::PartitionKey{log.topic_id(), log.partition().partition.value()});
+  std::vector<NodeId> peers;
+  if (state != nullptr) peers.assign(state->replicas.begin(), state->replicas.end());
+  std::erase(peers, config_.node_id);
+  const std::uint64_t bytes = flaw.end_position - flaw.position;
+  const bool can_copy = !peers.empty() && !finding.is_read_error && bytes > 0 && bytes <= repair_bytes_max;
+  const std::string replace = fmt::format("if another replica is complete, stop this broker and move {} away", log.path());
+  const std::string remedy =
+      peers.empty() ? "there is no other replica; stop this broker and restore the segment from a backup"
+      : can_copy    ? "the broker copies these batches from a replica; if no log-repaired follows, then, " + replace
+                    : replace;
+  findings_.add();
+  world_.emit(runtime::EventName::log_damaged, {{"partition", name},
+                                                {"from", flaw.from.value()},
+                                                {"to", flaw.to.value_or(flaw.from).value()},
+                                                {"reason", finding.is_read_error ? "read-error" : to_string(flaw.kind)},
+                                                {"remedy", remedy}});
+  if (!can_copy) return;
+  for (const NodeId peer : peers) {
+    const auto copy = fetch_copy(peer, log, flaw);
+    if (!copy || !log::overwrite_flaw(log, finding, *copy)) continue;
+    repairs_.add();
+    world_.emit(runtime::EventName::log_repaired, {{"partition", name}, {"end", log.log_end_offset().value()}});
+    return;
+  }
+}
+
+std::optional<ByteBuffer> Scrubber::fetch_copy(NodeId peer, const log::Log& log, const log::SegmentFlaw& flaw) {
+  const BrokerImage* broker = metadata_.image().brokers.get(peer);
+  const BrokerEndpointImage* address = broker == nullptr ? nullptr : endpoint_of(*broker, config_.inter_broker_listener);
+  if (address == nullptr) return std::nullopt;
+  const runtime::Endpoint endpoint{address->host, address->port};
+  client::ConnectionOptions options;
+  options.client_id = fmt::format("broker-{}-scrubber", config_.node_id);
+  options.request_timeout = config_.milliseconds("replica.socket.timeout.ms");
+  const auto connection = client::Connection::open(world_, endpoint, options);
+  if (!connection) return std::nullopt;
+  const auto wanted = static_cast<std::size_t>(flaw.end_position - flaw.position);
+  ByteBuffer copy;
+  Offset next = flaw.from;
+  // A response ends at the peer's segment boundary.
+  while (copy.size() < wanted) {
+    client::ResponseBody body;
+    const auto response = (*connection)->call(scrub_fetch_request(log, next, wanted - copy.size()), body);
+    if (!response || response->responses.size() != 1 || response->responses[0].partitions.size() != 1) return std::nullopt;
+    protocol::BatchCursor cursor{response->responses[0].partitions[0].records.bytes};
+    protocol::RecordBatchView batch;
+    const std::size_t before = copy.size();
+    while (copy.size() < wanted && cursor.next(batch) && batch.base_offset() == next && batch.validate()) {
+      copy.insert(copy.end(), batch.bytes().begin(), batch.bytes().end());
+      next = batch.next_offset();
+    }
+    if (copy.size() == before) return std::nullopt;
+  }
+  return copy;
+}
+
+}  // namespace squall::broker

@@ -1,0 +1,49 @@
+// Reads the closed segments of this broker's partitions at a limited rate, and repairs corrupt batches in place with copies
+// from other replicas. Replicas store identical batches, so a repair changes no role and removes no record.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "broker/config/config.h"
+#include "broker/node/metadata_source.h"
+#include "log/log_manager.h"
+#include "log/scrub.h"
+#include "runtime/task.h"
+
+namespace squall::broker {
+
+class Scrubber {
+ public:
+  Scrubber(runtime::World& world, const BrokerConfig& config, const AppliedMetadata& metadata, log::LogManager& logs);
+
+  // Called periodically, so that there is no fiber before the first scrub. Does not wait.
+  void start_if_due();
+  // May wait.
+  void stop();
+
+ private:
+  void run();
+  void scrub_all();
+  void pace(std::uint64_t bytes);
+  void repair(log::Log& log, const log::ScrubFinding& finding);
+  // The peer's batches from the flaw's first offset, cut to its size. Nothing if it has too few.
+  [[nodiscard]] std::optional<ByteBuffer> fetch_copy(NodeId peer, const log::Log& log, const log::SegmentFlaw& flaw);
+
+  runtime::World& world_;
+  const BrokerConfig& config_;
+  const AppliedMetadata& metadata_;
+  log::LogManager& logs_;
+  std::int64_t bytes_per_second_;
+  Duration interval_;
+  Instant first_due_;
+  runtime::Counter& bytes_read_;
+  runtime::Counter& passes_;
+  runtime::Counter& findings_;
+  runtime::Counter& repairs_;
+  runtime::Gauge& unrepaired_;  // in the last complete pass
+  bool is_stopped_ = false;
+  runtime::Task<void> task_;
+};
+
+}  // namespace squall::broker

@@ -1,0 +1,172 @@
+#include "log/scrub.h"
+
+#include <gtest/gtest.h>
+
+#include "log/verify.h"
+#include "tests/log/log_fixture.h"
+
+namespace squall::log {
+namespace {
+
+class ScrubTest : public LogFixture {
+ protected:
+  // Segments 0, 6 and 12. Each has three batches of two records, in the epochs 1, 2 and 3.
+  static void fill(Log& log) {
+    for (int i = 0; i < 9; ++i) {
+      if (i % 3 == 0) {
+        ASSERT_TRUE(log.roll().has_value());
+      }
+      ASSERT_TRUE(append(log, {.records = 2}, AppendOrigin::client, 1 + (i / 3)).has_value());
+    }
+    (void)log.update_high_watermark(log.log_end_offset());
+  }
+  static std::vector<ScrubFinding> scrub(Log& log, const std::function<void(std::uint64_t)>& on_read = {}) {
+    std::vector<ScrubFinding> findings;
+    scrub_log(log, {.on_read = on_read, .on_finding = [&](const ScrubFinding& finding) { findings.push_back(finding); }});
+    return findings;
+  }
+  [[nodiscard]] std::string segment(std::int64_t base) const { return path(segment_file_name(Offset{base}, log_suffix)); }
+  VerifyReport verify() {
+    VerifyReport report;
+    tests::MemoryWorld world{disk_};
+    world.run([&] { verify_log_dirs(world, dirs_, report); });
+    return report;
+  }
+
+  const std::size_t batch_bytes_ = make_batch({.records = 2}).size();
+};
+
+TEST_F(ScrubTest, EveryFlippedBitOfAClosedSegmentIsFoundAndRepaired) {
+  with_log([&](Log& log) {
+    fill(log);
+    EXPECT_TRUE(scrub(log).empty());
+    ByteBuffer& stored = disk_.file(segment(6))->cached;
+    const ByteBuffer intact = stored;
+    for (std::size_t bit = 0; bit < intact.size() * 8; ++bit) {
+      SCOPED_TRACE(bit);
+      stored[bit / 8] ^= static_cast<std::uint8_t>(1U << (bit % 8));
+      const std::vector<ScrubFinding> findings = scrub(log);
+      ASSERT_EQ(findings.size(), 1U);
+      const std::size_t batch = bit / 8 / batch_bytes_;
+      const SegmentFlaw& flaw = findings[0].flaw;
+      ASSERT_EQ(flaw.position, batch * batch_bytes_);
+      ASSERT_EQ(flaw.from, Offset{6 + (2 * static_cast<std::int64_t>(batch))});
+      ASSERT_EQ(flaw.to, flaw.from + 2);
+      ASSERT_TRUE(overwrite_flaw(log, findings[0], ByteView{intact}.subspan(flaw.position, batch_bytes_)));
+      ASSERT_EQ(disk_.file(segment(6))->durable, intact);
+    }
+  });
+}
+
+TEST_F(ScrubTest, RepairTakesOnlyTheSameBatches) {
+  with_log([&](Log& log) {
+    fill(log);
+    std::fill_n(disk_.file(segment(6))->cached.begin() + 70, batch_bytes_, 0);
+    const std::vector<ScrubFinding> findings = scrub(log);
+    ASSERT_EQ(findings.size(), 1U);
+    EXPECT_EQ(findings[0].flaw.to, Offset{10});
+    const auto copy = [](std::int64_t second_base, int epoch, std::size_t value_bytes) {
+      ByteBuffer bytes = make_batch({.records = 2, .base_offset = Offset{6}, .leader_epoch = LeaderEpoch{2}});
+      const ByteBuffer second = make_batch(
+          {.records = 2, .value_bytes = value_bytes, .base_offset = Offset{second_base}, .leader_epoch = LeaderEpoch{epoch}});
+      bytes.insert(bytes.end(), second.begin(), second.end());
+      return bytes;
+    };
+    ByteBuffer corrupt = copy(8, 2, 10);
+    corrupt.back() ^= 1U;
+    for (const ByteBuffer& wrong : {copy(9, 2, 10), copy(8, 3, 10), copy(8, 2, 11), corrupt}) {
+      EXPECT_FALSE(overwrite_flaw(log, findings[0], wrong));
+    }
+    EXPECT_TRUE(overwrite_flaw(log, findings[0], copy(8, 2, 10)));
+    EXPECT_TRUE(scrub(log).empty());
+    ASSERT_TRUE(log.truncate_to(Offset{8}).has_value());
+    EXPECT_FALSE(overwrite_flaw(log, findings[0], copy(8, 2, 10))) << "the finding is older than the truncation";
+  });
+}
+
+TEST_F(ScrubTest, TruncationDuringAScrubIsNoFinding) {
+  with_log([&](Log& log) {
+    fill(log);
+    EXPECT_TRUE(scrub(log, [&](std::uint64_t) { ASSERT_TRUE(log.truncate_to(Offset{8}).has_value()); }).empty());
+  });
+}
+
+TEST_F(ScrubTest, MissingSegmentIsAFindingUnlessTheTopicIsCompacted) {
+  with_log(fill);
+  disk_.erase(segment(6));
+  with_log([&](Log& log) {
+    const std::vector<ScrubFinding> findings = scrub(log);
+    ASSERT_EQ(findings.size(), 1U);
+    EXPECT_EQ(findings[0].flaw.kind, FlawKind::offsets_missing);
+    EXPECT_EQ(findings[0].flaw.from, Offset{6});
+    EXPECT_EQ(findings[0].flaw.to, Offset{12});
+  });
+  config_.cleanup_compact = true;
+  with_log([&](Log& log) { EXPECT_TRUE(scrub(log).empty()); });
+}
+
+TEST_F(ScrubTest, GapsFromACompactedLeaderAreNoFinding) {
+  with_log([&](Log& log) {
+    for (const std::int64_t base : {0, 7, 30, 32, 90}) {
+      const BatchSpec spec{.records = 2, .base_offset = Offset{base}, .leader_epoch = LeaderEpoch{1}};
+      ASSERT_TRUE(append(log, spec, AppendOrigin::replication, 1).has_value());
+      if (base == 30) {
+        ASSERT_TRUE(log.roll().has_value());
+      }
+    }
+    (void)log.update_high_watermark(log.log_end_offset());
+    EXPECT_TRUE(scrub(log).empty());
+  });
+  const VerifyReport report = verify();
+  EXPECT_EQ(report.batches, 5U);
+  EXPECT_TRUE(report.findings.empty());
+}
+
+TEST_F(ScrubTest, ReadErrorIsReportedAndLeavesTheDirectoryOnline) {
+  with_log([&](Log& log) {
+    fill(log);
+    world_->fault = [&](std::string_view call, const std::string& file) -> std::optional<runtime::IoError> {
+      if (call.contains("read") && file == segment(0)) return runtime::IoError::io_failure;
+      return std::nullopt;
+    };
+    const std::vector<ScrubFinding> findings = scrub(log);
+    ASSERT_EQ(findings.size(), 1U);
+    EXPECT_TRUE(findings[0].is_read_error);
+    EXPECT_FALSE(log.is_offline());
+  });
+}
+
+TEST_F(ScrubTest, VerifyFindsEveryFlippedBitOfTheActiveSegmentAfterACleanShutdown) {
+  with_log(fill);
+  ByteBuffer& stored = disk_.file(segment(12))->cached;
+  for (std::size_t bit = 2 * batch_bytes_ * 8; bit < stored.size() * 8; ++bit) {
+    stored[bit / 8] ^= static_cast<std::uint8_t>(1U << (bit % 8));
+    const VerifyReport report = verify();
+    stored[bit / 8] ^= static_cast<std::uint8_t>(1U << (bit % 8));
+    ASSERT_EQ(report.count(VerifyFinding::Severity::error), 1U) << bit;
+    ASSERT_EQ(report.findings[0].from, Offset{16}) << bit;
+    ASSERT_EQ(report.findings[0].to, Offset{18}) << bit;
+  }
+}
+
+TEST_F(ScrubTest, VerifyFindsNoErrorAfterAKillAtAnyDiskCall) {
+  config_.index_interval_bytes = 0;
+  bool completed = false;
+  for (std::uint64_t cut = 0; !completed; ++cut) {
+    disk_ = {};
+    with_log(fill);
+    const auto work = [](LogManager& manager) {
+      const auto log = manager.find(orders);
+      if (log == nullptr || !log->truncate_to(Offset{8}) || !append(*log, {}, AppendOrigin::client, 4) || !log->roll()) return;
+      if (!log->delete_records_before(Offset{7}) || !log->delete_old_segments()) return;
+      if (log->truncate_fully_and_start_at(Offset{50})) (void)manager.remove_log(orders);
+    };
+    completed = boot(work, End::clean, cut, [&](tests::MemoryWorld& world) { world.cut_after = cut; });
+    for (const VerifyFinding& finding : verify().findings) {
+      ASSERT_EQ(finding.severity, VerifyFinding::Severity::note) << cut << ": " << finding.path << ": " << finding.problem;
+    }
+  }
+}
+
+}  // namespace
+}  // namespace squall::log

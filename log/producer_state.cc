@@ -45,6 +45,10 @@ std::expected<void, AppendError> check_one(const ProducerBatch& batch, const Kno
 
 }  // namespace
 
+std::int64_t last_seen_when_loaded(std::int64_t timestamp_ms, std::int64_t now_ms) {
+  return timestamp_ms < 0 ? now_ms : std::min(timestamp_ms, now_ms);
+}
+
 std::int32_t next_sequence(std::int32_t sequence) { return sequence == sequence_max ? 0 : sequence + 1; }
 
 std::int32_t advance_sequence(std::int32_t sequence, std::int32_t by) {
@@ -179,7 +183,9 @@ void ProducerStateManager::on_log_start(Offset log_start) {
 }
 
 std::size_t ProducerStateManager::remove_expired(std::int64_t now_ms, std::int64_t expiration_ms) {
-  if (producers_->empty()) return 0;
+  constexpr std::int64_t grace_ms = 600'000;  // five times the default of delivery.timeout.ms
+  const bool in_grace = reset_ms_ >= 0 && now_ms - reset_ms_ < std::min(expiration_ms, grace_ms);
+  if (producers_->empty() || in_grace) return 0;
   return std::erase_if(producers_.change(), [&](const auto& item) {
     const ProducerEntry& entry = item.second;
     return entry.current_txn_first_offset == no_offset && now_ms - entry.last_seen_ms >= expiration_ms;
@@ -191,9 +197,10 @@ void ProducerStateManager::reset(std::span<const ProducerEntry> entries, Offset 
   open_transactions_.reset();
   unreplicated_.reset();
   end_ = end;
+  reset_ms_ = now_ms;
   for (const ProducerEntry& entry : entries) {
     ProducerEntry& placed = producers_.change()[entry.producer_id] = entry;
-    placed.last_seen_ms = now_ms;
+    placed.last_seen_ms = last_seen_when_loaded(entry.last_timestamp_ms, now_ms);
     if (entry.current_txn_first_offset != no_offset) {
       open_transactions_.change().emplace(entry.current_txn_first_offset, entry.producer_id);
     }

@@ -28,6 +28,9 @@ inline constexpr std::int32_t no_sequence = -1;
 inline constexpr ProducerEpoch no_producer_epoch{-1};
 inline constexpr std::size_t batches_kept_per_producer = 5;
 
+// When a producer that is loaded from disk counts as last seen: at its last record's timestamp, as in Kafka.
+[[nodiscard]] std::int64_t last_seen_when_loaded(std::int64_t timestamp_ms, std::int64_t now_ms);
+
 // Who wrote a batch. Only a client's are checked for sequence; what a leader accepted, a follower must accept.
 enum class AppendOrigin : std::uint8_t { client, replication, coordinator, raft_leader };
 
@@ -125,7 +128,8 @@ class ProducerStateManager {
   void on_log_start(Offset log_start);
 
   // ---- upkeep ----
-  // Forgets producers not seen for `expiration_ms`; never one with an open transaction.
+  // Forgets producers not seen for `expiration_ms`; never one with an open transaction. After a `reset` all are kept for a
+  // while, so that a producer of records with old timestamps can finish its retries.
   std::size_t remove_expired(std::int64_t now_ms, std::int64_t expiration_ms);
   // Replaces all: the state at `end`, as a snapshot gives it.
   void reset(std::span<const ProducerEntry> entries, Offset end, std::int64_t now_ms);
@@ -139,6 +143,7 @@ class ProducerStateManager {
   Rare<std::map<Offset, ProducerId>> open_transactions_;  // by first offset
   Rare<std::map<Offset, Offset>> unreplicated_;           // ended: first offset -> offset of its marker
   Offset end_{0};
+  std::int64_t reset_ms_ = -1;
 };
 
 }  // namespace squall::log

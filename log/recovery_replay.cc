@@ -68,12 +68,15 @@ SegmentResult<void> replay_segment(LogState& log, Segment& segment, Offset from,
       const auto more = scanner.next(batch);
       if (!more) return std::unexpected(more.error());
       if (!*more) break;
-      if (batch.has_producer_data()) log.producers.update(batch.producer_batch(), now_ms);
+      if (batch.has_producer_data()) {
+        const ProducerBatch produced = batch.producer_batch();
+        log.producers.update(produced, last_seen_when_loaded(produced.timestamp_ms, now_ms));
+      }
       if (!batch.control || batch.producer_id <= no_producer) continue;
       const auto marker = read_marker(segment, batch);
       if (!marker) return std::unexpected(marker.error());
       if (!*marker) continue;
-      const auto completed = log.producers.update(**marker, now_ms);
+      const auto completed = log.producers.update(**marker, last_seen_when_loaded((*marker)->timestamp_ms, now_ms));
       if (completed && completed->aborted) {
         index.append({completed->producer_id, completed->first_offset, completed->last_offset,
                       log.producers.last_stable_offset_after(*completed)});

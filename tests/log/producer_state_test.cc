@@ -161,6 +161,21 @@ TEST_F(ProducerStateTest, AProducerExpiresByWhenItWasSeenNotByItsTimestamps) {  
   EXPECT_EQ(state_.find(producer), nullptr);
 }
 
+TEST_F(ProducerStateTest, ARestartDelaysExpiryByTenMinutesAtMost) {
+  constexpr std::int64_t day_ms = 86'400'000;
+  accept(batch(0), 100);
+  const auto entries = decode_producer_snapshot(encode_producer_snapshot(state_.producers()));
+  ASSERT_TRUE(entries.has_value());
+  state_.reset(*entries, next_, day_ms / 2);
+  EXPECT_EQ(state_.remove_expired(day_ms + 99, day_ms), 0U);
+  EXPECT_EQ(state_.remove_expired(day_ms + 100, day_ms), 1U);
+  state_.reset(*entries, next_, 2 * day_ms);
+  EXPECT_EQ(state_.remove_expired(2 * day_ms + 599'999, day_ms), 0U) << "it may still retry a batch with an old timestamp";
+  EXPECT_EQ(state_.remove_expired(2 * day_ms + 600'000, day_ms), 1U);
+  EXPECT_EQ(last_seen_when_loaded(-1, day_ms), day_ms);
+  EXPECT_EQ(last_seen_when_loaded(2 * day_ms, day_ms), day_ms);
+}
+
 TEST_F(ProducerStateTest, AProducerWithAnOpenTransactionDoesNotExpire) {
   accept(batch(0, 1, 0, true), 0);
   EXPECT_EQ(state_.remove_expired(1'000'000, 1), 0U);

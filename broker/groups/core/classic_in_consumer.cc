@@ -26,14 +26,18 @@ bool agrees_with_others(const ConsumerGroup& group, const JoinGroupRequest& requ
   });
 }
 
-ErrorCode check_classic(const ConsumerGroup& group, std::string_view id, const std::optional<std::string>& instance) {
+ErrorCode check_member_of(const ConsumerGroup& group, std::string_view id, const std::optional<std::string>& instance) {
   if (instance) {
     const auto holder = group.static_ids.find(*instance);
     if (holder == group.static_ids.end()) return ErrorCode::unknown_member_id;
     if (holder->second != id) return ErrorCode::fenced_instance_id;
   }
-  const ConsumerMember* const member = group.find(id);
-  return member == nullptr || !member->is_classic() ? ErrorCode::unknown_member_id : ErrorCode::none;
+  return group.find(id) == nullptr ? ErrorCode::unknown_member_id : ErrorCode::none;
+}
+
+ErrorCode check_classic(const ConsumerGroup& group, std::string_view id, const std::optional<std::string>& instance) {
+  const ErrorCode error = check_member_of(group, id, instance);
+  return error == ErrorCode::none && !group.find(id)->is_classic() ? ErrorCode::unknown_member_id : error;
 }
 
 // Something that it is to have has become free.
@@ -158,7 +162,8 @@ void GroupCoordinator::leave_consumer_group(const GroupCall& call, const protoco
     if (id.empty() && one.group_instance_id && consumer.static_ids.contains(*one.group_instance_id)) {
       id = consumer.static_ids.at(*one.group_instance_id);
     }
-    const ErrorCode error = check_classic(consumer, id, one.group_instance_id);
+    // Administrators remove members of either protocol with this request.
+    const ErrorCode error = check_member_of(consumer, id, one.group_instance_id);
     const bool again = std::ranges::find(leaving, id) != leaving.end();
     if (error == ErrorCode::none && !again) leaving.push_back(id);
     response.members.push_back({one.member_id, one.group_instance_id, to_wire(error)});

@@ -1,6 +1,7 @@
 #include "broker/groups/core/consumer_group.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/assert.h"
 
@@ -95,6 +96,11 @@ void ConsumerGroup::place(ConsumerMember& member, PartitionSet assigned, Partiti
   member.revoking = std::move(revoking);
   for (const PartitionSet* const has : {&member.assigned, &member.revoking}) {
     for (const GroupPartition& partition : *has) owners[partition] = member.id;
+  }
+  auto owned_before = std::exchange(member.owned_since, {});
+  for (const GroupPartition& partition : together(member.assigned, member.revoking)) {
+    const std::int32_t since = owned_before[partition];  // not positive for a static member that is away or has just returned
+    member.owned_since[partition] = since > 0 ? since : member.epoch;
   }
 }
 

@@ -40,6 +40,8 @@ struct ConsumerMember {
   MemberState state = MemberState::stable;
   PartitionSet assigned;
   PartitionSet revoking;  // it may still work on them
+  // For each partition of both sets, the epoch since which the member has owned it without a break (KIP-1251).
+  std::map<GroupPartition, std::int32_t> owned_since;
 
   // ---- of this coordinator ----
   Instant session_ends = end_of_time;

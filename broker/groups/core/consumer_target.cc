@@ -35,7 +35,8 @@ GroupCoordinator::Verdict GroupCoordinator::update_consumer(const GroupMoment& a
   const ConsumerMember* const known = consumer.find(id);
   const bool is_new = known == nullptr;
   const bool subscribes_anew = is_new || known->metadata.subscribed_topic_names != metadata.subscribed_topic_names ||
-                               known->metadata.subscribed_topic_regex != metadata.subscribed_topic_regex;
+                               known->metadata.subscribed_topic_regex != metadata.subscribed_topic_regex ||
+                               known->metadata.server_assignor != metadata.server_assignor;
   const bool is_news = is_new || known->metadata != metadata;
   if (is_news && !write(protocol::ConsumerGroupMemberMetadataKey{group.id, id}, 0, metadata)) {
     return Refusal{protocol::ErrorCode::unknown_server_error, "The subscription is larger than a record may be."};

@@ -30,6 +30,8 @@ struct CommittedOffset {
   std::string metadata;
   std::int64_t committed_ms = -1;
   std::int64_t expires_ms = -1;  // only if the client said so, as old ones could
+  // In a KIP-848 group, the epoch of the commit. It is not stored: after loading it is the group's epoch at that time.
+  std::int32_t member_epoch = 0;
 };
 using GroupOffsets = std::map<std::string, std::map<std::int32_t, CommittedOffset>, std::less<>>;
 

@@ -7,6 +7,32 @@ namespace squall::broker {
 using protocol::ErrorCode;
 using protocol::OffsetCommitKey;
 
+namespace {
+
+// KIP-1251: a commit may cross the heartbeat response with the member's next epoch. It is valid for partitions that the member
+// has owned since its epoch. Unlike in Kafka, it never overwrites the commit of a later epoch.
+bool is_valid_in_earlier_epoch(const GroupTopics& topics, const GroupCoordinator::Group& group,
+                               const protocol::OffsetCommitRequest& request) {
+  const ConsumerMember& member = *group.consumer->find(request.member_id);
+  const std::int32_t epoch = request.generation_id_or_member_epoch;
+  if (epoch > member.epoch) return false;
+  for (const auto& topic : request.topics) {
+    const auto known = topics.find(topic.name);
+    if (!known) return false;
+    const auto offsets = group.offsets.find(topic.name);
+    for (const auto& partition : topic.partitions) {
+      const auto since = member.owned_since.find({known->id, partition.partition_index});
+      if (since == member.owned_since.end() || since->second <= 0 || since->second > epoch) return false;
+      if (offsets == group.offsets.end()) continue;
+      const auto committed = offsets->second.find(partition.partition_index);
+      if (committed != offsets->second.end() && committed->second.member_epoch > epoch) return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
 // A client that manages its partitions by itself states no generation: it may use a group without members.
 ErrorCode GroupCoordinator::check_commit(const GroupCall& call, const protocol::OffsetCommitRequest& request,
                                          const Group* group) const {
@@ -16,7 +42,11 @@ ErrorCode GroupCoordinator::check_commit(const GroupCall& call, const protocol::
     if (generation < 0) return ErrorCode::none;
     return call.version >= first_that_names_the_group ? ErrorCode::group_id_not_found : ErrorCode::illegal_generation;
   }
-  if (group->consumer) return check_consumer_commit(call.version, *group->consumer, request.member_id, generation);
+  if (group->consumer) {
+    const ErrorCode error = check_consumer_commit(call.version, *group->consumer, request.member_id, generation);
+    const bool is_late = error == ErrorCode::stale_member_epoch && is_valid_in_earlier_epoch(*call.at.topics, *group, request);
+    return is_late ? ErrorCode::none : error;
+  }
   const ClassicGroup& classic = group->classic;
   const bool has_members = classic.state != ClassicState::empty;
   if (generation < 0 && !has_members) return ErrorCode::none;
@@ -70,6 +100,8 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const protocol::Offse
         const std::int16_t version = request.retention_time_ms >= 0 ? offset_with_expiry_version : offset_version;
         if (!write(OffsetCommitKey{request.group_id, topic.name, partition.partition_index}, version, value)) {
           error = ErrorCode::invalid_commit_offset_size;
+        } else if (group != nullptr && group->consumer) {
+          group->offsets[topic.name][partition.partition_index].member_epoch = request.generation_id_or_member_epoch;
         }
       }
       answers.partitions.push_back({partition.partition_index, to_wire(error)});

@@ -69,11 +69,13 @@ void GroupCoordinator::replay_group(const std::string& id, const protocol::Group
 
 void GroupCoordinator::replay_offset(const protocol::OffsetCommitKey& key, const protocol::OffsetCommitValue* value) {
   if (value != nullptr) {
-    group_named(key.group).offsets[key.topic][key.partition] = {.offset = value->offset,
-                                                                .leader_epoch = value->leader_epoch,
-                                                                .metadata = value->metadata,
-                                                                .committed_ms = value->commit_timestamp,
-                                                                .expires_ms = value->expire_timestamp};
+    Group& held = group_named(key.group);
+    held.offsets[key.topic][key.partition] = {.offset = value->offset,
+                                              .leader_epoch = value->leader_epoch,
+                                              .metadata = value->metadata,
+                                              .committed_ms = value->commit_timestamp,
+                                              .expires_ms = value->expire_timestamp,
+                                              .member_epoch = held.consumer ? held.consumer->epoch : 0};
     return;
   }
   Group* const group = find(key.group);

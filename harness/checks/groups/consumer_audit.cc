@@ -121,7 +121,8 @@ bool ConsumerAudit::follow_members(const AuditStep& step, const std::optional<Ca
   }
   return removed || caller->before == nullptr ||
          caller->before->metadata.subscribed_topic_names != metadata.subscribed_topic_names ||
-         caller->before->metadata.subscribed_topic_regex != metadata.subscribed_topic_regex;
+         caller->before->metadata.subscribed_topic_regex != metadata.subscribed_topic_regex ||
+         caller->before->metadata.server_assignor != metadata.server_assignor;
 }
 
 void ConsumerAudit::check_removal(const AuditStep& step, const std::string& id, const LoggedMember& member) const {
@@ -145,8 +146,7 @@ void ConsumerAudit::check_removal(const AuditStep& step, const std::string& id, 
 void ConsumerAudit::check_leave(const AuditStep& step) {
   if (step.request<protocol::LeaveGroupRequest>() != nullptr) {
     for (const auto& [id, member] : step.log.members) {
-      step.expect(step.checks.membership, !member.is_classic() || !step.leaves(id, member.metadata.instance_id),
-                  "keeps {}, which has left", id);
+      step.expect(step.checks.membership, !step.leaves(id, member.metadata.instance_id), "keeps {}, which has left", id);
     }
   }
   const auto* const request = step.accepted<protocol::ConsumerGroupHeartbeatRequest>();

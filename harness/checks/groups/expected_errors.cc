@@ -48,7 +48,10 @@ class ErrorOracle {
   }
 
   [[nodiscard]] std::optional<Code> operator()(const protocol::OffsetCommitRequest* request) const {
-    if (const Code fenced = check_committer(*request); fenced != Code::none) return fenced;
+    const Code fenced = check_committer(*request);
+    if (fenced != Code::none && (fenced != Code::stale_member_epoch || !has_owned_since_its_epoch(*request))) return fenced;
+    // The log does not have the epoch of a commit. `commits_kept` checks that none of a later epoch is overwritten.
+    if (fenced != Code::none && may_overwrite_later_commit(*request)) return std::nullopt;
     for (const auto& topic : request->topics) {
       for (const auto& partition : topic.partitions) {
         const auto& metadata = partition.committed_metadata;
@@ -129,6 +132,31 @@ class ErrorOracle {
     if (member == nullptr) return Code::unknown_member_id;
     if (member->epoch == epoch) return Code::none;
     return member->is_classic() ? Code::illegal_generation : Code::stale_member_epoch;
+  }
+
+  // KIP-1251
+  [[nodiscard]] bool has_owned_since_its_epoch(const protocol::OffsetCommitRequest& request) const {
+    const LoggedMember& member = *log.find(request.member_id);
+    const std::int32_t epoch = request.generation_id_or_member_epoch;
+    return epoch < member.epoch && std::ranges::all_of(
+                                       request.topics,
+                                       [&](const auto& topic) {
+                                         const auto known = call.at.topics->find(topic.name);
+                                         return known && std::ranges::all_of(topic.partitions, [&](const auto& partition) {
+                                                  const auto since =
+                                                      member.owned_since.find({known->id, partition.partition_index});
+                                                  return since != member.owned_since.end() && since->second <= epoch;
+                                                });
+                                       });
+  }
+
+  [[nodiscard]] bool may_overwrite_later_commit(const protocol::OffsetCommitRequest& request) const {
+    return std::ranges::any_of(request.topics, [&](const auto& topic) {
+      return std::ranges::any_of(topic.partitions, [&](const auto& partition) {
+        const auto last = log.commit_epochs.find({topic.name, partition.partition_index});
+        return last != log.commit_epochs.end() && last->second > request.generation_id_or_member_epoch;
+      });
+    });
   }
 
   [[nodiscard]] Code check_committer(const protocol::OffsetCommitRequest& request) const {

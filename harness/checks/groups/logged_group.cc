@@ -38,18 +38,26 @@ void apply_assignment_record(LoggedGroup& group, const std::string& id,
   count_owner(group, member, -1);
   member.assigned.clear();
   member.revoking.clear();
+  auto owned_since = std::exchange(member.owned_since, {});
   if (value == nullptr) return;
   member.epoch = value->member_epoch;
   member.previous_epoch = value->previous_member_epoch;
   member.assigned = assigned_partitions(value->assigned_partitions);
   member.revoking = assigned_partitions(value->partitions_pending_revocation);
   count_owner(group, member, 1);
+  for (const AssignedPartitions* const owned : {&member.assigned, &member.revoking}) {
+    for (const auto& partition : *owned) {
+      if (member.epoch > 0) owned_since.try_emplace(partition, member.epoch);
+      member.owned_since.insert(owned_since.extract(partition));
+    }
+  }
 }
 
 void apply_offset_record(LoggedGroup& group, const CommitKey& key, const protocol::OffsetCommitValue* value,
                          LogChange& change) {
   if (value != nullptr) {
     group.offsets[key] = *value;
+    group.commit_epochs[key] = group.epoch.value_or(0);
     ++change.offsets_written;
   } else if (const auto found = group.offsets.find(key); found != group.offsets.end()) {
     change.offsets_deleted.push_back({key, found->second, group.empty_since_ms()});

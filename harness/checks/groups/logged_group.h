@@ -35,6 +35,7 @@ struct LoggedMember {
   std::int32_t previous_epoch = -1;
   AssignedPartitions assigned;
   AssignedPartitions revoking;
+  std::map<AssignedPartitions::value_type, std::int32_t> owned_since;  // the first positive epoch of an unbroken ownership
 
   [[nodiscard]] bool is_classic() const { return metadata.classic_member_metadata.has_value(); }
 };
@@ -67,7 +68,8 @@ struct LoggedGroup {
   std::map<AssignedPartitions::value_type, int> owner_counts;  // members that are assigned a partition or still revoke it
 
   std::map<CommitKey, protocol::OffsetCommitValue> offsets;
-  std::int64_t end_offset = 0;  // the log offset after the group's last record
+  std::map<CommitKey, std::int32_t> commit_epochs;  // the group epoch at the last commit
+  std::int64_t end_offset = 0;                      // the log offset after the group's last record
 
   // A null `value` is a tombstone.
   void apply(const protocol::GroupKey& key, const protocol::GroupValue* value, LogChange& change);

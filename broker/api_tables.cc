@@ -25,6 +25,9 @@ void BrokerNode::add_broker_apis() {
   table.add(init_producer_id_handler(producer_ids_));
   table.add(offset_for_leader_epoch_handler(lookup_));
   table.add(describe_log_dirs_handler(storage_));
+  table.add(alter_replica_log_dirs_handler(lookup_, storage_));
+  table.add(describe_producers_handler(lookup_));
+  table.add(list_config_resources_handler(*control_));
   table.add(delete_groups_handler(groups_));
   table.add(offset_delete_handler(groups_));
   table.add(consumer_group_heartbeat_handler(groups_));
@@ -40,7 +43,8 @@ void BrokerNode::build_api_tables() {
   controller_apis_.add(envelope_handler(forwarded_));
 
   for (ApiTable* table : {&broker_apis_, &controller_apis_}) {
-    table->add(api_versions_handler(*control_));
+    table->add(api_versions_handler(config_, identity_, *control_));
+    add_security_apis(*table);
     table->add(describe_configs_handler(config_, *control_));
     table->add(describe_cluster_handler(config_, identity_, *control_, member_));
   }

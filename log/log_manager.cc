@@ -225,6 +225,11 @@ std::expected<std::shared_ptr<Log>, LogError> ManagerState::create_log(const Top
     const auto size_of = [](const LogDir& one) { return one.size() + one.in_the_making; };
     if (dir->online() && (place == nullptr || size_of(*dir) < size_of(*place))) place = dir;
   }
+  if (const auto preferred = preferred_dirs.extract(partition)) {
+    for (const auto& dir : dirs) {
+      if (only_in.empty() && dir->online() && dir->path() == preferred.mapped()) place = dir;
+    }
+  }
   for (const auto& dir : dirs) {  // a log's damage is listed in its own directory
     if (only_in.empty() && dir->online() && dir->damage_of(partition)) place = dir;
   }
@@ -330,6 +335,10 @@ void LogManager::retain_damage(const std::function<bool(const TopicPartition&)>&
     }
     (void)dir->store_damage(Shortage::keeps_old);
   }
+}
+
+void LogManager::prefer_directory(const TopicPartition& partition, std::string dir) {
+  state_->preferred_dirs[partition] = std::move(dir);
 }
 
 void LogManager::config_changed(std::string_view topic) {

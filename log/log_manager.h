@@ -104,6 +104,8 @@ class LogManager {
   std::expected<std::shared_ptr<Log>, LogError> create_log(const TopicPartition& partition, Uuid topic_id,
                                                            PartitionAge age = PartitionAge::known,
                                                            std::string_view only_in = {}, LogFiles files = LogFiles::at_once);
+  // The partition's next new log goes into `dir`, one of log.dirs, if that is online. Not kept across restarts.
+  void prefer_directory(const TopicPartition& partition, std::string dir);
   // Renames the directory, if there is one, to `<name>.<id>-delete` (durable when it returns); its files go after
   // file.delete.delay.ms.
   std::expected<void, LogError> remove_log(const TopicPartition& partition);

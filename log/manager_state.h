@@ -52,6 +52,7 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   std::vector<std::shared_ptr<LogDir>> dirs;
   PartitionMap<std::string, std::shared_ptr<Log>> logs;
   std::set<TopicPartition> skipped;  // because of `only_topic`
+  std::map<TopicPartition, std::string> preferred_dirs;
   std::string cluster_id;
   bool was_clean = false;
   std::int64_t previous_broker_epoch = -1;

@@ -51,8 +51,9 @@ std::expected<std::int64_t, AppendError> validate_records(runtime::World& world,
   auto reader = protocol::RecordReader::open(batch, compressor, scratch, decompressed_bytes_max);
   if (!reader) return refuse(reader.error());
   if (batch.codec() != protocol::Codec::none) world.charge(Cost::decompressed_byte, scratch.size());
-  const std::int64_t oldest =
-      config.timestamp_before_max_ms >= request.now_ms ? 0 : request.now_ms - config.timestamp_before_max_ms;
+  const std::int64_t oldest = config.timestamp_before_max_ms == unlimited
+                                  ? INT64_MIN
+                                  : std::max<std::int64_t>(request.now_ms, 0) - config.timestamp_before_max_ms;
   const std::int64_t newest =
       config.timestamp_after_max_ms >= unlimited - request.now_ms ? unlimited : request.now_ms + config.timestamp_after_max_ms;
   const bool check_time = config.timestamp_type == TimestampType::create_time;

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <limits>
 
 #include "base/assert.h"
@@ -321,6 +322,29 @@ Outcome Compressor::decompress(Codec codec, ByteView from, ByteBuffer& to, std::
     case Codec::zstd: return contexts_->unzstd(from, to, limit_bytes);
   }
   return fail(to, CompressionError::corrupt);
+}
+
+bool is_unportable_lz4(ByteView data) {
+  constexpr std::size_t word = 4;
+  constexpr std::size_t shortest_header = 7;
+  constexpr std::uint32_t frame_magic = 0x184D2204;
+  constexpr std::uint32_t skippable_magic = 0x184D2A50;  // with any last digit
+  const auto word_at = [&](std::size_t at) { return std::byteswap(load_be<std::uint32_t>(data.data() + at)); };
+  if (data.size() < shortest_header) return false;
+  if (word_at(0) != frame_magic) return (word_at(0) & ~0xFU) == skippable_magic;
+  const auto has_flag = [&](unsigned bit) { return (data[word] & 1U << bit) != 0; };
+  const bool independent_blocks = has_flag(5);
+  const std::size_t block_checksum = has_flag(4) ? word : 0;
+  const std::size_t content_size = has_flag(3) ? 2 * word : 0;
+  const std::size_t content_checksum = has_flag(2) ? word : 0;
+  const bool dictionary = has_flag(0);
+  if (!independent_blocks || dictionary) return true;
+  for (std::size_t at = shortest_header + content_size; at + word <= data.size();) {
+    const std::uint32_t block = word_at(at);
+    if (block == 0) return at + word + content_checksum < data.size();
+    at += word + (block & 0x7FFF'FFFFU) + block_checksum;
+  }
+  return false;
 }
 
 std::string_view to_string(Codec codec) {

@@ -24,6 +24,10 @@ inline constexpr std::size_t codec_count = 5;
 // The names of `compression.type`: none, gzip, snappy, lz4, zstd.
 [[nodiscard]] std::optional<Codec> codec_named(std::string_view name);
 
+// Whether `data` is LZ4 that Kafka's Java clients cannot decode: linked blocks, a dictionary, a skippable frame, or bytes after
+// the first frame. False for data that is merely corrupt. Reads only the headers.
+[[nodiscard]] bool is_unportable_lz4(ByteView data);
+
 enum class CompressionError : std::uint8_t {
   corrupt = 1,  // not what the codec writes, or cut short
   too_large,    // would give more than the limit

@@ -30,7 +30,7 @@ EpochEndOffset epoch_end(const log::Log& log, LeaderEpoch epoch) {
 
 // Who may read the partition at all.
 ErrorCode admit(const Partition& partition, const FetchPartition& wanted, const FetchLimits& limits) {
-  const std::int32_t epoch = wanted.current_leader_epoch.value();
+  const std::int32_t epoch = std::max(wanted.current_leader_epoch, no_epoch).value();
   if (!limits.from_replica()) {
     const bool follows = limits.followers_serve && partition.core().follower() != nullptr;
     return follows ? check_leader_epoch(partition, epoch) : check_leads(partition, epoch);

@@ -1,9 +1,11 @@
 // Produce: appends each partition's batch, and answers once it is as safe as `acks` asks.
 #include <algorithm>
+#include <utility>
 
 #include "broker/control/control_plane.h"
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/handlers/handler.h"
+#include "broker/handlers/internal_topics.h"
 #include "broker/node/node_status.h"
 #include "broker/partition/recompress.h"
 #include "broker/partition/topic_lookup.h"
@@ -63,7 +65,9 @@ ErrorCode check_records(std::int16_t version, const protocol::Records& records, 
   protocol::RecordBatchView batch;
   if (!cursor.next(batch)) {
     why = "The record batch is malformed.";
-    return cursor.error() == protocol::BatchError::old_magic ? ErrorCode::invalid_record : ErrorCode::corrupt_message;
+    const bool is_invalid =
+        cursor.error() == protocol::BatchError::old_magic || cursor.error() == protocol::BatchError::truncated;
+    return is_invalid ? ErrorCode::invalid_record : ErrorCode::corrupt_message;
   }
   if (!cursor.rest().empty()) {
     why = "Produce requests must contain exactly one record batch per partition.";
@@ -73,6 +77,15 @@ ErrorCode check_records(std::int16_t version, const protocol::Records& records, 
   if (batch.codec() == protocol::Codec::zstd && version < first_with_zstd) {
     why = "Produce requests below version 7 cannot carry zstd.";
     return ErrorCode::unsupported_compression_type;
+  }
+  if (batch.base_offset() != Offset{0}) {
+    why = "The base offset of a produced batch must be 0.";
+    return ErrorCode::invalid_record;
+  }
+  // A batch with a wrong checksum is left to the log, which returns a retriable error.
+  if (batch.codec() == protocol::Codec::lz4 && protocol::is_unportable_lz4(batch.payload()) && batch.validate()) {
+    why = "Java consumers cannot read this LZ4 data: a batch must be one frame of independent blocks, without a dictionary.";
+    return ErrorCode::invalid_record;
   }
   if (batch.is_transactional()) {
     why = "Transactions are not supported.";
@@ -115,8 +128,8 @@ void append_one(ProduceCall& call, std::string_view topic, Uuid topic_id, const 
   const PartitionRef partition = std::move(found.partition);
   if (partition->leads() && partition->log().lacks_files()) make_files(call);
   if (!partition->leads()) return refuse(answer, ErrorCode::not_leader_or_follower, {});
-  if (partition->name().topic == offsets_topic_name) {
-    return refuse(answer, ErrorCode::invalid_topic_exception, "Only group coordinators may write to this topic.");
+  if (is_internal_topic(partition->name().topic)) {
+    return refuse(answer, ErrorCode::invalid_topic_exception, "Clients may not write to an internal topic.");
   }
   call.context.world.charge(runtime::Cost::checksummed_byte, data.records.bytes.size());
   call.context.metrics.batches_in->add();
@@ -124,6 +137,9 @@ void append_one(ProduceCall& call, std::string_view topic, Uuid topic_id, const 
   MutableBytes bytes = call.context.writable(data.records.bytes);
   Recompressed recompressed;
   if (partition->recompresses()) {
+    if (std::cmp_greater(bytes.size(), partition->log().config().max_message_bytes)) {
+      return refuse(answer, ErrorCode::message_too_large, "The batch exceeds max.message.bytes before it is recompressed.");
+    }
     recompressed = recompress(call.context.world, call.compressor, *partition, bytes);
     if (recompressed.error != ErrorCode::none) return refuse(answer, recompressed.error, "The batch cannot be recompressed.");
     if (!recompressed.bytes.empty()) bytes = recompressed.bytes;

@@ -86,16 +86,21 @@ void look_up_for(Partition& partition, std::int64_t timestamp, Reader reader, st
   const Found found = look_up(partition.log(), timestamp, end);
   // An open transaction holds the last stable offset back however far the leader has committed.
   const Offset committed = std::max(end, partition.log().high_watermark());
-  if (is_available(found, timestamp, committed, epoch_start)) return answer_with(found, version, answer);
+  if (reader == Reader::replica || is_available(found, timestamp, committed, epoch_start))
+    return answer_with(found, version, answer);
   answer.error_code =
       wire(version >= first_with_not_available ? ErrorCode::offset_not_available : ErrorCode::leader_not_available);
+}
+
+ErrorCode admit(const Partition& partition, std::int32_t replica_id, std::int32_t epoch) {
+  return replica_id == debugging_replica_id ? check_leader_epoch(partition, epoch) : check_leads(partition, epoch);
 }
 
 Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
   protocol::ListOffsetsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   const Reader consumer = request.isolation_level == 1 ? Reader::committed_consumer : Reader::consumer;
-  const Reader reader = request.replica_id >= 0 ? Reader::replica : consumer;
+  const Reader reader = request.replica_id != -1 ? Reader::replica : consumer;
   protocol::ListOffsetsResponse response;
   // The position of each partition's result: an index into the topics, and one into that topic's partitions.
   std::map<std::pair<std::string_view, std::int32_t>, std::pair<std::size_t, std::size_t>> positions;
@@ -121,7 +126,7 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
         found = find_partition(partitions, TopicNaming::by_name, topic.name, {}, partition.partition_index);
         error = found.error;
       }
-      if (error == ErrorCode::none) error = check_leads(*found.partition, partition.current_leader_epoch);
+      if (error == ErrorCode::none) error = admit(*found.partition, request.replica_id, partition.current_leader_epoch);
       answer.error_code = wire(error);
       if (error == ErrorCode::none) look_up_for(*found.partition, partition.timestamp, reader, context.version, answer);
       context.metrics.error(answer.error_code);

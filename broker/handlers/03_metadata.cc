@@ -1,9 +1,11 @@
 // Metadata: brokers, topics, leaders; makes a topic that does not exist if both sides allow it.
 #include <algorithm>
+#include <set>
 
 #include "broker/control/control_plane.h"
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/groups/group_service.h"
+#include "broker/handlers/authorized_operations.h"
 #include "broker/handlers/cluster_nodes.h"
 #include "broker/handlers/handler.h"
 #include "broker/handlers/internal_topics.h"
@@ -33,24 +35,25 @@ struct Subsystems {
 
 // Who serves clients, looked up once for all that is described.
 struct Cluster {
-  explicit Cluster(const Subsystems& its_broker, std::shared_ptr<const MetadataImage> its_image)
-      : broker{its_broker}, image{std::move(its_image)}, may_be_offline{!broker.storage.logs().all_usable()} {
-    for (const auto& [id, one] : image->brokers) {
-      if (!one.fenced) live.push_back(id);
-    }
-  }
+  Cluster(const RequestContext& context, const Subsystems& its_broker)
+      : broker{its_broker},
+        image{broker.control.image()},
+        brokers{*image, context.connection.listener->config.name},
+        version{context.version},
+        may_be_offline{!broker.storage.logs().all_usable()} {}
   const Subsystems& broker;
   std::shared_ptr<const MetadataImage> image;
-  std::vector<NodeId> live{};  // sorted
-  bool may_be_offline;         // replicas of this broker
+  ListenerView brokers;
+  std::int16_t version;
+  bool may_be_offline;  // replicas of this broker
 };
 
-// Replicas that nobody can read: on brokers that are down, or in a directory of this one that has failed.
+// Replicas that nobody can read: this broker knows of its own failed directory before the metadata does.
 void list_offline(const Cluster& cluster, const PartitionImage& partition, bool held_offline,
                   std::vector<std::int32_t>& offline) {
   for (const NodeId id : partition.replicas) {
     const bool ours = id == cluster.broker.config.node_id;
-    if (!std::ranges::binary_search(cluster.live, id) || (ours && held_offline)) offline.push_back(id.value());
+    if (cluster.brokers.is_offline(partition, id) || (ours && held_offline)) offline.push_back(id.value());
   }
 }
 
@@ -75,6 +78,11 @@ void describe(const Cluster& cluster, const TopicImage& topic, Answer& answer) {
     list_offline(cluster, image, held_offline, partition.offline_replicas);
     if (image.leader == no_node || (image.leader == cluster.broker.config.node_id && held_offline)) {
       partition.error_code = wire(ErrorCode::leader_not_available);
+      partition.leader_id = -1;
+    } else if (cluster.brokers.lacks_listener(image.leader)) {
+      constexpr std::int16_t first_with_listener_error = 6;
+      partition.error_code =
+          wire(cluster.version >= first_with_listener_error ? ErrorCode::listener_not_found : ErrorCode::leader_not_available);
       partition.leader_id = -1;
     }
   }
@@ -139,17 +147,21 @@ void describe_wanted(RequestContext& context, const Subsystems& broker, const pr
     context.slot.release();  // the controller may be long in coming
     creation = create_missing(context.world, broker, missing, errors);
   }
-  const Cluster cluster{broker, broker.control.image()};
+  const Cluster cluster{context, broker};
   const MetadataImage& image = *cluster.image;
+  std::set<std::pair<Uuid, std::string>> seen;
   for (const auto& wanted : *request.topics) {
-    Answer& answer = response.topics.emplace_back();
     const bool by_id = !wanted.topic_id.is_zero();
     const MetadataImage::Topic topic = by_id ? image.find(wanted.topic_id) : image.find(wanted.name.value_or(""));
+    if (!seen.emplace(topic != nullptr ? topic->id : wanted.topic_id, topic != nullptr || by_id ? "" : wanted.name.value_or(""))
+             .second)
+      continue;
+    Answer& answer = response.topics.emplace_back();
     if (topic != nullptr) {
       describe(cluster, *topic, answer);
       continue;
     }
-    answer.name = wanted.name;
+    answer.name = by_id ? std::nullopt : wanted.name;
     answer.topic_id = wanted.topic_id;
     ErrorCode error = by_id ? ErrorCode::unknown_topic_id : ErrorCode::unknown_topic_or_partition;
     if (!by_id && raft::check_topic_name(wanted.name.value_or(""))) error = ErrorCode::invalid_topic_exception;
@@ -185,10 +197,14 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const No
   response.controller_id = broker.config.node_id.value();
   const bool all = !request.topics || (context.version == 0 && request.topics->empty());
   if (all) {
-    const Cluster cluster{broker, broker.control.image()};
+    const Cluster cluster{context, broker};
     for (const auto& [name, topic] : cluster.image->topics) describe(cluster, *topic, response.topics.emplace_back());
   } else {
     describe_wanted(context, broker, request, response);
+  }
+  if (request.include_cluster_authorized_operations) response.cluster_authorized_operations = authorized::on_cluster;
+  if (request.include_topic_authorized_operations) {
+    for (Answer& topic : response.topics) topic.topic_authorized_operations = authorized::on_topic;
   }
   list_nodes(*broker.control.image(), listener.config.name, response);
   context.world.charge(runtime::Cost::partition, response.topics.size());

@@ -1,5 +1,6 @@
 // OffsetCommit: how far a group has come. Topics that do not exist are refused here; the coordinator does not know them.
 #include "broker/handlers/ask_coordinator.h"
+#include "broker/handlers/unknown_partitions.h"
 #include "protocol/messages/offset_commit.h"
 
 namespace squall::broker {
@@ -34,12 +35,14 @@ Disposition handle(RequestContext& context, GroupService& groups) {
     topic.name = known->name;
     return false;
   });
+  reject_unknown_partitions(*image, request, response);
   if (!request.topics.empty()) {
-    if (auto answer = ask_coordinator(context, groups, request)) {
-      for (auto& topic : answer->topics) response.topics.push_back(std::move(topic));
-    } else {
-      for (const auto& topic : request.topics) refuse(topic, answer.error(), response);
+    auto answer = ask_coordinator(context, groups, request);
+    OffsetCommitResponse failed;
+    if (!answer) {
+      for (const auto& topic : request.topics) refuse(topic, answer.error(), failed);
     }
+    merge_topic_results(std::move(answer ? answer->topics : failed.topics), response);
   }
   for (const auto& topic : response.topics) {
     for (const auto& partition : topic.partitions) context.metrics.error(partition.error_code);

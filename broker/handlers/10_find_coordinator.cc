@@ -25,7 +25,12 @@ Coordinator refusal(const std::string& key, ErrorCode error, std::string_view me
 }
 
 Coordinator find(RequestContext& context, GroupService& groups, const std::string& key, std::int8_t type) {
-  if (type != of_group) return refusal(key, ErrorCode::invalid_request, "Only group coordinators are supported.");
+  if (type != of_group) {
+    constexpr std::int8_t of_transaction = 1;
+    return refusal(
+        key, ErrorCode::invalid_request,
+        type == of_transaction ? "Squall does not implement transactions." : "Only group coordinators are supported.");
+  }
   context.slot.release();  // the controller may be long in coming
   const auto partitions = groups.offsets_partitions();
   if (!partitions) {

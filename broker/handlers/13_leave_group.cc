@@ -18,6 +18,11 @@ Disposition handle(RequestContext& context, GroupService& groups) {
   } else {
     response.error_code = wire(answer.error());
   }
+  if (response.error_code == wire(protocol::ErrorCode::unknown_member_id)) {  // the group does not exist
+    const std::int16_t unknown = std::exchange(response.error_code, std::int16_t{0});
+    for (const auto& member : request.members)
+      response.members.push_back({member.member_id, member.group_instance_id, unknown});
+  }
   if (only_one) {
     if (response.error_code == 0 && !response.members.empty()) response.error_code = response.members.front().error_code;
     response.members.clear();

@@ -1,5 +1,6 @@
 // DescribeGroups: members, and what each was given.
 #include "broker/handlers/ask_coordinator.h"
+#include "broker/handlers/authorized_operations.h"
 #include "protocol/messages/describe_groups.h"
 
 namespace squall::broker {
@@ -11,6 +12,9 @@ Disposition handle(RequestContext& context, GroupService& groups) {
   if (!context.decode_body(request)) return Disposition::close;
   protocol::DescribeGroupsResponse response;
   ask_for_each<DescribeGroup>(context, groups, request.groups, response.groups);
+  for (auto& group : response.groups) {
+    if (request.include_authorized_operations && group.error_code == 0) group.authorized_operations = authorized::on_group;
+  }
   return context.answer(response);
 }
 

@@ -52,7 +52,14 @@ void list_features(const RequestContext& context, const ControlPlane& control, p
   }
 }
 
-Disposition handle(RequestContext& context, ControlPlane& control) {
+// KIP-1242: a client with stale metadata may reach another node, or another cluster, at an address that it knows.
+protocol::ErrorCode check_destination(const protocol::ApiVersionsRequest& request, NodeId node, const std::string& cluster) {
+  if (request.cluster_id.has_value() != (request.node_id != -1)) return protocol::ErrorCode::invalid_request;
+  const bool is_other = request.cluster_id && (*request.cluster_id != cluster || request.node_id != node.value());
+  return is_other ? protocol::ErrorCode::rebootstrap_required : protocol::ErrorCode::none;
+}
+
+Disposition handle(RequestContext& context, const BrokerConfig& config, const NodeIdentity& identity, ControlPlane& control) {
   protocol::ApiVersionsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::ApiVersionsResponse response;
@@ -62,6 +69,8 @@ Disposition handle(RequestContext& context, ControlPlane& control) {
     response.error_code = wire(protocol::ErrorCode::invalid_request);
     return context.answer(response);
   }
+  response.error_code = wire(check_destination(request, config.node_id, identity.cluster_id));
+  if (response.error_code != 0) return context.answer(response);
   list_apis(context, response);
   list_features(context, control, response);
   return context.answer(response);
@@ -79,12 +88,12 @@ Disposition reject_version(RequestContext& context, protocol::ErrorCode code) {
 }  // namespace
 }  // namespace api_versions_api
 
-ApiHandler api_versions_handler(ControlPlane& control) {
+ApiHandler api_versions_handler(const BrokerConfig& config, const NodeIdentity& identity, ControlPlane& control) {
   return {.key = 18,
           .min = 0,
-          .max = 4,
+          .max = 5,
           .advertised_min = 0,
-          .handle = bind_handler(&api_versions_api::handle, control),
+          .handle = bind_handler(&api_versions_api::handle, config, identity, control),
           .refuse = &api_versions_api::reject_version};
 }
 

@@ -3,6 +3,7 @@
 
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/handlers/handler.h"
+#include "broker/handlers/internal_topics.h"
 #include "broker/node/node_status.h"
 #include "broker/partition/topic_lookup.h"
 #include "protocol/messages/delete_records.h"
@@ -30,7 +31,7 @@ void delete_before(const PartitionLookup& partitions, std::string_view topic, co
   answer.low_watermark = -1;
   const FoundPartition found = find_partition(partitions, TopicNaming::by_name, topic, {}, wanted.partition_index);
   ErrorCode error = found.error;
-  if (error != ErrorCode::unknown_topic_or_partition && topic == offsets_topic_name) error = ErrorCode::invalid_topic_exception;
+  if (error != ErrorCode::unknown_topic_or_partition && is_internal_topic(topic)) error = ErrorCode::invalid_topic_exception;
   if (error == ErrorCode::none) error = check_leads(*found.partition, no_epoch.value());
   if (error == ErrorCode::none) {
     Partition& partition = *found.partition;

@@ -19,6 +19,8 @@ Disposition handle(RequestContext& context, ProducerIds& producer_ids) {
   if (request.transactional_id) {
     response.error_code =
         wire(request.transactional_id->empty() ? ErrorCode::invalid_request : ErrorCode::coordinator_not_available);
+  } else if ((request.producer_id == -1) != (request.producer_epoch == -1)) {
+    response.error_code = wire(ErrorCode::invalid_request);
   } else if (const auto id = producer_ids.next()) {
     response.producer_id = id->value();
     response.producer_epoch = 0;

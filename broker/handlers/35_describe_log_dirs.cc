@@ -59,7 +59,7 @@ Disposition handle(RequestContext& context, const NodeStorage& storage) {
 }  // namespace describe_log_dirs_api
 
 ApiHandler describe_log_dirs_handler(const NodeStorage& storage) {
-  return {.key = 35, .min = 1, .max = 4, .advertised_min = 1, .handle = bind_handler(&describe_log_dirs_api::handle, storage)};
+  return {.key = 35, .min = 1, .max = 5, .advertised_min = 1, .handle = bind_handler(&describe_log_dirs_api::handle, storage)};
 }
 
 }  // namespace squall::broker

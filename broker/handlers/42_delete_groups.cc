@@ -1,4 +1,6 @@
 // DeleteGroups: those without members, with all that they have committed.
+#include <set>
+
 #include "broker/handlers/ask_coordinator.h"
 #include "protocol/messages/delete_groups.h"
 
@@ -10,6 +12,8 @@ Disposition handle(RequestContext& context, GroupService& groups) {
   protocol::DeleteGroupsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::DeleteGroupsResponse response;
+  std::set<std::string> seen;
+  std::erase_if(request.groups_names, [&](const std::string& group) { return !seen.insert(group).second; });
   ask_for_each<DeleteGroup>(context, groups, request.groups_names, response.results);
   return context.answer(response);
 }
@@ -18,7 +22,7 @@ Disposition handle(RequestContext& context, GroupService& groups) {
 }  // namespace delete_groups_api
 
 ApiHandler delete_groups_handler(GroupService& groups) {
-  return {.key = 42, .min = 0, .max = 2, .advertised_min = 0, .handle = bind_handler(&delete_groups_api::handle, groups)};
+  return {.key = 42, .min = 0, .max = 3, .advertised_min = 0, .handle = bind_handler(&delete_groups_api::handle, groups)};
 }
 
 }  // namespace squall::broker

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "broker/control/quorum_member.h"
+#include "broker/handlers/authorized_operations.h"
 #include "broker/handlers/cluster_nodes.h"
 #include "broker/handlers/handler.h"
 #include "broker/node/metadata_source.h"
@@ -68,6 +69,9 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const No
     describe_brokers(context, config.node_id, *metadata.image(), request, response);
   } else {
     describe_voters(member.quorum().core(), response);
+  }
+  if (request.include_cluster_authorized_operations && response.error_code == 0) {
+    response.cluster_authorized_operations = authorized::on_cluster;
   }
   return context.answer(response);
 }

@@ -1,5 +1,6 @@
 // ConsumerGroupDescribe: groups of the consumer protocol: epochs, what members have, and what they are to have.
 #include "broker/handlers/ask_coordinator.h"
+#include "broker/handlers/authorized_operations.h"
 #include "protocol/messages/consumer_group_describe.h"
 
 namespace squall::broker {
@@ -12,6 +13,9 @@ Disposition handle(RequestContext& context, GroupService& groups) {
   protocol::ConsumerGroupDescribeResponse response;
   if (has_consumer_protocol(groups)) {
     ask_for_each<DescribeConsumerGroup>(context, groups, request.group_ids, response.groups);
+    for (auto& group : response.groups) {
+      if (request.include_authorized_operations && group.error_code == 0) group.authorized_operations = authorized::on_group;
+    }
     return context.answer(response);
   }
   for (const std::string& group : request.group_ids) {

@@ -3,6 +3,8 @@
 #include <set>
 
 #include "broker/groups/core/coordinator_key.h"
+#include "broker/handlers/authorized_operations.h"
+#include "broker/handlers/cluster_nodes.h"
 #include "broker/handlers/handler.h"
 #include "broker/handlers/internal_topics.h"
 #include "broker/node/metadata_image.h"
@@ -38,7 +40,7 @@ bool has_valid_cursor(const Request& request) {
 }
 
 // Describes partitions from `first` on while `left` allows; the first one left out, or nothing.
-std::optional<std::int32_t> describe(const MetadataImage& cluster, const TopicImage& topic, std::int32_t first,
+std::optional<std::int32_t> describe(const ListenerView& brokers, const TopicImage& topic, std::int32_t first,
                                      std::int64_t& left, Response::DescribeTopicPartitionsResponseTopic& answer) {
   answer.name = topic.name;
   answer.topic_id = topic.id;
@@ -49,13 +51,12 @@ std::optional<std::int32_t> describe(const MetadataImage& cluster, const TopicIm
     const PartitionImage& image = topic.partitions[static_cast<std::size_t>(i)];
     auto& partition = answer.partitions.emplace_back();
     partition.partition_index = i;
-    partition.leader_id = image.leader.value();
+    partition.leader_id = brokers.lacks_listener(image.leader) ? -1 : image.leader.value();
     partition.leader_epoch = image.leader_epoch.value();
     partition.replica_nodes = image.replicas.ids();
     partition.isr_nodes = image.in_sync_replicas.ids();
     for (const NodeId id : image.replicas) {
-      const auto broker = cluster.brokers.find(id);
-      if (broker == cluster.brokers.end() || broker->second.fenced) partition.offline_replicas.push_back(id.value());
+      if (brokers.is_offline(image, id)) partition.offline_replicas.push_back(id.value());
     }
     partition.eligible_leader_replicas = image.eligible_leader_replicas().ids();
     partition.last_known_elr = image.last_known_leaders().ids();
@@ -79,6 +80,7 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const Me
   }
   std::int64_t left =
       std::min<std::int64_t>(std::max(request.response_partition_limit, 1), config.integer("max.request.partition.size.limit"));
+  const ListenerView brokers{*image, context.connection.listener->config.name};
   for (const std::string& name : wanted_topics(request, *image)) {
     if (left <= 0) {
       response.next_cursor.emplace();
@@ -86,6 +88,7 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const Me
       break;
     }
     auto& answer = response.topics.emplace_back();
+    answer.topic_authorized_operations = authorized::on_topic;
     const MetadataImage::Topic topic = image->find(name);
     if (topic == nullptr) {
       answer.name = name;
@@ -95,7 +98,7 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const Me
       continue;
     }
     const bool resumed = request.cursor && request.cursor->topic_name == name;
-    if (const auto next = describe(*image, *topic, resumed ? request.cursor->partition_index : 0, left, answer)) {
+    if (const auto next = describe(brokers, *topic, resumed ? request.cursor->partition_index : 0, left, answer)) {
       response.next_cursor.emplace();
       response.next_cursor->topic_name = name;
       response.next_cursor->partition_index = *next;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -10,6 +11,13 @@
 #include "raft/metadata/record_version.h"
 
 namespace squall::broker {
+
+// As in Kafka, only offsets may be committed, fetched, described and deleted under the empty group id, for old clients.
+template <class Request>
+inline constexpr bool needs_group_id =
+    std::is_same_v<Request, protocol::SyncGroupRequest> || std::is_same_v<Request, protocol::HeartbeatRequest> ||
+    std::is_same_v<Request, protocol::LeaveGroupRequest> || std::is_same_v<Request, protocol::OffsetDeleteRequest> ||
+    std::is_same_v<Request, DescribeConsumerGroup>;
 
 // May wait for long, as members do for each other.
 template <class Request>
@@ -21,6 +29,9 @@ auto ask_coordinator(RequestContext& context, GroupService& groups, const Reques
                          .client_id = context.client_id,
                          .client_host = context.connection.peer_host,
                          .connection = context.connection.id};
+  if (needs_group_id<Request> && request.group_id.empty()) {
+    return decltype(groups.ask(asker, request)){std::unexpect, protocol::ErrorCode::invalid_group_id};
+  }
   return groups.ask(asker, request);
 }
 

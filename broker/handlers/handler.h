@@ -36,7 +36,7 @@ class QuorumMember;
 [[nodiscard]] ApiHandler sync_group_handler(GroupService& groups);
 [[nodiscard]] ApiHandler describe_groups_handler(GroupService& groups);
 [[nodiscard]] ApiHandler list_groups_handler(GroupService& groups);
-[[nodiscard]] ApiHandler api_versions_handler(ControlPlane& control);
+[[nodiscard]] ApiHandler api_versions_handler(const BrokerConfig& config, const NodeIdentity& identity, ControlPlane& control);
 [[nodiscard]] ApiHandler delete_records_handler(const PartitionLookup& partitions, NodeStatus& status);
 [[nodiscard]] ApiHandler init_producer_id_handler(ProducerIds& producer_ids);
 [[nodiscard]] ApiHandler offset_for_leader_epoch_handler(const PartitionLookup& partitions);
@@ -49,5 +49,9 @@ class QuorumMember;
 [[nodiscard]] ApiHandler consumer_group_heartbeat_handler(GroupService& groups);
 [[nodiscard]] ApiHandler consumer_group_describe_handler(GroupService& groups);
 [[nodiscard]] ApiHandler describe_topic_partitions_handler(const BrokerConfig& config, const MetadataSource& metadata);
+[[nodiscard]] ApiHandler alter_replica_log_dirs_handler(const PartitionLookup& partitions, const NodeStorage& storage);
+[[nodiscard]] ApiHandler describe_producers_handler(const PartitionLookup& partitions);
+[[nodiscard]] ApiHandler list_config_resources_handler(const MetadataSource& metadata);
+void add_security_apis(ApiTable& table);
 
 }  // namespace squall::broker

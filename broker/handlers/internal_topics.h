@@ -3,12 +3,12 @@
 
 #include <string_view>
 
-#include "broker/groups/core/coordinator_key.h"
+#include "protocol/internal_topics.h"
 
 namespace squall::broker {
 
 [[nodiscard]] inline bool is_internal_topic(std::string_view name) {
-  return name == offsets_topic_name || name == "__transaction_state" || name == "__share_group_state";
+  return name == protocol::offsets_topic_name || name == "__transaction_state" || name == "__share_group_state";
 }
 
 }  // namespace squall::broker

@@ -47,7 +47,7 @@ FoundPartition find_partition(const PartitionLookup& partitions, TopicNaming nam
 }
 
 ErrorCode check_leader_epoch(const Partition& partition, std::int32_t current_leader_epoch) {
-  if (current_leader_epoch < 0) return ErrorCode::none;
+  if (current_leader_epoch == no_epoch.value()) return ErrorCode::none;
   if (current_leader_epoch < partition.leader_epoch().value()) return ErrorCode::fenced_leader_epoch;
   if (current_leader_epoch > partition.leader_epoch().value()) return ErrorCode::unknown_leader_epoch;
   return ErrorCode::none;

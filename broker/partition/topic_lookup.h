@@ -35,6 +35,9 @@ enum class TopicNaming : std::uint8_t { by_name, by_id };
 [[nodiscard]] FoundPartition find_partition(const PartitionLookup& partitions, TopicNaming naming, std::string_view topic,
                                             Uuid topic_id, std::int32_t index);
 
+// A tool that reads with this replica id, such as Kafka's replica verification, may read from a follower.
+inline constexpr std::int32_t debugging_replica_id = -2;
+
 // KIP-320: what a client knows of the leader epoch must be what it is; -1 asks for no check.
 [[nodiscard]] protocol::ErrorCode check_leader_epoch(const Partition& partition, std::int32_t current_leader_epoch);
 // The same, then that this broker leads it: NOT_LEADER_OR_FOLLOWER.

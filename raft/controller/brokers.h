@@ -10,6 +10,7 @@
 #include "protocol/messages/broker_registration.h"
 #include "protocol/messages/controller_registration.h"
 #include "protocol/messages/unregister_broker.h"
+#include "protocol/messages/unregister_controller.h"
 #include "raft/controller/decision.h"
 #include "raft/controller/sessions.h"
 
@@ -34,6 +35,9 @@ namespace squall::raft {
 
 [[nodiscard]] Decision<protocol::UnregisterBrokerResponse> decide_unregistration(
     const DecisionContext& context, const protocol::UnregisterBrokerRequest& request);
+
+[[nodiscard]] Decision<protocol::UnregisterControllerResponse> decide_controller_unregistration(
+    const DecisionContext& context, const protocol::UnregisterControllerRequest& request);
 
 [[nodiscard]] Decision<protocol::ControllerRegistrationResponse> decide_controller_registration(
     const DecisionContext& context, const protocol::ControllerRegistrationRequest& request);

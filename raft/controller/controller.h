@@ -86,6 +86,7 @@ class Controller {
   Decision<protocol::BrokerRegistrationResponse> submit(const protocol::BrokerRegistrationRequest& request, Instant now);
   Decision<protocol::BrokerHeartbeatResponse> submit(const protocol::BrokerHeartbeatRequest& request, Instant now);
   Decision<protocol::UnregisterBrokerResponse> submit(const protocol::UnregisterBrokerRequest& request, Instant now);
+  Decision<protocol::UnregisterControllerResponse> submit(const protocol::UnregisterControllerRequest& request, Instant now);
   Decision<protocol::ControllerRegistrationResponse> submit(const protocol::ControllerRegistrationRequest& request,
                                                             Instant now);
   Decision<protocol::AlterPartitionResponse> submit(const protocol::AlterPartitionRequest& request, Instant now);

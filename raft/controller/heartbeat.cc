@@ -13,6 +13,7 @@
 #include "base/reached.h"
 #include "raft/controller/brokers.h"
 #include "raft/controller/leadership.h"
+#include "raft/metadata/record_version.h"
 
 namespace squall::raft {
 namespace {
@@ -113,6 +114,12 @@ Decision<protocol::BrokerHeartbeatResponse> decide_heartbeat(const DecisionConte
       remove_from_in_sync(context, id, decision.records);
       break;
     }
+  }
+  if (request.cordoned_log_dirs && request.cordoned_log_dirs != broker.cordoned_log_dirs &&
+      MetadataVersion::of(context.image).has_cordoned_directories()) {
+    auto record = change_of(broker);
+    record.cordoned_log_dirs = request.cordoned_log_dirs;
+    decision.records.emplace_back(std::move(record));
   }
   decision.response.is_caught_up = request.current_metadata_offset >= broker.epoch;
   decision.response.is_fenced = fenced;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "base/quote.h"
 #include "raft/controller/partition_change.h"
@@ -134,9 +135,11 @@ Decision<protocol::CreatePartitionsResponse> decide_create_partitions(const Deci
   std::map<std::string_view, int> times;
   for (const auto& topic : request.topics) ++times[topic.name];
   for (const auto& topic : request.topics) {
+    const int count = std::exchange(times[topic.name], 0);
+    if (count == 0) continue;  // a repeated topic has one result
     auto& result = decision.response.results.emplace_back();
     result.name = topic.name;
-    if (times[topic.name] > 1) {
+    if (count > 1) {
       note(result, Refusal{ErrorCode::invalid_request, "Duplicate topic name."});
     } else {
       note(result, grow(context, topic, decision.records));

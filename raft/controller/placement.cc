@@ -1,5 +1,6 @@
 #include "raft/controller/placement.h"
 
+#include <algorithm>
 #include <map>
 
 #include "base/assert.h"
@@ -15,12 +16,18 @@ void shuffle(std::vector<Element>& elements, Random& random) {
   }
 }
 
+// KIP-1066. Only Apache Kafka's brokers report cordoned directories.
+bool is_fully_cordoned(const BrokerImage& broker) {
+  const auto is_cordoned = [&](Uuid directory) { return std::ranges::count(*broker.cordoned_log_dirs, directory) > 0; };
+  return broker.cordoned_log_dirs && !broker.log_dirs.empty() && std::ranges::all_of(broker.log_dirs, is_cordoned);
+}
+
 }  // namespace
 
 ReplicaPlacer::ReplicaPlacer(const MetadataImage& image, Random& random) : random_{random.next()} {
   std::map<std::optional<std::string>, Rack> racks;
   for (const auto& [id, broker] : image.brokers) {
-    if (broker.in_controlled_shutdown) continue;
+    if (broker.in_controlled_shutdown || is_fully_cordoned(broker)) continue;
     Rack& rack = racks[broker.rack];
     (broker.fenced ? rack.fenced : rack.unfenced).push_back(id.value());
     ++brokers_;

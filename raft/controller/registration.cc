@@ -165,6 +165,23 @@ Decision<protocol::UnregisterBrokerResponse> decide_unregistration(const Decisio
   return decision;
 }
 
+Decision<protocol::UnregisterControllerResponse> decide_controller_unregistration(
+    const DecisionContext& context, const protocol::UnregisterControllerRequest& request) {
+  Decision<protocol::UnregisterControllerResponse> decision;
+  const NodeId id{request.controller_id};
+  Verdict wrong;
+  if (id == context.settings.node_id) {
+    wrong = Refusal{ErrorCode::invalid_request, "The active controller cannot be unregistered."};
+  } else if (!MetadataVersion::of(context.image).has_controller_unregistration()) {
+    wrong = Refusal{ErrorCode::unsupported_version, "Unregistering a controller needs metadata.version 4.4-IV2 or later."};
+  } else if (!context.image.controllers.contains(id)) {
+    wrong = Refusal{ErrorCode::controller_id_not_registered, fmt::format("Controller {} is not registered.", id)};
+  }
+  note(decision.response, wrong);
+  if (!wrong) decision.records.emplace_back(protocol::UnregisterControllerRecord{.controller_id = request.controller_id});
+  return decision;
+}
+
 Decision<protocol::ControllerRegistrationResponse> decide_controller_registration(
     const DecisionContext& context, const protocol::ControllerRegistrationRequest& request) {
   Decision<protocol::ControllerRegistrationResponse> decision;

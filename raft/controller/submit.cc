@@ -92,6 +92,12 @@ Decision<protocol::UnregisterBrokerResponse> Controller::submit(const protocol::
   return settled(decide_unregistration(context(), request));
 }
 
+Decision<protocol::UnregisterControllerResponse> Controller::submit(const protocol::UnregisterControllerRequest& request,
+                                                                    Instant now) {
+  begin_operation(now);
+  return settled(decide_controller_unregistration(context(), request));
+}
+
 Decision<protocol::ControllerRegistrationResponse> Controller::submit(const protocol::ControllerRegistrationRequest& request,
                                                                       Instant now) {
   begin_operation(now);

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "base/quote.h"
 #include "raft/controller/placement.h"
@@ -127,7 +128,7 @@ Verdict create_one(const DecisionContext& context, const protocol::CreateTopicsR
                    CreateResult& result) {
   if (auto wrong = check_topic_name(topic.name)) return Refusal{ErrorCode::invalid_topic_exception, *wrong};
   if (topic.name == metadata_topic_name) {
-    return Refusal{ErrorCode::topic_authorization_failed,
+    return Refusal{ErrorCode::invalid_request,
                    fmt::format("Creation of internal topic {} is prohibited.", metadata_topic_name)};
   }
   if (context.image.topics.contains(topic.name)) {
@@ -222,11 +223,22 @@ Decision<protocol::CreateTopicsResponse> decide_create_topics(const DecisionCont
 Decision<protocol::DeleteTopicsResponse> decide_delete_topics(const DecisionContext& context,
                                                               const protocol::DeleteTopicsRequest& request) {
   Decision<protocol::DeleteTopicsResponse> decision;
-  std::set<Uuid> gone;
+  // A topic that is given twice, in any form, is kept and has one result.
+  using Key = std::pair<std::optional<std::string>, Uuid>;
+  const auto key_of = [&](const std::optional<std::string>& name, Uuid id) {
+    const MetadataImage::Topic topic = name ? nullptr : context.image.find(id);
+    return topic != nullptr ? Key{topic->name, Uuid{}} : Key{name, id};
+  };
+  std::map<Key, int> times;
+  for (const auto& topic : request.topics) ++times[key_of(topic.name, topic.topic_id)];
+  for (const std::string& name : request.topic_names) ++times[key_of(name, Uuid{})];
   const auto remove = [&](const std::optional<std::string>& name, Uuid id) {
+    const int count = std::exchange(times[key_of(name, id)], 0);
+    if (count == 0) return;
     auto& result = decision.response.responses.emplace_back();
     result.name = name;
     result.topic_id = id;
+    if (count > 1) return note(result, Refusal{ErrorCode::invalid_request, "Duplicate topic in the request."});
     if (name.has_value() == !id.is_zero()) {
       return note(result, Refusal{ErrorCode::invalid_request, "Give either the name or the id of a topic."});
     }
@@ -239,9 +251,6 @@ Decision<protocol::DeleteTopicsResponse> decide_delete_topics(const DecisionCont
     }
     result.name = topic->name;
     result.topic_id = topic->id;
-    if (!gone.insert(topic->id).second) {
-      return note(result, Refusal{ErrorCode::invalid_request, "Duplicate topic in the request."});
-    }
     protocol::RemoveTopicRecord record;
     record.topic_id = topic->id;
     decision.records.emplace_back(std::move(record));

@@ -12,7 +12,8 @@ std::optional<Uuid> PartitionImage::directory_of(NodeId broker) const {
 }
 
 bool BrokerImage::has_online(Uuid directory) const {
-  return directory.is_zero() || log_dirs.empty() || std::ranges::find(log_dirs, directory) != log_dirs.end();
+  const bool is_unassigned = directory.is_zero() || directory == Uuid{0, 1};  // Kafka writes either
+  return is_unassigned || log_dirs.empty() || std::ranges::find(log_dirs, directory) != log_dirs.end();
 }
 
 MetadataImage::Topic MetadataImage::find(std::string_view name) const {

@@ -15,6 +15,7 @@
 #include "protocol/messages/incremental_alter_configs.h"
 #include "protocol/messages/list_partition_reassignments.h"
 #include "protocol/messages/unregister_broker.h"
+#include "protocol/messages/unregister_controller.h"
 #include "protocol/messages/update_features.h"
 
 #define SQUALL_CONTROLLER_REQUESTS(X) \
@@ -32,4 +33,5 @@
   X(IncrementalAlterConfigs)          \
   X(ListPartitionReassignments)       \
   X(UnregisterBroker)                 \
+  X(UnregisterController)             \
   X(UpdateFeatures)

@@ -19,6 +19,7 @@
 #include "protocol/messages/incremental_alter_configs.h"
 #include "protocol/messages/list_partition_reassignments.h"
 #include "protocol/messages/unregister_broker.h"
+#include "protocol/messages/unregister_controller.h"
 #include "protocol/messages/update_features.h"
 #include "runtime/deadline.h"
 #include "runtime/events.h"
@@ -138,6 +139,14 @@ Duration patience_of(const Request& request) {
   }
 }
 
+// Kafka ignores the timeout of these two, and its tools may send 0.
+Duration patience_of(const ListPartitionReassignmentsRequest& request) {
+  return request.timeout_ms > 0 ? patience_of<ListPartitionReassignmentsRequest>(request) : patience;
+}
+Duration patience_of(const UpdateFeaturesRequest& request) {
+  return request.timeout_ms > 0 ? patience_of<UpdateFeaturesRequest>(request) : patience;
+}
+
 // ---- between ----
 
 template <class Request>
@@ -245,13 +254,14 @@ void add_client_decisions(ApiTable& table, const BrokerConfig& config, ControlPl
   table.add(decided_handler<ListPartitionReassignmentsRequest, Sender::client>(config, control, 0, 0));
   table.add(decided_handler<UpdateFeaturesRequest, Sender::client>(config, control, 0, 2));
   table.add(decided_handler<UnregisterBrokerRequest, Sender::client>(config, control, 0, 0));
+  table.add(decided_handler<UnregisterControllerRequest, Sender::client>(config, control, 0, 0));
 }
 
 void add_node_decisions(ApiTable& table, const BrokerConfig& config, ControlPlane& control) {
   table.add(decided_handler<AlterPartitionRequest, Sender::node>(config, control, 2, 3));
   table.add(decided_handler<AssignReplicasToDirsRequest, Sender::node>(config, control, 0, 0));
   table.add(decided_handler<BrokerRegistrationRequest, Sender::node>(config, control, 0, 4));
-  table.add(decided_handler<BrokerHeartbeatRequest, Sender::node>(config, control, 0, 1));
+  table.add(decided_handler<BrokerHeartbeatRequest, Sender::node>(config, control, 0, 2));
   table.add(decided_handler<AllocateProducerIdsRequest, Sender::node>(config, control, 0, 0));
   table.add(decided_handler<ControllerRegistrationRequest, Sender::node>(config, control, 0, 0));
 }

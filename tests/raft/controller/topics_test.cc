@@ -52,7 +52,7 @@ TEST(CreateTopics, AreRefused) {
       {"..", 1, 1, ErrorCode::invalid_topic_exception},
       {"a_b", 1, 1, ErrorCode::invalid_topic_exception},  // there is a.b
       {"a.b", 1, 1, ErrorCode::topic_already_exists},
-      {"__cluster_metadata", 1, 1, ErrorCode::topic_authorization_failed},
+      {"__cluster_metadata", 1, 1, ErrorCode::invalid_request},
       {"t", 0, 1, ErrorCode::invalid_partitions},
       {"t", 1, 0, ErrorCode::invalid_replication_factor},
       {"t", 1, 3, ErrorCode::invalid_replication_factor},

@@ -1,0 +1,76 @@
+// AlterReplicaLogDirs (KIP-113): chooses the directory of a replica that this broker does not have yet. Squall cannot move an
+// existing replica to another directory.
+#include <algorithm>
+#include <map>
+
+#include "broker/handlers/handler.h"
+#include "broker/partition/topic_lookup.h"
+#include "broker/storage/node_storage.h"
+#include "log/log_manager.h"
+#include "protocol/messages/alter_replica_log_dirs.h"
+#include "runtime/events.h"
+
+namespace squall::broker {
+namespace alter_replica_log_dirs_api {
+namespace {
+
+using protocol::ErrorCode;
+
+ErrorCode place(const PartitionLookup& partitions, log::LogManager& logs, const log::TopicPartition& name,
+                const log::LogDirInfo* dir) {
+  if (dir == nullptr) return ErrorCode::log_dir_not_found;
+  if (!dir->online) return ErrorCode::kafka_storage_error;
+  const FoundPartition found = find_partition(partitions, TopicNaming::by_name, name.topic, {}, name.partition.value());
+  if (found.error == ErrorCode::not_leader_or_follower) {
+    // Kafka's reassignment tool repeats the request until the replica exists.
+    logs.prefer_directory(name, dir->path);
+    return ErrorCode::replica_not_available;
+  }
+  if (found.error != ErrorCode::none) return found.error;
+  const std::string path = dir->path + "/" + log::directory_name(name);
+  return found.partition->log().path() == path ? ErrorCode::none : ErrorCode::unsupported_version;
+}
+
+Disposition handle(RequestContext& context, const PartitionLookup& partitions, const NodeStorage& storage) {
+  protocol::AlterReplicaLogDirsRequest request;
+  if (!context.decode_body(request)) return Disposition::close;
+  const std::vector<log::LogDirInfo> dirs = storage.logs().dirs();
+  std::map<log::TopicPartition, const log::LogDirInfo*> wanted;  // the last entry of a partition counts
+  for (const auto& entry : request.dirs) {
+    const auto dir = std::ranges::find(dirs, entry.path, &log::LogDirInfo::path);
+    for (const auto& topic : entry.topics) {
+      for (const std::int32_t index : topic.partitions) {
+        wanted[{topic.name, PartitionIndex{index}}] = dir == dirs.end() ? nullptr : &*dir;
+      }
+    }
+  }
+  protocol::AlterReplicaLogDirsResponse response;
+  bool needs_move = false;
+  for (const auto& [name, dir] : wanted) {
+    if (response.results.empty() || response.results.back().topic_name != name.topic) {
+      response.results.emplace_back().topic_name = name.topic;
+    }
+    const ErrorCode error = place(partitions, storage.logs(), name, dir);
+    response.results.back().partitions.push_back({name.partition.value(), wire(error)});
+    context.metrics.error(wire(error));
+    needs_move = needs_move || error == ErrorCode::unsupported_version;
+  }
+  // The response has no field for a message.
+  if (needs_move) {
+    context.world.emit(runtime::EventName::feature_not_implemented, {{"feature", "moving a replica between log directories"}});
+  }
+  return context.answer(response);
+}
+
+}  // namespace
+}  // namespace alter_replica_log_dirs_api
+
+ApiHandler alter_replica_log_dirs_handler(const PartitionLookup& partitions, const NodeStorage& storage) {
+  return {.key = 34,
+          .min = 1,
+          .max = 2,
+          .advertised_min = 1,
+          .handle = bind_handler(&alter_replica_log_dirs_api::handle, partitions, storage)};
+}
+
+}  // namespace squall::broker

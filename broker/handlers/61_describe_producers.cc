@@ -1,0 +1,63 @@
+// DescribeProducers (KIP-664): the producer state of a partition, on its leader or on a follower.
+#include <set>
+
+#include "broker/handlers/handler.h"
+#include "broker/partition/topic_lookup.h"
+#include "log/producer_state.h"
+#include "protocol/messages/describe_producers.h"
+#include "raft/controller/decision.h"
+
+namespace squall::broker {
+namespace describe_producers_api {
+namespace {
+
+using protocol::ErrorCode;
+
+void describe(const PartitionLookup& partitions, const std::string& topic,
+              protocol::DescribeProducersResponse::PartitionResponse& result) {
+  if (auto invalid = raft::check_topic_name(topic)) {
+    result.error_code = wire(ErrorCode::invalid_topic_exception);
+    result.error_message = std::move(invalid);
+    return;
+  }
+  const FoundPartition found = find_partition(partitions, TopicNaming::by_name, topic, {}, result.partition_index);
+  result.error_code = wire(found.error);
+  if (found.error != ErrorCode::none) return;
+  for (const auto& [id, entry] : found.partition->log().producers().producers()) {
+    result.active_producers.push_back({.producer_id = id.value(),
+                                       .producer_epoch = entry.producer_epoch.value(),
+                                       .last_sequence = entry.last_sequence(),
+                                       .last_timestamp = entry.last_timestamp_ms,
+                                       .coordinator_epoch = entry.coordinator_epoch,
+                                       .current_txn_start_offset = entry.current_txn_first_offset.value()});
+  }
+}
+
+Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
+  protocol::DescribeProducersRequest request;
+  if (!context.decode_body(request)) return Disposition::close;
+  protocol::DescribeProducersResponse response;
+  std::set<std::pair<std::string_view, std::int32_t>> seen;  // a repeated partition must not multiply the response
+  for (const auto& topic : request.topics) {
+    auto& results = response.topics.emplace_back();
+    results.name = topic.name;
+    for (const std::int32_t index : topic.partition_indexes) {
+      if (!seen.emplace(topic.name, index).second) continue;
+      auto& result = results.partitions.emplace_back();
+      result.partition_index = index;
+      describe(partitions, topic.name, result);
+      context.metrics.error(result.error_code);
+    }
+  }
+  return context.answer(response);
+}
+
+}  // namespace
+}  // namespace describe_producers_api
+
+ApiHandler describe_producers_handler(const PartitionLookup& partitions) {
+  return {
+      .key = 61, .min = 0, .max = 0, .advertised_min = 0, .handle = bind_handler(&describe_producers_api::handle, partitions)};
+}
+
+}  // namespace squall::broker

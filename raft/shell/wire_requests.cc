@@ -54,6 +54,16 @@ Endpoints read_endpoints(const Listeners& listeners) {
   return endpoints;
 }
 
+// The listeners of all voters go into one record, which must fit in a batch of the metadata log.
+template <class Listeners>
+bool fit_in_voters_record(const Listeners& listeners) {
+  constexpr std::size_t bytes_max = std::size_t{16} << 10U;
+  constexpr std::size_t framing_bytes = 8;
+  std::size_t bytes = 0;
+  for (const auto& listener : listeners) bytes += listener.name.size() + listener.host.size() + framing_bytes;
+  return bytes <= bytes_max;
+}
+
 template <class Listeners>
 void write_endpoints(const Endpoints& endpoints, Listeners& listeners) {
   listeners.reserve(endpoints.size());
@@ -174,6 +184,7 @@ std::expected<FetchSnapshotRequest, ErrorCode> read(const protocol::FetchSnapsho
 std::expected<AddVoterRequest, ErrorCode> read(const protocol::AddRaftVoterRequest& message, const WireContext& context) {
   if (const ErrorCode error = check_cluster(message.cluster_id, context); error != ErrorCode::none)
     return std::unexpected{error};
+  if (!fit_in_voters_record(message.listeners)) return std::unexpected{ErrorCode::invalid_request};
   return AddVoterRequest{.voter = {.id = NodeId{message.voter_id}, .directory = message.voter_directory_id},
                          .endpoints = read_endpoints(message.listeners),
                          .ack_when_committed = message.ack_when_committed,
@@ -189,6 +200,7 @@ std::expected<RemoveVoterRequest, ErrorCode> read(const protocol::RemoveRaftVote
 std::expected<UpdateVoterRequest, ErrorCode> read(const protocol::UpdateRaftVoterRequest& message, const WireContext& context) {
   if (const ErrorCode error = check_cluster(message.cluster_id, context); error != ErrorCode::none)
     return std::unexpected{error};
+  if (!fit_in_voters_record(message.listeners)) return std::unexpected{ErrorCode::invalid_request};
   const auto& versions = message.kraft_version_feature;
   return UpdateVoterRequest{
       .epoch = LeaderEpoch{message.current_leader_epoch},

@@ -24,7 +24,7 @@ void ManagerState::release_reserves() {
     if (!dir->online()) continue;
     const auto space = world.space(dir->path());
     if (!space || space->usable_bytes >= reserve_size(*space, options.reserve_bytes)) continue;
-    dir->short_of_space = true;
+    dir->started_full = true;
     const bool released = world.remove(reserve_path(*dir)).has_value();
     if (released) (void)world.sync_dir(dir->path());  // a journaling file system reuses blocks only after a commit
     world.emit(runtime::EventName::disk_full, {{"dir", dir->path()},
@@ -51,11 +51,25 @@ void ManagerState::restore_reserves() {
   }
 }
 
-// The first periodic retention check is minutes away, and producers would fill the freed space before it.
+// The first periodic retention check is minutes away, and producers would fill the freed space before it. Retention stops at
+// the high watermark, which after a crash moves only once the partition has a leader, so it is repeated for some 20 seconds.
+void ManagerState::start_reclaiming() {
+  if (std::ranges::none_of(dirs, [](const auto& dir) { return dir->started_full; })) return;
+  reclaim_space();
+  auto inside = gate_.enter();
+  if (!inside) return;
+  world.spawn("log-reclaim", [self = shared_from_this(), in = std::move(*inside)] {
+    for (Duration pause = std::chrono::milliseconds{5}; pause < std::chrono::seconds{20}; pause *= 2) {
+      if (self->stopped_.wait_until(self->world.now() + pause, [&] { return self->stopping_; })) return;
+      self->reclaim_space();
+    }
+  });
+}
+
 void ManagerState::reclaim_space() {
   for (const auto& log : all()) {
     if (stopping_) return;
-    if (!log->state().dir->short_of_space) continue;
+    if (!log->state().dir->started_full) continue;
     // Without its topic's settings, a log has the broker's default retention, which may be shorter.
     if (!options.knows_topic || !options.knows_topic(log->partition().topic)) continue;
     log->set_config(std::make_shared<const LogConfig>(options.config_of(log->partition().topic)));

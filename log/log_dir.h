@@ -112,7 +112,8 @@ class LogDir {
   protocol::Compressor compressor;
   std::size_t quarantined_logs = 0;
   std::uint64_t reserved_bytes = 0;  // by this process; see disk_reserve.cc
-  bool short_of_space = false;       // the reserve is incomplete
+  bool started_full = false;
+  bool short_of_space = false;  // the reserve is incomplete
   bool was_clean = false;
   std::int64_t previous_broker_epoch = -1;
 

@@ -79,7 +79,7 @@ void ManagerState::start() {
     world.spawn("log-deletions", [self = shared_from_this(), in = std::move(*inside), dir] { dir->run_deletions(); });
   }
   if (options.reserve_bytes > 0) {
-    reclaim_space();
+    start_reclaiming();
     restore_reserves();
     every("log-reserves", 1'000, [](ManagerState& self) { self.restore_reserves(); });
   }

@@ -82,6 +82,7 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   // disk_reserve.cc
   void release_reserves();
   void restore_reserves();
+  void start_reclaiming();
   void reclaim_space();
   // The directories of the logs that could not be closed.
   std::vector<std::shared_ptr<LogDir>> close_logs();

@@ -88,14 +88,14 @@ class FullDisk(BrokerTest):
         broker.properties["log.retention.bytes"] = "2000000"
         broker.start()
         self.assertIn("disk-full", broker.output())
-        kept = consume(broker, "orders")
-        self.assertIn(len(kept), range(40, 61))
-        self.assertEqual(kept, values[-len(kept):])
         reserve = broker.log_dir / ".squall_reserve"
         deadline = time.monotonic() + 20
         while not (reserve.exists() and reserve.stat().st_blocks * 512 == 1 << 20) and time.monotonic() < deadline:
             kcat(broker, "-L")
         self.assertEqual(reserve.stat().st_blocks * 512, 1 << 20)
+        kept = consume(broker, "orders")
+        self.assertIn(len(kept), range(40, 61))
+        self.assertEqual(kept, values[-len(kept):])
         produce(broker, "orders", values[:60])
         self.assertEqual(broker.stop(), 0, broker.output())
 

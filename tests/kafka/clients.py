@@ -72,10 +72,9 @@ def read_partition(bootstrap, topic, partition):
 
 def committed_offset(bootstrap, group, topic, partition=0):
     """Does not wait for open transactions."""
-    client = admin_client(bootstrap)
-    request = confluent_kafka.ConsumerGroupTopicPartitions(group, [confluent_kafka.TopicPartition(topic, partition)])
-    (response,) = until(f"the offsets of {group}", lambda: results(client.list_consumer_group_offsets([request], require_stable=False)))
-    return response.topic_partitions[0].offset
+    with consumer(bootstrap, group, {"isolation.level": "read_uncommitted"}) as client:
+        partitions = [confluent_kafka.TopicPartition(topic, partition)]
+        return until(f"the offsets of {group}", lambda: client.committed(partitions, TIMEOUT))[0].offset
 
 
 def set_config(client, resource_type, name, key, value):

@@ -73,6 +73,7 @@ class Replacement(unittest.TestCase):
         return all(len(partition.isrs) == 3 for partition in partitions)
 
     def replace(self, node, server, load):
+        print(f"replacing node {node.id} by {server}", flush=True)
         node.stop()
         {"squall": node.start_squall, "kafka": node.start_kafka}[server]()
         until(f"node {node.id} to rejoin as {server}", self.all_in_sync)
@@ -87,8 +88,8 @@ class Replacement(unittest.TestCase):
 
     def commit_offset(self, offset):
         partitions = [confluent_kafka.TopicPartition("orders", 0, offset)]
-        offsets = [confluent_kafka.ConsumerGroupTopicPartitions("billing", partitions)]
-        until("the commit", lambda: not results(self.admin.alter_consumer_group_offsets(offsets))[0].topic_partitions[0].error)
+        with clients.consumer(self.bootstrap, "billing") as consumer:
+            until("the commit", lambda: consumer.commit(offsets=partitions, asynchronous=False))
         self.commit = offset
 
     def test_nothing_is_lost(self):

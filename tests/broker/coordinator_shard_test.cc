@@ -69,9 +69,9 @@ struct Replica {
               .cluster_id = "AAAAAAAAAAAAAAAAAAAAew",
               .node_id = NodeId{0},
               .config_of = [](std::string_view) { return log::LogConfig{}; },
+              .only_topic = {},
               .on_dir_failed = [](const std::string&) {},
-              .on_log_start_moved = {},
-              .only_topic = {}}} {
+              .on_log_start_moved = {}}} {
     EXPECT_TRUE(logs.open().has_value());
     const log::TopicPartition name{"counters", PartitionIndex{0}};
     PartitionSetup setup{.self = NodeId{0}, .replication = {}};

@@ -2,6 +2,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "harness/generator/features.h"
 
@@ -62,7 +63,10 @@ void add_flaky_client(Draft& draft, const Choices& choices) {
 void add_leader_churn(Draft& draft, const Choices& choices) {
   if (draft.focus != Focus::replication || draft.topics.front().replication < 2 || !choices.percent("present", 12)) return;
   Table admin;
-  admin.word("admin", "orders").words("operations", {"reassign", "elect-leader"}).word("name", "leader churn");
+  std::vector<std::string> operations{"reassign", "elect-leader"};
+  // A follower that truncates may then find the leader's log start at its own end, or inside a batch.
+  if (choices.percent("deletions", 35)) operations.emplace_back("delete-records");
+  admin.word("admin", "orders").words("operations", operations).word("name", "leader churn");
   admin.word("rate", std::to_string(choices.between("rate", 2, 4)) + "/" + time_text(draft.unit));
   draft.workloads.push_back(admin.time("request_timeout", draft.share(200)).time("stop", draft.duration));
   // The first workload writes to that topic. If it does not wait for followers, an old leader has more to truncate.

@@ -1,5 +1,7 @@
 #include "harness/inspection/invariant_scope.h"
 
+#include <algorithm>
+
 #include "harness/checks/nodes/node_checks.h"
 #include "harness/context/context.h"
 #include "harness/targets/node_inspector.h"
@@ -15,11 +17,26 @@ void start_invariant_checks(RunContext& run) {
   const auto is_overdue = [&run](Instant start, Duration delay) {
     return run.now() - start > delay + 2 * run.quiet.allowances().response + std::chrono::seconds{1} && run.quiet.covers(start);
   };
+  const auto changes_retention = [](const FaultSpec& fault) {
+    return std::ranges::any_of(fault.step.config, [](const auto& setting) {
+      return setting.first.contains("retention") || setting.first.contains("cleanup.policy");
+    });
+  };
+  const auto deletable_below = [&run, changes_retention](std::string_view topic, std::int32_t partition) {
+    const PartitionHistory* const history = run.checks.history().find(topic, partition);
+    const bool is_known = history != nullptr && std::ranges::none_of(run.plan.faults, changes_retention);
+    return is_known ? std::optional{Offset{history->deletable_below()}} : std::nullopt;
+  };
+  const bool steps_clocks = run.plan.clock_skew != Duration{} || std::ranges::any_of(run.plan.faults, [](const FaultSpec& one) {
+                              return one.kind == FaultKind::clock_jump || one.kind == FaultKind::clock_drift;
+                            });
   run.inspector->check_invariants(checks.invariants, {.suspended = suspended,
                                                       .disk_corrupted = [&run] { return !run.atlas.damaged_servers().empty(); },
                                                       .controller_wiped = [&run] { return run.atlas.controller_wiped(); },
                                                       .wipes = [&run](NodeId server) { return run.atlas.wipes(server); },
                                                       .is_overdue = is_overdue,
+                                                      .deletable_below = deletable_below,
+                                                      .steps_clocks = steps_clocks,
                                                       .migrates = run.plan.migration.has_value()});
 }
 

@@ -12,6 +12,7 @@ harness_sources += files(
   'quorum_message_monitor.cc',
   'quorum_monitor.cc',
   'quorum_observer.cc',
+  'retention_rules.cc',
   'server_observer.cc',
   'storage_claims.cc',
   'stored_log.cc',

@@ -55,6 +55,8 @@ class PartitionMonitor {
   void removed(NodeId node);
   void flushed(NodeId node, Offset end);
   void log_start_moved(NodeId node, Offset start);
+  // The highest log start that any replica has had.
+  [[nodiscard]] Offset log_start_max() const { return log_start_max_; }
   void leader_appended(NodeId node, LeaderEpoch epoch, const BatchHeader& batch);
   void follower_appended(NodeId node, const BatchHeader& batch);
   // The follower of the leader of `epoch` is about to truncate its log.

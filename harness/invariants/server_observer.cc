@@ -6,6 +6,7 @@
 #include "broker/broker.h"
 #include "broker/partition/partition.h"
 #include "harness/invariants/producer_state_rules.h"
+#include "harness/invariants/retention_rules.h"
 #include "log/checkpoint_text.h"
 #include "log/files.h"
 #include "log/log_dir.h"
@@ -166,6 +167,7 @@ void ServerObserver::log_event(const runtime::ProductEvent& event) {
   if (event.name == EventName::records_appended) {
     appended(*replica, Offset{std::get<std::int64_t>(event.fields[2].value)} + 1);
   } else if (event.name == EventName::log_start_moved) {
+    check_retention(*replica, offset);
     replica->files.start_at(offset);
     replica->monitor.log_start_moved(id_, offset);
   } else if (event.name == EventName::log_truncated) {
@@ -235,6 +237,21 @@ void ServerObserver::check_producers(const Replica& replica) const {
   check_producer_state(*cluster_.checks.producer_state,
                        {machine_.name(), log.path(), log.log_start_offset(), replica.files.last_batches(), may_have_expired},
                        log.producers());
+}
+
+// A follower also takes over the log start of its leader, so only leaders are checked.
+void ServerObserver::check_retention(const Replica& replica, Offset start) const {
+  const broker::Partition& partition = replica.partition;
+  if (partition.core().leader() == nullptr || start <= replica.monitor.log_start_max()) return;
+  const auto requested = cluster_.scope.deletable_below(partition.name().topic, partition.name().partition.value());
+  if (!requested || start <= *requested) return;
+  const std::int64_t now_ms = to_ms(machine_.clock().wall(machine_.simulation().now()));
+  check_expiry(*cluster_.checks.isr, replica.files, partition.log().config(),
+               {.node = machine_.name(),
+                .from = replica.monitor.log(id_).start,
+                .to = start,
+                .high_watermark = partition.log().high_watermark(),
+                .now_ms = cluster_.scope.steps_clocks ? std::nullopt : std::optional{now_ms}});
 }
 
 void ServerObserver::check_position(const Replica& replica) const {

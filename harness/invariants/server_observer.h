@@ -79,6 +79,7 @@ class ServerObserver final : public broker::NodeObserver {
   void appended(Replica& replica, Offset end);
   void check_epoch_cache(Replica& replica);
   void check_producers(const Replica& replica) const;
+  void check_retention(const Replica& replica, Offset start) const;
   void check_position(const Replica& replica) const;
   void check_metadata(Replica& replica);
   void check_flush_policy(Replica& replica, Offset end);

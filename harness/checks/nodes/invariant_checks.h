@@ -5,6 +5,8 @@
 #include <fmt/format.h>
 
 #include <functional>
+#include <optional>
+#include <string_view>
 #include <utility>
 
 #include "base/types.h"
@@ -68,7 +70,12 @@ struct InvariantScope {
   // Whether a timer that was set at `start` and was due after `delay` must have run and synced by now: it is long overdue, and
   // no fault has been active since `start`.
   std::function<bool(Instant start, Duration delay)> is_overdue = [](Instant, Duration) { return false; };
-  bool migrates = false;  // from ZooKeeper mode to KRaft
+  // The offset below which clients may have requested the deletion of a partition's records. Empty if that is not known, or if
+  // an operator may change its retention.
+  std::function<std::optional<Offset>(std::string_view topic, std::int32_t partition)> deletable_below =
+      [](std::string_view, std::int32_t) { return std::nullopt; };
+  bool steps_clocks = false;  // a wall clock may jump, also when the heal corrects it
+  bool migrates = false;      // from ZooKeeper mode to KRaft
 };
 
 }  // namespace squall::scenarios

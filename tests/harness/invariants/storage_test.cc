@@ -1,5 +1,6 @@
 #include "harness/invariants/flush_timer_monitor.h"
 #include "harness/invariants/producer_state_rules.h"
+#include "harness/invariants/retention_rules.h"
 #include "harness/invariants/storage_claims.h"
 #include "harness/invariants/zab_observer.h"
 #include "protocol/record_batch.h"
@@ -162,6 +163,25 @@ TEST_F(StorageInvariants, FlushTimerBoundsTheUnflushedTime) {
   append_at(500, 100, 1, 2);
   append_at(900, 50, 1, 3);  // the timer of the old setting may still run
   expect_none();
+}
+
+TEST_F(StorageInvariants, RetentionDeletesOnlyCommittedRecordsBeyondALimit) {
+  append_batch(0);  // with timestamp 0
+  append("/data/orders-0/00000000000000000001.log", ByteBuffer(100));
+  EXPECT_EQ(log.load(Offset{0}, Offset{1}).end, Offset{1});
+  const auto expire = [&](std::int64_t retention_ms, std::int64_t retention_bytes, std::int64_t high_watermark) {
+    squall::log::LogConfig config;
+    config.retention_ms = retention_ms;
+    config.retention_bytes = retention_bytes;
+    check_expiry(*checks.isr, log, config, {"node-1", Offset{0}, Offset{1}, Offset{high_watermark}, 1'000});
+  };
+  expire(999, -1, 1);
+  expire(-1, 100, 1);
+  expect_none();
+  expire(1'000, 101, 1);
+  expect_violation("isr_has_committed", "retention.ms=1000 and retention.bytes=101 keep");
+  expire(999, -1, 0);
+  expect_violation("isr_has_committed", "its high watermark is 0");
 }
 
 TEST_F(StorageInvariants, FileIsDurableBeforeItIsRenamed) {

@@ -1,0 +1,43 @@
+#include "harness/invariants/retention_rules.h"
+
+#include "log/files.h"
+#include "protocol/record_batch.h"
+
+namespace squall::scenarios {
+namespace {
+
+std::int64_t segment_bytes_from(const StoredLog& files, Offset start) {
+  std::uint64_t bytes = 0;
+  for (const std::string& entry : entries_of(files.disk(), files.path())) {
+    const auto name = log::parse_segment_file_name(entry);
+    if (!name || name->suffix != ".log" || name->base < start) continue;
+    bytes += files.disk().names().find(fmt::format("{}/{}", files.path(), entry))->image.size();
+  }
+  return static_cast<std::int64_t>(bytes);
+}
+
+bool are_batches_expired(const StoredLog& files, const Expiry& expiry, std::int64_t retention_ms) {
+  if (!expiry.now_ms) return true;
+  for (Offset offset = expiry.from; offset < expiry.to;) {
+    const ByteBuffer bytes = files.batch_at(offset);
+    if (bytes.empty()) break;
+    const protocol::RecordBatchView batch{bytes};
+    if (batch.max_timestamp_ms() >= 0 && *expiry.now_ms - batch.max_timestamp_ms() <= retention_ms) return false;
+    offset = batch.next_offset();
+  }
+  return true;
+}
+
+}  // namespace
+
+void check_expiry(Invariant& check, const StoredLog& files, const log::LogConfig& config, const Expiry& expiry) {
+  check.require(expiry.to <= expiry.high_watermark, "{} deletes the records of {} below {}, but its high watermark is {}",
+                expiry.node, files.path(), expiry.to, expiry.high_watermark);
+  const bool is_large = config.retention_bytes >= 0 && segment_bytes_from(files, expiry.to) >= config.retention_bytes;
+  const bool is_old = !is_large && config.retention_ms >= 0 && are_batches_expired(files, expiry, config.retention_ms);
+  check.require(config.cleanup_delete && (is_large || is_old),
+                "{} deletes the records of {} from {} to {}, which retention.ms={} and retention.bytes={} keep", expiry.node,
+                files.path(), expiry.from, expiry.to - 1, config.retention_ms, config.retention_bytes);
+}
+
+}  // namespace squall::scenarios

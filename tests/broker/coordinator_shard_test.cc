@@ -71,7 +71,8 @@ struct Replica {
               .config_of = [](std::string_view) { return log::LogConfig{}; },
               .only_topic = {},
               .on_dir_failed = [](const std::string&) {},
-              .on_log_start_moved = {}}} {
+              .on_log_start_moved = {},
+              .on_tick = {}}} {
     EXPECT_TRUE(logs.open().has_value());
     const log::TopicPartition name{"counters", PartitionIndex{0}};
     PartitionSetup setup{.self = NodeId{0}, .replication = {}};

@@ -120,7 +120,10 @@ class Node:
     def stop(self, seconds=120):
         """Shuts the server down cleanly and returns its exit code: 0 for Squall, 143 for Kafka."""
         self.process.terminate()
-        return self.process.wait(seconds)
+        try:
+            return self.process.wait(seconds)
+        except subprocess.TimeoutExpired:
+            raise AssertionError(f"node {self.id} did not stop:\n{self.output()[-6000:]}") from None
 
     def kill(self):
         if self.process:

@@ -23,6 +23,7 @@
 #include "broker/broker.h"
 #include "broker/config/config.h"
 #include "broker/storage/format.h"
+#include "broker/storage/repair_metadata.h"
 #include "broker/storage/verify.h"
 #include "runtime/linux/linux_world.h"
 #include "runtime/task.h"
@@ -47,6 +48,7 @@ struct Arguments {
   bool check_config = false;
   bool verify = false;
   bool json = false;
+  bool repair_metadata = false;
   bool show_version = false;
   bool show_config_help = false;
   bool show_config_reference = false;
@@ -214,6 +216,26 @@ void add_verify(CLI::App& app, Arguments& into) {
   verify->callback([&into] { into.verify = true; });
 }
 
+int repair_metadata(const BrokerConfig& config) {
+  squall::runtime::LinuxWorld world{{}};
+  std::expected<std::string, StartError> kept;
+  world.run([&] { kept = squall::broker::repair_metadata(world, config); });
+  if (!kept) return complain(kept.error().code, kept.error().message);
+  fmt::print("moved the metadata log to {}; start the node, and delete that directory once it has caught up\n",
+             squall::printable(*kept));
+  return 0;
+}
+
+void add_repair_metadata(CLI::App& app, Arguments& into) {
+  CLI::App* repair = app.add_subcommand(
+      "repair-metadata", "set a stopped node's damaged metadata log aside, so that it is fetched again, and exit");
+  repair->footer(
+      "Give the node's server.properties with --config FILE. A majority of the voters must be intact without this node.\n"
+      "A voter abstains from elections until it has caught up. It must belong to a static quorum of at least three;\n"
+      "in a dynamic quorum, replace the voter instead (docs/reference/voters.md).");
+  repair->callback([&into] { into.repair_metadata = true; });
+}
+
 // The options of `format` as they stand on the command line.
 struct FormatArguments {
   squall::broker::FormatOptions options;
@@ -274,6 +296,7 @@ int run(const Arguments& arguments) {
     for (const std::string& line : *lines) fmt::print(stderr, "squall-broker: warning: {}\n", squall::printable(line));
   }
   if (arguments.check_config) return 0;
+  if (arguments.repair_metadata) return repair_metadata(parsed->config);
   if (arguments.verify) return verify(parsed->config, arguments.json);
   advertise(parsed->config);
   parsed->config.default_log_reserve_bytes = std::int64_t{64} << 20U;
@@ -312,6 +335,7 @@ int main(int argc, char** argv) {
   FormatArguments format_arguments;
   const CLI::App* format = add_format(app, format_arguments);
   add_verify(app, arguments);
+  add_repair_metadata(app, arguments);
   const CLI::App* zookeeper = app.add_subcommand(
       "zookeeper", "run a ZooKeeper-compatible server; --config names its zoo.cfg (docs/reference/zookeeper.md)");
   const CLI::App* random_uuid = app.add_subcommand("random-uuid", "print a new cluster id, and exit");

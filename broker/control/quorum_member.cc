@@ -119,12 +119,14 @@ std::expected<void, StartError> check_nothing_lost(const ControlPlaneSetup& stat
                                                    Offset end) {
   const auto lost = state.storage.metadata_logs().lost_below(name);
   if (!state.config.is_controller || !lost || *lost <= end) return {};
-  return cannot_start(
-      ExitCode::corrupt_metadata,
-      fmt::format("{}: the metadata log ends at offset {}, but this voter had synced it up to {}; restore the "
-                  "directory from a backup, or, if a majority of the voters is intact without this one, empty its log "
-                  "directories and format it again",
-                  log_path(state), end, *lost));
+  return cannot_start(ExitCode::corrupt_metadata,
+                      fmt::format("{}: the metadata log ends at offset {}, but this voter had synced it up to {}; restore the "
+                                  "directory from a backup, or see `squall-broker repair-metadata --help`",
+                                  log_path(state), end, *lost));
+}
+
+bool has_repair_marker(const ControlPlaneSetup& state) {
+  return state.world.open(fmt::format("{}/{}", log_path(state), raft::repair_marker_name), runtime::OpenMode::read).has_value();
 }
 
 // Topic logs without a metadata log indicate a lost directory, never a new cluster.
@@ -150,7 +152,7 @@ std::expected<std::shared_ptr<log::Log>, StartError> open_log(const ControlPlane
       state.storage.logs().has_skipped_logs() ||
       std::ranges::any_of(state.storage.logs().logs(), [&](const auto& held) { return held->partition() != name; });
   const bool empty = (*opened)->log_end_offset() == Offset{0} && !(*opened)->quarantined();
-  if (state.config.is_controller && empty && others) {
+  if (state.config.is_controller && empty && others && !has_repair_marker(state)) {
     return cannot_start(
         ExitCode::corrupt_metadata,
         fmt::format("{}: the metadata is gone, but topic logs exist; set zookeeper.connect if the metadata is in "

@@ -33,7 +33,7 @@ raft::MetadataLogResult<void> replay_snapshot_and_log(const std::string& dir, ra
   const auto conflict = [&](Offset offset) {
     return std::unexpected(
         fmt::format("{}: the metadata at offset {} conflicts with earlier records; restore the directory from a backup, or "
-                    "reformat the node",
+                    "see `squall-broker repair-metadata --help`",
                     dir, offset));
   };
   Offset next = log.log_start();

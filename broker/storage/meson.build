@@ -4,5 +4,6 @@ broker_sources += files(
   'format.cc',
   'format_options.cc',
   'node_storage.cc',
+  'repair_metadata.cc',
   'verify.cc',
 )

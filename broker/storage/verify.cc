@@ -21,8 +21,7 @@ using log::VerifyReport;
 using VerifySeverity = VerifyFinding::Severity;
 
 constexpr std::string_view metadata_remedy =
-    "restore the directory from a backup, or, if a majority of the voters is intact without this node, empty its log "
-    "directories and format it again";
+    "restore the directory from a backup, or see `squall-broker repair-metadata --help`";
 
 void add_metadata_finding(VerifyReport& report, std::string_view problem, const std::string& path, std::string detail) {
   report.findings.push_back(

@@ -67,9 +67,10 @@ struct ServerNode {
   bool wanted = true;                                  // the supervisor starts it again when its process ends
   bool dir_failed = false;                             // a log directory is offline since its last start
   bool metadata_damaged = false;                       // its last start was refused for that
-  bool leaving = false;                                // a remove_broker step has begun: it gets no new replicas
-  std::vector<FaultId> sync_faults{};                  // injected faults that make its syncs fail
-  std::uint64_t failed_syncs = 0;                      // their effects until its last start
+  bool repairs_metadata = false;       // from the operator's decision until a start succeeds or is refused again
+  bool leaving = false;                // a remove_broker step has begun: it gets no new replicas
+  std::vector<FaultId> sync_faults{};  // injected faults that make its syncs fail
+  std::uint64_t failed_syncs = 0;      // their effects until its last start
 
   [[nodiscard]] bool is_current_broker() const { return plan->is_broker && !absent; }
 };

@@ -92,11 +92,12 @@ ServerLaunch Supervisor::launching(NodeIndex node) {
   permit_loss_by_failed_syncs(server);
   server.runs_in = server.mode;
   server.dir_failed = false;
-  return {server.config, run_.cluster_id};
+  return {server.config, run_.cluster_id, server.repairs_metadata};
 }
 
 void Supervisor::started_serving(NodeIndex node) {
   run_.servers[node].serving = true;
+  run_.servers[node].repairs_metadata = false;
   run_.atlas.recovered(run_.servers[node].plan->id, run_.now());
 }
 
@@ -136,6 +137,15 @@ void Supervisor::remove_corrupt_metadata(ServerNode& server) {
   const bool is_explained = run_.atlas.wipes(server.plan->id) > 0 || run_.atlas.damaged_servers().contains(server.plan->id) ||
                             run_.atlas.controller_corrupted() || run_.checks.metadata().destroyed();
   if (!std::exchange(server.metadata_damaged, false) || !is_explained) return;
+  // A reformatted voter of a static quorum could elect a leader that lacks committed records. The repair is tried first.
+  const bool can_repair = server.plan->is_controller && !run_.plan.dynamic_voters && !run_.plan.migration &&
+                          server.config->quorum_voters.size() >= 3 && !run_.checks.metadata().destroyed() &&
+                          run_.atlas.damaged_servers().contains(server.plan->id);
+  server.repairs_metadata = can_repair && !server.repairs_metadata;
+  if (server.repairs_metadata) {
+    run_.timeline.add(run_.now(), EntryKind::event, "repair-metadata is run because the metadata log is corrupt", server.name);
+    return;
+  }
   run_.settle_clients();
   run_.timeline.add(run_.now(), EntryKind::event, "log directories removed because the metadata log is corrupt", server.name);
   run_.atlas.struck(Harm::stored, server.plan->id, run_.now());

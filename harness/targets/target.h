@@ -59,7 +59,8 @@ enum class RunOutcome : std::uint8_t { returned, livelock };
 // The settings for one start of a broker or controller.
 struct ServerLaunch {
   std::shared_ptr<const broker::BrokerConfig> config;
-  std::string cluster_id;  // for formatting new storage
+  std::string cluster_id;         // for formatting new storage
+  bool repairs_metadata = false;  // an operator runs `squall-broker repair-metadata` first
 };
 
 // Receives the life cycle of server processes, and supplies their settings. No method waits.

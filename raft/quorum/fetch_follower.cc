@@ -41,12 +41,21 @@ void Quorum::on_fetch_response(Instant now, RequestId id, NodeId from, const Fet
   } else {
     append_fetched(id, response);
     raise_high_watermark(std::min(log_.end(), response.high_watermark));
+    if (is_repairing_) advance_repair(response.high_watermark);
     const bool has_all = response.high_watermark != no_offset && response.high_watermark <= log_.end();
     if (has_all) committed_as_of_ = std::max(committed_as_of_, requests_.sent(from));
   }
   if (!progress) requests_.back_off(from, now + config_.retry_backoff);
   follower->has_fetched = true;
   follower->fetch_deadline = now + config_.fetch_timeout;
+}
+
+// The leader has accepted our new position, so it no longer counts what we acknowledged before the loss. Its high watermark
+// lies in its own epoch, and so covers every record that was committed with such an acknowledgement.
+void Quorum::advance_repair(Offset leader_high_watermark) {
+  if (repair_target_ == no_offset) repair_target_ = leader_high_watermark;
+  if (repair_target_ == no_offset || std::min(log_.flushed_end(), high_watermark_) < repair_target_) return;
+  is_repairing_ = false;
 }
 
 bool Quorum::truncate_diverging(OffsetAndEpoch diverging) {

@@ -20,7 +20,8 @@ Quorum::Quorum(QuorumConfig config, Random random, Restored restored)
       restored_election_{std::move(restored.election)},
       log_{std::move(restored.log)},
       voters_{std::move(restored.voters)},
-      committed_before_{restored.committed} {}
+      committed_before_{restored.committed},
+      is_repairing_{restored.is_repairing} {}
 
 void Quorum::start(Instant now, Effects& effects) {
   SQUALL_ASSERT(!persisted_, "a quorum starts once");

@@ -35,6 +35,9 @@ struct Restored {
   LogIndex log;
   VoterHistory voters;  // static or bootstrap voters, and those of the newest snapshot and the log after it
   Offset committed{0};  // all below was known to be committed, and is in the log or the newest snapshot
+  // The log has lost records that this voter may have acknowledged. It grants no vote and does not stand for election until it
+  // durably has all that a leader has committed.
+  bool is_repairing = false;
 };
 
 // How a leader sees a replica; for DescribeQuorum.
@@ -79,6 +82,7 @@ class Quorum {
   [[nodiscard]] const VoterHistory& voter_history() const { return voters_; }
   [[nodiscard]] std::int16_t kraft_version() const { return voters_.kraft_version(); }
   [[nodiscard]] bool is_voter() const { return voters().is_voter(config_.local); }
+  [[nodiscard]] bool is_repairing() const { return is_repairing_; }  // see Restored
   [[nodiscard]] const QuorumConfig& config() const { return config_; }
   [[nodiscard]] const Requests& requests() const { return requests_; }
   // What `role` and `epoch` mean for quorum-state. After a step it is durable or among its effects.
@@ -168,6 +172,7 @@ class Quorum {
   bool truncate_diverging(OffsetAndEpoch diverging);
   void append_fetched(RequestId id, const FetchResponse& response);
   void raise_high_watermark(Offset offset);
+  void advance_repair(Offset leader_high_watermark);
 
   // snapshots (snapshot.cc)
   void on_fetch_snapshot(Instant now, RequestToken token, const FetchSnapshotRequest& request);
@@ -222,7 +227,9 @@ class Quorum {
   Role role_ = Unattached{};
   LeaderEpoch epoch_{0};
   Offset high_watermark_ = no_offset;
-  Offset committed_before_;                   // the start, as far as the disk tells
+  Offset committed_before_;  // the start, as far as the disk tells
+  bool is_repairing_;
+  Offset repair_target_ = no_offset;          // the first high watermark from a leader since the start
   std::set<NodeId> strangers_;                // who last said that it is of another cluster
   Instant committed_as_of_ = Instant::min();  // as a follower
   std::optional<ElectionState> persisted_;    // as told by the last Effects::election

@@ -52,6 +52,7 @@ bool Quorum::is_believable(LeaderEpoch epoch) const {
 }
 
 bool Quorum::may_stand() const {
+  if (is_repairing_) return false;
   if (epoch_.value() == std::numeric_limits<std::int32_t>::max()) return false;  // the last there is
   const auto& last = voters_.sets.last();
   return is_voter() || (last.offset >= high_watermark_ && voters_.sets.at(last.offset).value->is_voter(config_.local));

@@ -27,7 +27,7 @@ ErrorCode Quorum::check_vote(const VoteRequest& request) const {
 //   Leader               no                                              no
 bool Quorum::can_grant(const VoteRequest& request) const {
   const bool up_to_date = request.last >= log_.durable();
-  if (is_leader()) return false;
+  if (is_leader() || is_repairing_) return false;
   if (request.pre_vote) {
     const auto* follower = std::get_if<Follower>(&role_);
     return up_to_date && (follower == nullptr || !follower->has_fetched);

@@ -156,7 +156,8 @@ MetadataLogResult<void> MetadataLog::truncate(Offset end) {
   if (!cut) return state.failed("truncate", cut.error());
   if (*cut == end) return {};
   return std::unexpected(fmt::format("{}: cannot truncate the metadata log to offset {}, which is inside a batch; {}",
-                                     state.options.dir, end, "restore the directory from a backup, or reformat the node"));
+                                     state.options.dir, end,
+                                     "restore the directory from a backup, or see `squall-broker repair-metadata --help`"));
 }
 
 MetadataLogResult<Offset> MetadataLog::flush(RecoveryPoint recovery_point) {
@@ -199,7 +200,8 @@ MetadataLogResult<std::vector<CommittedBatch>> MetadataLog::read_records(Offset 
   ByteBuffer scratch;
   const auto broken = [&](std::string_view why) {
     return std::unexpected(
-        fmt::format("{}: the batch at offset {} is corrupt: {}; restore the directory from a backup, or reformat the node",
+        fmt::format("{}: the batch at offset {} is corrupt: {}; restore the directory from a backup, or see `squall-broker "
+                    "repair-metadata --help`",
                     state.options.dir, batch.base_offset(), why));
   };
   while (cursor.next(batch)) {

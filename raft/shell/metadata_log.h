@@ -37,6 +37,9 @@ namespace squall::raft {
 
 inline constexpr Duration recovery_point_interval = std::chrono::seconds{1};
 
+// An empty file in the log's directory, present while Restored::is_repairing holds.
+inline constexpr std::string_view repair_marker_name = "repair-pending";
+
 struct MetadataLogOptions {
   std::string dir;         // of the log: `<metadata.log.dir>/__cluster_metadata-0`
   VoterSet static_voters;  // controller.quorum.voters; empty: voters come from the log or the bootstrap snapshot

@@ -5,7 +5,9 @@
 #include "base/assert.h"
 #include "base/overloaded.h"
 #include "base/reached.h"
+#include "log/files.h"
 #include "protocol/record_batch.h"
+#include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/control_records.h"
 #include "raft/shell/metadata_log.h"
 #include "raft/shell/metadata_observer.h"
@@ -225,6 +227,17 @@ bool QuorumNode::State::succeeded(const MetadataLogResult<void>& result) {
   return !ended();
 }
 
+bool QuorumNode::State::finish_repair() {
+  has_repair_marker = false;
+  const std::string path = log.directory() + "/" + std::string{repair_marker_name};
+  auto removed = squall::log::remove_if_exists(world, path);
+  if (removed) removed = world.sync_dir(log.directory());
+  if (!removed) fail(disk_failure(path, "remove", removed.error()));
+  if (ended()) return false;
+  world.emit(runtime::EventName::log_repaired, {{"partition", metadata_log_name}, {"end", log.log_end().value()}});
+  return true;
+}
+
 bool QuorumNode::State::carry_out(Effects effects, Offset high_watermark) {
   if (effects.election && !store(*effects.election)) return false;
   if (!carry_out_log(effects.log)) return false;
@@ -233,6 +246,7 @@ bool QuorumNode::State::carry_out(Effects effects, Offset high_watermark) {
     committed = high_watermark;
     tell(Change::committed);
   }
+  if (has_repair_marker && !core.is_repairing() && !finish_repair()) return false;
   for (OutboundRequest& request : effects.requests) send(std::move(request));
   for (OutboundResponse& response : effects.responses) answer(std::move(response));
   return !ended();

@@ -18,6 +18,7 @@
 #include "raft/shell/metadata_log.h"
 #include "raft/shell/peer.h"
 #include "raft/shell/quorum_node.h"
+#include "raft/shell/resend_check.h"
 #include "runtime/condition.h"
 #include "runtime/news.h"
 #include "runtime/wait_group.h"
@@ -75,12 +76,15 @@ struct QuorumNode::State : std::enable_shared_from_this<State> {
   bool finish_snapshot(const FinishSnapshot& finish);
   void owe_recovery_point(Offset end);
   [[nodiscard]] MetadataLogResult<Offset> flush(Offset end);
+  bool finish_repair();
   bool succeeded(const MetadataLogResult<void>& result);
   void send(OutboundRequest request);
   void answer(OutboundResponse response);
   // In the asker's own fiber: what the answer says that it carries.
   void add_bytes(QuorumAnswer& answer, std::uint64_t bytes_max);
   void add_records(QuorumAnswer& answer, const FetchResponse& fetch, std::uint64_t bytes_max);
+  // Fails the node if the records of a Fetch response are corrupt, so that another voter leads.
+  void check_resent(const QuorumAnswer& answer, NodeId replica);
   [[nodiscard]] std::optional<runtime::Endpoint> endpoint_of(NodeId to) const;
   [[nodiscard]] Peer& peer(NodeId to);
 
@@ -94,6 +98,8 @@ struct QuorumNode::State : std::enable_shared_from_this<State> {
   std::map<RequestToken, Asker*> askers;
   std::map<NodeId, std::unique_ptr<Peer>> peers;
   std::optional<Flush> flush_wish;
+  ResendCounter resends;
+  bool has_repair_marker = core.is_repairing();
   bool flushing = false;
   // Ends of records that a lone voter must never cut off, of which no recovery point on disk says so: the first and the last.
   std::optional<std::pair<Offset, Offset>> owed;

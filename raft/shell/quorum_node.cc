@@ -1,5 +1,7 @@
 #include "raft/shell/quorum_node.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -57,13 +59,31 @@ std::optional<QuorumAnswer> QuorumNode::ask(RequestBody request, std::uint64_t b
   };
   const Place place{*state, token};
   state->askers[token] = &asker;
+  const auto* fetch = std::get_if<FetchRequest>(&request);
+  const NodeId replica = fetch == nullptr ? no_node : fetch->replica.id;
   state->step(RequestReceived{token, std::move(request)});
   while (!asker.answer && !state->ended()) asker.told.wait();
   if (!asker.answer || state->failed) return std::nullopt;
   QuorumAnswer answer{.body = *std::move(asker.answer), .bytes = {}};
   state->add_bytes(answer, std::min<std::uint64_t>(bytes_max, state->options.fetch_bytes_max));
+  if (replica != no_node) state->check_resent(answer, replica);
   if (state->failed) return std::nullopt;
   return answer;
+}
+
+void QuorumNode::State::check_resent(const QuorumAnswer& answer, NodeId replica) {
+  const auto* fetch = std::get_if<FetchResponse>(&answer.body);
+  const bool has_successor = core.voters().size() > core.voters().majority();
+  if (fetch == nullptr || answer.bytes.bytes == 0 || !has_successor || !resends.is_suspect(replica, fetch->records_from))
+    return;
+  ByteBuffer bytes(answer.bytes.bytes);
+  const auto read = runtime::pread_full(*answer.bytes.file, bytes, answer.bytes.position);
+  if (!read || ended() || core.epoch() != fetch->current.epoch || fetch->records_from < core.log().start()) return;
+  if (const auto offset = first_corrupt_offset(bytes, fetch->records_from, core.log())) {
+    fail(fmt::format(
+        "{}: the batch at offset {} is corrupt, so node {} cannot catch up; see `squall-broker repair-metadata --help`",
+        log.directory(), *offset, replica));
+  }
 }
 
 void QuorumNode::State::add_bytes(QuorumAnswer& answer, std::uint64_t bytes_max) {

@@ -18,7 +18,8 @@ namespace {
 using protocol::RecordBatchView;
 
 constexpr std::uint64_t piece_bytes = std::uint64_t{1} << 18;
-constexpr std::string_view restore_or_format = "restore the directory from a backup, or reformat the node";
+constexpr std::string_view restore_or_format =
+    "restore the directory from a backup, or see `squall-broker repair-metadata --help`";
 
 std::string ids_of(std::vector<NodeId> ids) {
   std::ranges::sort(ids);
@@ -55,13 +56,14 @@ MetadataLogResult<std::optional<ElectionState>> read_election(runtime::World& wo
 // ---- snapshots ----
 
 // Removes unfinished files; the ids of the snapshots, by offset.
-MetadataLogResult<std::vector<OffsetAndEpoch>> tidy(runtime::World& world, const std::string& dir) {
+MetadataLogResult<std::vector<OffsetAndEpoch>> tidy(runtime::World& world, const std::string& dir, bool& is_repairing) {
   const auto entries = world.list(dir);
   if (!entries) return std::unexpected(disk_failure(dir, "list", entries.error()));
   std::vector<OffsetAndEpoch> ids;
   for (const auto& entry : *entries) {
     if (entry.is_directory) continue;
     const std::string path = dir + "/" + entry.name;
+    is_repairing = is_repairing || entry.name == repair_marker_name;
     const bool unfinished = entry.name.ends_with(part_suffix) ||
                             entry.name.ends_with(std::string{checkpoint_suffix} + std::string{log::deleted_suffix});
     if (unfinished) {
@@ -94,8 +96,8 @@ struct ReadSnapshot {
   SnapshotHead head;
 };
 
-MetadataLogResult<std::vector<ReadSnapshot>> read_snapshots(runtime::World& world, const std::string& dir) {
-  const auto ids = tidy(world, dir);
+MetadataLogResult<std::vector<ReadSnapshot>> read_snapshots(runtime::World& world, const std::string& dir, bool& is_repairing) {
+  const auto ids = tidy(world, dir, is_repairing);
   if (!ids) return std::unexpected(ids.error());
   std::vector<ReadSnapshot> all;
   for (const OffsetAndEpoch id : *ids) {
@@ -253,7 +255,8 @@ MetadataLogResult<FoundOnDisk> restore(runtime::World& world, log::Log& log, con
   if (auto finished = finish_install(world, log, options.dir); !finished) return std::unexpected(std::move(finished.error()));
   auto election = read_election(world, options);
   if (!election) return std::unexpected(std::move(election.error()));
-  auto read = read_snapshots(world, options.dir);
+  bool is_repairing = false;
+  auto read = read_snapshots(world, options.dir, is_repairing);
   if (!read) return std::unexpected(std::move(read.error()));
   std::vector<ReadSnapshot>& all = *read;
   const ReadSnapshot* bootstrap = !all.empty() && all.front().stored.snapshot.id == bootstrap_snapshot ? &all.front() : nullptr;
@@ -281,7 +284,8 @@ MetadataLogResult<FoundOnDisk> restore(runtime::World& world, log::Log& log, con
       .restored = {.election = *election,
                    .log = LogIndex{log.log_start_offset(), log.log_end_offset(), std::move(*epochs), std::move(snapshots)},
                    .voters = std::move(voters),
-                   .committed = log.high_watermark()},
+                   .committed = log.high_watermark(),
+                   .is_repairing = is_repairing},
       .snapshots = std::move(stored)};
 }
 

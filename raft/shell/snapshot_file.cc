@@ -41,9 +41,10 @@ template <class T>
 using SnapshotResult = std::expected<T, UnreadableSnapshot>;
 
 std::unexpected<UnreadableSnapshot> broken(std::string_view path, std::string_view what) {
-  return std::unexpected(
-      UnreadableSnapshot{.cause = UnreadableSnapshot::Cause::content,
-                         .what = fmt::format("{}: {}; restore the file from a backup, or reformat the node", path, what)});
+  return std::unexpected(UnreadableSnapshot{
+      .cause = UnreadableSnapshot::Cause::content,
+      .what =
+          fmt::format("{}: {}; restore the file from a backup, or see `squall-broker repair-metadata --help`", path, what)});
 }
 
 std::unexpected<UnreadableSnapshot> refused_by_disk(std::string_view path, std::string_view verb, runtime::IoError error) {

@@ -7,7 +7,7 @@ import subprocess
 import unittest
 import urllib.request
 
-from cluster_harness import Cluster, until
+from cluster_harness import Cluster, active, until
 from harness import PROGRAM, BrokerTest, consume, free_port, produce
 
 VALUES = [b"amount=%05d " % i + b"x" * 600 for i in range(5000)]  # three segments of the smallest size
@@ -216,6 +216,59 @@ class ThreeReplicas(BrokerTest):
         (last.data / "damaged-logs").unlink()
         last.start()
         self.wait_for(first, "event=log-truncated partition=orders-0")
+
+
+class ThreeVoters(BrokerTest):
+    def repair(self, node):
+        return subprocess.run([str(PROGRAM), "repair-metadata", "--config", str(node.write_properties())], capture_output=True, text=True,
+                              timeout=30)
+
+    def test_a_repaired_voter_abstains_until_it_has_caught_up(self):
+        cluster = Cluster(self.directory, combined=3, broker_session_timeout_ms=4000, default_replication_factor=2)
+        self.addCleanup(cluster.kill)
+        behind, damaged, intact = cluster.start().nodes
+        self.assertEqual(behind.stop(), 0)
+        subprocess.run(["kcat", "-b", cluster.bootstrap, "-P", "-t", "orders"], input=b"kept\n", capture_output=True, check=True, timeout=60)
+        self.assertEqual(self.repair(damaged).returncode, 4, "it is running")
+        self.assertEqual(damaged.stop(), 0)
+        intact.kill()
+        flip(segments(damaged, "__cluster_metadata-0")[0], 70)
+        damaged.start()
+        self.assertEqual(damaged.wait(), CORRUPT_METADATA)
+        self.assertIn("repair-metadata", damaged.output())
+        self.assertEqual(self.repair(damaged).returncode, 0)
+        self.assertTrue(list((damaged.data / "__cluster_metadata-0" / "replaced-1").glob("*.log")))
+        attempts = behind.output().count("role=prospective")
+        damaged.start()
+        behind.start()
+        self.assertTrue(until(lambda: behind.output().count("role=prospective") >= attempts + 3, 30, 0.05), cluster.last_words())
+        self.assertIsNone(cluster.quorum(), "a voter without the topic was elected")
+        intact.start()
+        cluster.wait_whole(topic="orders", partitions=1)
+        self.assertTrue(until(lambda: "event=log-repaired partition=__cluster_metadata-0" in damaged.output(), 30, 0.05))
+        self.assertFalse((damaged.data / "__cluster_metadata-0" / "repair-pending").exists())
+
+    def test_a_leader_with_a_corrupt_log_gives_way(self):
+        cluster = Cluster(self.directory, controllers=3, brokers=1)
+        self.addCleanup(cluster.kill)
+        leader = active(cluster.start())
+        broker = cluster.brokers[0]
+        self.assertEqual(broker.stop(), 0)
+        self.assertEqual(self.repair(broker).returncode, 0)
+        flip(segments(leader, "__cluster_metadata-0")[0], 70)
+        broker.start()
+        self.assertEqual(leader.wait(), 4, cluster.last_words())
+        self.assertIn("the batch at offset 0 is corrupt, so node 1 cannot catch up", leader.output())
+        self.assertTrue(until(lambda: broker.output().count("event=node-started") == 2, 30, 0.05), cluster.last_words())
+
+    def test_a_single_voter_is_not_repaired(self):
+        broker = self.broker()
+        self.assertEqual(broker.stop(), 0)
+        before = contents(broker.log_dir)
+        run = self.repair(broker)
+        self.assertEqual(run.returncode, 2)
+        self.assertIn("restore its directory from a backup", run.stderr)
+        self.assertTrue(contents(broker.log_dir) == before)
 
 
 if __name__ == "__main__":

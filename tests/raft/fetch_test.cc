@@ -68,6 +68,36 @@ TEST(Kip595Fetch, AFollowerCutsItsLogWhereTheLeadersPart) {
   }
 }
 
+TEST(Repair, VoterNeitherVotesNorStands) {
+  Script node{{.election = election(3, -1, 1), .is_repairing = true}};
+  EXPECT_EQ(node.role(), "unattached") << "it was a candidate";
+  node.pass(std::chrono::minutes{1});
+  EXPECT_EQ(node.role(), "unattached");
+  Script intact{{.election = election(3, -1, -1)}};
+  for (const bool pre_vote : {true, false}) {
+    const VoteRequest request{key(1), LeaderEpoch{4}, key(2), at(9, 3), pre_vote};
+    EXPECT_NE(node.receives(request), intact.receives(request));
+  }
+  EXPECT_EQ(node.quorum.election_state().voted.id, no_node);
+  EXPECT_EQ(intact.quorum.election_state().voted.id, NodeId{2});
+}
+
+TEST(Repair, EndsWhenTheLeadersCommittedRecordsAreDurable) {
+  Script node = follower({.is_repairing = true});
+  node.answered(2, records(node, {batch(1, 3, 3)}, -1));
+  node.flushed();
+  node.answered(2, records(node, {}, -1));
+  EXPECT_TRUE(node.quorum.is_repairing()) << "the leader has committed nothing in its epoch";
+  node.answered(2, records(node, {batch(3, 6, 3)}, 6));
+  EXPECT_TRUE(node.quorum.is_repairing()) << "the records are not flushed";
+  node.flushed();
+  node.answered(2, records(node, {batch(6, 8, 3)}, 8));
+  EXPECT_FALSE(node.quorum.is_repairing()) << "later commits do not move the target";
+  node.flushed();
+  node.until_prospective();
+  EXPECT_EQ(node.role(), "prospective");
+}
+
 TEST(Kip595Fetch, ACutBelowTheHighWatermarkEndsTheNode) {
   Script node = follower();
   node.answered(2, records(node, {batch(1, 4, 3)}, 4));

@@ -7,6 +7,7 @@
 
 #include "broker/broker.h"
 #include "broker/storage/format.h"
+#include "broker/storage/repair_metadata.h"
 #include "harness/invariants/server_observer.h"
 #include "harness/plan/node_config.h"
 #include "raft/metadata/metadata_image.h"
@@ -185,6 +186,11 @@ class ServerProcess {
       const auto options = format_options(setup_.plan, *server_.plan, launch_.cluster_id, server_.ever_formatted);
       if (auto done = broker::format_node(world_, *launch_.config, options); !done) return std::unexpected(done.error());
       server_.formatted = server_.ever_formatted = true;
+    }
+    if (launch_.repairs_metadata) {
+      // If the quorum has become dynamic, the start is refused again and the operator replaces the disks.
+      const auto done = broker::repair_metadata(world_, *launch_.config);
+      if (!done && done.error().code != ExitCode::bad_usage) return std::unexpected(done.error());
     }
     return broker_.start();
   }

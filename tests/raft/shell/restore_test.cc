@@ -231,7 +231,7 @@ TEST_F(RestoreTest, ABrokenControlBatchIsRefused) {
   file->durable = file->cached;
   const std::string why = refusal();
   EXPECT_THAT(why, HasSubstr("the batch at offset 4 is corrupt"));
-  EXPECT_THAT(why, HasSubstr("reformat the node"));
+  EXPECT_THAT(why, HasSubstr("repair-metadata"));
 }
 
 TEST_F(RestoreTest, StaticVotersMayChangeOnceTheyAreInTheLog) {

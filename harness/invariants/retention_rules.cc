@@ -16,7 +16,7 @@ std::int64_t segment_bytes_from(const StoredLog& files, Offset start) {
   return static_cast<std::int64_t>(bytes);
 }
 
-bool are_batches_expired(const StoredLog& files, const Expiry& expiry, std::int64_t retention_ms) {
+bool are_batches_expired(const StoredLog& files, const LogStartMove& expiry, std::int64_t retention_ms) {
   if (!expiry.now_ms) return true;
   for (Offset offset = expiry.from; offset < expiry.to;) {
     const ByteBuffer bytes = files.batch_at(offset);
@@ -30,7 +30,7 @@ bool are_batches_expired(const StoredLog& files, const Expiry& expiry, std::int6
 
 }  // namespace
 
-void check_expiry(Invariant& check, const StoredLog& files, const log::LogConfig& config, const Expiry& expiry) {
+void check_expiry(Invariant& check, const StoredLog& files, const log::LogConfig& config, const LogStartMove& expiry) {
   check.require(expiry.to <= expiry.high_watermark, "{} deletes the records of {} below {}, but its high watermark is {}",
                 expiry.node, files.path(), expiry.to, expiry.high_watermark);
   const bool is_large = config.retention_bytes >= 0 && segment_bytes_from(files, expiry.to) >= config.retention_bytes;

@@ -12,7 +12,7 @@
 namespace squall::scenarios {
 
 // A leader moves its log start from `from` to `to`, although no client has requested that. No file is deleted yet.
-struct Expiry {
+struct LogStartMove {
   std::string_view node;
   Offset from;
   Offset to;
@@ -20,6 +20,6 @@ struct Expiry {
   std::optional<std::int64_t> now_ms;  // on the node's wall clock; empty if that may have been set back
 };
 
-void check_expiry(Invariant& check, const StoredLog& files, const log::LogConfig& config, const Expiry& expiry);
+void check_expiry(Invariant& check, const StoredLog& files, const log::LogConfig& config, const LogStartMove& expiry);
 
 }  // namespace squall::scenarios

@@ -206,6 +206,22 @@ class ZooKeeperMode(unittest.TestCase):
         self.assertRegex(lonely.output(), rf"level=warn event=controller-missing for_ms=\d+ epoch=-1 voters={cluster.connect} starting=1")
         lonely.stop()
 
+    def test_a_stored_setting_that_would_lose_a_protection_stops_the_start(self):
+        cluster = ZnodeCluster(self.directory, self.serve(OurServer), brokers=1)
+        self.addCleanup(cluster.kill)
+        node = cluster.nodes[0]
+        znodes = KazooClient(hosts=cluster.connect)
+        znodes.start(timeout=30)
+        self.addCleanup(znodes.stop)
+        path = f"/config/brokers/{node.id}"
+        znodes.create(path, b'{"version":1,"config":{"listeners":"SSL://:9093"}}', makepath=True)
+        node.start()
+        self.assertEqual(node.process.wait(30), 2, node.output())
+        self.assertIn("dynamic listeners are not supported", node.output())
+        znodes.set(path, b'{"version":1,"config":{"log.cleaner.threads":"2"}}')
+        cluster.start()
+        self.assertTrue(until(lambda: "key=log.cleaner.threads" in node.output(), 10), node.output())
+
     def test_topics_come_by_themselves_and_groups_share_them(self):
         cluster = self.start(self.serve(RealServer), chroot="/kafka/a")
         kcat(cluster, "-P", "-t", "greetings", given=b"hello\nworld\n")

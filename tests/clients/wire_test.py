@@ -277,6 +277,7 @@ class Groups(WireTest):
         self.assertEqual(self.commit(old, partitions=(0, 1)), [])
         new = self.heartbeat(old, subscribed_topic_names=["orders", "later"])
         self.assertGreater(new, old)
+        self.assertEqual(self.heartbeat(new, subscribed_topic_names=["later", "orders", "later"]), new, "the same subscription")
         self.assertEqual([self.commit(old), self.commit(old)], [[], []])
         self.assertEqual(self.commit(old, "later"), [STALE_MEMBER_EPOCH], "it came with the new epoch")
         self.assertEqual([self.commit(old - 1), self.commit(new + 1)], [[STALE_MEMBER_EPOCH]] * 2)

@@ -27,6 +27,11 @@ std::int64_t hash_of(const GroupTopics& known, const std::set<std::string>& name
   return bytes.empty() ? 0 : static_cast<std::int64_t>(crc32c(bytes)) + 1;
 }
 
+// A subscription is a set: clients list it in any order.
+bool same_names(const std::vector<std::string>& left, const std::vector<std::string>& right) {
+  return left == right || std::set(left.begin(), left.end()) == std::set(right.begin(), right.end());
+}
+
 }  // namespace
 
 GroupCoordinator::Verdict GroupCoordinator::update_consumer(const GroupMoment& at, Group& group, const std::string& id,
@@ -34,7 +39,7 @@ GroupCoordinator::Verdict GroupCoordinator::update_consumer(const GroupMoment& a
   ConsumerGroup& consumer = *group.consumer;
   const ConsumerMember* const known = consumer.find(id);
   const bool is_new = known == nullptr;
-  const bool subscribes_anew = is_new || known->metadata.subscribed_topic_names != metadata.subscribed_topic_names ||
+  const bool subscribes_anew = is_new || !same_names(known->metadata.subscribed_topic_names, metadata.subscribed_topic_names) ||
                                known->metadata.subscribed_topic_regex != metadata.subscribed_topic_regex ||
                                known->metadata.server_assignor != metadata.server_assignor;
   const bool is_news = is_new || known->metadata != metadata;
@@ -141,6 +146,17 @@ void GroupCoordinator::write_current(Group& group, const std::string& id, const 
   record.state = static_cast<std::int8_t>(next.state);
   list_partitions(next.assigned, record.assigned_partitions);
   list_partitions(next.revoking, record.partitions_pending_revocation);
+  // For Kafka's coordinator. Squall derives the same epochs from the sequence of records.
+  const ConsumerMember& member = group.consumer->member_named(id);
+  for (auto* const topics : {&record.assigned_partitions, &record.partitions_pending_revocation}) {
+    for (auto& topic : *topics) {
+      auto& epochs = topic.assignment_epochs.emplace();
+      for (const std::int32_t index : topic.partitions) {
+        const auto since = member.owned_since.find({topic.topic_id, index});
+        epochs.push_back(since != member.owned_since.end() && since->second > 0 ? since->second : std::max(next.epoch, 0));
+      }
+    }
+  }
   (void)write(protocol::ConsumerGroupCurrentMemberAssignmentKey{group.id, id}, 0, record);
 }
 

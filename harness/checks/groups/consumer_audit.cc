@@ -119,8 +119,10 @@ bool ConsumerAudit::follow_members(const AuditStep& step, const std::optional<Ca
         step.log.members, [&](const auto& one) { return one.second.metadata.instance_id == metadata.instance_id; });
     step.expect(step.checks.membership, holders == 1, "has {} members with instance id {}", holders, *metadata.instance_id);
   }
-  return removed || caller->before == nullptr ||
-         caller->before->metadata.subscribed_topic_names != metadata.subscribed_topic_names ||
+  const auto names_of = [](const protocol::ConsumerGroupMemberMetadataValue& one) {
+    return std::set<std::string_view>{one.subscribed_topic_names.begin(), one.subscribed_topic_names.end()};
+  };
+  return removed || caller->before == nullptr || names_of(caller->before->metadata) != names_of(metadata) ||
          caller->before->metadata.subscribed_topic_regex != metadata.subscribed_topic_regex ||
          caller->before->metadata.server_assignor != metadata.server_assignor;
 }

@@ -195,6 +195,22 @@ TEST_F(ConsumerProtocol, WhatCannotBeIsRefusedAndChangesNothing) {
   EXPECT_EQ(core->size(), 0U);
 }
 
+TEST_F(ConsumerProtocol, AssignmentRecordsHaveTheEpochSinceWhichEachPartitionIsOwned) {
+  const PartitionSet all = given(heed(joining("a")));
+  (void)heed(joining("b"));
+  const PartitionSet kept = given(heed(beat("a", 1, all)));
+  ASSERT_EQ(heed(beat("a", 1, kept)).member_epoch, 2);
+  protocol::ConsumerGroupCurrentMemberAssignmentValue last;
+  for (const GroupRecord& record : log) {
+    if (!record.value) continue;
+    const auto value = protocol::decode_group_value(load_be<std::int16_t>(record.key.data()), *record.value);
+    if (value && std::holds_alternative<decltype(last)>(*value)) last = std::get<decltype(last)>(*value);
+  }
+  EXPECT_EQ(last.member_epoch, 2);
+  ASSERT_EQ(last.assigned_partitions.size(), 1U);
+  EXPECT_EQ(last.assigned_partitions[0].assignment_epochs, std::vector<std::int32_t>(kept.size(), 1));
+}
+
 TEST_F(ConsumerProtocol, OnlyWhoKnowsItsEpochCommitsAndFetches) {
   (void)heed(joining("a"));
   EXPECT_EQ(commit("a", 1, 42), ErrorCode::none);

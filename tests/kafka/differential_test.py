@@ -1,0 +1,81 @@
+#!/usr/bin/python3
+"""Sends the same generated requests to Apache Kafka and to Squall, at every version that both serve, and compares the responses."""
+
+import re
+import shutil
+import tempfile
+import unittest
+
+import apache_kafka
+import differential
+import request_cases
+from wire_codec import kafka_messages
+
+# Patterns for the request's label and for the field's path. docs/reference/protocol.md gives the reasons.
+KNOWN_DIFFERENCES = {
+    "missing features": [("^ApiVersions", "api_keys$|supported_features$"), ("^CreateTopics", "configs$"),
+                         ("^Produce.*=transactional$", "error_code")],
+    "stricter batch checks": [("^Produce.*=(unordered offsets|LogAppendTime)$", "")],
+    "accepted in more versions": [(r"^Metadata v1[01],.*topic_id=", ""), (r"^Metadata v1\d,.*name=None", ""),
+                                  ("^SyncGroup v5,.*protocol_(type|name)=None", "error_code")],
+    "repeated entries": [("^(Fetch|DeleteRecords|DescribeProducers|DescribeQuorum|ElectLeaders|AlterPartitionReassignments|UpdateFeatures) "
+                          ".* is repeated$", "^response")],
+    "invalid topic names": [(r"AlterConfigs.*resource_name='(|bad name!)'$", "error_code")],
+    "empty groups": [("^JoinGroup.*no group|^OffsetDelete.*empty group", "after.state")],
+    "descriptions": [("Describe", "client_host|subscribed_topic_regex"), ("^DescribeQuorum", "replica_directory_id|nodes$"),
+                     ("^CreateTopics.*validate_only", "topic_id")],
+    "sizes of internal logs": [("^DescribeQuorum", "high_watermark|log_end_offset"), ("^DescribeLogDirs.*is null", "partition_size")],
+}
+UNKNOWN_SERVER_ERROR = -1
+# These change the quorum, which a single node cannot do.
+NOT_GENERATED = {"AddRaftVoter", "RemoveRaftVoter"}
+
+
+def explanation(label, path, kafka, squall):
+    if path.endswith("error_code") and kafka == UNKNOWN_SERVER_ERROR and squall > 0:
+        return "specific errors"
+    return next((name for name, patterns in KNOWN_DIFFERENCES.items()
+                 if any(re.search(request, label) and re.search(field, path) for request, field in patterns)), None)
+
+
+class Differential(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        directory = cls.enterClassContext(tempfile.TemporaryDirectory())
+        kafka, squall = (cls.enterClassContext(apache_kafka.Node(f"{directory}/{name}", differential.PROPERTIES)) for name in ("kafka", "squall"))
+        kafka.format()
+        shutil.copytree(kafka.data, squall.data)
+        messages = kafka_messages(apache_kafka.BUILD / "kafka" / apache_kafka.LATEST / f"kafka-clients-{apache_kafka.LATEST}.jar")
+        cls.kafka = differential.Session(kafka.start_kafka(), messages)
+        cls.addClassCleanup(cls.kafka.client.close)
+        cls.squall = differential.Session(squall.start_squall(), messages)
+        cls.addClassCleanup(cls.squall.client.close)
+
+    def test_every_api_of_squall_has_kafkas_versions_and_generated_requests(self):
+        kafka, squall = self.kafka.served(), self.squall.served()
+        self.assertEqual(squall, {api: kafka.get(api) for api in squall})
+        self.assertEqual(squall.keys() - NOT_GENERATED, {cases.api for cases in request_cases.ALL})
+
+    def test_responses_differ_only_as_documented(self):
+        served = self.squall.served()
+        unexplained, explained, count = [], set(), 0
+        for cases in request_cases.ALL:
+            for version in served[cases.api]:
+                for (label, kafka), (_, squall) in zip(self.kafka.run(cases, version), self.squall.run(cases, version), strict=True):
+                    count += 1
+                    for path, left, right in differential.differences(kafka, squall):
+                        reason = explanation(label, path, left, right)
+                        if reason:
+                            explained.add(reason)
+                        else:
+                            unexplained.append(f"{label}: {path} is {left!r:.300} in Kafka and {right!r:.300} in Squall")
+        print(f"{count} requests compared")
+        self.assertFalse(len(unexplained), "\n" + "\n".join(unexplained[:100]))
+        self.assertGreater(count, 4000)
+        self.assertEqual(explained, {*KNOWN_DIFFERENCES, "specific errors"}, "remove the entries that no longer apply")
+        page = (apache_kafka.TOP / "docs" / "reference" / "protocol.md").read_text().lower()
+        self.assertEqual([name for name in explained if f"| {name} |" not in page], [])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -20,9 +20,9 @@ def open_files(limit):
 
 class OpenFiles(BrokerTest):
     def write_and_read_back(self, partitions, limit):
-        broker = self.make(num_partitions=partitions // 2).start(**open_files(limit))
-        values = [b"%d" % i for i in range(8 * partitions)]  # leaves one partition in ten million empty
-        topics = ("left", "right")  # one request may create at most 10,000 partitions
+        broker = self.make(num_partitions=partitions // 4).start(**open_files(limit))
+        values = [b"%d" % i for i in range(2 * partitions)]  # eight for each partition of a topic
+        topics = ("a", "b", "c", "d")  # one request may create fewer than 10,000 partitions
         for topic in topics:
             kcat(broker, "-P", "-K:", "-t", topic, "-X", "message.timeout.ms=600000", "-X", "request.timeout.ms=600000",
                  "-X", "socket.timeout.ms=300000", given=b"".join(b"%s:%s\n" % (value, value) for value in values), seconds=600)

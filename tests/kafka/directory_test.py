@@ -138,7 +138,9 @@ class RoundTrip(unittest.TestCase):
         self.verify()
         self.write("kafka-again")
         self.verify()
-        self.assertEqual(re.findall(r".*\] ERROR .*", self.node.output()), [])
+        # Squall stores no per-partition assignment epochs. Kafka logs that, and uses the member epoch.
+        errors = [line for line in self.node.output().splitlines() if "] ERROR " in line and "Size of assignment epochs 0 " not in line]
+        self.assertEqual(errors, [])
 
     def round_trip(self, version, dynamic):
         self.create_node(version, dynamic)

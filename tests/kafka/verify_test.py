@@ -2,7 +2,6 @@
 """`squall-broker verify` and the scrubber find no damage in directories that Apache Kafka wrote, unless there is some."""
 
 import json
-import signal
 import subprocess
 import tempfile
 import unittest
@@ -38,8 +37,9 @@ class KafkaDirectories(unittest.TestCase):
             producer.stdin.write(b"aborted:value\n" * 1000)
             producer.stdin.flush()
             written = until(lambda: b"aborted" in max(partition.glob("*.log")).read_bytes(), 60, 0.05)
-            producer.send_signal(signal.SIGTERM)
+            producer.kill()
         self.assertTrue(written)
+        kcat(node, *PRODUCE, "-X", "transactional.id=a", given=b"successor:value\n")
         self.assertTrue(until(lambda: any(path.stat().st_size for path in partition.glob("*.txnindex")), 60, 0.05))
 
     def check(self, version):

@@ -76,7 +76,7 @@ void add_error_in_file(Draft& draft, const Choices& choices, std::uint64_t numbe
   draft.faults.push_back(fault.table("disk_eio", Table{}.word("node", "event.node").word("op", changes_entry ? "name" : call)));
 }
 
-// Clients look up old offsets and times while single reads fail.
+// Clients look up old offsets and times while reads fail.
 void add_failing_lookups(Draft& draft, const Choices& choices) {
   if (!draft.has_brokers() || !choices.percent("present", draft.focus == Focus::storage ? 20 : 4)) return;
   Table reader;
@@ -89,7 +89,9 @@ void add_failing_lookups(Draft& draft, const Choices& choices) {
   Table fault;
   fault.word("name", "failing-lookups").time("at", draft.duration * choices.between("at", 20, 60) / 100);
   fault.time("every", draft.timer(choices, "every", 100, 200)).number("times", 4);
-  const Table errors = Table{}.word("node", "any.broker").word("op", "read").word("one_in", "uniform(1, 12)");
+  Table errors = Table{}.word("node", "any.broker").word("op", "read").word("one_in", "uniform(1, 12)");
+  // Code that ignores an error may succeed at its next attempt, unless the disk keeps failing until the heal.
+  if (choices.percent("persistent", 45)) errors.number("one_in", 1).number("times", 1'000'000'000);
   draft.faults.push_back(fault.table("disk_eio", errors));
 }
 

@@ -62,7 +62,8 @@ struct Draft {
   // The broker session timeout. Other timers, rates and fault durations are multiples of it, so the cost of a run hardly
   // depends on it.
   Duration unit{};
-  Duration duration{};  // of the fault phase
+  Duration duration{};              // of the fault phase
+  Duration check_quorum_timeout{};  // set by the quorum
 
   // The scenario's tables.
   Table cluster;

@@ -45,6 +45,7 @@ void add_quorum(Draft& draft, const Choices& choices) {
   config.millis("initial.broker.registration.timeout.ms", draft.timer(choices, "registration", 800, 6000));
   const Duration fetch_timeout = draft.timeout(choices, "fetch timeout", 50, 200);
   config.millis("controller.quorum.fetch.timeout.ms", fetch_timeout);
+  draft.check_quorum_timeout = fetch_timeout * 3 / 2;
   config.millis("controller.quorum.election.timeout.ms", draft.timeout(choices, "election timeout", 20, 100));
   config.millis("controller.quorum.election.backoff.max.ms", draft.timer(choices, "election backoff", 0, 100));
   config.millis("controller.quorum.request.timeout.ms", fetch_timeout * choices.scaled("request timeout", 60, 300) / 100);

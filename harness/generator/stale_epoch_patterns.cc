@@ -28,8 +28,16 @@ void add_reelected_controller(Draft& draft, const Choices& choices) {
   isolation.word("from", "all.controllers").word("to", "all.controllers").word("mode", "refuse");
   Table fault;
   fault.word("name", "no-quorum").time("at", draft.timer(choices, "at", 20, 100));
-  fault.time("every", draft.timer(choices, "every", 350, 500));
-  draft.faults.push_back(fault.table("partition", isolation.time("for", draft.timer(choices, "isolation", 100, 250))));
+  const Duration lasts = draft.check_quorum_timeout + draft.timer(choices, "isolation", 5, 40);
+  fault.time("every", lasts + draft.timer(choices, "every", 200, 300));
+  draft.faults.push_back(fault.table("partition", isolation.time("for", lasts)));
+  if (draft.controllers > 2) {
+    // Without one of the standbys, the next leader may need the old leader's vote, and so its longer log.
+    Table pause;
+    pause.word("name", "absent-standby").word("after", "no-quorum").number("times", 8);
+    const Table standby = Table{}.word("node", "controller.standby").time("for", lasts + draft.share(150));
+    draft.faults.push_back(pause.table("pause", standby));
+  }
   const Table on = Table{}.word("event", "quorum-role-changed").table("where", Table{}.word("role", "resigned"));
   add_delay_burst(draft, choices, Table{}.word("name", "delayed-resignation").table("on", on), "event.node");
 }

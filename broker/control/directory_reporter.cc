@@ -1,6 +1,7 @@
 #include "broker/control/directory_reporter.h"
 
 #include <map>
+#include <utility>
 
 #include "broker/control/controller_channel.h"
 #include "broker/control/lifecycle.h"
@@ -50,9 +51,10 @@ void DirectoryReporter::attach(const raft::MetadataLoader& loader, BrokerLifecyc
   channel_ = &channel;
 }
 
-void DirectoryReporter::start() {
+void DirectoryReporter::start(PartitionSource source) {
   several_ = storage_.logs().dirs().size() > 1;
-  everything_is_news();
+  watches_topics_ = several_ || source == PartitionSource::controller_requests;
+  all_topics_ = true;
   auto inside = gate_.enter();
   if (!inside) return;
   // Left before the reporter goes.
@@ -70,13 +72,9 @@ void DirectoryReporter::stop() {
 
 void DirectoryReporter::metadata_changed(const raft::MetadataDelta& change) {
   if (lifecycle_ == nullptr) return;  // it is of no quorum
-  if (change.all) everything_is_news();
-  if (several_) topics_.insert(change.topics.begin(), change.topics.end());
-  if (!topics_.empty()) news_.notify_all();
-}
-
-void DirectoryReporter::everything_is_news() {
-  for (const auto& [name, topic] : loader_->image()->topics) topics_.insert(name);
+  all_topics_ = all_topics_ || change.all;
+  if (watches_topics_) topics_.insert(change.topics.begin(), change.topics.end());
+  if (all_topics_ || !topics_.empty()) news_.notify_all();
 }
 
 void DirectoryReporter::tell_failed() {
@@ -87,7 +85,7 @@ void DirectoryReporter::tell_failed() {
   }
   lifecycle_->set_offline_log_dirs(std::move(failed));  // also during shutdown, while heartbeats continue
   if (!several_ || stopped_) return;
-  everything_is_news();
+  all_topics_ = true;
   news_.notify_all();
 }
 
@@ -118,8 +116,11 @@ Request DirectoryReporter::next_request(std::set<std::string>& topics) {
 
 void DirectoryReporter::run() {
   while (!stopped_) {
-    news_.wait([this] { return stopped_ || !topics_.empty(); });
+    news_.wait([this] { return stopped_ || all_topics_ || !topics_.empty(); });
     if (stopped_) return;
+    if (std::exchange(all_topics_, false)) {
+      for (const auto& [name, topic] : loader_->image()->topics) topics_.insert(name);
+    }
     std::set<std::string> topics;
     const Request request = next_request(topics);
     if (request.directories.empty()) continue;

@@ -7,6 +7,7 @@
 // directory that has failed the heartbeats tell; a replica there that the controller had not heard of is told all the same.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <set>
 #include <string>
@@ -34,8 +35,11 @@ class DirectoryReporter {
   // The broker is a member of a quorum; until then nothing is reported. All outlive the reporter's fiber.
   void attach(const raft::MetadataLoader& loader, BrokerLifecycle& lifecycle, ControllerChannel& channel);
 
+  // A migrating broker gets its partitions in LeaderAndIsr requests, before or after it finds them in the metadata log. One
+  // look at the start is then not enough.
+  enum class PartitionSource : std::uint8_t { metadata_log, controller_requests };
   // The broker is registered, and has its partitions.
-  void start();
+  void start(PartitionSource source = PartitionSource::metadata_log);
   // Tells nothing more. `wait` returns when its fiber has ended, which takes no longer than the controller channel is open.
   void stop();
   void wait() { gate_.close_and_wait(); }
@@ -49,7 +53,6 @@ class DirectoryReporter {
   void run();
   // What the controller does not know yet, of topics that are then done with.
   [[nodiscard]] protocol::AssignReplicasToDirsRequest next_request(std::set<std::string>& topics);
-  void everything_is_news();
 
   runtime::World& world_;
   NodeId self_;
@@ -61,7 +64,10 @@ class DirectoryReporter {
   BrokerLifecycle* lifecycle_ = nullptr;
   ControllerChannel* channel_ = nullptr;
   bool several_ = false;
+  bool watches_topics_ = false;  // every changed topic is checked again
   bool stopped_ = false;
+  // The fiber lists the topics itself: during `metadata_changed`, the loader still returns the previous image.
+  bool all_topics_ = false;
   std::set<std::string> topics_;  // to look at
   runtime::Condition news_;
   runtime::Gate gate_;

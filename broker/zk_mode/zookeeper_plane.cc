@@ -44,7 +44,7 @@ std::expected<void, StartError> ZooKeeperPlane::join_cluster() {
   if (!znodes_->wait_until_loaded()) return setup_.status.start_aborted();
   setup_.host.begin_serving();
   if (migrates) {
-    member_.directories().start();
+    member_.directories().start(DirectoryReporter::PartitionSource::controller_requests);
     member_.lifecycle()->set_ready();
   }
   return {};

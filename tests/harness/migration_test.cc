@@ -117,6 +117,42 @@ duration = "30s"
   EXPECT_EQ(result->verdict, Verdict::held);
 }
 
+// The wiped broker is the last ISR member, and may lead only after it has reported its new directory. It gets its partitions
+// from the controller's requests before it has fetched a snapshot of the metadata log.
+TEST(MigrationRun, WipedBrokerReportsItsNewDirectoryThoughItsMetadataLogLags) {
+  for (const int snapshot_bytes : {500, 700, 1400, 2000}) {
+    const std::string cluster = R"(ensemble = 1
+brokers = 2
+controllers = 1
+[cluster.config]
+"zookeeper.session.timeout.ms" = 4000
+"broker.session.timeout.ms" = 3000
+"broker.heartbeat.interval.ms" = 500
+"metadata.log.segment.bytes" = 300
+"metadata.max.retention.bytes" = 0
+"metadata.log.max.record.bytes.between.snapshots" = )";
+    const auto scenario = parsed(cluster + std::to_string(snapshot_bytes), "at = \"100ms\"", R"toml([[topic]]
+name = "orders"
+partitions = 1
+replication = 2
+[[workload]]
+produce = "orders"
+rate = "10/s"
+[[fault]]
+on = { event = "controller-phase", where = { phase = "mirrored" } }
+delay = "300ms"
+wipe = { node = "broker-2", for = "6s" }
+[run]
+duration = "15s"
+)toml");
+    ASSERT_TRUE(scenario) << scenario.error().to_string();
+    const auto result = run_scenario(*scenario, {});
+    ASSERT_TRUE(result) << result.error().to_string();
+    EXPECT_THAT(result->findings, testing::IsEmpty()) << snapshot_bytes << ": " << result->findings.front().what;
+    EXPECT_EQ(result->verdict, Verdict::held) << snapshot_bytes;
+  }
+}
+
 // The quorum does not wait for a broker that has neither a znode nor replicas.
 TEST(MigrationOperator, RestartsABrokerThatIsStillStartingWhenTheQuorumTakesOver) {
   const auto scenario = parsed("ensemble = 1\nbrokers = 2\ncontrollers = 1", "at = \"25s\"", R"toml([[topic]]

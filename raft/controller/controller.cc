@@ -11,6 +11,24 @@
 #include "raft/metadata/record_version.h"
 
 namespace squall::raft {
+namespace {
+
+// Kafka 3.9 leaves a broker that registers after a crash as the leader of its unreplicated partitions, although it is fenced.
+// A log may therefore contain that state, but no decision of this controller creates it.
+void check_fenced_leaders(const MetadataImage& before, const MetadataImage& after) {
+  // Between the batches of one transaction a broker may be fenced with its leaderships still to move.
+  if (after.before_transaction != nullptr) return;
+  const auto is_fenced_leader = [](const MetadataImage& image, NodeId id) {
+    const BrokerImage* broker = image.brokers.get(id);
+    return broker != nullptr && broker->fenced && image.index.any(PartitionRole::leads, id);
+  };
+  const MetadataImage& earlier = before.before_transaction != nullptr ? *before.before_transaction : before;
+  for (const auto& [id, broker] : after.brokers) {
+    SQUALL_ASSERT(!broker.fenced || !is_fenced_leader(after, id) || is_fenced_leader(earlier, id), "no fenced broker leads");
+  }
+}
+
+}  // namespace
 
 Controller::Controller(ControllerSettings settings, const ConfigSchema& schema, Records bootstrap, Random random)
     : settings_{std::move(settings)},
@@ -67,6 +85,7 @@ bool Controller::replay(std::span<const protocol::MetadataRecord> records, Offse
   touched_ = builder.touched_partitions();
   Image next = builder.finish(offset);
   check_epochs(*image_, *next);
+  if (is_active()) check_fenced_leaders(*image_, *next);
   image_ = std::move(next);
   if (is_active()) {
     uncommitted_.push_back({offset, image_});
@@ -128,11 +147,6 @@ void Controller::check_invariants() const {
   for (const PartitionKey& key : touched_) {
     const PartitionImage* partition = image_->find(key);
     SQUALL_ASSERT(partition == nullptr || !wrong_with(*partition), "a partition is well formed");
-  }
-  // Between the batches of one transaction a broker may be fenced with its leaderships still to move.
-  if (image_->before_transaction != nullptr) return;
-  for (const auto& [id, broker] : image_->brokers) {
-    SQUALL_ASSERT(!broker.fenced || !image_->index.any(PartitionRole::leads, id), "no fenced broker leads");
   }
 }
 

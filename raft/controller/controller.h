@@ -23,7 +23,7 @@
 // losing the leadership drops them. The shell then replays from `image().end_offset` on, from the log.
 //
 // Invariant: the image is what replaying the log from its start to `end_offset` gives.
-// Invariant: partitions that were touched are well formed (see `wrong_with`), and no fenced broker leads one.
+// Invariant: partitions that were touched are well formed (see `wrong_with`), and no decision makes a fenced broker lead one.
 // Invariant: leader and partition epochs never go back while a topic lives.
 #pragma once
 

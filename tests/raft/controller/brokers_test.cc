@@ -344,6 +344,24 @@ void register_with_directories(Cluster& cluster, std::vector<Uuid> directories, 
   cluster.heartbeat(2);
 }
 
+TEST(Registration, FencedLeaderInALogFromKafkaIsReplayedAndLeavesAtItsNextRegistration) {
+  Cluster cluster;
+  cluster.start_brokers(1);
+  cluster.create("t", {{0}});
+  cluster.controller.resign();
+  protocol::BrokerRegistrationChangeRecord fenced;
+  fenced.broker_id = 0;
+  fenced.broker_epoch = cluster.epoch_of(0);
+  fenced.fenced = 1;
+  cluster.take({fenced});
+  cluster.take(cluster.controller.become_active(LeaderEpoch{2}, cluster.now));
+  cluster.register_broker(1);
+  EXPECT_EQ(cluster.partition("t").leader, NodeId{0});
+  cluster.now += std::chrono::minutes{1};
+  ASSERT_EQ(code(cluster.register_broker(0, 2).error_code), ErrorCode::none);
+  EXPECT_EQ(cluster.partition("t").leader, no_node);
+}
+
 // Broker 2 registers with two directories; "t" has a partition on it and 0, and one on it and 1.
 void start_with_two_directories(Cluster& cluster) {
   cluster.start_brokers(2);

@@ -82,7 +82,8 @@ std::expected<void, StartError> NodeStorage::read_cluster_id(std::string& cluste
   return cannot_start(ExitCode::corrupt_metadata,
                       fmt::format("{}: not formatted; if node {} is new, run `squall-broker format` with its configuration "
                                   "and its cluster id; otherwise its data is lost: restore it from a backup, or, only if "
-                                  "other in-sync replicas hold all of it, format it and let it replicate everything again",
+                                  "other in-sync replicas hold all of it, format it and let it replicate everything again; a "
+                                  "voter of a static quorum also needs `squall-broker repair-metadata` after the format",
                                   config_.metadata_log_dir, config_.node_id));
 }
 

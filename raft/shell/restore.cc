@@ -218,6 +218,12 @@ MetadataLogResult<void> read_voters(log::Log& log, const std::string& dir, Offse
       while (cursor.next(batch) && batch.base_offset() <= from) {
         if (batch.last_offset() < from) continue;
         if (auto done = read_batch(batch, dir, voters); !done) return done;
+        // The CRC does not cover the epoch.
+        if (const LeaderEpoch epoch = log.epoch_at(from); epoch != no_epoch && epoch != batch.partition_leader_epoch()) {
+          return std::unexpected(fmt::format("{}: the batch at offset {} has epoch {}, but {} has {}; {}", dir, from,
+                                             batch.partition_leader_epoch(), log::epoch_checkpoint_name, epoch,
+                                             restore_or_format));
+        }
         from = batch.next_offset();
       }
     }

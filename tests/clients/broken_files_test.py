@@ -125,11 +125,14 @@ class BrokenFiles(BrokerTest):
         def break_chain(data):
             data[8:12] = b"\x7f\xff\xff\xff"  # the length of the first batch
 
+        def raise_epoch(data):
+            data[15] ^= 128  # the leader epoch of the first batch
+
         def cut(data):
             del data[len(data) // 2:]
 
         cases = [(flip, ["the batch at offset", "the CRC does not match"]), (break_chain, ["the metadata log is corrupt at offset 0", "broken-chain"]),
-                 (cut, ["the metadata log is corrupt at offset"])]
+                 (raise_epoch, ["the batch at offset 0 has epoch 129"]), (cut, ["the metadata log is corrupt at offset"])]
         broker = self.filled(clean=True)
         segment = sorted((broker.log_dir / "__cluster_metadata-0").glob("*.log"))[-1]
         (broker.log_dir / ".kafka_cleanshutdown").unlink()

@@ -111,7 +111,7 @@ TEST_F(SnapshotFileTest, AnUnknownMetadataRecordIsToldOnlyToWhoWantsTheRecords) 
   EXPECT_TRUE(read(bytes, 4).has_value());
   const auto visited = read(bytes, 4, [](const protocol::MetadataRecord&) {});
   ASSERT_FALSE(visited.has_value());
-  EXPECT_THAT(visited.error().what, testing::HasSubstr("/s: record 1: "));
+  EXPECT_THAT(visited.error().what, testing::HasSubstr("/s: cannot decode record 1: "));
 }
 
 }  // namespace

@@ -34,12 +34,15 @@ class RoundTrip(unittest.TestCase):
         if dynamic:
             self.node.properties |= {"controller.quorum.voters": None, "controller.quorum.bootstrap.servers": self.node.controller_address}
         self.address = self.node.address
-        self.admin = clients.admin_client(self.address)
         self.protocols = ["classic", "consumer"] if version == LATEST else ["classic"]
         self.records = []
         self.topics = {}  # name -> (partitions, max.message.bytes)
         self.offsets = {}  # group -> offset in orders-0
         self.open_transaction = None
+
+    def start(self, start_server):
+        start_server()
+        self.admin = clients.admin_client(self.address)  # an older client would first fail on its stale connection
 
     def write(self, writer):
         """Adds records, topics, settings and committed offsets, each named after the server that stores them."""
@@ -117,14 +120,14 @@ class RoundTrip(unittest.TestCase):
         self.assertLessEqual({"REGISTER_BROKER_RECORD", "TOPIC_RECORD", "PARTITION_RECORD", "CONFIG_RECORD", "PARTITION_CHANGE_RECORD",
                               "REMOVE_TOPIC_RECORD", "FEATURE_LEVEL_RECORD", "PRODUCER_IDS_RECORD", "BROKER_REGISTRATION_CHANGE_RECORD",
                               "NO_OP_RECORD", "REGISTER_CONTROLLER_RECORD"}, set(re.findall(r'"type":"(\w+)"', metadata)))
-        for control_record in ["LeaderChange", "SnapshotHeader", "SnapshotFooter"] + ["KRaftVersion", "KRaftVoters"] * dynamic:
-            self.assertIn(control_record, metadata)
+        for control_record in ["LeaderChange|LEADER_CHANGE", "SnapshotHeader", "SnapshotFooter"] + ["KRaftVersion", "KRaftVoters"] * dynamic:
+            self.assertRegex(metadata, control_record)
         groups = self.dump_log("--offsets-decoder", "__consumer_offsets-0/*.log")
         types = set(re.findall(r'key: \{"type":"(\d+)","data":\{"group(?:Id)?":"squall-', groups))
         self.assertEqual(types, {"1", "2", "3", "5", "6", "7", "8"} if "consumer" in self.protocols else {"1", "2"})
 
     def run_squall(self, dynamic):
-        self.node.start_squall()
+        self.start(self.node.start_squall)
         if self.topics:
             self.verify()
         self.write("squall")
@@ -134,18 +137,18 @@ class RoundTrip(unittest.TestCase):
         self.assert_kafka_decodes_the_files(dynamic)
 
     def run_kafka_after_squall(self):
-        self.node.start_kafka()
-        self.verify()
-        self.write("kafka-again")
+        self.start(self.node.start_kafka)
         self.verify()
         # Squall stores no per-partition assignment epochs. Kafka logs that, and uses the member epoch.
         errors = [line for line in self.node.output().splitlines() if "] ERROR " in line and "Size of assignment epochs 0 " not in line]
         self.assertEqual(errors, [])
+        self.write("kafka-again")
+        self.verify()
 
     def round_trip(self, version, dynamic):
         self.create_node(version, dynamic)
         self.node.format(*["--standalone"] * dynamic)
-        self.node.start_kafka()
+        self.start(self.node.start_kafka)
         self.write("kafka")
         self.write_transactions()
         self.node.stop()

@@ -186,6 +186,23 @@ void list_nodes(const MetadataImage& image, std::string_view listener, protocol:
   }
 }
 
+// Admin clients wait for the controller to appear among the brokers, librdkafka until its next refresh minutes later. This
+// broker is not listed while its image shows it fenced, which includes the moment after it starts to serve.
+void name_listed_controller(const MetadataImage& image, const BrokerConfig& config, const ListenerState& listener,
+                            protocol::MetadataResponse& response) {
+  const std::int32_t self = config.node_id.value();
+  // With other brokers registered, an empty list is better: clients ignore it and keep the addresses that they know.
+  if (response.brokers.empty() && image.brokers.size() == 1 && image.brokers.contains(config.node_id)) {
+    auto& node = response.brokers.emplace_back();
+    node.node_id = self;
+    node.host = listener.advertised_host;
+    node.port = listener.advertised_port;
+    node.rack = config.rack;
+  }
+  const bool listed = std::ranges::any_of(response.brokers, [&](const auto& node) { return node.node_id == self; });
+  response.controller_id = listed || response.brokers.empty() ? self : response.brokers.front().node_id;
+}
+
 Disposition handle(RequestContext& context, const BrokerConfig& config, const NodeIdentity& identity,
                    const NodeStorage& storage, const LocalPartitions& local, ControlPlane& control, GroupService& groups) {
   const Subsystems broker{config, storage, local, control, groups};
@@ -194,7 +211,6 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const No
   protocol::MetadataResponse response;
   const ListenerState& listener = *context.connection.listener;
   response.cluster_id = identity.cluster_id;
-  response.controller_id = broker.config.node_id.value();
   const bool all = !request.topics || (context.version == 0 && request.topics->empty());
   if (all) {
     const Cluster cluster{context, broker};
@@ -207,6 +223,7 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const No
     for (Answer& topic : response.topics) topic.topic_authorized_operations = authorized::on_topic;
   }
   list_nodes(*broker.control.image(), listener.config.name, response);
+  name_listed_controller(*broker.control.image(), config, listener, response);
   context.world.charge(runtime::Cost::partition, response.topics.size());
   return context.answer(response);
 }

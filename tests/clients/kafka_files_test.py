@@ -164,6 +164,20 @@ class KafkaFiles(BrokerTest):
                 stream.sendall(frame(request(2, 2, 1, body)))
                 self.assertEqual(struct.unpack(">hqq", read_frame(stream)[-18:]), (0, -1, latest))
 
+    def test_the_first_metadata_response_lists_the_controller(self):
+        node = self.stopped_node(num_partitions=50)
+        node.launch()
+        deadline = time.monotonic() + 30
+        while True:  # the port accepts connections before the node serves them
+            with contextlib.suppress(ConnectionRefusedError), connect(node) as stream:
+                stream.sendall(frame(request(3, 1, 7, struct.pack(">i", 0))))
+                response = read_frame(stream)
+                break
+            self.assertLess(time.monotonic(), deadline, node.output())
+            time.sleep(0.005)
+        broker = struct.pack(">i", 1) + text("127.0.0.1") + struct.pack(">ih", node.port, -1)
+        self.assertEqual(response, struct.pack(">ii", 7, 1) + broker + struct.pack(">ii", 1, 0))
+
     def test_a_live_segment_has_index_files(self):
         node = self.broker()
         produce(node, "orders", [b"first"])

@@ -43,8 +43,7 @@ void scrub_log(Log& log, const ScrubHooks& hooks) {
     if (end <= state.log_start) continue;
     const SegmentBounds bounds{.size = segment->size(), .base = segment->base_offset(), .next_base = end};
     const LeaderEpochs epochs = state.epochs;
-    const std::shared_ptr<runtime::File> file = segment->file();
-    const auto check = check_segment_file(state.world, *file, bounds, epochs, {.on_read = hooks.on_read});
+    const auto check = check_segment_file(state.world, *segment->file(), bounds, epochs, {.on_read = hooks.on_read});
     if (!check) {
       // Other errors, such as a lack of descriptors, say nothing about the data.
       if (check.error() != runtime::IoError::io_failure && check.error() != runtime::IoError::invalid_argument) continue;
@@ -65,9 +64,9 @@ bool overwrite_flaw(Log& log, const ScrubFinding& finding, ByteView batches) {
   LogState& state = log.state();
   const std::lock_guard turn{state.writing};
   if (!is_still_stored(state, finding) || !fills_flaw(batches, finding.flaw, state.epochs)) return false;
-  const std::shared_ptr<runtime::File> file = finding.segment->file();
-  auto done = runtime::pwrite_all(*file, batches, finding.flaw.position);
-  if (done) done = file->sync();
+  runtime::File& file = *finding.segment->file();
+  auto done = runtime::pwrite_all(file, batches, finding.flaw.position);
+  if (done) done = file.sync();
   if (!done) (void)state.failed(done.error(), "repair");
   return done.has_value();
 }

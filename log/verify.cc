@@ -1,5 +1,7 @@
 #include "log/verify.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <map>
 
@@ -56,8 +58,10 @@ class DirectoryVerifier {
       const bool is_explained =
           !is_clean && retired.contains(name) && !std::ranges::binary_search(*entries, log, {}, &runtime::DirectoryEntry::name);
       if (offset == Offset{0} || is_explained) continue;
-      claims_.push_back(
-          {.name = name, .path = dir + "/" + log, .from = entry_for(starts, name).value_or(Offset{0}), .to = offset});
+      claims_.push_back({.name = name,
+                         .path = fmt::format("{}/{}", dir, log),
+                         .from = entry_for(starts, name).value_or(Offset{0}),
+                         .to = offset});
     }
   }
 

@@ -158,7 +158,7 @@ runtime::Result<std::vector<runtime::DirectoryEntry>> DryRunDisk::list(const std
   std::map<std::string, bool> is_directory;  // by name
   if (!(*directory)->real_directory.empty()) {
     const auto real = real_.list((*directory)->real_directory);
-    if (!real) return real;
+    if (!real) return std::unexpected(real.error());
     for (const runtime::DirectoryEntry& child : *real) is_directory[child.name] = child.is_directory;
   }
   const std::string prefix = path + "/";

@@ -47,7 +47,7 @@ runtime::Result<std::string> move_metadata_files(runtime::World& world, const st
   for (int number = 2; std::ranges::count(*entries, name, &runtime::DirectoryEntry::name) > 0; ++number) {
     name = fmt::format("replaced-{}", number);
   }
-  const std::string kept = fmt::format("{}/{}", dir, name);
+  std::string kept = fmt::format("{}/{}", dir, name);
   if (auto made = world.create_dir(kept); !made) return std::unexpected(made.error());
   if (auto synced = world.sync_dir(dir); !synced) return std::unexpected(synced.error());
   for (const runtime::DirectoryEntry& entry : *entries) {

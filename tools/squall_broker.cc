@@ -364,6 +364,7 @@ int main(int argc, char** argv) {
     return 0;
   }
   if (random_uuid->parsed()) return print_random_uuid();
+  if (zookeeper->parsed() && arguments.check_config) return squall::tools::check_zookeeper_config(arguments.config_file);
   if (zookeeper->parsed()) return squall::tools::serve_zookeeper(arguments.config_file, server_options(arguments));
   if (format->parsed()) {
     auto options = format_options(format_arguments);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <cerrno>
+#include <cstdint>
 #include <cstring>
 #include <expected>
 #include <filesystem>
@@ -77,9 +78,11 @@ std::expected<void, std::string> read_server_id(NodeConfig& config) {
   return {};
 }
 
+enum class ConfigUse : std::uint8_t { serve, check };
+
 // A server that ignored dynamicConfigFile ran alone. Such servers used the same zxids for different transactions, which Zab
 // cannot detect, so their data must not meet in an ensemble.
-std::expected<void, std::string> mark_ensemble_member(const std::string& data_dir) {
+std::expected<void, std::string> mark_ensemble_member(const std::string& data_dir, ConfigUse use) {
   const std::string marker = data_dir + "/ensemble-member";
   std::error_code error;
   if (std::filesystem::exists(marker, error)) return {};
@@ -92,11 +95,11 @@ std::expected<void, std::string> mark_ensemble_member(const std::string& data_di
         "all servers, except myid, with that of one; then, or if the servers already were an ensemble, create the file {}",
         data_dir, marker));
   }
-  if (std::ofstream{marker}) return {};
+  if (use == ConfigUse::check || std::ofstream{marker}) return {};
   return std::unexpected(fmt::format("cannot create {}: {}", marker, std::strerror(errno)));
 }
 
-std::expected<NodeConfig, std::string> read_config(const std::string& file) {
+std::expected<NodeConfig, std::string> read_config(const std::string& file, ConfigUse use) {
   if (file.empty()) return std::unexpected("zookeeper needs --config FILE: the path of a zoo.cfg");
   std::vector<zookeeper::ConfigLine> lines;
   if (auto read = read_lines(file, false, lines); !read) return std::unexpected(read.error());
@@ -114,15 +117,20 @@ std::expected<NodeConfig, std::string> read_config(const std::string& file) {
   if (auto resolved = resolve_client_port(*parsed); !resolved) return std::unexpected(located(resolved.error()));
   for (const auto& warning : parsed->warnings) fmt::print(stderr, "squall-broker: warning: {}\n", printable(located(warning)));
   if (!dynamic_file.empty() && !parsed->config.peers.empty()) {
-    if (auto marked = mark_ensemble_member(parsed->config.data_dir); !marked) return std::unexpected(marked.error());
+    if (auto marked = mark_ensemble_member(parsed->config.data_dir, use); !marked) return std::unexpected(marked.error());
   }
   return std::move(parsed->config);
 }
 
 }  // namespace
 
+int check_zookeeper_config(const std::string& config_file) {
+  const auto config = read_config(config_file, ConfigUse::check);
+  return config ? 0 : complain(ExitCode::bad_usage, config.error());
+}
+
 int serve_zookeeper(const std::string& config_file, runtime::LinuxOptions options) {
-  auto config = read_config(config_file);
+  auto config = read_config(config_file, ConfigUse::serve);
   if (!config) return complain(ExitCode::bad_usage, config.error());
   runtime::LinuxWorld world{std::move(options)};
   std::optional<NodeError> wrong;

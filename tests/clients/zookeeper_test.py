@@ -358,6 +358,19 @@ class ZooKeeperTest(unittest.TestCase):
             self.assertEqual(ended.returncode, 2, ended.stderr)
             self.assertIn(complaint, ended.stderr)
 
+    def test_check_config_neither_serves_nor_writes(self):
+        config, members, data = (self.directory / name for name in ("zoo.cfg", "members", "data"))
+        data.mkdir()
+        (data / "myid").write_text("1\n")
+        members.write_text("server.1=127.0.0.1:1:2\nserver.2=127.0.0.1:3:4\n")
+        valid = f"dataDir={data}\ninitLimit=1\nsyncLimit=1\nclientPort=0\nclientPortAddress=127.0.0.1\ndynamicConfigFile={members}\n"
+        for line, code, message in (("dataLogDir=/log", 0, "dataLogDir: ignored"), ("tickTime=soon", 2, "'soon' is not a number")):
+            config.write_text(f"{valid}{line}\n")
+            ended = subprocess.run([PROGRAM, "zookeeper", "--config", config, "--check-config"], capture_output=True, text=True, timeout=60)
+            self.assertEqual(ended.returncode, code, ended.stderr)
+            self.assertIn(message, ended.stderr)
+        self.assertEqual([path.name for path in data.iterdir()], ["myid"])
+
     def test_a_dynamic_file_makes_one_ensemble_and_never_of_standalone_data(self):
         from harness import free_port
 

@@ -10,14 +10,18 @@
 namespace squall::generator {
 namespace {
 
-// For a moment, a good part of the node's fibers or writes is delayed for several timeouts. The others go on.
-void add_delay_burst(Draft& draft, const Choices& choices, Table fault, std::string_view node) {
-  const std::string_view action = choices.one_of("delayed", {"fiber_delay", "connection_delay"});
-  const Duration moment = action == "fiber_delay" ? std::chrono::milliseconds{1} : draft.timer(choices, "burst", 2, 30);
+// For a moment, a good part of the node's fibers or writes is delayed for up to several timeouts. The others go on.
+// No delay outlasts its fault, so that lasts long, and a second fault with the same trigger soon sets the rate to zero.
+void add_delay_burst(Draft& draft, const Choices& choices, const std::string& name, Table trigger, std::string_view node) {
+  const std::string_view action = choices.one_of("delayed", {"fiber_delay", "fiber_delay", "connection_delay"});
+  const Duration longest = draft.timer(choices, "max", 250, 500);
   Table delays;
-  delays.word("node", node).word("rate", std::to_string(choices.between("rate", 15, 45)) + "%");
-  delays.time("max", draft.timer(choices, "max", 300, 600)).time("for", moment);
-  draft.faults.push_back(fault.number("times", 8).table(action, delays));
+  delays.word("node", node).word("rate", std::to_string(choices.between("rate", 15, 45)) + "%").time("max", longest);
+  trigger.number("times", 8);
+  draft.faults.push_back(Table{trigger}.word("name", name).table(action, delays.time("for", longest)));
+  const std::string moment = action == "fiber_delay" ? "50us" : time_text(draft.timer(choices, "burst", 2, 30));
+  const Table none = Table{}.word("node", node).word("rate", "0%").word("for", "1ms");
+  draft.faults.push_back(trigger.word("name", name + "-ends").word("delay", moment).table(action, none));
 }
 
 // The quorum's leader is isolated until it resigns. The others cannot elect a leader meanwhile, so it often wins again.
@@ -39,7 +43,7 @@ void add_reelected_controller(Draft& draft, const Choices& choices) {
     draft.faults.push_back(pause.table("pause", standby));
   }
   const Table on = Table{}.word("event", "quorum-role-changed").table("where", Table{}.word("role", "resigned"));
-  add_delay_burst(draft, choices, Table{}.word("name", "delayed-resignation").table("on", on), "event.node");
+  add_delay_burst(draft, choices, "delayed-resignation", Table{}.table("on", on), "event.node");
 }
 
 // A partition's leader or a coordinator is fenced, and leads again when it is back or when the preferred leader is elected.
@@ -60,8 +64,8 @@ void add_reelected_leader(Draft& draft, const Choices& choices) {
   fault.time("every", draft.timer(choices, "every", 300, 450));
   draft.faults.push_back(fault.table(choices.one_of("action", {"clog", "partition"}), isolation));
   Table burst;
-  burst.word("name", "delayed-leader").word("after", choices.one_of("moment", {"leader-fenced", "end of leader-fenced"}));
-  add_delay_burst(draft, choices, std::move(burst), node);
+  burst.word("after", choices.one_of("moment", {"leader-fenced", "end of leader-fenced"}));
+  add_delay_burst(draft, choices, "delayed-leader", std::move(burst), node);
 }
 
 // The same delays at any change of a role.
@@ -75,8 +79,8 @@ void add_delayed_role_changes(Draft& draft, const Choices& choices) {
                                                    {"coordinator-loaded", draft.focus == Focus::groups ? 4 : 0},
                                                    {"leader-elected", 2 * brokers},
                                                    {"isr-shrunk", draft.brokers > 1 ? 1 : 0}});
-  const Table on = Table{}.word("event", event).word("count", "uniform(1, 3)");
-  add_delay_burst(draft, choices, Table{}.word("name", "delayed-role-change").table("on", on), "event.node");
+  const Table on = Table{}.word("event", event).number("count", choices.between("count", 1, 3));
+  add_delay_burst(draft, choices, "delayed-role-change", Table{}.table("on", on), "event.node");
 }
 
 }  // namespace

@@ -135,7 +135,11 @@ void ClassicAudit::follow(const AuditStep& step) {
 // Heartbeats and commits renew the session.
 void ClassicAudit::note_request(const AuditStep& step) {
   const auto* const heartbeat = step.request<protocol::HeartbeatRequest>();
-  const auto* const commit = step.accepted<protocol::OffsetCommitRequest>();
+  // These errors concern one offset. As in Kafka, the member has passed validation by then.
+  const bool rejects_only_an_offset = step.error == protocol::ErrorCode::offset_metadata_too_large ||
+                                      step.error == protocol::ErrorCode::invalid_commit_offset_size;
+  const auto* const commit =
+      rejects_only_an_offset ? step.request<protocol::OffsetCommitRequest>() : step.accepted<protocol::OffsetCommitRequest>();
   const bool heartbeat_counts = heartbeat != nullptr && (step.error == protocol::ErrorCode::none ||
                                                          step.error == protocol::ErrorCode::rebalance_in_progress);
   if (!heartbeat_counts && commit == nullptr) return;

@@ -260,6 +260,17 @@ TEST_F(Audited, AnExpiredSessionMustEnd) {
   expect_violation("group_timeouts_enforced", "expired 1000 ms ago");
 }
 
+TEST_F(Audited, ACommitWithTooMuchMetadataRenewsTheSession) {
+  protocol::OffsetCommitRequest commit = commit_request(stable_member(), 1);
+  commit.topics[0].partitions[0].committed_metadata = std::string(config.offset_metadata_max_bytes + 1, 'm');
+  tick_after(5s);
+  EXPECT_EQ(send(commit).topics.at(0).partitions.at(0).error_code, std::to_underlying(ErrorCode::offset_metadata_too_large));
+  tick_after(9s);
+  EXPECT_THAT(violations, IsEmpty());
+  tick_after(2s, -2s);
+  expect_violation("group_timeouts_enforced", "expired 1000 ms ago");
+}
+
 TEST_F(Audited, ASessionNeedsATimerAfterALoad) {
   send(consumer_heartbeat("a", 0));
   config.consumer_session_timeout *= 2;

@@ -89,6 +89,7 @@ Instant QuietPeriods::undelayed_from() const {
 
 void QuietPeriods::sample(Instant now, bool healthy, bool drained) {
   if (!in_aftermath(now)) return;
+  if (!drained) retries_end_ = now + allowances_.settle;
   if (!healthy || !drained) {
     healthy_since_.reset();
   } else if (!healthy_since_) {
@@ -97,7 +98,8 @@ void QuietPeriods::sample(Instant now, bool healthy, bool drained) {
   // The start of a cluster leaves no broken connections and no long backoffs behind.
   const Duration settle = starting_ ? allowances_.response : allowances_.settle + retransmission_wait();
   const bool settled = healthy_since_ && now >= *healthy_since_ + settle;
-  const bool expired = drained && now >= disturbed_until_ + allowances_.aftermath_max + retransmission_wait();
+  const bool expired =
+      drained && now >= std::max(retries_end_, disturbed_until_ + allowances_.aftermath_max + retransmission_wait());
   if (!settled && !expired) return;
   since_ = now;
   silent_from_.reset();

@@ -85,7 +85,8 @@ class QuietPeriods {
   std::set<std::uint32_t> disk_error_nodes_;
   Instant disturbed_until_{};
   Instant delayed_until_{};
-  bool starting_ = true;  // no fault or operator step so far
+  Instant retries_end_{};  // of the requests from before `disturbed_until_`, which may end only by a long timeout
+  bool starting_ = true;   // no fault or operator step so far
   bool closed_ = false;
   bool disk_errors_ = false;
   bool data_destroyed_ = false;

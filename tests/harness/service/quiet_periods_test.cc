@@ -55,6 +55,14 @@ TEST_F(QuietPeriodsTest, DoesNotResumeWhileAnOldRequestIsInFlight) {
   EXPECT_FALSE(quiet.since());
 }
 
+// A follower's Fetch to a machine that lost power can outlast every other timeout. The follower catches up only afterwards.
+TEST_F(QuietPeriodsTest, WaitsForTheRetryOfAnOldRequestThatTimedOut) {
+  quiet.fault(FaultKind::crash, at(3), seconds{4});
+  pass(3, 100, false, false);
+  pass(101, 120, false);
+  EXPECT_EQ(quiet.since(), at(105));
+}
+
 TEST_F(QuietPeriodsTest, FaultWithoutADurationLastsUntilTheHeal) {
   quiet.fault(FaultKind::disk_eio, at(3), Duration{});
   pass(3, 200);

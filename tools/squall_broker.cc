@@ -352,7 +352,7 @@ int main(int argc, char** argv) {
   }
   if (arguments.show_version) {
     const auto build = squall::tools::this_build();
-    fmt::print("squall-broker {} (Kafka protocol 4.2) ({})\n", build.version, build.revision());
+    fmt::print("squall-broker {} (Kafka protocol 4.4) ({})\n", build.version, build.revision());
     return 0;
   }
   if (arguments.show_config_help) {

@@ -139,8 +139,7 @@ class RoundTrip(unittest.TestCase):
     def run_kafka_after_squall(self):
         self.start(self.node.start_kafka)
         self.verify()
-        # Squall stores no per-partition assignment epochs. Kafka logs that, and uses the member epoch.
-        errors = [line for line in self.node.output().splitlines() if "] ERROR " in line and "Size of assignment epochs 0 " not in line]
+        errors = [line for line in self.node.output().splitlines() if "] ERROR " in line]
         self.assertEqual(errors, [])
         self.write("kafka-again")
         self.verify()

@@ -132,7 +132,7 @@ class BrokenFiles(BrokerTest):
             del data[len(data) // 2:]
 
         cases = [(flip, ["the batch at offset", "the CRC does not match"]), (break_chain, ["the metadata log is corrupt at offset 0", "broken-chain"]),
-                 (raise_epoch, ["the batch at offset 0 has epoch 129"]), (cut, ["the metadata log is corrupt at offset"])]
+                 (raise_epoch, ["has epoch", "leader-epoch-checkpoint", "129"]), (cut, ["the metadata log is corrupt at offset"])]
         broker = self.filled(clean=True)
         segment = sorted((broker.log_dir / "__cluster_metadata-0").glob("*.log"))[-1]
         (broker.log_dir / ".kafka_cleanshutdown").unlink()

@@ -152,9 +152,9 @@ std::expected<Found, LogError> check_segment(LogState& log, Segment& segment, Of
         good = flushed;
         if (flushed) {
           report.note(RecoveryCase::flushed_batch_corrupt);
-          report.corrupt = {.kind = DamageKind::corrupt_batch,
-                            .from = report.corrupt ? report.corrupt->from : batch.base_offset(),
-                            .to = batch.next_offset()};
+          report.corrupt = Damage{.kind = DamageKind::corrupt_batch,
+                                  .from = report.corrupt ? report.corrupt->from : batch.base_offset(),
+                                  .to = batch.next_offset()};
           log.world.emit(EventName::checkpoint_ignored, {{"partition", log.name()},
                                                          {"file", log_suffix},
                                                          {"at", batch.base_offset().value()},

@@ -30,11 +30,11 @@ class SegmentChecker {
     if (error_) return std::unexpected(*error_);
     const bool ends_in_flaw = !result_.flaws.empty() && result_.flaws.back().end_position == bounds_.size;
     if (!ends_in_flaw && bounds_.next_base && result_.end < *bounds_.next_base) {
-      result_.gap = {.kind = FlawKind::offsets_missing,
-                     .position = bounds_.size,
-                     .end_position = bounds_.size,
-                     .from = result_.end,
-                     .to = bounds_.next_base};
+      result_.gap = SegmentFlaw{.kind = FlawKind::offsets_missing,
+                                .position = bounds_.size,
+                                .end_position = bounds_.size,
+                                .from = result_.end,
+                                .to = bounds_.next_base};
     }
     return std::move(result_);
   }

@@ -38,7 +38,7 @@ std::int64_t rate_of(const MetadataImage& image, NodeId id, std::string_view key
   for (const std::string& name : {std::to_string(id.value()), std::string{}}) {
     const auto& values = image.config_of(ConfigResource::broker, name);
     if (const auto at = values.find(key); at != values.end()) {
-      if (const auto rate = parse_integer(at->second)) return *rate;
+      if (const auto rate = parse_integer(at->second); rate && *rate >= 0) return *rate;
     }
   }
   return ThrottleWindow::unlimited;

@@ -158,7 +158,8 @@ class KafkaFiles(BrokerTest):
     def test_list_offsets_returns_the_start_of_an_open_transaction(self):
         node = self.stopped_node()
         append(node.log_dir / "orders-0", None, b"open", TRANSACTIONAL, producer=1)
-        with connect(node.start()) as stream:
+        consume(node.start(), "orders")  # waits until the partition has a leader
+        with connect(node) as stream:
             for read_committed, latest in ((1, 1), (0, 2)):
                 body = struct.pack(">ibi", -1, read_committed, 1) + text("orders") + struct.pack(">iiq", 1, 0, -1)
                 stream.sendall(frame(request(2, 2, 1, body)))

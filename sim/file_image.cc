@@ -162,10 +162,10 @@ void FileImage::lose(std::uint64_t mark) {
   Unsettled& unsettled = unsettled_.change();
   for (std::uint64_t i = mark; i > first; --i) {
     Change& change = unsettled.changes[i - 1 - first];
-    if (change.durable || change.lost) continue;
+    if (change.durable || change.lost || change.is_truncate) continue;
     change.lost = true;
     unsettled.dirty_bytes -= change.length;
-    if (!change.is_truncate) plant_old_bytes_of(change);
+    plant_old_bytes_of(change);
   }
 }
 

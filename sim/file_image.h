@@ -57,7 +57,7 @@ class FileImage {
   [[nodiscard]] std::uint64_t mark() const { return next_change_; }
   void commit(std::uint64_t mark);
   // A failed sync: what had not been durable never will be unless it is written again, though reads show it while it is in
-  // memory.
+  // memory. A truncation stays pending, because every successful sync saves the file's size.
   void lose(std::uint64_t mark);
   [[nodiscard]] std::uint64_t dirty_bytes() const { return unsettled_->dirty_bytes; }
   [[nodiscard]] std::uint64_t dirty_bytes_before(std::uint64_t mark) const;

@@ -432,6 +432,25 @@ TEST_F(DiskTest, WhatIsWrittenAgainAfterAFailedSyncIsSavedByTheNext) {
   EXPECT_EQ(text_of(*node, "/x"), "saved");
 }
 
+TEST_F(DiskTest, TruncationWhoseSyncFailedIsDurableOnlyAfterTheNextSync) {
+  on_node([this](runtime::World& world) {
+    for (const std::string path : {"/synced", "/unsynced"}) {
+      write_file(world, path, as_bytes("head tail"), true);
+      EXPECT_TRUE(world.sync_dir("/"));
+      auto file = *world.open(path, OpenMode::read_write);
+      EXPECT_TRUE(file->truncate(4));
+      node->disk().fail_next_syncs(1);
+      EXPECT_FALSE(file->sync());
+      if (path == "/synced") {
+        EXPECT_TRUE(file->sync());
+      }
+    }
+  });
+  node->power_cut({.keep = 0, .drop = 1, .tear = 0});
+  EXPECT_EQ(text_of(*node, "/synced"), "head");
+  EXPECT_EQ(text_of(*node, "/unsynced"), "head tail");
+}
+
 TEST_F(DiskTest, BitRotIsSeenAtOnce) {
   on_node([](runtime::World& world) { write_file(world, "/x", as_bytes("abc"), true); });
   node->disk().rot("/x", 1, 0x20);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <mutex>
 
 #include "base/assert.h"
 #include "log/files.h"
@@ -72,10 +73,21 @@ NodeResult<void> Store::append(std::span<const Entry> entries) {
   return {};
 }
 
+// A disk error is reported to only one sync, and the others then succeed without the lost data (fsyncgate). So syncs of the log
+// take turns, and all fail after the first failure.
+runtime::Result<void> Store::sync_log(runtime::File& file) {
+  const std::lock_guard turn{sync_turn_};
+  if (last_sync_) last_sync_ = file.sync();
+  return last_sync_;
+}
+
 NodeResult<void> Store::flush() {
   const std::shared_ptr<runtime::File> file = log_.file;
   const std::uint64_t size = log_.size;
-  if (const auto synced = file->sync(); !synced) return disk_error(path_of("log", logs_.back()), "sync", synced.error());
+  if (const auto synced = sync_log(*file); !synced) {
+    // Installing a snapshot may have removed every log meanwhile.
+    return disk_error(logs_.empty() ? directory_ : path_of("log", logs_.back()), "sync", synced.error());
+  }
   if (log_.file == file) log_.durable = std::max(log_.durable, std::min(size, log_.size));
   return {};
 }
@@ -97,7 +109,7 @@ NodeResult<void> Store::open_log(Zxid after, std::uint32_t salt, std::uint64_t e
   auto file = world_.open(path, runtime::OpenMode::read_write);
   if (!file) return disk_error(path, "open", file.error());
   if (const auto cut = (*file)->truncate(end); !cut) return disk_error(path, "truncate", cut.error());
-  if (const auto synced = (*file)->sync(); !synced) return disk_error(path, "sync", synced.error());
+  if (const auto synced = sync_log(**file); !synced) return disk_error(path, "sync", synced.error());
   log_ = {.file = std::move(*file), .salt = salt, .size = end, .durable = end};
   return {};
 }

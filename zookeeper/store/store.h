@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/mutex.h"
 #include "runtime/world.h"
 #include "zookeeper/ensemble/server/server.h"
 #include "zookeeper/node_error.h"
@@ -62,6 +63,7 @@ class Store {
   void add_snapshot(Zxid zxid);
   NodeResult<void> remove_old(std::int32_t retain);
   NodeResult<void> sync_directory();
+  runtime::Result<void> sync_log(runtime::File& file);
   [[nodiscard]] std::string path_of(std::string_view kind, Zxid zxid) const;
 
   runtime::World& world_;
@@ -74,6 +76,8 @@ class Store {
   Log log_;                      // the last
   Zxid last_{};                  // appended
   bool begins_log_ = false;      // before the next record: there is a snapshot
+  runtime::Mutex sync_turn_{world_};
+  runtime::Result<void> last_sync_;  // of a log
 };
 
 }  // namespace squall::zookeeper

@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 
 #include <functional>
+#include <optional>
+#include <utility>
 
 #include "base/reached.h"
 #include "runtime/task.h"
@@ -132,6 +134,30 @@ TEST(Store, KeepsWhatWasFlushedWhereverThePowerIsCut) {
     }
   }
   EXPECT_GT(cut, 50U);
+}
+
+// The flusher, a snapshot and the start of a new log all sync the log, and the disk reports an error to only one of them.
+TEST(Store, NoFlushSucceedsDuringOrAfterAFailedOne) {
+  MemoryDisk disk;
+  MemoryWorld world{disk};
+  ASSERT_TRUE(world.run([&] {
+    ServerRestored restored;
+    const auto store = Store::open(world, "/data", restored);
+    Story story;
+    ASSERT_TRUE(store && story.promise(**store, 1, 1) && story.append(**store, 1, 1, 5));
+    bool has_started = false;
+    world.fault = [&](std::string_view call, const std::string&) -> std::optional<runtime::IoError> {
+      if (call != "sync" || std::exchange(has_started, true)) return std::nullopt;
+      for (int turn = 0; turn < 10; ++turn) world.yield();
+      return runtime::IoError::io_failure;
+    };
+    auto first = runtime::start_task(world, "flusher", [&] { EXPECT_FALSE((*store)->flush()); });
+    while (!has_started) world.yield();
+    EXPECT_FALSE((*store)->flush()) << "during";
+    ASSERT_TRUE(first.join());
+    EXPECT_FALSE((*store)->flush()) << "after";
+    world.fault = nullptr;
+  }));
 }
 
 TEST(Store, SyncsADataDirectoryThatACrashedStartCreated) {

@@ -147,6 +147,8 @@ void ConsumerMember::answered(Instant now, GroupAnswer answer) {
   if (states_all_) return;
   if (answer.partitions) {
     std::ranges::sort(*answer.partitions);
+    // The application never took these partitions, so no revocation will report them. The coordinator waits for that report.
+    if (target_ && !without(without(*target_, owned_), *answer.partitions).empty()) states_all_ = true;
     target_ = std::move(answer.partitions);
   } else if (is_news && !target_) {
     target_ = owned_;

@@ -119,6 +119,20 @@ TEST_F(ConsumerMemberTest, SaysAtOnceThatItHasLetGoAndGoesOnWithTheRest) {
   EXPECT_TRUE(told->partitions.empty());
 }
 
+TEST_F(ConsumerMemberTest, ReportsItsPartitionsIfOneIsRevokedBeforeTheApplicationTookIt) {
+  begin();
+  settle(bills({0}));
+  now += 5s;
+  EXPECT_FALSE(poll());
+  beat(2, bills({0, 3}));
+  now += 5s;
+  beat(2, bills({0}));
+  const GroupRequest report = beat(3, bills({0}));
+  EXPECT_TRUE(report.states_all);
+  EXPECT_EQ(report.owned, bills({0}));
+  EXPECT_FALSE(next());
+}
+
 // The coordinator speaks of what the member had when it asked.
 TEST_F(ConsumerMemberTest, AnAnswerThatWasOnItsWayWhilePartitionsWereLetGoIsNotTaken) {
   begin();

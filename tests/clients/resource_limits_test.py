@@ -6,6 +6,7 @@ import resource
 import socket
 import struct
 import subprocess
+import tempfile
 import time
 import unittest
 import urllib.request
@@ -35,11 +36,8 @@ class OpenFiles(BrokerTest):
         self.assertNotIn("level=error", broker.output())
 
     def test_more_partitions_than_descriptors(self):
-        self.write_and_read_back(partitions=200, limit=100)
-
-    @unittest.skipUnless("SQUALL_TEST_FULL" in os.environ, "runs with tools/test --full")
-    def test_twenty_thousand_partitions_under_the_usual_limit(self):
-        self.write_and_read_back(partitions=20_000, limit=1024)
+        partitions, limit = (20_000, 1024) if "SQUALL_TEST_FULL" in os.environ else (200, 100)
+        self.write_and_read_back(partitions, limit)
 
     def test_clients_leave_descriptors_for_peers_and_metrics(self):
         peers, metrics = free_port(), free_port()
@@ -65,8 +63,7 @@ class FullDisk(BrokerTest):
         super().setUp()
         self.disk = self.directory / "disk"
         self.disk.mkdir()
-        if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=16m", "squall-test", str(self.disk)], capture_output=True, check=False).returncode:
-            self.skipTest("mounting a tmpfs is not allowed here")
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=16m", "squall-test", str(self.disk)], check=True)
 
     def tearDown(self):
         for broker in self.brokers:
@@ -106,5 +103,14 @@ class FullDisk(BrokerTest):
         self.assertIn("the disk is full", broker.output())
 
 
+def can_mount():
+    with tempfile.TemporaryDirectory() as directory:
+        if subprocess.run(["mount", "-t", "tmpfs", "squall-test", directory], capture_output=True, check=False).returncode:
+            print("LEFT OUT: full disks: mounting a tmpfs is not allowed", flush=True)
+            return False
+        subprocess.run(["umount", directory], check=True)
+    return True
+
+
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(defaultTest=None if can_mount() else "OpenFiles")

@@ -37,7 +37,10 @@ class LocalPartitions {
   // Tells fetch sessions that retention has deleted records.
   void log_start_moved(const log::TopicPartition& name) const {
     if (table_ == nullptr) return;
-    if (const PartitionRef& partition = table_->find(name.topic, name.partition.value())) partition->notify();
+    if (const PartitionRef& partition = table_->find(name.topic, name.partition.value())) {
+      partition->notify();
+      partition->retention_applied();
+    }
   }
 
  private:

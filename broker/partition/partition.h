@@ -146,6 +146,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // asked for its ends. May wait.
   std::optional<FetchTag> fetch_answered(FetchAnswered answer, MutableBytes records);
   std::optional<FetchTag> leader_ends_found(const LeaderEndsFound& found);
+  // Retention has durably moved the log start offset. A follower reports it in its next fetch; a leader does nothing.
+  void retention_applied();
 
   // ---- waiting ----
   [[nodiscard]] Offset high_watermark() const { return log_->high_watermark(); }

@@ -49,6 +49,14 @@ std::optional<FetchTag> Partition::leader_ends_found(const LeaderEndsFound& foun
   return carry_out(core_.follower()->step(world_.now(), found), {});
 }
 
+// The leader redirects consumers by the log start offset that a follower reports (KIP-392).
+void Partition::retention_applied() {
+  if (changing_ || !online() || core_.follower() == nullptr) return;
+  core_.follower()->retention_applied(log_->log_start_offset());
+  // An idle partition is in no fetch response, so nothing else would update its fetch session.
+  if (host_ != nullptr && position()) host_->role_begun(shared_from_this());
+}
+
 // The caller is a writer, or changes the role: the core stays the follower that gave the orders.
 std::optional<FetchTag> Partition::carry_out(FollowerEffects effects, MutableBytes records) {
   while (true) {

@@ -155,6 +155,11 @@ FollowerEffects FollowerState::step(Instant now, const OrderFailed& event) {
   return {};
 }
 
+void FollowerState::retention_applied(Offset log_start) {
+  log_start_ = std::max(log_start_, std::min(log_start, high_watermark_));
+  check_invariants();
+}
+
 void FollowerState::check_invariants() const {
   SQUALL_ASSERT(log_start_ <= high_watermark_ && high_watermark_ <= log_end_, "what is committed is in the log");
   SQUALL_ASSERT(stage_ == FollowerStage::leaderless || leader_ != no_node, "somebody is followed");

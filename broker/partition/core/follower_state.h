@@ -129,6 +129,8 @@ class FollowerState {
   [[nodiscard]] FollowerEffects step(Instant now, const OrderDone& event);
   [[nodiscard]] FollowerEffects step(Instant now, const OrderFailed& event);
   [[nodiscard]] FollowerEffects step(Instant now, const LeaderEndsFound& event);
+  // This replica's own retention has deleted the records below `log_start`. The leader may still have them.
+  void retention_applied(Offset log_start);
 
   // Empty while nothing may be fetched.
   [[nodiscard]] std::optional<FollowerPosition> position() const;

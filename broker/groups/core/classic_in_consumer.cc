@@ -147,7 +147,14 @@ ErrorCode GroupCoordinator::heed_classic(const GroupCall& call, const protocol::
   arm(group, member.session_ends);
   const bool joins_again =
       member.epoch < consumer.epoch || member.state == MemberState::unrevoked || has_something_to_fetch(consumer, member);
-  if (!joins_again) return ErrorCode::none;
+  if (!joins_again) {
+    // Classic members have no leader here that would rejoin for new partitions. The next heartbeat reports a new epoch.
+    const auto is_classic = [](const auto& one) { return one.second.is_classic(); };
+    if (consumer.topics_may_have_changed && std::ranges::all_of(consumer.members, is_classic)) {
+      (void)update_consumer(call.at, group, request.member_id, member.metadata);  // only changed metadata can be refused
+    }
+    return ErrorCode::none;
+  }
   member.join_ends = std::min(member.join_ends, call.at.now + rebalance_of(member));
   arm(group, member.join_ends);
   return ErrorCode::rebalance_in_progress;

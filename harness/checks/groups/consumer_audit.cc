@@ -49,7 +49,10 @@ void ConsumerAudit::follow(const AuditStep& step) {
   const std::optional<Caller> caller = caller_of(step);
   const bool members_changed = follow_members(step, caller);
   check_leave(step);
-  follow_epoch(step, members_changed, caller.has_value());
+  // A classic heartbeat may start an epoch, which `follow_epoch` accepts only if the topics have changed.
+  const bool heartbeat_starts_epoch =
+      step.accepted<protocol::HeartbeatRequest>() != nullptr && step.log.epoch.value_or(0) != epoch_;
+  follow_epoch(step, members_changed, caller.has_value() || heartbeat_starts_epoch);
   if (caller) follow_caller(step, *caller);
   follow_classic_request(step);
   check_state(step, caller ? caller->id : std::string{});

@@ -29,7 +29,8 @@ bool all_leaders_have_begun(const RunContext& run, const std::string& topic) {
   std::int32_t begun = 0;
   for (std::int32_t index = 0; index < plan->partitions; ++index) {
     const auto partition = run.view().partition(topic, index);
-    if (partition && partition->leader == no_node) ++begun;
+    // A recovering partition without a leader waits for the replica that an unclean election chose.
+    if (partition && partition->leader == no_node && !partition->recovering) ++begun;
   }
   for (const ServerNode& server : run.servers) {
     const ServerInspector* process = run.inspect(server);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "broker/config/config_keys.h"
 #include "client/group_consumer.h"
 #include "raft/metadata/metadata_image.h"
 
@@ -28,6 +29,15 @@ Duration stopped_static_member_delay(const Plan& plan, const WorkloadPlan& workl
     heartbeat = std::max(heartbeat, other.group->heartbeat_interval);
   }
   return std::min(own.session_timeout, rebalance_timeout) + heartbeat;
+}
+
+// The coordinator cannot write while the group's partition of the offsets topic is below its min ISR.
+bool offsets_below_min_isr(const RunContext& run, const std::string& group) {
+  const auto partition = run.view().partition(offsets_topic, run.plan.offsets_partition_of(group));
+  if (!partition) return false;
+  constexpr std::string_view key = "min.insync.replicas";
+  const std::int64_t min_isr = broker::parse_integer(run.plan.topic_value(offsets_topic, key, key).value_or("1")).value_or(1);
+  return std::ssize(partition->in_sync) < std::min<std::int64_t>(min_isr, std::ssize(partition->replicas));
 }
 
 }  // namespace
@@ -103,6 +113,11 @@ std::optional<std::string> GroupWatch::unrest(const Group& group) const {
 void GroupWatch::sample() {
   const Duration passed = last_ ? run_.now() - *last_ : Duration{};
   last_ = run_.now();
+  // The recovery of an ISR has its own bound, so the groups' default bound does not count that time.
+  const auto cannot_write = [this](const Group& group) { return offsets_below_min_isr(run_, group.measures.name); };
+  if (healed_ && !run_.scenario.expect.groups_settle_after_heal && std::ranges::any_of(groups_, cannot_write)) {
+    settle_by_ += passed;
+  }
   if (healed_ || passed.count() == 0) return;
   for (Group& group : groups_) measure(group, passed);
   if (run_.now() < last_lag_ + lag_step) return;

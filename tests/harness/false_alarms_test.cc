@@ -164,5 +164,49 @@ TEST(FalseAlarms, WriteAfterTheHealWaitsForALongPoll) {
   for (const RunResult& run : runs_without_violations(incident, 2)) EXPECT_EQ(run.verdict, Verdict::held);
 }
 
+// The controller elects the lagging follower, which is down but not yet fenced. It leads only after the setting has changed.
+TEST(FalseAlarms, UncleanLeaderStartsAfterUncleanElectionsAreDisabled) {
+  const std::string cluster = kraft_mode +
+                              "\nconfig.broker.session.timeout.ms = 3000\nconfig.broker.heartbeat.interval.ms = 200"
+                              "\nconfig.replica.lag.time.max.ms = 1000";
+  const std::string rest =
+      fault_at("1s", "partition = { from = 'leader(orders/0)', to = 'follower(orders/0)', for = '5s' }") +
+      fault_at("4s", "crash = { node = 'leader(orders/0)', for = '14s' }") +
+      fault_at("6s", "crash = { node = 'follower(orders/0)', for = '9s' }") +
+      fault_at("11s", "alter_config = { topic = 'orders', config = { unclean.leader.election.enable = false } }");
+  const std::string topic = "replication = 2\nconfig.unclean.leader.election.enable = true";
+  const Played run{{.cluster = cluster, .topic = topic, .rest = rest, .seconds = 20}};
+  EXPECT_GT(run.entry("unclean=1").at, run.entry("done after").at);
+}
+
+// The followers back off for longer than the group's default bound, so the coordinator cannot record the second member.
+TEST(FalseAlarms, GroupWaitsForTheIsrOfTheOffsetsTopic) {
+  const std::string cluster = kraft_mode +
+                              "\nconfig.group.consumer.session.timeout.ms = 6000\nconfig.min.insync.replicas = 2"
+                              "\nconfig.group.consumer.heartbeat.interval.ms = 1000\nconfig.replica.lag.time.max.ms = 1000"
+                              "\nconfig.replica.fetch.backoff.ms = 40000";
+  const std::string member = "[[workload]]\nconsume = 'orders'\ngroup = 'g'\nprotocol = 'consumer'\nrequest_timeout = '1s'\n";
+  const std::string rest = member + "start = '6s'\n" + member +
+                           fault_at("5s", "reset = { from = 'all.brokers', to = 'all.brokers' }") +
+                           "[expect]\nfull_isr_after_heal = '< 60s'\n";
+  const Played run{
+      {.cluster = cluster, .topic = "replication = 1", .producer = "rate = '1/s'", .rest = rest, .run = "heal = '60s'\n"}};
+  EXPECT_TRUE(has_applied_check(run, "groups_settle"));
+}
+
+// The group keeps the consumer protocol after its last such member leaves, so no member is a leader that watches the topic.
+TEST(UpgradedGroup, ClassicMembersGetNewPartitions) {
+  const std::string member = "[[workload]]\nconsume = 'orders'\ngroup = 'g'\n";
+  const std::string rest = member + "metadata_max_age = '1s'\n" + member + "protocol = 'consumer'\nstop = '8s'\n" +
+                           "[[workload]]\nadmin = 'orders'\noperations = ['widen-topic']\nrate = '1/s'\nstart = '15s'\n" +
+                           "stop = '18s'\n";
+  const Played run{{.cluster = kraft_mode + "\nconfig.group.consumer.migration.policy = 'upgrade'",
+                    .producer = "rate = '1/s'",
+                    .rest = rest,
+                    .seconds = 20}};
+  EXPECT_TRUE(has_applied_check(run, "groups_settle"));
+  EXPECT_GT(run.entry("reason=topics-changed").at, run.entry("reason=member-left").at);
+}
+
 }  // namespace
 }  // namespace squall::scenarios

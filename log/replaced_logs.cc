@@ -37,6 +37,26 @@ std::optional<LogCopy> inspect_copy(runtime::World& world, LogDir& dir, const To
   return LogCopy{.dir = &dir, .topic_id = *id, .is_marked = read(new_log_marker_path(dir, partition, *id)).has_value()};
 }
 
+// Whether the only segment is the first one, and empty. False if that cannot be read.
+bool never_had_records(runtime::World& world, const LogDir& dir, const TopicPartition& partition) {
+  const std::string path = fmt::format("{}/{}", dir.path(), directory_name(partition));
+  const auto entries = world.list(path);
+  const auto is_segment = [](const runtime::DirectoryEntry& entry) { return entry.name.ends_with(log_suffix); };
+  if (!entries || std::ranges::count_if(*entries, is_segment) != 1) return false;
+  const auto file = world.open(path + "/" + segment_file_name(Offset{0}, log_suffix), runtime::OpenMode::read);
+  if (!file) return false;
+  const auto size = (*file)->size();
+  return size && *size == 0;
+}
+
+void rename_copy_to_stray(runtime::World& world, LogDir& dir, const TopicPartition& partition, Random& ids) {
+  const std::string& parent = dir.path();
+  const std::string stray = retired_directory_name(partition, Uuid::random(ids), "stray");
+  auto renamed = world.rename(fmt::format("{}/{}", parent, directory_name(partition)), fmt::format("{}/{}", parent, stray));
+  if (renamed) renamed = world.sync_dir(parent);
+  if (!renamed) (void)dir.fail(renamed.error(), "set log aside");
+}
+
 }  // namespace
 
 std::expected<void, LogError> mark_new_log(runtime::World& world, LogDir& dir, const TopicPartition& partition, Uuid topic_id) {
@@ -52,15 +72,21 @@ void set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> cop
     if (const auto copy = inspect_copy(world, *dir, partition)) found.push_back(*copy);
   }
   const bool all_read = std::ranges::all_of(copies, [](const LogDir* dir) { return dir->online(); });
-  if (!all_read || std::ranges::count(found, true, &LogCopy::is_marked) != 1) return;
+  if (!all_read) return;
+  // A directory that failed while it created the log keeps an empty copy, possibly without a topic id.
+  for (LogDir* const dir : copies) {
+    const auto own = std::ranges::find(found, dir, &LogCopy::dir);
+    const auto replaces_it = [&](const LogCopy& other) {
+      return other.dir != dir && other.is_marked && (own == found.end() || own->topic_id == other.topic_id);
+    };
+    if (std::ranges::none_of(found, replaces_it) || !never_had_records(world, *dir, partition)) continue;
+    rename_copy_to_stray(world, *dir, partition, ids);
+    if (own != found.end()) found.erase(own);
+  }
+  if (std::ranges::count(found, true, &LogCopy::is_marked) != 1) return;
   const Uuid current = std::ranges::find(found, true, &LogCopy::is_marked)->topic_id;
   for (const LogCopy& copy : found) {
-    if (copy.topic_id == current) continue;
-    const std::string& parent = copy.dir->path();
-    const std::string stray = retired_directory_name(partition, Uuid::random(ids), "stray");
-    auto renamed = world.rename(fmt::format("{}/{}", parent, directory_name(partition)), fmt::format("{}/{}", parent, stray));
-    if (renamed) renamed = world.sync_dir(parent);
-    if (!renamed) (void)copy.dir->fail(renamed.error(), "set log aside");
+    if (copy.topic_id != current) rename_copy_to_stray(world, *copy.dir, partition, ids);
   }
 }
 

@@ -23,7 +23,7 @@ inline constexpr std::string_view new_log_suffix = ".new-log";
                                                          Uuid topic_id);
 
 // `copies` are the directories that hold a log of `partition`. If exactly one of those logs is marked, the others that have
-// another topic id become strays. An I/O error fails the directory.
+// another topic id become strays. So does an empty copy of a marked log. An I/O error fails the directory.
 void set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> copies, const TopicPartition& partition,
                              Random& ids);
 

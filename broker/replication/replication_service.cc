@@ -68,7 +68,10 @@ ReplicaManagerOptions ReplicationService::manager_options() {
   options.endpoint_of = [this](NodeId id) {
     return endpoint_among_brokers(metadata_.image(), config_.inter_broker_listener, id);
   };
-  options.broker_epoch = [this] { return own_epoch(metadata_.image(), config_.node_id); };
+  options.broker_epoch = [this] {
+    const BrokerEpoch in_zookeeper{control_.zookeeper_broker_epoch()};
+    return in_zookeeper != no_broker_epoch ? in_zookeeper : own_epoch(metadata_.image(), config_.node_id);
+  };
   options.rounds_of = [this](const Partition& partition) {
     return fetch_.sessions.rounds_of({partition.topic_id(), partition.name().topic, partition.name().partition});
   };

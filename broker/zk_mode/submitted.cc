@@ -104,16 +104,11 @@ ControllerResult<protocol::AllocateProducerIdsResponse> ZnodePlane::submit(const
   return allocate_producer_ids(znodes, request, deadline);
 }
 
-// Brokers are not told each other's epochs: none is claimed for the members.
+// Each follower has the epoch of its last Fetch, so the controller rejects one that has restarted since (KIP-903).
 ControllerResult<protocol::AlterPartitionResponse> ZnodePlane::submit(const protocol::AlterPartitionRequest& request,
                                                                       Instant deadline) {
   protocol::AlterPartitionRequest asked = request;
   asked.broker_epoch = session_.broker_epoch().value();
-  for (auto& topic : asked.topics) {
-    for (auto& partition : topic.partitions) {
-      for (auto& member : partition.new_isr_with_epochs) member.broker_epoch = -1;
-    }
-  }
   return ask_active(asked, deadline);
 }
 

@@ -64,6 +64,7 @@ class ZnodePlane {
   [[nodiscard]] bool is_active_controller() const { return driver_.core().is_active(); }
   // The controller is one of a quorum, to which the cluster migrates (KIP-866): it is asked as brokers of the quorum do.
   [[nodiscard]] bool is_led_by_quorum() const { return led_by_quorum_; }
+  [[nodiscard]] std::int64_t broker_epoch() const { return session_.broker_epoch().value(); }
   // The epoch in which this broker is the controller; nothing if it is not.
   [[nodiscard]] std::optional<zookeeper::ControllerEpoch> controls_in() const { return driver_.core().epoch(); }
   // May wait. Whether the ensemble has this broker as the leader of that epoch still.

@@ -19,6 +19,10 @@ bool ZooKeeperPlane::wait_until_published(Offset offset, Instant deadline) {
 
 bool ZooKeeperPlane::is_led_by_quorum() const { return znodes_->is_led_by_quorum(); }
 
+std::int64_t ZooKeeperPlane::zookeeper_broker_epoch() const {
+  return znodes_ == nullptr || is_led_by_quorum() ? -1 : znodes_->broker_epoch();
+}
+
 std::expected<void, StartError> ZooKeeperPlane::find_cluster() {
   znodes_ = std::make_unique<ZnodePlane>(setup_);
   auto id = znodes_->learn_cluster_id();

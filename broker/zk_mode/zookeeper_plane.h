@@ -41,6 +41,7 @@ class ZooKeeperPlane final : public ManagedControlPlane {
   [[nodiscard]] std::optional<ControlPlaneStanding> standing() const override;
   [[nodiscard]] bool is_active_controller() const override;
   [[nodiscard]] std::int64_t broker_epoch() const override { return member_.broker_epoch(); }
+  [[nodiscard]] std::int64_t zookeeper_broker_epoch() const override;
   [[nodiscard]] std::int16_t kraft_version() const override { return 0; }
   [[nodiscard]] bool confirms_leadership(const Partition& partition, LeaderEpoch epoch) override;
 

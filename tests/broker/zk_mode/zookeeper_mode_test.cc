@@ -459,6 +459,43 @@ TEST(ZookeeperMode, ReplicaIsOfflineIfItsDirectoryFailsDuringRecovery) {
   for (const Broker::ReplicaStanding& replica : replicas) EXPECT_TRUE(replica.path.starts_with("/one/")) << replica.path;
 }
 
+TEST(ZookeeperMode, DelayedIsrExpansionDoesNotAddAFollowerThatHasRestarted) {
+  ZnodeCluster cluster{1, 3};
+  cluster.wait_until_started();
+  cluster.create_topic("orders", 3, 3);
+  cluster.produce("orders", 30);
+  const std::int32_t controller_id = cluster.controller();
+  const auto partition = [&](std::size_t index) {
+    return cluster.process(controller_id)->image()->topics.get("orders")->get()->partitions[index];
+  };
+  const std::size_t index = partition(0).leader.value() == controller_id ? 1 : 0;
+  const std::int32_t leader_id = partition(index).leader.value();
+  ASSERT_NE(leader_id, controller_id);
+  const NodeId follower_id{3 - controller_id - leader_id};
+  sim::Node& leader = cluster.node("b" + std::to_string(leader_id));
+  sim::Node& follower = cluster.node("b" + std::to_string(follower_id.value()));
+  sim::Network& network = cluster.simulation.network();
+  const auto is_in_isr = [&] { return partition(index).in_sync_replicas.contains(follower_id); };
+
+  follower.crash();
+  cluster.run_until([&] { return !is_in_isr(); }, "the follower leaves the ISR");
+  // The follower catches up just after the leader's link to the controller stalls.
+  network.clog(follower, leader, 3s);
+  follower.restart();
+  cluster.simulation.run_for(2s);
+  network.clog(leader, cluster.node("b" + std::to_string(controller_id)), 15s);
+  cluster.simulation.run_for(3s);
+  follower.power_cut();
+  network.partition(follower, leader);
+  follower.restart();
+  cluster.simulation.run_for(17s);
+  EXPECT_FALSE(is_in_isr());
+
+  network.heal_all();
+  cluster.run_until(is_in_isr, "the follower joins the ISR once it has fetched again");
+  EXPECT_THAT(cluster.wrongs, IsEmpty());
+}
+
 TEST(ZookeeperMode, AClusterKeepsToItsChroot) {
   ZnodeCluster cluster{1, 2, {}, "/kafka/a"};
   cluster.wait_until_started();

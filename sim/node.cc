@@ -111,8 +111,9 @@ void Node::launch() {
     // A fiber that a fault holds back has not had its chance to end.
     for (bool delayed = true; delayed;) {
       delayed = holds_fibers_;
+      const auto pause_serial = pause_serial_;  // a whole pause may fall within the wait
       world.wait_full(simulation_.now() + exit_grace);
-      delayed = (delayed || holds_fibers_) && simulation_.scheduler().fibers_of(world) > 1;
+      delayed = (delayed || holds_fibers_ || pause_serial != pause_serial_) && simulation_.scheduler().fibers_of(world) > 1;
     }
     process_returned(world);
   });

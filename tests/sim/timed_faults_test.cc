@@ -85,6 +85,21 @@ TEST_F(TimedFaultTest, FiberThatIsOnlyDelayedAtExitIsNoLeak) {
   EXPECT_EQ(client->leaks().fibers, 1U);
 }
 
+TEST_F(TimedFaultTest, FiberThatIsOnlyPausedAtExitIsNoLeak) {
+  client->start("main", [](runtime::World& world) {
+    world.spawn("ends", [&world] {
+      world.sleep_until(world.now() + 500us);
+      world.sleep_until(world.now() + 100us);
+    });
+    world.spawn("leaked", [&world] { world.sleep_until(at(1h)); });
+  });
+  simulation.run_for(200us);
+  EXPECT_NE(client->pause(1s), 0U);
+  simulation.run_for(2s);
+  EXPECT_EQ(client->state(), NodeState::off);
+  EXPECT_EQ(client->leaks().fibers, 1U);
+}
+
 TEST_F(TimedFaultTest, ProcessThatIsStoppedBeforeItHasRunExits) {
   bool handled = false;
   client->start("main", [&](runtime::World& world) {

@@ -314,10 +314,14 @@ std::expected<void, LogError> LogState::roll(const std::shared_ptr<Log>& self, O
   world.emit(runtime::EventName::segment_rolled, {{"partition", name()}, {"base", base.value()}});
   auto inside = background.enter();
   if (!inside) return {};
+  snapshots_dirty = snapshots_dirty || !producers.producers().empty();
+  ++snapshots_pending;
   world.spawn("log-flush-sealed", [log = self, in = std::move(*inside), sealed, at, bytes = std::move(snapshot)] {
     LogState& state = log->state();
-    if (!state.usable()) return;
-    if (!state.write_snapshot(at, bytes)) return;
+    const bool has_snapshot = state.usable() && state.write_snapshot(at, bytes);
+    --state.snapshots_pending;
+    if (state.snapshots_dirty) state.flushed.notify_all();
+    if (!has_snapshot) return;
     if (!state.flush_until(std::min(at, state.log_end))) return;
     if (!sealed->sealed() || sealed->indexes_durable()) return;
     if (const auto written = sealed->write_indexes(true); !written) {

@@ -86,6 +86,15 @@ std::expected<void, LogError> LogState::write_snapshot(Offset at, ByteView bytes
   return {};
 }
 
+std::expected<void, LogError> LogState::sync_snapshots_below(Offset start) {
+  if (!snapshots_dirty || segments.size() < 2 || segments[1]->base_offset() > start) return {};
+  while (snapshots_pending > 0 && usable()) flushed.wait();
+  if (const auto state = usable(); !state) return state;
+  if (auto synced = world.sync_dir(path); !synced) return failed(synced.error(), "sync directory");
+  snapshots_dirty = false;
+  return usable();
+}
+
 std::expected<void, LogError> LogState::write_epochs() {
   epochs.check_invariants();
   epochs_dirty = true;

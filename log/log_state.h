@@ -63,6 +63,8 @@ struct LogState {
   bool truncating = false;            // `log_end` is lowered, but the segments may still hold batches above it
   bool names_dirty = true;            // file names were made that sync_dir has not covered
   bool epochs_dirty = false;          // the checkpoint file lags the memory
+  bool snapshots_dirty = false;       // a roll has taken a snapshot of some producers that may not be durable
+  int snapshots_pending = 0;          // rolls whose snapshot is not written yet; `flushed` is notified when one is
   std::uint64_t truncations = 0;      // a flush that was begun before one must not move the recovery point
   std::int64_t segment_created_ms = 0;
   std::int64_t segment_jitter_ms = 0;
@@ -111,6 +113,8 @@ struct LogState {
   std::expected<void, LogError> roll(const std::shared_ptr<Log>& self, Offset base);  // writing
   std::expected<void, LogError> flush_until(Offset end);
   std::expected<void, LogError> write_snapshot(Offset at, ByteView bytes);
+  // Recovery does not replay segments below the log start, so the snapshots must be durable before it passes one.
+  std::expected<void, LogError> sync_snapshots_below(Offset start);                     // writing
   std::expected<void, LogError> delete_segments(std::size_t first, std::size_t count);  // writing; not the last one left
   void arm_flush_timer(const std::shared_ptr<Log>& self);
 };

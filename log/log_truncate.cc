@@ -182,6 +182,7 @@ std::expected<void, LogError> Log::advance_log_start(Offset offset) {
   if (const auto usable = log.usable(); !usable) return usable;
   if (offset <= log.log_start) return {};
   if (offset > log.log_end) return std::unexpected(LogError::offset_out_of_range);
+  if (auto synced = log.sync_snapshots_below(offset); !synced) return synced;
   log.log_start = offset;
   log.high_watermark = std::max(log.high_watermark, offset);
   log.producers.on_log_start(offset);

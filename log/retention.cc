@@ -72,6 +72,7 @@ std::expected<std::size_t, LogError> Log::delete_old_segments() {
     if (auto rolled = log.roll(shared_from_this(), log.log_end); !rolled) return std::unexpected(rolled.error());
   }
   const Offset start = log.segments[count]->base_offset();
+  if (auto synced = log.sync_snapshots_below(start); !synced) return std::unexpected(synced.error());
   if (start > log.log_start) {
     log.log_start = start;
     log.producers.on_log_start(start);

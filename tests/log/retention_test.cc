@@ -127,6 +127,34 @@ TEST_F(RetentionTest, ARepeatedDeleteRecordsWaitsUntilTheLogStartIsDurable) {
   });
 }
 
+TEST_F(RetentionTest, ProducerStateSurvivesAPowerCutAfterItsRecordsAreDeleted) {
+  const BatchSpec batch{.producer = ProducerId{7}, .sequence = 0};
+  config_.retention_bytes = 0;
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    disk_ = {};
+    with_log(
+        [&](Log& log) {
+          ASSERT_TRUE(append(log, batch).has_value());
+          ASSERT_TRUE(log.flush().has_value());
+          log.update_high_watermark(Offset{1});
+          if (seed % 2 == 0) {
+            ASSERT_EQ(log.delete_old_segments(), 1U);
+          } else {
+            ASSERT_TRUE(log.roll().has_value());
+            ASSERT_TRUE(log.delete_records_before(Offset{1}).has_value());
+          }
+        },
+        End::crash, seed);
+    Random random{seed};
+    disk_.cut_power(random);
+    with_log([&](Log& log) {
+      ASSERT_EQ(log.log_start_offset(), Offset{1});
+      ASSERT_TRUE(append(log, batch).has_value());
+      EXPECT_EQ(log.log_end_offset(), Offset{1}) << "the retry is a duplicate; seed " << seed;
+    });
+  }
+}
+
 TEST_F(RetentionTest, ThePeriodicPassDoesIt) {
   config_.retention_ms = 10'000;
   with_log([&](Log& log) {

@@ -285,9 +285,31 @@ constexpr ConfigKey broker_table[] = {
            "Maximum members of a group with the consumer protocol."),
     words("group.consumer.migration.policy", string, "bidirectional", "bidirectional,upgrade,downgrade,disabled",
           "The directions in which a non-empty group may convert between the classic and consumer protocols."),
+    number("transaction.state.log.num.partitions", int32, "50", 1, int_max,
+           "Partitions of `__transaction_state`, which is created at the first lookup of a transaction coordinator. Do not "
+           "change it afterwards."),
     number("transaction.state.log.replication.factor", int16, "3", 1, 32767,
-           "Accepted; no effect. Transactions are not supported."),
-    number("transaction.state.log.min.isr", int32, "2", 1, int_max, "Accepted; no effect. Transactions are not supported."),
+           "Replication factor of `__transaction_state`. If set, transactions have no coordinator until that many brokers have "
+           "registered. The default is capped at the number of registered brokers."),
+    number("transaction.state.log.min.isr", int32, "2", 1, int_max,
+           "`min.insync.replicas` of `__transaction_state`. The default is capped at the topic's replication factor."),
+    number("transaction.state.log.segment.bytes", int32, "104857600", 14, int_max,
+           "Size of a segment of `__transaction_state`, in bytes."),
+    number("transaction.state.log.load.buffer.size", int32, "5242880", 1, int_max,
+           "Accepted; no effect. Transactions are loaded 1 MiB at a time."),
+    number("transaction.max.timeout.ms", int32, "900000", 1, int_max,
+           "The largest `transaction.timeout.ms` that a producer may request, in ms."),
+    number("transaction.abort.timed.out.transaction.cleanup.interval.ms", int32, "10000", 1, int_max,
+           "Interval between checks for transactions that have exceeded their timeout, in ms."),
+    number("transactional.id.expiration.ms", int32, "604800000", 1, int_max,
+           "How long an idle transactional id without an open transaction is kept, in ms."),
+    number("transaction.remove.expired.transaction.cleanup.interval.ms", int32, "3600000", 1, int_max,
+           "Interval between checks for expired transactional ids, in ms."),
+    flag("transaction.partition.verification.enable", "true",
+         "Whether a leader asks the coordinator if a partition is in the transaction before its first write (KIP-890)."),
+    number("add.partitions.to.txn.retry.backoff.max.ms", int32, "100", 0, int_max,
+           "How long a leader retries adding a partition while the producer's previous transaction completes, in ms."),
+    number("add.partitions.to.txn.retry.backoff.ms", int32, "20", 1, int_max, "Pause between those retries, in ms."),
     number("share.coordinator.state.topic.replication.factor", int16, "3", 1, 32767,
            "Accepted; no effect. Share groups are not supported."),
     number("share.coordinator.state.topic.min.isr", int16, "2", 1, 32767,
@@ -402,8 +424,8 @@ constexpr ConfigKey dynamic_table[] = {
 
 // Keys of `broker_table` that are dynamic, besides the topic defaults.
 constexpr std::string_view other_dynamic_keys[] = {
-    "background.threads", "max.connections",     "max.connections.per.ip",   "max.connections.per.ip.overrides",
-    "num.io.threads",     "num.network.threads", "producer.id.expiration.ms"};
+    "background.threads", "max.connections",     "max.connections.per.ip",    "max.connections.per.ip.overrides",
+    "num.io.threads",     "num.network.threads", "producer.id.expiration.ms", "transaction.partition.verification.enable"};
 
 constexpr TopicConfigKey group_table[] = {
     {number("consumer.heartbeat.interval.ms", int32, "5000", 1, int_max, "Heartbeat interval of the consumer protocol, in ms."),

@@ -38,12 +38,8 @@ constexpr std::string_view security_key_names[] = {
     "ssl.trustmanager.algorithm", "ssl.truststore.certificates", "ssl.truststore.location", "ssl.truststore.password",
     "ssl.truststore.type", "super.users",
 };
-constexpr std::string_view transactions_key_names[] = {
-    "add.partitions.to.txn.retry.backoff.max.ms", "add.partitions.to.txn.retry.backoff.ms",
-    "transaction.abort.timed.out.transaction.cleanup.interval.ms", "transaction.max.timeout.ms",
-    "transaction.partition.verification.enable", "transaction.remove.expired.transaction.cleanup.interval.ms",
-    "transaction.state.log.load.buffer.size", "transaction.state.log.num.partitions", "transaction.state.log.segment.bytes",
-    "transaction.two.phase.commit.enable", "transactional.id.expiration.ms",
+constexpr std::string_view two_phase_commit_key_names[] = {
+    "transaction.two.phase.commit.enable",
 };
 constexpr std::string_view share_groups_key_names[] = {
     "errors.deadletterqueue.auto.create.topics.enable", "errors.deadletterqueue.topic.name.prefix",
@@ -141,7 +137,7 @@ constexpr std::string_view removed_in_kafka_4 = "Kafka 4 no longer has this key"
 
 constexpr IgnoredKeys ignored_key_table[] = {
     {no_security, security_key_names},
-    {"transactions are not supported", transactions_key_names},
+    {"two-phase commit is not supported", two_phase_commit_key_names},
     {"share groups are not supported", share_groups_key_names},
     {"the streams group protocol is not supported", streams_groups_key_names},
     {no_tiered_storage, tiered_storage_key_names},

@@ -59,10 +59,13 @@ std::expected<ReplaySource, std::string> load_bundle(const std::string& path) {
 
 // Only the scenario of a plain seed can be generated again.
 std::expected<ReplaySource, std::string> regenerate(const scenarios::RunId& id) {
-  const generator::GeneratedScenario generated = generator::generate({id.seed, id.seed});
-  auto scenario = scenarios::parse_scenario(generated.text, generated.name, generated.name);
-  if (scenario && scenario->name == id.name && scenario->digest == id.digest)
-    return ReplaySource{std::move(*scenario), id, "", std::nullopt};
+  for (std::size_t focus = 0; focus < generator::required_feature_names.size(); ++focus) {
+    const generator::GeneratedScenario generated =
+        generator::generate({.seed = id.seed, .run_seed = id.seed, .required = static_cast<generator::RequiredFeature>(focus)});
+    auto scenario = scenarios::parse_scenario(generated.text, generated.name, generated.name);
+    if (scenario && scenario->name == id.name && scenario->digest == id.digest)
+      return ReplaySource{std::move(*scenario), id, "", std::nullopt};
+  }
   return std::unexpected(fmt::format(
       "{} is a mutated scenario, or comes from another build; use the bundle that `squall fuzz` wrote for it", id.to_string()));
 }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "base/text.h"
@@ -47,9 +48,15 @@ std::expected<scenarios::SeedRange, std::string> fuzz_seeds(const std::string& t
 int fuzz_command(const FuzzArguments& arguments) {
   const SweepArguments& sweep = arguments.sweep;
   const auto reject = [&](const std::string& why) { return complain(printable(why), sweep.json, exit_usage); };
+  const auto& names = generator::required_feature_names;
+  const auto* const focus = std::ranges::find(names, arguments.focus);
+  if (focus == names.end()) {
+    return reject(fmt::format("--focus: \"{}\" is not one of {}", arguments.focus, fmt::join(names, ", ")));
+  }
+  const auto required = static_cast<generator::RequiredFeature>(focus - names.begin());
   if (arguments.show) {
     if (*arguments.show > last_fuzz_seed) return reject(fmt::format("--show: seeds go up to {}", last_fuzz_seed));
-    fmt::print("{}", generator::generate({*arguments.show, *arguments.show}).text);
+    fmt::print("{}", generator::generate({.seed = *arguments.show, .run_seed = *arguments.show, .required = required}).text);
     return exit_held;
   }
   auto settings = common_sweep_settings(sweep);
@@ -65,7 +72,11 @@ int fuzz_command(const FuzzArguments& arguments) {
   settings->generated = true;
   settings->identity = fmt::format("fuzz {} {} {}", seeds->first, seeds->last, feedback);
   settings->description = "generated scenarios, seeds " + (sweep.seeds.empty() ? "1.." : sweep.seeds);
-  GeneratedRuns runs{*seeds, settings->shard, feedback, settings->has_budget()};
+  if (required != generator::RequiredFeature::none) {
+    settings->identity += " " + arguments.focus;
+    settings->description += ", focus " + arguments.focus;
+  }
+  GeneratedRuns runs{required, *seeds, settings->shard, feedback, settings->has_budget()};
   return run_sweep(sweep, *settings, runs);
 }
 

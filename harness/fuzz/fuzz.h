@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "harness/sweep/sweep.h"
 
@@ -11,6 +12,7 @@ namespace squall::tools {
 struct FuzzArguments {
   SweepArguments sweep;  // without scenarios, variants and `explore`
   bool no_feedback = false;
+  std::string focus = "all";
   std::optional<std::uint64_t> show;  // print the scenario of this seed, and run nothing
 };
 

@@ -14,8 +14,10 @@ constexpr std::uint64_t warm_up_runs = 300;
 
 }  // namespace
 
-GeneratedRuns::GeneratedRuns(scenarios::SeedRange seeds, Shard shard, bool feedback, bool has_budget)
+GeneratedRuns::GeneratedRuns(generator::RequiredFeature required, scenarios::SeedRange seeds, Shard shard, bool feedback,
+                             bool has_budget)
     : names_{generator::scenario_names()},
+      required_{required},
       next_seed_{seeds.first + (shard.index - 1)},
       stride_{shard.count},
       feedback_{feedback},
@@ -34,7 +36,7 @@ bool GeneratedRuns::prefers_mutation() const { return feedback_ && !corpus_.empt
 
 std::expected<std::optional<PlannedRun>, std::string> GeneratedRuns::next(const CoverageCounts& counts) {
   if (seeds_used_ == seeds_total_) return std::nullopt;
-  Running run{.recipe = {next_seed_, next_seed_}, .mutated = prefers_mutation()};
+  Running run{.recipe = {.seed = next_seed_, .run_seed = next_seed_, .required = required_}, .mutated = prefers_mutation()};
   if (run.mutated) {
     run.recipe = corpus_.derive(counts, random_);
   } else {

@@ -2,6 +2,7 @@
 // its own. Part of a scenario can therefore be sampled again while the rest stays the same.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
@@ -15,6 +16,11 @@
 #include "base/time.h"
 
 namespace squall::generator {
+
+// The values of `squall fuzz --focus`. With one, every scenario has that feature; without, a share of them does.
+enum class RequiredFeature : std::uint8_t { none, storage };
+// By the value of RequiredFeature.
+inline constexpr auto required_feature_names = std::to_array<std::string_view>({"all", "storage"});
 
 // Everything that determines a generated scenario.
 struct Recipe {
@@ -33,6 +39,7 @@ struct Recipe {
   std::uint64_t run_seed = 1;  // of the simulation
   std::vector<Resample> resamples{};
   std::vector<ExtraFault> extra_faults{};
+  RequiredFeature required = RequiredFeature::none;
 };
 
 template <class T>

@@ -33,6 +33,7 @@ struct Transition {
 };
 
 struct Draft {
+  RequiredFeature required = RequiredFeature::none;  // from the recipe
   // Set by the topology.
   Mode mode = Mode::kraft;
   Focus focus = Focus::replication;

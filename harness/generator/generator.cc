@@ -71,6 +71,7 @@ std::string scenario_text(const Draft& draft) {
 GeneratedScenario generate(const Recipe& recipe) {
   const Choices choices{recipe};
   Draft draft;
+  draft.required = recipe.required;
   for (const Feature& feature : features) feature.add(draft, choices.in(feature.name));
   add_faults(draft, choices, recipe.extra_faults);
   draft.run.word("seeds", std::to_string(recipe.run_seed));

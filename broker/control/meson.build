@@ -1,4 +1,5 @@
 broker_sources += files(
+  'broker_channel.cc',
   'controller_channel.cc',
   'controller_watch.cc',
   'directory_reporter.cc',

@@ -15,6 +15,7 @@ inline constexpr std::string_view metadata_version_feature = "metadata.version";
 inline constexpr std::string_view kraft_version_feature = "kraft.version";
 inline constexpr std::string_view elr_version_feature = "eligible.leader.replicas.version";
 inline constexpr std::string_view group_version_feature = "group.version";  // 1: the consumer protocol (KIP-848)
+inline constexpr std::string_view transaction_version_feature = "transaction.version";
 
 inline constexpr std::int16_t metadata_version_min = 7;
 inline constexpr std::int16_t metadata_version_max = 33;

@@ -278,6 +278,9 @@ Result<void> Connection::negotiate(Instant deadline) {
         const std::int16_t highest = limit == limits.end() ? api.max_version : std::min(api.max_version, limit->version);
         state_->versions.set(api.api_key_, api.min_version, highest);
       }
+      for (const auto& feature : response.finalized_features) {
+        if (feature.name == "transaction.version") state_->versions.transaction_version = feature.max_version_level;
+      }
       return {};
     }
     std::int16_t known = 0;

@@ -49,6 +49,13 @@ void Consumer::Core::Partition::drop_buffer() {
   decompressed.reset();
 }
 
+// Markers, aborted records and batches that compaction emptied move the epoch too. With the epoch of an earlier record, the
+// next validation would report a truncation (KIP-320).
+void Consumer::Core::Partition::skip_batch() {
+  position = batch.next_offset();
+  position_epoch = batch.partition_leader_epoch();
+}
+
 void Consumer::Core::assign(std::span<const TopicPartition> partitions) {
   polled_.clear();
   held_.clear();
@@ -193,7 +200,7 @@ void Consumer::Core::drain(const PartitionPointer& pointer) {
         fail(partition, {.failure = Failure::corrupt, .detail = to_string(BatchError::bad_record)});
         break;
       }
-      partition.position = batch.next_offset();
+      partition.skip_batch();
       continue;
     }
     if (record.offset < *partition.position) continue;
@@ -243,7 +250,7 @@ bool Consumer::Core::next_batch(Partition& partition) {
     } else if (!is_aborted(partition)) {
       return open_batch(partition);
     }
-    partition.position = partition.batch.next_offset();
+    partition.skip_batch();
   }
 }
 
@@ -304,6 +311,10 @@ void Consumer::pause(std::span<const TopicPartition> partitions, bool paused) { 
 std::optional<Offset> Consumer::position(const TopicPartition& partition) const {
   const auto* const found = core_->find(partition);
   return found == nullptr ? std::nullopt : found->position;
+}
+LeaderEpoch Consumer::position_epoch(const TopicPartition& partition) const {
+  const auto* const found = core_->find(partition);
+  return found == nullptr ? no_epoch : found->position_epoch;
 }
 void Consumer::visit_fetch_states(const FetchStateVisitor& visit) const { core_->visit_fetch_states(visit); }
 

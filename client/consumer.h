@@ -102,6 +102,8 @@ class Consumer {
 
   // The offset of the next record to be polled; nothing while it is not known yet.
   [[nodiscard]] std::optional<Offset> position(const TopicPartition& partition) const;
+  // The leader epoch of the batch before the position, if it is known.
+  [[nodiscard]] LeaderEpoch position_epoch(const TopicPartition& partition) const;
   void visit_fetch_states(const FetchStateVisitor& visit) const;
 
   void close();

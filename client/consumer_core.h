@@ -74,6 +74,7 @@ class Consumer::Core {
       return active(now) && !paused && position && !needs_reset && !needs_validation;
     }
     void drop_buffer();
+    void skip_batch();  // moves the position after `batch`
   };
   using PartitionPointer = std::shared_ptr<Partition>;
 

@@ -37,6 +37,7 @@ struct GroupChannelOptions {
   Duration rebalance_timeout{};
   Duration request_timeout{};                                        // of all but JoinGroup
   std::function<void(const Error&)> on_error = [](const Error&) {};  // of membership requests
+  bool require_stable = false;  // OffsetFetch fails while a transaction has pending offsets (KIP-447)
 };
 
 class GroupChannel {

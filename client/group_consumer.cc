@@ -29,7 +29,8 @@ GroupChannelOptions channel_options(const GroupConsumerOptions& options) {
           .session_timeout = options.session_timeout,
           .rebalance_timeout = options.max_poll_interval,
           .request_timeout = options.consumer.request_timeout,
-          .on_error = options.consumer.on_error};
+          .on_error = options.consumer.on_error,
+          .require_stable = options.consumer.isolation == IsolationLevel::read_committed};
 }
 
 // Equal names give equal streams, and members that name themselves must not have equal ids: a fiber's is never used again.
@@ -223,9 +224,11 @@ std::vector<GroupOffset> GroupConsumer::positions() const {
   for (const TopicPartition& partition : member_->owned()) {
     const auto position = consumer_.position(partition);
     if (!position) continue;
-    const auto epoch = epochs_.find(partition);
-    list.push_back(
-        {.partition = partition, .offset = *position, .leader_epoch = epoch == epochs_.end() ? no_epoch : epoch->second});
+    const auto polled = epochs_.find(partition);
+    // The position may be after markers of a later epoch than the last record.
+    const LeaderEpoch epoch =
+        std::max(polled == epochs_.end() ? no_epoch : polled->second, consumer_.position_epoch(partition));
+    list.push_back({.partition = partition, .offset = *position, .leader_epoch = epoch});
   }
   return list;
 }

@@ -96,6 +96,7 @@ Result<std::vector<GroupOffset>> GroupChannel::committed(const std::optional<Mem
   if (!connection) return std::unexpected{connection.error()};
   const auto version = (*connection)->versions().choose<protocol::OffsetFetchRequest>(names_up_to);
   protocol::OffsetFetchRequest request;
+  request.require_stable = options_.require_stable;
   if (version && *version >= groups_from) {
     auto& group = request.groups.emplace_back();
     group.group_id = options_.group;

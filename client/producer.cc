@@ -183,7 +183,7 @@ Result<Batch*> Producer::Core::batch_for(PartitionQueue& queue, std::size_t reco
   batch->deadline = runtime::later(batch->created, options_.delivery_timeout);
   batch->generation = generation_;
   ++open_generations_[generation_];
-  batch->builder.start({.codec = options_.compression});
+  batch->builder.start({.codec = options_.compression, .transactional = is_transactional()});
   queue.waiting.push_back(std::move(batch));
   return queue.waiting.back().get();
 }

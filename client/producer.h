@@ -57,6 +57,8 @@ struct ProducerOptions {
   // Called if a broker rejects the sequence of a batch that directly follows the last acknowledged one. That broker has lost
   // acknowledged records, or its producer state. The producer recovers with a new epoch. Must not wait.
   std::function<void(PartitionIndex, const Error&)> on_sequence_lost = [](PartitionIndex, const Error&) {};
+  // Set by `TransactionalProducer`, which then supplies the producer id and epoch.
+  std::optional<std::string> transactional_id{};
 };
 
 // A record to send. All of it is copied before `send` returns.
@@ -121,6 +123,7 @@ class Producer {
   [[nodiscard]] Cluster& cluster();
 
  private:
+  friend class TransactionalProducer;
   class Core;
   std::unique_ptr<Core> core_;
 };

@@ -36,6 +36,15 @@ class Producer::Core {
   [[nodiscard]] const ProducerIdentity& identity() const { return identity_; }
   [[nodiscard]] Cluster& cluster() { return cluster_; }
 
+  // ---- for TransactionalProducer (producer_transactions.cc) ----
+  // Starts a transaction; nothing may be outstanding. Sequences restart at 0 under a new identity. With `adds_partitions`, the
+  // Produce requests add their partitions to the transaction (KIP-890).
+  void start_transaction(const ProducerIdentity& identity, bool adds_partitions);
+  // Fails the batches that were never sent.
+  void fail_unsent(const Error& error);
+  // The first error of a sent or expired batch in this transaction.
+  [[nodiscard]] const std::optional<Error>& transaction_error() const { return transaction_error_; }
+
  private:
   struct NodeSender;
 
@@ -138,6 +147,10 @@ class Producer::Core {
   void keep_identity(Instant next_expiry);
   void keep_metadata(Instant next_expiry);
 
+  // ---- transactions (producer_transactions.cc) ----
+  [[nodiscard]] bool is_transactional() const { return options_.transactional_id.has_value(); }
+  void fail_transaction(const Error& error);
+
   // ---- fates (producer_fates.cc) ----
   void take_answer(Batch& batch, const Answer& answer);
   [[nodiscard]] bool take_sequence_error(Batch& batch, protocol::ErrorCode code);
@@ -159,6 +172,8 @@ class Producer::Core {
   std::uint64_t metadata_seen_ = 0;
   std::uint32_t next_ordinal_ = 0;
   ProducerIdentity identity_;
+  std::optional<Error> transaction_error_;
+  bool adds_partitions_ = false;
   std::uint32_t identity_attempts_ = 0;
   Instant identity_not_before_{};
   std::uint32_t refresh_attempts_ = 0;

@@ -113,6 +113,7 @@ void Producer::Core::take_answer(Batch& batch, const Answer& answer) {
 // that has been sent again; of the first one it means that our sequence cannot go on (KIP-360).
 bool Producer::Core::take_sequence_error(Batch& batch, ErrorCode code) {
   PartitionQueue& queue = *batch.queue;
+  if (is_transactional()) return code == ErrorCode::out_of_order_sequence_number && !queue.is_first_outstanding(batch);
   switch (code) {
     case ErrorCode::out_of_order_sequence_number:
     case ErrorCode::unknown_producer_id:
@@ -185,6 +186,7 @@ void Producer::Core::complete(std::unique_ptr<Batch> batch, Offset base_offset, 
 void Producer::Core::give_up(std::unique_ptr<Batch> batch, const Error& error) {
   PartitionQueue& queue = *batch->queue;
   options_.on_error(error);
+  if (is_transactional()) fail_transaction(error);
   if (batch->sequenced) queue.unresolved_order = std::max(queue.unresolved_order, batch->order);
   Delivery delivery{
       .topic = queue.topic->name, .partition = queue.index, .error = error, .certainly_not_appended = !batch->maybe_appended};

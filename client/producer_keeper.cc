@@ -13,6 +13,7 @@ namespace squall::client {
 void Producer::Core::run_keeper() {
   while (!stopped_) {
     follow_metadata();
+    if (transaction_error_) fail_unsent(*transaction_error_);
     const Instant next_expiry = expire(world_.now());
     if (idempotent_ && !identity_.known() && outstanding_ > 0) keep_identity(next_expiry);
     if (stopped_) break;
@@ -24,6 +25,7 @@ void Producer::Core::run_keeper() {
     Instant next = std::min(next_expiry, runtime::deadline_in(world_, options_.delivery_timeout));
     if (idempotent_ && !identity_.known() && outstanding_ > 0) next = std::min(next, identity_not_before_);
     if (!topics_.empty()) next = std::min(next, std::max(cluster_.next_refresh(), refresh_not_before_));
+    if (transaction_error_) fail_unsent(*transaction_error_);
     if (next > world_.now()) (void)keeper_work_.wait_until(next);
   }
 }

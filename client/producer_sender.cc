@@ -69,8 +69,10 @@ Instant Producer::Core::ready_at(PartitionQueue& queue) {
 bool Producer::Core::may_send(PartitionQueue& queue) {
   if (queue.in_flight.size() >= options_.in_flight_max) return false;
   if (!idempotent_) return true;
-  // New batches wait until it is known where the sequence goes on.
-  if (queue.needs_reset || (queue.unresolved_order != 0 && !queue.waiting.front()->sequenced)) {
+  // New batches wait until it is known where the sequence goes on. Only its coordinator bumps a transactional producer's epoch.
+  if (is_transactional()) {
+    if (transaction_error_ && !queue.waiting.front()->sequenced) return false;
+  } else if (queue.needs_reset || (queue.unresolved_order != 0 && !queue.waiting.front()->sequenced)) {
     if (!queue.in_flight.empty() || !reset_identity(queue) || queue.waiting.empty()) return false;
   }
   const Batch& batch = *queue.waiting.front();
@@ -187,10 +189,12 @@ Producer::Core::InFlight* Producer::Core::collect(NodeSender& sender) {
 std::optional<std::int16_t> Producer::Core::build_request(NodeSender& sender, const InFlight& request,
                                                           const Connection& connection) {
   const bool ids_known = std::ranges::none_of(request.batches, [](const Batch* b) { return b->queue->topic->id.is_zero(); });
-  const std::int16_t version_max = ids_known ? INT16_MAX : topic_ids_from - 1;
+  std::int16_t version_max = ids_known ? INT16_MAX : topic_ids_from - 1;
+  if (is_transactional() && !adds_partitions_) version_max = produce_adds_partitions_from - 1;
   const auto version = connection.versions().choose<protocol::ProduceRequest>(version_max);
   if (!version) return std::nullopt;
   protocol::ProduceRequest& message = sender.request;
+  if (is_transactional()) message.transactional_id = *options_.transactional_id;
   message.acks = static_cast<std::int16_t>(options_.acks);
   message.timeout_ms = static_cast<std::int32_t>(to_ms(options_.request_timeout));
   const ProducerTopic* topic = nullptr;

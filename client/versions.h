@@ -11,6 +11,9 @@ namespace squall::client {
 // From this version on Produce and Fetch name topics by id alone (KIP-516).
 inline constexpr std::int16_t topic_ids_from = 13;
 
+// From this version on, a transactional Produce adds its partitions to the transaction (KIP-890).
+inline constexpr std::int16_t produce_adds_partitions_from = 12;
+
 // The highest version of an API that a client uses.
 struct VersionLimit {
   std::int16_t api_key = 0;
@@ -33,6 +36,9 @@ class ApiVersions {
     if (high < low) return std::nullopt;
     return high;
   }
+
+  // The finalized level of the feature transaction.version (KIP-890); 0 if the peer reports none.
+  std::int16_t transaction_version = 0;
 
  private:
   struct Range {

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "broker/config/config.h"
 #include "harness/checks/nodes/node_checks.h"
+#include "harness/inspection/invariant_scope.h"
 #include "harness/targets/node_inspector.h"
 #include "log/topic_partition.h"
 #include "raft/metadata/metadata_image.h"
@@ -67,6 +68,8 @@ const ServerNode* ClusterWatch::server(const runtime::ProductEvent& event) const
 void ClusterWatch::event(const runtime::ProductEvent& event) {
   const ServerNode* from = server(event);
   if (from == nullptr) return;
+  static const std::optional<EventName> segment_swap = runtime::event_named("segment-swap");
+  if (event.name == segment_swap) cleaned_.emplace(event.text("partition").value_or(""));
   switch (event.name) {
     case EventName::high_watermark_moved: return high_watermark_moved(event);
     case EventName::log_removed: return high_watermarks(event).removed(event.node, event.text("partition").value_or(""));
@@ -267,11 +270,37 @@ void ClusterWatch::compare_metadata() {
   checks_.log_matching->files(logs, run_.now());
 }
 
+struct ClusterWatch::Found {
+  const ServerNode* server;
+  ReplicaStatus standing;
+};
+
+void ClusterWatch::compare_files(const std::string& partition, const std::vector<Found>& replicas) {
+  const ReplicaStatus& first = replicas.front().standing;
+  if (cleaned_.contains(fmt::format("{}-{}", first.topic, first.partition))) {
+    std::vector<CompactedReplica> contents;
+    for (const Found& one : replicas) {
+      contents.push_back({.node = one.server->name,
+                          .log_start = one.standing.log_start,
+                          .high_watermark = one.standing.high_watermark,
+                          .batches = run_.inspector->logged_batches(one.server->node, one.standing.path)});
+    }
+    // A clock may be ahead by hours.
+    const auto times = compaction_times(run_.plan, first.topic);
+    const bool horizon_may_have_passed = !times || times->delete_retention_ms < to_ms(Duration{std::chrono::days{1}});
+    return checks_.replicas_equal->compare(partition, contents, horizon_may_have_passed, run_.now());
+  }
+  std::vector<ReplicaContent> contents;
+  for (const Found& one : replicas) {
+    contents.push_back({.node = one.server->name,
+                        .log_start = one.standing.log_start,
+                        .high_watermark = one.standing.high_watermark,
+                        .batches = run_.inspector->stored_batches(one.server->node, one.standing.path)});
+  }
+  checks_.replicas_equal->compare(partition, contents, run_.now());
+}
+
 void ClusterWatch::compare_replicas() {
-  struct Found {
-    const ServerNode* server;
-    ReplicaStatus standing;
-  };
   std::map<std::pair<std::string, std::int32_t>, std::vector<Found>> partitions;
   for (const ServerNode& server : run_.servers) {
     if (run_.inspect(server) == nullptr || run_.atlas.damaged_servers().contains(server.plan->id)) continue;
@@ -283,14 +312,7 @@ void ClusterWatch::compare_replicas() {
   for (const auto& [name, replicas] : partitions) {
     if (replicas.size() < 2) continue;
     const std::string shown = fmt::format("{}/{}", name.first, name.second);
-    std::vector<ReplicaContent> contents;
-    for (const Found& one : replicas) {
-      contents.push_back({.node = one.server->name,
-                          .log_start = one.standing.log_start,
-                          .high_watermark = one.standing.high_watermark,
-                          .batches = run_.inspector->stored_batches(one.server->node, one.standing.path)});
-    }
-    checks_.replicas_equal->compare(shown, contents, run_.now());
+    compare_files(shown, replicas);
     const auto partition = run_.view().partition(name.first, name.second);
     const auto leads = std::ranges::find_if(replicas, [](const Found& one) { return one.standing.leads; });
     if (!partition || leads == replicas.end() || leads->server->plan->id != partition->leader) continue;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 
 #include "harness/context/context.h"
 
@@ -43,11 +44,14 @@ class ClusterWatch {
   void log_truncated(const runtime::ProductEvent& event);
   void note_high_watermarks();
   void compare_metadata();
+  struct Found;
+  void compare_files(const std::string& partition, const std::vector<Found>& replicas);
   void compare_replicas();
 
   RunContext& run_;
   const NodeChecks& checks_;
-  std::vector<std::uint32_t> incarnations_;  // of the servers, as `high_watermarks` last saw them
+  std::vector<std::uint32_t> incarnations_;     // of the servers, as `high_watermarks` last saw them
+  std::set<std::string, std::less<>> cleaned_;  // the partitions that a cleaner has worked on
   Instant recover_by_ = end_of_time;
   bool healed_ = false;
   bool told_ = false;

@@ -8,6 +8,21 @@
 
 namespace squall::scenarios {
 
+std::optional<CompactionTimes> compaction_times(const Plan& plan, std::string_view topic) {
+  const auto changes_times = [](const FaultSpec& fault) {
+    return std::ranges::any_of(fault.step.config, [](const auto& setting) {
+      return setting.first.contains("compaction.lag") || setting.first.contains("delete.retention");
+    });
+  };
+  const bool is_known = topic.starts_with("__") || std::ranges::count(plan.topics, topic, &TopicPlan::name) > 0;
+  if (!is_known || std::ranges::any_of(plan.faults, changes_times)) return std::nullopt;
+  const auto setting = [&](const std::string& key, std::int64_t otherwise) {
+    return parse_quantity(plan.topic_value(topic, key, "log.cleaner." + key).value_or(""), Unit::count).value_or(otherwise);
+  };
+  return CompactionTimes{.min_lag_ms = setting("min.compaction.lag.ms", 0),
+                         .delete_retention_ms = setting("delete.retention.ms", 86'400'000)};
+}
+
 void start_invariant_checks(RunContext& run) {
   const NodeChecks& checks = run.checks.nodes();
   checks.invariants.set_clock([&run] { return run.now(); });
@@ -30,14 +45,16 @@ void start_invariant_checks(RunContext& run) {
   const bool steps_clocks = run.plan.clock_skew != Duration{} || std::ranges::any_of(run.plan.faults, [](const FaultSpec& one) {
                               return one.kind == FaultKind::clock_jump || one.kind == FaultKind::clock_drift;
                             });
-  run.inspector->check_invariants(checks.invariants, {.suspended = suspended,
-                                                      .disk_corrupted = [&run] { return !run.atlas.damaged_servers().empty(); },
-                                                      .controller_wiped = [&run] { return run.atlas.controller_wiped(); },
-                                                      .wipes = [&run](NodeId server) { return run.atlas.wipes(server); },
-                                                      .is_overdue = is_overdue,
-                                                      .deletable_below = deletable_below,
-                                                      .steps_clocks = steps_clocks,
-                                                      .migrates = run.plan.migration.has_value()});
+  run.inspector->check_invariants(
+      checks.invariants, {.suspended = suspended,
+                          .disk_corrupted = [&run] { return !run.atlas.damaged_servers().empty(); },
+                          .controller_wiped = [&run] { return run.atlas.controller_wiped(); },
+                          .wipes = [&run](NodeId server) { return run.atlas.wipes(server); },
+                          .is_overdue = is_overdue,
+                          .deletable_below = deletable_below,
+                          .compaction_times = [&run](std::string_view topic) { return compaction_times(run.plan, topic); },
+                          .steps_clocks = steps_clocks,
+                          .migrates = run.plan.migration.has_value()});
 }
 
 }  // namespace squall::scenarios

@@ -33,6 +33,8 @@ void ClusterInvariants::event(const runtime::ProductEvent& event) {
 void ClusterInvariants::changing_entry(sim::Node& machine, const std::string& from, const std::string& to) const {
   if (!from.empty() && !to.empty() && cluster_->is_checked()) {
     StorageClaims{cluster_->checks, machine.name()}.renaming(machine.disk(from), from, to);
+    if (machine.index() < servers_.size() && servers_[machine.index()] != nullptr)
+      servers_[machine.index()]->renaming(from, to);
   }
   for (const auto& server : zookeepers_) {
     if (server->node() == machine.index()) server->changing_entry(from, to);

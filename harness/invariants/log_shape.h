@@ -27,7 +27,9 @@ struct LogShape {
 
   Offset start{0};  // earlier records were deleted on purpose
   Offset end{0};
-  std::vector<Run> runs{};  // ascending; the first may begin below `start`
+  // Ascending; the first may begin below `start`. Where compaction has removed the records between two epochs, the run has
+  // `no_epoch`.
+  std::vector<Run> runs{};
 
   // `no_epoch` if the record before `offset` is unknown.
   [[nodiscard]] LeaderEpoch epoch_before(Offset offset) const {
@@ -42,12 +44,23 @@ struct LogShape {
   // A log counts as having what it deleted on purpose.
   [[nodiscard]] bool has(LogPrefix wanted) const {
     if (wanted.offset > end) return false;
-    return wanted.offset <= start || wanted.epoch == no_epoch || epoch_before(wanted.offset) == wanted.epoch;
+    if (wanted.offset <= start || wanted.epoch == no_epoch) return true;
+    const LeaderEpoch epoch = epoch_before(wanted.offset);
+    return epoch == wanted.epoch || (epoch == no_epoch && !runs.empty() && runs.front().base < wanted.offset);
   }
 
   void append(const BatchHeader& batch) {
-    if (runs.empty() || runs.back().epoch != batch.epoch) runs.push_back({batch.epoch, batch.base});
+    if (runs.empty() || runs.back().epoch != batch.epoch) {
+      skip_to(batch.base);
+      runs.push_back({batch.epoch, batch.base});
+    }
     end = batch.end;
+  }
+  // Compaction has removed the records from the end up to `offset`.
+  void skip_to(Offset offset) {
+    if (offset <= end) return;
+    if (runs.empty() || runs.back().epoch != no_epoch) runs.push_back({no_epoch, end});
+    end = offset;
   }
   void truncate(Offset offset) {
     end = std::min(end, offset);

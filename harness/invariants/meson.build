@@ -1,4 +1,5 @@
 harness_sources += files(
+  'cleaner_observer.cc',
   'cluster_invariants.cc',
   'cluster_state.cc',
   'committed_metadata.cc',

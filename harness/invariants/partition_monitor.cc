@@ -93,7 +93,8 @@ void PartitionMonitor::log_start_moved(NodeId node, Offset start) {
   log_start_max_ = std::max(log_start_max_, start);
 }
 
-void PartitionMonitor::leader_appended(NodeId node, LeaderEpoch epoch, const BatchHeader& batch) {
+void PartitionMonitor::leader_appended(NodeId node, LeaderEpoch epoch, const BatchHeader& batch,
+                                       std::vector<std::uint64_t> records) {
   LogShape& log = replica(node).log;
   checks_.divergence->require(batch.epoch == epoch && log.whole().epoch <= epoch,
                               "broker {} leads {} in epoch {}, but appended a batch of epoch {} after one of epoch {}", node,
@@ -106,13 +107,32 @@ void PartitionMonitor::leader_appended(NodeId node, LeaderEpoch epoch, const Bat
     std::erase_if(history->batches, [&](const EpochHistory::Batch& one) { return one.base >= batch.base; });
   }
   history->batches.push_back({batch.base, batch.crc});
+  if (!records.empty()) history->records[batch.base] = std::move(records);
   log.append(batch);
 }
 
+// A cleaner rewrites only committed batches, and only to remove records or to set the delete horizon.
+bool PartitionMonitor::is_cleaned_copy(const EpochHistory& history, const BatchHeader& batch,
+                                       std::span<const std::uint64_t> records) const {
+  if (!is_compacted_ || batch.base >= high_watermark_max_) return false;
+  const auto original = history.records.find(batch.base);
+  if (original == history.records.end()) return true;
+  auto next = original->second.begin();
+  return std::ranges::all_of(records, [&](std::uint64_t digest) {
+    next = std::find(next, original->second.end(), digest);
+    return next != original->second.end();
+  });
+}
+
 // The history lacks a batch if its leader died during the write.
-void PartitionMonitor::follower_appended(NodeId node, const BatchHeader& batch) {
+void PartitionMonitor::follower_appended(NodeId node, const BatchHeader& batch, std::span<const std::uint64_t> records) {
   LogShape& log = replica(node).log;
-  const LeaderEpoch tail = log.whole().epoch;
+  if (batch.base > log.end) {
+    checks_.divergence->require(is_compacted_ && batch.base <= high_watermark_max_,
+                                "broker {} skipped the offsets {} to {} of {}, which no cleaner can have removed", node,
+                                log.end, batch.base - 1, name_);
+  }
+  const LeaderEpoch tail = batch.base > log.end ? no_epoch : log.whole().epoch;
   log.append(batch);
   const EpochHistory* history = history_of(batch.epoch);
   if (history == nullptr) return;
@@ -120,9 +140,11 @@ void PartitionMonitor::follower_appended(NodeId node, const BatchHeader& batch) 
   const auto original = batches.back().base == batch.base
                             ? batches.end() - 1
                             : std::ranges::lower_bound(batches, batch.base, {}, &EpochHistory::Batch::base);
-  checks_.divergence->require(original == batches.end() || (original->base == batch.base && original->crc == batch.crc),
-                              "broker {} appended a batch at offset {} of {} that the leader of epoch {} did not write", node,
-                              batch.base, name_, batch.epoch);
+  checks_.divergence->require(
+      original == batches.end() ||
+          (original->base == batch.base && (original->crc == batch.crc || is_cleaned_copy(*history, batch, records))),
+      "broker {} appended a batch at offset {} of {} that the leader of epoch {} did not write", node, batch.base, name_,
+      batch.epoch);
   // A leader cannot detect divergence in records that it has deleted.
   const LeaderEpoch expected = original == batches.begin() ? history->previous : batch.epoch;
   if (tail == no_epoch || expected == no_epoch || batch.base <= log_start_max_) return;
@@ -137,7 +159,7 @@ void PartitionMonitor::truncating(NodeId node, LeaderEpoch epoch, Offset end) {
     const LogPrefix first_removed = follower.log.prefix(std::max(end, follower.log.start) + 1);
     const Replica* leader = leader_of(epoch);
     const bool shared = leader != nullptr && first_removed.epoch != no_epoch && first_removed.offset > leader->log.start &&
-                        leader->log.has(first_removed);
+                        leader->log.epoch_before(first_removed.offset) == first_removed.epoch;
     checks_.divergence->require(!shared, "broker {} truncates {} to {}, but its leader in epoch {} has the same record there",
                                 node, name_, end, epoch);
     const bool loses_committed = epoch >= std::max(committed_in_, tracked_from_) && follower.log.has(committed_) &&

@@ -7,6 +7,7 @@
 // member loses unflushed data. The monitor then starts again from the new leader's log, and ignores earlier leaders.
 #pragma once
 
+#include <map>
 #include <span>
 #include <string>
 #include <vector>
@@ -57,8 +58,12 @@ class PartitionMonitor {
   void log_start_moved(NodeId node, Offset start);
   // The highest log start that any replica has had.
   [[nodiscard]] Offset log_start_max() const { return log_start_max_; }
-  void leader_appended(NodeId node, LeaderEpoch epoch, const BatchHeader& batch);
-  void follower_appended(NodeId node, const BatchHeader& batch);
+  // The topic is compacted, or once was.
+  void set_compacted() { is_compacted_ = true; }
+  [[nodiscard]] bool is_compacted() const { return is_compacted_; }
+  // `records` are the digests of the batch's records, if the topic is compacted.
+  void leader_appended(NodeId node, LeaderEpoch epoch, const BatchHeader& batch, std::vector<std::uint64_t> records = {});
+  void follower_appended(NodeId node, const BatchHeader& batch, std::span<const std::uint64_t> records = {});
   // The follower of the leader of `epoch` is about to truncate its log.
   void truncating(NodeId node, LeaderEpoch epoch, Offset end);
   void truncated(NodeId node, LogShape log);
@@ -91,12 +96,15 @@ class PartitionMonitor {
     LeaderEpoch epoch;
     LeaderEpoch previous;  // of the record before the first batch
     std::vector<Batch> batches{};
+    std::map<Offset, std::vector<std::uint64_t>> records{};  // by base offset, if the topic was compacted at the time
   };
 
   Replica& replica(NodeId node);
   [[nodiscard]] const Replica* leader_of(LeaderEpoch epoch) const;
   [[nodiscard]] EpochHistory* history_of(LeaderEpoch epoch);
   void require_prefix(NodeId node, std::string_view role, LogPrefix prefix, bool may_have_lost_it);
+  [[nodiscard]] bool is_cleaned_copy(const EpochHistory& history, const BatchHeader& batch,
+                                     std::span<const std::uint64_t> records) const;
   void check_view(const LeaderView& leader) const;
   void check_min_in_sync(const LeaderView& leader, Offset end) const;
   void restart_from(LeaderEpoch epoch);
@@ -112,6 +120,7 @@ class PartitionMonitor {
   LeaderEpoch tracked_from_{0};          // the commits of earlier leaders may be lost
   Offset high_watermark_max_{0};         // on any leader
   Offset log_start_max_{0};              // on any replica
+  bool is_compacted_ = false;
 };
 
 }  // namespace squall::scenarios

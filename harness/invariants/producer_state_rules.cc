@@ -12,8 +12,11 @@ void check_producer_state(Invariant& check, const StoredProducers& stored, const
     const SequencedBatch known{entry.producer_epoch, entry.last_sequence(), entry.last_offset()};
     const auto batch = stored.last_batches.find(producer);
     const bool is_stored = batch != stored.last_batches.end() && batch->second.last_offset >= stored.start;
+    // The cleaner keeps only a producer's last batch, and a truncation may remove that one.
+    const bool is_compacted_away =
+        stored.is_compacted_away(known.last_offset) && (!is_stored || batch->second.last_offset < known.last_offset);
     check.require(
-        entry.batches().empty() || (is_stored ? known == batch->second : known.last_offset < stored.start),
+        entry.batches().empty() || is_compacted_away || (is_stored ? known == batch->second : known.last_offset < stored.start),
         "{} has epoch {} and sequence {} at offset {} as the state of producer {}, but that is not its last batch in {}",
         stored.node, known.epoch, known.last_sequence, known.last_offset, producer, stored.path);
   }

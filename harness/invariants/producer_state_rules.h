@@ -2,6 +2,7 @@
 // correct sequence numbers.
 #pragma once
 
+#include <functional>
 #include <string_view>
 
 #include "harness/checks/nodes/invariant_checks.h"
@@ -16,6 +17,8 @@ struct StoredProducers {
   Offset start;  // of the log; producers whose last batch is below it may be unknown
   LastBatches last_batches;
   bool may_have_expired = false;
+  // Whether compaction has removed the batch at this offset.
+  std::function<bool(Offset)> is_compacted_away = [](Offset) { return false; };
 };
 
 void check_producer_state(Invariant& check, const StoredProducers& stored, const log::ProducerStateManager& state);

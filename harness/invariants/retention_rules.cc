@@ -22,6 +22,7 @@ bool are_batches_expired(const StoredLog& files, const LogStartMove& expiry, std
     const ByteBuffer bytes = files.batch_at(offset);
     if (bytes.empty()) break;
     const protocol::RecordBatchView batch{bytes};
+    if (batch.base_offset() >= expiry.to) break;
     if (batch.max_timestamp_ms() >= 0 && *expiry.now_ms - batch.max_timestamp_ms() <= retention_ms) return false;
     offset = batch.next_offset();
   }

@@ -32,6 +32,14 @@ LeaderView leader_view_of(NodeId node, const broker::Partition& partition) {
               std::min(static_cast<std::size_t>(partition.min_in_sync()), partition.core().registration().replicas.size())};
 }
 
+std::vector<std::uint64_t> record_digests_of(ByteView batch) {
+  std::vector<std::uint64_t> digests;
+  for (const LoggedBatch& parsed : parse_logged_batches(batch)) {
+    for (const LoggedRecord& record : parsed.records) digests.push_back(record.digest);
+  }
+  return digests;
+}
+
 }  // namespace
 
 // A fiber of a process that has just died may still run until its next wait.
@@ -93,9 +101,49 @@ ServerObserver::Replica& ServerObserver::track(const broker::Partition& partitio
                          .first->second;
   by_name_[log::directory_name(partition.name())] = &replica;
   cluster_.update_rules();
+  note_cleanup_policy(replica);
   monitor.loaded(id_, replica.files.load(std::min(log.log_start_offset(), end), end));
+  cleaner_.loaded(replica.files.disk(), log.path(), log.log_start_offset(), end);
   claims_.opened(replica.files);
   return replica;
+}
+
+// A follower may fetch from a compacted leader before it learns the topic's new policy, so the monitor keeps that for all.
+void ServerObserver::note_cleanup_policy(Replica& replica) {
+  if (replica.partition.log().config().cleanup_compact) replica.monitor.set_compacted();
+  if (replica.monitor.is_compacted()) replica.files.allow_gaps();
+}
+
+// Clock jumps are shorter than the default expiry of one day.
+bool ServerObserver::producers_may_expire() const {
+  return broker_->config().milliseconds("producer.id.expiration.ms") < std::chrono::days{1};
+}
+
+void ServerObserver::renaming(const std::string& from, const std::string& to) {
+  const bool begins = from.ends_with(".log.cleaned") && to.ends_with(".log.swap");
+  const bool ends = from.ends_with(".log.swap") && to.ends_with(log::log_suffix);
+  if ((!begins && !ends) || !is_checked()) return;
+  const std::string path = log::parent_of(from);
+  const auto found = by_name_.find(std::string_view{path}.substr(path.rfind('/') + 1));
+  if (found == by_name_.end() || !found->second->partition.online() || found->second->files.path() != path) return;
+  Replica& replica = *found->second;
+  const log::Log& log = replica.partition.log();
+  if (ends) return cleaner_.swap_ends(replica.files.disk(), path, std::string_view{from}.substr(path.size() + 1));
+  note_cleanup_policy(replica);
+  const auto times = cluster_.scope.compaction_times(replica.partition.name().topic);
+  cluster_.checks.compaction->require(replica.monitor.is_compacted() || !times,
+                                      "{} compacts {}, whose cleanup.policy is delete", machine_.name(), path);
+  replica.monitor.set_compacted();
+  const bool is_timed = times && !cluster_.scope.steps_clocks;
+  const std::int64_t now_ms = to_ms(machine_.clock().wall(machine_.simulation().now()));
+  cleaner_.swap_begins(replica.files.disk(), path,
+                       {.log_start = log.log_start_offset(),
+                        .log_end = log.log_end_offset(),
+                        .high_watermark = log.high_watermark(),
+                        .now_ms = is_timed ? std::optional{now_ms} : std::nullopt,
+                        .min_lag_ms = times ? times->min_lag_ms : 0,
+                        .delete_retention_ms = times ? times->delete_retention_ms : 0,
+                        .producers_may_expire = producers_may_expire()});
 }
 
 void ServerObserver::event(const runtime::ProductEvent& event) {
@@ -164,6 +212,7 @@ void ServerObserver::log_event(const runtime::ProductEvent& event) {
     replica = &track(*partition, offset);
     if (partition->core().leader() != nullptr) replica->monitor.leads(leader_view_of(id_, *partition), Offset{0});
   }
+  note_cleanup_policy(*replica);
   if (event.name == EventName::records_appended) {
     appended(*replica, Offset{std::get<std::int64_t>(event.fields[2].value)} + 1);
   } else if (event.name == EventName::log_start_moved) {
@@ -174,12 +223,15 @@ void ServerObserver::log_event(const runtime::ProductEvent& event) {
     replica->is_truncating = false;
     replica->flush_timer.truncated();
     claims_.truncated(replica->files, offset);
-    replica->monitor.truncated(id_, replica->files.load(replica->partition.log().log_start_offset(), offset));
+    LogShape left = replica->files.load(replica->partition.log().log_start_offset(), offset);
+    if (replica->monitor.is_compacted()) left.skip_to(offset);
+    replica->monitor.truncated(id_, std::move(left));
+    cleaner_.truncating(replica->files.path(), offset);
     check_epoch_cache(*replica);
     check_producers(*replica);
   } else if (!replica->is_truncating) {
     claims_.flushed(replica->files, offset, "its recovery point");
-    replica->monitor.flushed(id_, offset);
+    replica->monitor.flushed(id_, replica->files.stored_below(offset));
   }
 }
 
@@ -196,10 +248,12 @@ void ServerObserver::appended(Replica& replica, Offset end) {
                                 .now = machine_.simulation().now()});
   const std::size_t runs = monitor.log(id_).runs.size();
   for (const BatchHeader& batch : replica.files.extend(end)) {
+    std::vector<std::uint64_t> records;
+    if (monitor.is_compacted()) records = record_digests_of(replica.files.batch_at(batch.base));
     if (partition.core().leader() != nullptr) {
-      monitor.leader_appended(id_, partition.leader_epoch(), batch);
+      monitor.leader_appended(id_, partition.leader_epoch(), batch, std::move(records));
     } else {
-      monitor.follower_appended(id_, batch);
+      monitor.follower_appended(id_, batch, records);
     }
   }
   const LogShape& log = monitor.log(id_);
@@ -220,8 +274,8 @@ void ServerObserver::check_epoch_cache(Replica& replica) {
   for (std::size_t i = 0; i < log.runs.size(); ++i) {
     const Offset first = std::max(log.runs[i].base, start);
     const Offset last = (i + 1 < log.runs.size() ? log.runs[i + 1].base : log.end) - 1;
-    if (first > last) continue;
     const LeaderEpoch epoch = log.runs[i].epoch;
+    if (first > last || epoch == no_epoch) continue;
     cluster_.checks.divergence->require(
         cache.epoch_at(first) == epoch && cache.epoch_at(last) == epoch,
         "{} has records of epoch {} from {} to {} in {}, but its leader-epoch cache has the epochs {} and {} there",
@@ -232,10 +286,12 @@ void ServerObserver::check_epoch_cache(Replica& replica) {
 // The state is rebuilt from a snapshot and the later batches when a log is loaded or truncated.
 void ServerObserver::check_producers(const Replica& replica) const {
   const log::Log& log = replica.partition.log();
-  // Clock jumps are shorter than the default expiry of one day.
-  const bool may_have_expired = broker_->config().milliseconds("producer.id.expiration.ms") < std::chrono::days{1};
+  const auto is_compacted_away = [&](Offset offset) {
+    return replica.monitor.is_compacted() && offset < log.log_end_offset() && !replica.files.has_batch_at(offset);
+  };
   check_producer_state(*cluster_.checks.producer_state,
-                       {machine_.name(), log.path(), log.log_start_offset(), replica.files.last_batches(), may_have_expired},
+                       {machine_.name(), log.path(), log.log_start_offset(), replica.files.last_batches(),
+                        producers_may_expire(), is_compacted_away},
                        log.producers());
 }
 
@@ -246,7 +302,12 @@ void ServerObserver::check_retention(const Replica& replica, Offset start) const
   const auto requested = cluster_.scope.deletable_below(partition.name().topic, partition.name().partition.value());
   if (!requested || start <= *requested) return;
   const std::int64_t now_ms = to_ms(machine_.clock().wall(machine_.simulation().now()));
-  check_expiry(*cluster_.checks.isr, replica.files, partition.log().config(),
+  std::optional<StoredLog> cleaned;
+  if (replica.monitor.is_compacted()) {
+    cleaned = replica.files;
+    cleaned->load(replica.monitor.log(id_).start, start);
+  }
+  check_expiry(*cluster_.checks.isr, cleaned ? *cleaned : replica.files, partition.log().config(),
                {.node = machine_.name(),
                 .from = replica.monitor.log(id_).start,
                 .to = start,
@@ -307,7 +368,7 @@ void ServerObserver::role_applied(const broker::Partition& partition) {
                                         "{} recovered {} up to {}, but its files have consecutive batches up to {}",
                                         machine_.name(), log.path(), log.log_end_offset(), stored);
     claims_.flushed(replica->files, log.recovery_point(), "its recovery point");
-    replica->monitor.flushed(id_, log.recovery_point());
+    replica->monitor.flushed(id_, replica->files.stored_below(log.recovery_point()));
     check_producers(*replica);
   }
   check_epoch_cache(*replica);
@@ -368,6 +429,7 @@ void ServerObserver::truncating(const broker::Partition& partition, Offset end) 
   Replica* replica = find(partition);
   if (replica == nullptr) return;
   replica->is_truncating = true;
+  cleaner_.truncating(replica->files.path(), end);
   replica->monitor.truncating(id_, partition.leader_epoch(), end);
 }
 

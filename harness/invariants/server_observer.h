@@ -10,6 +10,7 @@
 
 #include "broker/node/node_observer.h"
 #include "broker/partition/core/types.h"
+#include "harness/invariants/cleaner_observer.h"
 #include "harness/invariants/flush_timer_monitor.h"
 #include "harness/invariants/lifecycle_monitor.h"
 #include "harness/invariants/quorum_observer.h"
@@ -33,6 +34,8 @@ class ServerObserver final : public broker::NodeObserver {
   void process_started(const broker::Broker& broker);
   void process_ended();
   void event(const runtime::ProductEvent& event);
+  // A file is about to be renamed.
+  void renaming(const std::string& from, const std::string& to);
 
   [[nodiscard]] raft::MetadataObserver& metadata() override { return quorum_; }
   [[nodiscard]] zookeeper::ControllerObserver& znode_controller() override { return znode_controller_; }
@@ -77,6 +80,8 @@ class ServerObserver final : public broker::NodeObserver {
   void log_recovered(const runtime::ProductEvent& event);
   void log_event(const runtime::ProductEvent& event);
   void appended(Replica& replica, Offset end);
+  static void note_cleanup_policy(Replica& replica);
+  [[nodiscard]] bool producers_may_expire() const;
   void check_epoch_cache(Replica& replica);
   void check_producers(const Replica& replica) const;
   void check_retention(const Replica& replica, Offset start) const;
@@ -89,6 +94,7 @@ class ServerObserver final : public broker::NodeObserver {
   NodeId id_;
   QuorumObserver quorum_;
   StorageClaims claims_{cluster_.checks, machine_.name()};
+  CleanerObserver cleaner_{cluster_.checks, machine_.name()};
   ZnodeControllerObserver znode_controller_{cluster_.checks, id_, [this] { return is_checked(); }};
   std::optional<LifecycleMonitor> lifecycle_;
   const broker::Broker* broker_ = nullptr;  // null while there is no process

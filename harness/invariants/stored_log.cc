@@ -41,6 +41,7 @@ LogShape StoredLog::load(Offset start, Offset end) {
   durable_ = 0;
   LogShape shape{.start = std::max(start, first_), .end = first_};
   for (const BatchHeader& batch : extend(end)) shape.append(batch);
+  if (has_gaps_ && !segments_.empty()) shape.skip_to(std::min(end, segments_.back().base));
   appended_ = {};
   start_at(start);
   return shape;
@@ -51,7 +52,7 @@ std::uint32_t StoredLog::position_of(std::size_t batch, std::size_t segment) con
   return batch > 0 && batches_[batch - 1].segment == segment ? batches_[batch - 1].end_position : 0;
 }
 
-bool StoredLog::read_next_batch() {
+bool StoredLog::read_next_batch(Offset until) {
   const sim::InodeRef file = segments_.empty() ? nullptr : segments_.back().file.lock();
   if (file == nullptr) return false;
   const std::size_t segment = segments_.size() - 1;
@@ -61,20 +62,35 @@ bool StoredLog::read_next_batch() {
   file->image.read(bytes, position);
   const protocol::RecordBatchView header{bytes};
   const std::uint64_t next = position + header.size_bytes();
-  if (header.base_offset() != end() || header.magic() != protocol::current_magic || next > file->image.size()) return false;
+  const bool follows =
+      header.base_offset() == end() || (has_gaps_ && header.base_offset() > end() && header.base_offset() < until);
+  if (!follows || header.magic() != protocol::current_magic || next > file->image.size()) return false;
   if (header.is_control()) control_batches_.push_back(header.base_offset());
-  batches_.push_back({header.next_offset(), static_cast<std::uint32_t>(segment), static_cast<std::uint32_t>(next)});
+  batches_.push_back(
+      {header.base_offset(), header.next_offset(), static_cast<std::uint32_t>(segment), static_cast<std::uint32_t>(next)});
   appended_.push_back({header.base_offset(), header.next_offset(), header.partition_leader_epoch(), header.crc()});
   return true;
+}
+
+// Of the segment after those that were read, in a log with gaps.
+std::optional<Offset> StoredLog::next_segment_base() const {
+  for (const std::string& entry : entries_of(*disk_, path_)) {
+    const auto name = log::parse_segment_file_name(entry);
+    if (!name || name->suffix != ".log" || name->base < end()) continue;
+    if (segments_.empty() || name->base > segments_.back().base) return name->base;
+  }
+  return std::nullopt;
 }
 
 std::span<const BatchHeader> StoredLog::extend(Offset until) {
   appended_.clear();
   while (end() < until) {
-    if (read_next_batch()) continue;
-    const sim::InodeRef next = disk_->names().find(path_of(end()));
+    if (read_next_batch(until)) continue;
+    const Offset base = has_gaps_ ? next_segment_base().value_or(end()) : end();
+    const sim::InodeRef next = base > until ? nullptr : disk_->names().find(path_of(base));
+    if (has_gaps_ && !segments_.empty() && base <= segments_.back().base) break;
     if (next == nullptr || (!segments_.empty() && segments_.back().file.lock() == next)) break;
-    segments_.push_back({.base = end(), .file = next});
+    segments_.push_back({.base = base, .file = next});
   }
   return appended_;
 }
@@ -94,7 +110,19 @@ void StoredLog::start_at(Offset start) {
   while (durable_ < batches_.size() && batches_[durable_].end <= start) ++durable_;
 }
 
+bool StoredLog::has_batch_at(Offset offset) const {
+  const auto batch = std::ranges::upper_bound(batches_, offset, {}, &Batch::end);
+  return batch != batches_.end() && batch->base <= offset;
+}
+
+Offset StoredLog::stored_below(Offset offset) const {
+  if (!has_gaps_ || has_batch_at(offset - 1)) return offset;
+  const auto next = std::ranges::upper_bound(batches_, offset, {}, &Batch::end);
+  return next == batches_.begin() ? std::min(first_, offset) : std::prev(next)->end;
+}
+
 bool StoredLog::is_durable(Offset until) {
+  until = stored_below(until);
   while (durable_end() < until && durable_ < batches_.size()) {
     const std::uint32_t segment = batches_[durable_].segment;
     const std::uint64_t bytes = durable_bytes(segments_[segment]);

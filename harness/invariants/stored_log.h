@@ -39,6 +39,13 @@ class StoredLog {
   [[nodiscard]] sim::Disk& disk() const { return *disk_; }
   [[nodiscard]] const std::string& path() const { return path_; }
 
+  // The log is compacted, so its batches need not be consecutive.
+  void allow_gaps() { has_gaps_ = true; }
+  // Whether a batch that was read holds `offset`, or has held it before compaction.
+  [[nodiscard]] bool has_batch_at(Offset offset) const;
+  // The end of the last batch that ends at or below `offset`. It differs from `offset` only after compaction.
+  [[nodiscard]] Offset stored_below(Offset offset) const;
+
   // Reads the log again, from the segment that holds `start` up to `end`.
   LogShape load(Offset start, Offset end);
   // Reads on up to `end`, and returns the new batches. The result is valid until the next call.
@@ -51,7 +58,7 @@ class StoredLog {
   [[nodiscard]] Offset durable_end() const { return durable_ == 0 ? first_ : batches_[durable_ - 1].end; }
   // Whether no power cut could bring back a batch that was read and has been truncated or deleted since.
   [[nodiscard]] bool are_removals_durable() const;
-  // The bytes of the batch that holds `offset`; empty if there is none.
+  // The bytes of the batch that holds `offset`, or of the first after a gap; empty if there is none.
   [[nodiscard]] ByteBuffer batch_at(Offset offset) const;
   // The last batch of each idempotent producer. Costs O(batches).
   [[nodiscard]] LastBatches last_batches() const;
@@ -65,6 +72,7 @@ class StoredLog {
     bool has_durable_name = false;
   };
   struct Batch {
+    Offset base;
     Offset end;
     std::uint32_t segment = 0;
     std::uint32_t end_position = 0;
@@ -73,12 +81,14 @@ class StoredLog {
   [[nodiscard]] Offset end() const { return batches_.empty() ? first_ : batches_.back().end; }
   [[nodiscard]] std::string path_of(Offset base) const;
   [[nodiscard]] std::uint32_t position_of(std::size_t batch, std::size_t segment) const;
-  bool read_next_batch();
+  bool read_next_batch(Offset until);
+  [[nodiscard]] std::optional<Offset> next_segment_base() const;
   [[nodiscard]] std::uint64_t durable_bytes(Segment& segment) const;
 
   sim::Disk* disk_;
   std::string path_;
   Offset first_{0};  // the base of the first segment that is read
+  bool has_gaps_ = false;
   std::vector<Segment> segments_;
   std::vector<Batch> batches_;
   std::size_t durable_ = 0;  // the number of batches that are known to be durable

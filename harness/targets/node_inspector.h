@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/checks/nodes/logged_batch.h"
 #include "harness/checks/nodes/nothing_leaks.h"
 #include "harness/checks/nodes/replica_content.h"
 #include "harness/targets/cluster_view.h"
@@ -96,6 +97,8 @@ class NodeInspector {
   [[nodiscard]] virtual const ZooKeeperInspector* zookeeper_server(NodeIndex node) const = 0;
   // The batches in the segment files of the log in directory `path`.
   [[nodiscard]] virtual std::vector<StoredBatch> stored_batches(NodeIndex node, const std::string& path) = 0;
+  // Likewise, with their records.
+  [[nodiscard]] virtual std::vector<LoggedBatch> logged_batches(NodeIndex node, const std::string& path) = 0;
   // The resources that the node's last process still held when it exited.
   [[nodiscard]] virtual Leftovers leftovers(NodeIndex node) const = 0;
   // Oldest first.

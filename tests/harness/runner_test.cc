@@ -90,6 +90,7 @@ TEST(Runner, AQuietRunHoldsAndComparesWithEveryRecordCheck) {
                                         "zab_commit_durable",
                                         "producer_state_matches_log",
                                         "api_conforms",
+                                        "compaction_valid",
                                         "leaders_handed_over",
                                         "ensemble_recovers"};
   for (const CheckResult& check : result.checks) {

@@ -31,11 +31,14 @@ InvariantChecks::InvariantChecks(CheckList& list)
           list.add<Invariant>("producer_state_matches_log",
                               "After recovery or truncation, the producer state of a log equals a replay of its batches.")},
       server_messages{list.add<Invariant>(
-          "server_messages_valid", "Messages between servers carry the sender's epochs, and succeed only in those epochs.")} {}
+          "server_messages_valid", "Messages between servers carry the sender's epochs, and succeed only in those epochs.")},
+      compaction{list.add<Invariant>(
+          "compaction_valid", "The log cleaner changes no record, and removes only what the rules of compaction allow.")} {}
 
 void InvariantChecks::set_clock(const std::function<Instant()>& clock) const {
-  for (Invariant* check : {quorum_commit, votes, quorum_leader, metadata_state, controller_decisions, partition_changes, ids,
-                           isr, divergence, durability, stale_controller, zab_commit, producer_state, server_messages}) {
+  for (Invariant* check :
+       {quorum_commit, votes, quorum_leader, metadata_state, controller_decisions, partition_changes, ids, isr, divergence,
+        durability, stale_controller, zab_commit, producer_state, server_messages, compaction}) {
     check->set_clock(clock);
   }
 }

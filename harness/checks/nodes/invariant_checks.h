@@ -55,6 +55,12 @@ struct InvariantChecks {
   Invariant* zab_commit;
   Invariant* producer_state;
   Invariant* server_messages;
+  Invariant* compaction;
+};
+
+struct CompactionTimes {
+  std::int64_t min_lag_ms = 0;
+  std::int64_t delete_retention_ms = 0;
 };
 
 // The faults of a run that weaken the invariants.
@@ -74,6 +80,10 @@ struct InvariantScope {
   // an operator may change its retention.
   std::function<std::optional<Offset>(std::string_view topic, std::int32_t partition)> deletable_below =
       [](std::string_view, std::int32_t) { return std::nullopt; };
+  // A topic's settings, as the scenario gives them. Empty for an admin client's own topic, or if an operator may change them.
+  std::function<std::optional<CompactionTimes>(std::string_view topic)> compaction_times = [](std::string_view) {
+    return std::nullopt;
+  };
   bool steps_clocks = false;  // a wall clock may jump, also when the heal corrects it
   bool migrates = false;      // from ZooKeeper mode to KRaft
 };

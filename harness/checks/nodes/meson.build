@@ -1,10 +1,12 @@
 harness_sources += files(
   'committed_never_truncated.cc',
+  'compaction_rules.cc',
   'high_watermark_monotonic.cc',
   'identity_kept.cc',
   'invariant_checks.cc',
   'leader_completeness.cc',
   'log_matching.cc',
+  'logged_batch.cc',
   'migration_ends.cc',
   'nothing_leaks.cc',
   'one_leader_an_epoch.cc',

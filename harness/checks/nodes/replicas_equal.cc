@@ -10,6 +10,13 @@ void ReplicasEqual::compare(std::string_view partition, std::span<const ReplicaC
   if (found.difference) violated(at, fmt::format("the replicas of {} differ: {}", partition, *found.difference));
 }
 
+void ReplicasEqual::compare(std::string_view partition, std::span<const CompactedReplica> replicas,
+                            bool horizon_may_have_passed, Instant at) {
+  const ContentComparison found = compare_compacted(replicas, horizon_may_have_passed);
+  count(found.batches);
+  if (found.difference) violated(at, fmt::format("the replicas of {} differ: {}", partition, *found.difference));
+}
+
 void ReplicasEqual::in_sync(std::string_view partition, std::string_view node, Offset log_end, Offset high_watermark,
                             Instant at) {
   count();

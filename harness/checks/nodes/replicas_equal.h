@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "harness/checks/history/check.h"
+#include "harness/checks/nodes/compaction_rules.h"
 #include "harness/checks/nodes/replica_content.h"
 
 namespace squall::scenarios {
@@ -13,9 +14,12 @@ class ReplicasEqual final : public Check {
  public:
   ReplicasEqual()
       : Check("replicas_equal",
-              "Replicas are byte-identical below the high watermark, and in-sync replicas have all of those records.") {}
+              "Replicas are byte-identical below the high watermark, except for what compaction may remove, and in-sync "
+              "replicas have all of those records.") {}
 
   void compare(std::string_view partition, std::span<const ReplicaContent> replicas, Instant at);
+  void compare(std::string_view partition, std::span<const CompactedReplica> replicas, bool horizon_may_have_passed,
+               Instant at);
   // `node` is in sync with a leader whose high watermark is `high_watermark`; its own log ends at `log_end`.
   void in_sync(std::string_view partition, std::string_view node, Offset log_end, Offset high_watermark, Instant at);
 };

@@ -25,4 +25,19 @@ std::vector<StoredBatch> stored_batches(sim::Node& node, const std::string& path
   return batches;
 }
 
+std::vector<LoggedBatch> logged_batches(sim::Node& node, const std::string& path) {
+  std::vector<LoggedBatch> batches;
+  const sim::InodeRef directory = node.disk(path).names().find(path);
+  if (directory == nullptr) return batches;
+  const auto& entries = directory->directory->entries;
+  for (const auto& [name, inode] : entries) {
+    const bool is_replaced = node.disk(path).names().find(fmt::format("{}/{}.swap", path, name.text())) != nullptr;
+    if (!name.text().ends_with(".log.swap") && (!name.text().ends_with(".log") || is_replaced)) continue;
+    for (LoggedBatch& batch : parse_logged_batches(inode->image.copy(0, inode->image.size()))) {
+      if (batches.empty() || batch.base >= batches.back().end) batches.push_back(std::move(batch));
+    }
+  }
+  return batches;
+}
+
 }  // namespace squall::scenarios

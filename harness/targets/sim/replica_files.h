@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/checks/nodes/logged_batch.h"
 #include "harness/checks/nodes/replica_content.h"
 #include "sim/node.h"
 
@@ -11,5 +12,7 @@ namespace squall::scenarios {
 
 // `path` is the directory of the log.
 [[nodiscard]] std::vector<StoredBatch> stored_batches(sim::Node& node, const std::string& path);
+// Likewise, with their records. A segment swap that is in progress counts as complete.
+[[nodiscard]] std::vector<LoggedBatch> logged_batches(sim::Node& node, const std::string& path);
 
 }  // namespace squall::scenarios

@@ -71,6 +71,10 @@ std::vector<StoredBatch> SimulatedNodes::stored_batches(NodeIndex node, const st
   return scenarios::stored_batches(machine(node), path);
 }
 
+std::vector<LoggedBatch> SimulatedNodes::logged_batches(NodeIndex node, const std::string& path) {
+  return scenarios::logged_batches(machine(node), path);
+}
+
 Leftovers SimulatedNodes::leftovers(NodeIndex node) const {
   const sim::LeakReport& left = machine(node).leaks();
   return {left.fibers, left.connections, left.listeners, left.files, left.locks};

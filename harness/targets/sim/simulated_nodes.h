@@ -47,6 +47,7 @@ class SimulatedNodes final : public NodeInspector {
     return nodes_[node].zookeeper.inspector;
   }
   [[nodiscard]] std::vector<StoredBatch> stored_batches(NodeIndex node, const std::string& path) override;
+  [[nodiscard]] std::vector<LoggedBatch> logged_batches(NodeIndex node, const std::string& path) override;
   [[nodiscard]] Leftovers leftovers(NodeIndex node) const override;
   [[nodiscard]] std::vector<Message> recent_messages() const override { return messages_.messages(); }
   [[nodiscard]] std::vector<OpenRequest> open_requests() const override { return messages_.open_requests(); }

@@ -1,0 +1,79 @@
+// The batches of a log with a digest of each record, for the checks that must tell which records compaction has removed.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/types.h"
+
+namespace squall::scenarios {
+
+struct LoggedRecord {
+  Offset offset;
+  std::int64_t timestamp_ms = -1;
+  std::optional<std::uint64_t> key{};  // a digest; empty for a null key
+  std::uint64_t digest = 0;            // of the offset, timestamp, key, value and headers
+  bool is_tombstone = false;
+};
+
+struct LoggedBatch {
+  // A control batch whose marker was removed is `other_control`.
+  enum class Kind : std::uint8_t { plain, transactional, commit, abort, other_control };
+
+  Offset base;
+  Offset end;
+  LeaderEpoch leader_epoch;
+  Kind kind = Kind::plain;
+  ProducerId producer = no_producer;
+  ProducerEpoch producer_epoch{-1};
+  std::uint64_t identity = 0;  // a digest of its producer, sequence and type
+  std::int64_t max_timestamp_ms = -1;
+  std::optional<std::int64_t> delete_horizon_ms{};
+  bool is_intact = true;  // its checksum is correct, and its records can be decoded
+  std::vector<LoggedRecord> records{};
+
+  [[nodiscard]] bool is_control() const { return kind != Kind::plain && kind != Kind::transactional; }
+  [[nodiscard]] const LoggedRecord* find(Offset offset) const;
+  // Whether both can be cleaned versions of one batch. A batch that is kept only for its offsets may lose its producer.
+  [[nodiscard]] bool has_same_origin(const LoggedBatch& other) const;
+};
+
+// The whole batches at the start of `bytes`.
+[[nodiscard]] std::vector<LoggedBatch> parse_logged_batches(ByteView bytes);
+// The batch of an ascending `log` that starts at `base`, or null.
+[[nodiscard]] const LoggedBatch* find_logged_batch(std::span<const LoggedBatch> log, Offset base);
+
+// The table that a read_committed consumer would restore from a log.
+class LoggedTable {
+ public:
+  // `log` is ascending and outlives this object.
+  LoggedTable(std::span<const LoggedBatch> log, Offset high_watermark);
+
+  // The high watermark, or the first record of an open transaction below it.
+  [[nodiscard]] Offset stable_end() const { return stable_end_; }
+  [[nodiscard]] bool is_aborted(const LoggedBatch& batch) const { return aborted_.contains(batch.base); }
+  // Whether the log still has a record of the transaction that this control batch ends.
+  [[nodiscard]] bool has_data(const LoggedBatch& marker) const { return markers_with_data_.contains(marker.base); }
+  // The first and the last committed record of a key below `stable_end`, or null.
+  [[nodiscard]] const LoggedRecord* oldest(std::uint64_t key) const;
+  [[nodiscard]] const LoggedRecord* latest(std::uint64_t key) const;
+  [[nodiscard]] bool is_superseded(const LoggedRecord& record) const;
+
+ private:
+  struct Versions {
+    const LoggedRecord* oldest = nullptr;
+    const LoggedRecord* latest = nullptr;
+  };
+
+  Offset stable_end_;
+  std::set<Offset> aborted_;  // base offsets
+  std::set<Offset> markers_with_data_;
+  std::map<std::uint64_t, Versions> keys_;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,76 @@
+#include "harness/invariants/cleaner_observer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "log/files.h"
+
+namespace squall::scenarios {
+
+CleanerObserver::CleanedLog* CleanerObserver::find(sim::Disk& disk, const std::string& path) {
+  const auto found = logs_.find(path);
+  if (found == logs_.end()) return nullptr;
+  const sim::InodeRef directory = disk.names().find(path);
+  if (directory != nullptr && directory->id == found->second.directory) return &found->second;
+  logs_.erase(found);
+  return nullptr;
+}
+
+std::vector<LoggedBatch> CleanerObserver::read(sim::Disk& disk, const std::string& path, CleanedLog& log,
+                                               std::string_view swap) {
+  std::map<Offset, sim::InodeRef> files;
+  for (const auto& [entry, inode] : disk.names().find(path)->directory->entries) {
+    const auto name = log::parse_segment_file_name(entry.text());
+    // The swap sorts after the segment that it replaces.
+    if (name && (name->suffix == log::log_suffix || entry.text() == swap)) files[name->base] = inode;
+  }
+  std::vector<LoggedBatch> batches;
+  auto known = std::exchange(log.segments, {});
+  for (const auto& [base, file] : files) {
+    ParsedSegment& segment = log.segments[file->id] = std::move(known[file->id]);
+    if (segment.size != file->image.size() || segment.rewrites != file->rewrites) {
+      segment = {file->image.size(), file->rewrites, parse_logged_batches(file->image.copy(0, file->image.size()))};
+    }
+    batches.insert(batches.end(), segment.batches.begin(), segment.batches.end());
+    log.active_base = base;
+  }
+  return batches;
+}
+
+void CleanerObserver::compare(const CleanedLog& log, const std::vector<LoggedBatch>& after, const std::string& path,
+                              std::string_view actor) {
+  const std::optional<std::string> violation = find_invalid_cleaning(log.before, after, log.limits);
+  check_.require(!violation, "{} of {} on {} {}", actor, path, node_, violation.value_or(""));
+}
+
+void CleanerObserver::swap_begins(sim::Disk& disk, const std::string& path, const CleaningLimits& limits) {
+  const sim::InodeRef directory = disk.names().find(path);
+  if (directory == nullptr) return;
+  CleanedLog* log = find(disk, path);
+  if (log == nullptr) log = &(logs_[path] = {.directory = directory->id});
+  log->before = read(disk, path, *log, {});
+  log->limits = limits;
+  log->limits.active_base = log->active_base;
+}
+
+void CleanerObserver::swap_ends(sim::Disk& disk, const std::string& path, std::string_view name) {
+  if (CleanedLog* const log = find(disk, path)) compare(*log, read(disk, path, *log, name), path, "the cleaner");
+}
+
+void CleanerObserver::truncating(const std::string& path, Offset end) {
+  const auto found = logs_.find(path);
+  if (found != logs_.end()) found->second.limits.log_end = std::min(found->second.limits.log_end, end);
+}
+
+// Recovery may complete the last swap or undo it. Earlier swaps were durable when it began.
+void CleanerObserver::loaded(sim::Disk& disk, const std::string& path, Offset start, Offset end) {
+  CleanedLog* const log = find(disk, path);
+  if (log == nullptr) return;
+  log->segments.clear();
+  log->limits.log_start = std::max(log->limits.log_start, start);
+  log->limits.log_end = std::min(log->limits.log_end, end);
+  compare(*log, read(disk, path, *log, {}), path, "the recovery");
+  logs_.erase(path);
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,209 @@
+#include "harness/checks/nodes/compaction_rules.h"
+#include "harness/invariants/cleaner_observer.h"
+#include "harness/invariants/partition_monitor.h"
+#include "harness/invariants/storage_claims.h"
+#include "log/files.h"
+#include "protocol/record_batch_builder.h"
+#include "sim/simulation.h"
+#include "tests/harness/invariants/fixture.h"
+
+namespace squall::scenarios {
+namespace {
+
+using testing::HasSubstr;
+using testing::Optional;
+using Batches = std::vector<LoggedBatch>;
+
+ByteBuffer encoded_value(std::int64_t offset, std::string_view key, std::optional<std::string_view> value,
+                         protocol::BatchOptions options = {}) {
+  protocol::Compressor compressor;
+  protocol::RecordBatchBuilder builder;
+  options.base_offset = Offset{offset};
+  builder.start(options);
+  if (options.control) {
+    builder.append_end_transaction_marker(1000, key == "commit", 0);
+  } else {
+    builder.append(1000, as_bytes(key), value ? protocol::NullableBytes{as_bytes(*value)} : std::nullopt);
+  }
+  const ByteView bytes = builder.finish(compressor);
+  return {bytes.begin(), bytes.end()};
+}
+
+LoggedBatch value_at(std::int64_t offset, std::string_view key, std::optional<std::string_view> value = "v") {
+  return parse_logged_batches(encoded_value(offset, key, value, {.codec = protocol::Codec::lz4})).at(0);
+}
+
+// `key` is "commit" or "abort" for a marker.
+LoggedBatch transactional_at(std::int64_t offset, std::string_view key) {
+  const bool is_marker = key == "commit" || key == "abort";
+  const protocol::BatchOptions options{.transactional = true,
+                                       .control = is_marker,
+                                       .producer_id = ProducerId{7},
+                                       .producer_epoch = ProducerEpoch{0},
+                                       .base_sequence = is_marker ? -1 : static_cast<std::int32_t>(offset)};
+  return parse_logged_batches(encoded_value(offset, key, "v", options)).at(0);
+}
+
+LoggedBatch with_horizon(LoggedBatch batch, std::int64_t horizon_ms) {
+  batch.delete_horizon_ms = horizon_ms;
+  return batch;
+}
+
+LoggedBatch emptied(LoggedBatch batch) {
+  batch.records.clear();
+  return batch;
+}
+
+class CompactionRules : public InvariantTest {
+ protected:
+  [[nodiscard]] std::optional<std::string> clean(const Batches& before, const Batches& after) const {
+    return find_invalid_cleaning(before, after, limits);
+  }
+  static std::optional<std::string> compare(const Batches& first, const Batches& second, bool horizon_may_have_passed = false) {
+    const std::vector<CompactedReplica> replicas{{"a", Offset{0}, Offset{3}, first}, {"b", Offset{0}, Offset{3}, second}};
+    return compare_compacted(replicas, horizon_may_have_passed).difference;
+  }
+  void write(std::int64_t base, std::string_view suffix, ByteView bytes) {
+    sim::FileImage& file = (*disk.names().create_file(path + "/" + log::segment_file_name(Offset{base}, suffix)))->image;
+    file.write(bytes, file.size(), Instant{});
+    file.commit(file.mark());
+  }
+
+  CleaningLimits limits{.log_end = Offset{10},
+                        .high_watermark = Offset{10},
+                        .active_base = Offset{9},
+                        .now_ms = 5000,
+                        .delete_retention_ms = 100};
+  const LoggedBatch old_value = value_at(0, "k");
+  const LoggedBatch new_value = value_at(1, "k", "w");
+  const LoggedBatch tombstone = value_at(1, "k", std::nullopt);
+  const LoggedBatch last = value_at(2, "other");
+  const std::string path = "/data/users-0";
+  sim::Simulation simulation{sim::SimulationOptions{.seed = 1}};
+  sim::Disk& disk = simulation.add_node({.name = "node-1"}).disk();
+};
+
+TEST_F(CompactionRules, OnlyASupersededValueMayGo) {
+  EXPECT_EQ(clean({old_value, new_value}, {new_value}), std::nullopt);
+  EXPECT_THAT(clean({old_value, new_value}, {old_value}), Optional(HasSubstr("offset 1, which is the latest value")));
+  limits.high_watermark = Offset{1};
+  EXPECT_THAT(clean({old_value, new_value}, {new_value}), Optional(HasSubstr("offset 0, which is the latest value")));
+}
+
+TEST_F(CompactionRules, KeptRecordsDoNotChange) {
+  EXPECT_THAT(clean({old_value}, {value_at(0, "k", "x")}), Optional(HasSubstr("changes the record at offset 0")));
+  EXPECT_THAT(clean({old_value}, {transactional_at(0, "k")}), Optional(HasSubstr("changes the header")));
+  EXPECT_THAT(clean({old_value}, {old_value, old_value}), Optional(HasSubstr("twice")));
+  EXPECT_THAT(clean({new_value}, {old_value, new_value}), Optional(HasSubstr("adds a batch")));
+}
+
+TEST_F(CompactionRules, YoungRecordsAndTheActiveSegmentStay) {
+  limits.min_lag_ms = 4000;
+  EXPECT_EQ(clean({old_value, new_value}, {new_value}), std::nullopt);
+  limits.min_lag_ms = 4001;
+  EXPECT_THAT(clean({old_value, new_value}, {new_value}), Optional(HasSubstr("younger than min.compaction.lag.ms")));
+  limits.active_base = Offset{0};
+  EXPECT_THAT(clean({old_value, new_value}, {new_value}), Optional(HasSubstr("active segment")));
+}
+
+TEST_F(CompactionRules, TombstoneGoesAfterItsHorizonAndItsValue) {
+  EXPECT_THAT(clean({old_value, tombstone}, {}), Optional(HasSubstr("horizon has not passed")));
+  EXPECT_THAT(clean({with_horizon(tombstone, 5001)}, {}), Optional(HasSubstr("horizon has not passed")));
+  EXPECT_EQ(clean({old_value, with_horizon(tombstone, 5000)}, {}), std::nullopt);
+  EXPECT_THAT(clean({old_value, with_horizon(tombstone, 5000)}, {old_value}), Optional(HasSubstr("still in the log")));
+}
+
+TEST_F(CompactionRules, HorizonIsSetOnceAndFollowsTheRetention) {
+  EXPECT_EQ(clean({tombstone}, {with_horizon(tombstone, 5100)}), std::nullopt);
+  EXPECT_THAT(clean({tombstone}, {with_horizon(tombstone, 5101)}), Optional(HasSubstr("a delete horizon in 101 ms")));
+  EXPECT_THAT(clean({tombstone}, {with_horizon(tombstone, 1099)}), Optional(HasSubstr("delete.retention.ms is 100")));
+  EXPECT_THAT(clean({with_horizon(tombstone, 5050)}, {with_horizon(tombstone, 5100)}),
+              Optional(HasSubstr("changes the delete horizon")));
+}
+
+TEST_F(CompactionRules, OnlyCommittedTransactionsSupersede) {
+  const LoggedBatch data = transactional_at(1, "k");
+  const LoggedBatch commit = transactional_at(2, "commit");
+  const LoggedBatch abort = transactional_at(2, "abort");
+  EXPECT_EQ(clean({old_value, data, commit}, {data, commit}), std::nullopt);
+  EXPECT_EQ(clean({old_value, data, abort}, {old_value, emptied(data), abort}), std::nullopt);
+  EXPECT_THAT(clean({old_value, data, abort}, {data, abort}), Optional(HasSubstr("offset 0, which is the latest")));
+  EXPECT_THAT(clean({old_value, data}, {data}), Optional(HasSubstr("offset 0, which is the latest")));
+  EXPECT_THAT(clean({data}, {emptied(data)}), Optional(HasSubstr("last stable offset")));
+}
+
+TEST_F(CompactionRules, MarkerOutlivesItsDataAndTheLastBatchOfAProducerStays) {
+  const LoggedBatch data = transactional_at(1, "k");
+  const LoggedBatch abort = transactional_at(2, "abort");
+  EXPECT_THAT(clean({data, with_horizon(abort, 0)}, {data}), Optional(HasSubstr("still has records")));
+  EXPECT_THAT(clean({emptied(data), abort}, {emptied(data)}), Optional(HasSubstr("marker whose delete horizon")));
+  EXPECT_EQ(clean({emptied(data), with_horizon(abort, 0)}, {emptied(data)}), std::nullopt);
+  EXPECT_THAT(clean({data, abort}, {abort}), Optional(HasSubstr("state of producer 7")));
+  limits.producers_may_expire = true;
+  EXPECT_EQ(clean({data, abort}, {abort}), std::nullopt);
+}
+
+TEST_F(CompactionRules, ReplicasMayDifferOnlyInWhatACleanerRemoves) {
+  EXPECT_EQ(compare({old_value, new_value, last}, {new_value, last}), std::nullopt);
+  EXPECT_THAT(compare({old_value, new_value, last}, {old_value, last}, true), Optional(HasSubstr("b lacks offset 1")));
+  EXPECT_THAT(compare({new_value}, {value_at(1, "k", "x")}), Optional(HasSubstr("different records at offset 1")));
+  EXPECT_THAT(compare({tombstone, last}, {last}), Optional(HasSubstr("b lacks offset 1")));
+  EXPECT_EQ(compare({tombstone, last}, {last}, true), std::nullopt);
+}
+
+TEST_F(CompactionRules, ReplicaMayMissATombstoneOnlyAfterItsHorizon) {
+  EXPECT_THAT(compare({old_value, last}, {last}), Optional(HasSubstr("b lacks offset 0")));
+  EXPECT_EQ(compare({old_value, last}, {last}, true), std::nullopt);
+}
+
+TEST_F(CompactionRules, ObserverComparesTheFilesOfASwapAndOfItsRecovery) {
+  disk.names().make_durable_path(path);
+  write(0, ".log", encoded_value(0, "k", "v"));
+  write(0, ".log", encoded_value(1, "k", "w"));
+  write(2, ".log", encoded_value(2, "other", "v"));
+  CleanerObserver observer{checks, "node-1"};
+  observer.swap_begins(disk, path, limits);
+  write(0, ".log.swap", encoded_value(0, "k", "v"));
+  observer.swap_ends(disk, path, log::segment_file_name(Offset{0}, ".log.swap"));
+  expect_violation("compaction_valid", "the cleaner of /data/users-0 on node-1 removes offset 1");
+  ASSERT_TRUE(disk.names().remove(path + "/" + log::segment_file_name(Offset{0}, ".log")));
+  observer.loaded(disk, path, Offset{0}, Offset{3});
+  expect_violation("compaction_valid", "the recovery of /data/users-0 on node-1 removes offset 1");
+}
+
+TEST_F(CompactionRules, StoredLogReadsAcrossGapsOnlyIfItIsCompacted) {
+  disk.names().make_durable_path(path);
+  write(0, ".log", encoded_value(2, "k", "v", {.partition_leader_epoch = LeaderEpoch{1}}));
+  write(5, ".log", encoded_value(6, "k", "v", {.partition_leader_epoch = LeaderEpoch{3}}));
+  disk.names().commit(disk.names().mark());
+  StoredLog log{disk, path};
+  EXPECT_EQ(log.load(Offset{0}, Offset{7}).end, Offset{0});
+  log.allow_gaps();
+  const LogShape shape = log.load(Offset{0}, Offset{7});
+  EXPECT_EQ(shape.whole(), prefix(3, 7));
+  EXPECT_TRUE(shape.has(prefix(2, 5)));
+  EXPECT_FALSE(shape.has(prefix(2, 3)));
+  EXPECT_EQ(log.stored_below(Offset{5}), Offset{3});
+  EXPECT_TRUE(log.is_durable(Offset{7}));
+}
+
+TEST_F(CompactionRules, FollowerMayCopyOnlyCleanedVersionsOfCommittedBatches) {
+  const ReplicationRules rules;
+  PartitionMonitor monitor{checks, rules, "users-0"};
+  const auto batch = [](std::int64_t base, std::uint32_t crc) {
+    return BatchHeader{Offset{base}, Offset{base + 2}, LeaderEpoch{0}, crc};
+  };
+  monitor.set_compacted();
+  monitor.leader_appended(one, LeaderEpoch{0}, batch(0, 1), {10, 11});
+  monitor.leader_appended(one, LeaderEpoch{0}, batch(2, 2), {12, 13});
+  monitor.follower_appended(two, batch(2, 2));
+  expect_violation("logs_never_diverge", "skipped the offsets 0 to 1");
+  monitor.leads({.node = one, .epoch = LeaderEpoch{0}, .in_sync = {}}, Offset{4});
+  monitor.follower_appended(three, batch(2, 9), std::vector<std::uint64_t>{13});
+  expect_none();
+  monitor.follower_appended(NodeId{4}, batch(2, 9), std::vector<std::uint64_t>{11});
+  expect_violation("logs_never_diverge", "did not write");
+}
+
+}  // namespace
+}  // namespace squall::scenarios

@@ -24,8 +24,8 @@ void BrokerNode::add_broker_apis() {
   table.add(delete_records_handler(lookup_, status_));
   table.add(init_producer_id_handler(producer_ids_));
   table.add(offset_for_leader_epoch_handler(lookup_));
-  table.add(describe_log_dirs_handler(storage_));
-  table.add(alter_replica_log_dirs_handler(lookup_, storage_));
+  table.add(describe_log_dirs_handler(storage_, replication_.mover()));
+  table.add(alter_replica_log_dirs_handler(lookup_, storage_, replication_.mover()));
   table.add(describe_producers_handler(lookup_));
   table.add(list_config_resources_handler(*control_));
   table.add(delete_groups_handler(groups_));

@@ -10,6 +10,7 @@
 #include "broker/storage/format.h"
 #include "broker/zk_mode/migration_driver.h"
 #include "broker/zk_mode/zookeeper_plane.h"
+#include "log/files.h"
 #include "raft/shell/metadata_loader.h"
 #include "runtime/deadline.h"
 #include "runtime/events.h"
@@ -42,7 +43,7 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config, NodeObserver*
       control_{make_control_plane()},
       lookup_{partitions_, *control_},
       fetch_{world, config_, lookup_},
-      replication_{world, config_, applied_, fetch_, *control_},
+      replication_{world, config_, applied_, fetch_, *control_, [this](const log::Log& log) { on_log_moved(log); }},
       producer_ids_{world, config_.node_id, *control_, observer},
       groups_{world, config_, status_, applied_, *control_, compressor_},
       forwarded_{world, metrics_, *control_, forwardable_apis_} {
@@ -173,6 +174,12 @@ void BrokerNode::on_dir_failed(const std::string& dir) {
   }
   control_->on_directory_failed();
   if (auto error = storage_.fatal_error_after(dir)) status_.fail(std::move(*error));
+}
+
+void BrokerNode::on_log_moved(const log::Log& log) {
+  member_.directories().replica_moved(log.partition().topic);
+  // The directory failed during the switch, before it had this replica.
+  if (log.is_offline()) on_dir_failed(log::parent_of(log.path()));
 }
 
 // ---- for the control plane ----

@@ -361,6 +361,10 @@ std::vector<LogDirInfo> LogManager::dirs() const {
   return all;
 }
 
+bool LogManager::is_online(Uuid directory) const {
+  return std::ranges::any_of(state_->dirs, [&](const auto& dir) { return dir->online() && dir->directory_id == directory; });
+}
+
 bool LogManager::all_usable() const {
   return std::ranges::all_of(state_->dirs, [](const auto& dir) { return dir->online() && dir->quarantined_logs == 0; });
 }

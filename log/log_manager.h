@@ -67,6 +67,7 @@ struct LogDirInfo {
   std::vector<std::shared_ptr<Log>> logs;  // by partition
 };
 
+class LogMove;       // log/log_move.h
 class ManagerState;  // log/manager_state.h
 
 // Whether a partition may have a log already (Kafka's `isNew`).
@@ -106,6 +107,10 @@ class LogManager {
                                                            std::string_view only_in = {}, LogFiles files = LogFiles::at_once);
   // The partition's next new log goes into `dir`, one of log.dirs, if that is online. Not kept across restarts.
   void prefer_directory(const TopicPartition& partition, std::string dir);
+  // A move of `log` to `dir` that has not begun. Null if `dir` is not another one of log.dirs.
+  [[nodiscard]] std::unique_ptr<LogMove> move_log(std::shared_ptr<Log> log, std::string_view dir);
+  // The moves that `open` found unfinished. They have begun again.
+  [[nodiscard]] std::vector<std::unique_ptr<LogMove>> take_interrupted_moves();
   // Renames the directory, if there is one, to `<name>.<id>-delete` (durable when it returns); its files go after
   // file.delete.delay.ms.
   std::expected<void, LogError> remove_log(const TopicPartition& partition);
@@ -124,6 +129,7 @@ class LogManager {
   void config_changed(std::string_view topic);
 
   [[nodiscard]] std::vector<LogDirInfo> dirs() const;  // in the order of log.dirs
+  [[nodiscard]] bool is_online(Uuid directory) const;
   // Whether no directory has failed and no log is quarantined. Costs nothing, however many logs there are.
   [[nodiscard]] bool all_usable() const;
   [[nodiscard]] std::string cluster_id() const;

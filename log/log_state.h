@@ -33,7 +33,7 @@ struct LogState {
   runtime::World& world;
   std::shared_ptr<LogDir> dir;
   TopicPartition partition;
-  const std::string path;
+  std::string path;  // a move changes it and `dir`, while it holds `writing`
   Uuid topic_id;
   LogConfigRef config;
 
@@ -66,6 +66,7 @@ struct LogState {
   bool snapshots_dirty = false;       // a roll has taken a snapshot of some producers that may not be durable
   int snapshots_pending = 0;          // rolls whose snapshot is not written yet; `flushed` is notified when one is
   std::uint64_t truncations = 0;      // a flush that was begun before one must not move the recovery point
+  int moves_in_progress = 0;          // to another directory; see log/log_move.h
   std::int64_t segment_created_ms = 0;
   std::int64_t segment_jitter_ms = 0;
   std::unique_ptr<Random> jitter;  // from the first draw on
@@ -81,7 +82,7 @@ struct LogState {
   Rare<std::vector<std::shared_ptr<Segment>>> indexes_in_memory;  // sealed segments, oldest use first
 
   // `<topic>-<partition>`, for events.
-  [[nodiscard]] std::string_view name() const { return std::string_view{path}.substr(dir->path().size() + 1); }
+  [[nodiscard]] std::string_view name() const { return std::string_view{path}.substr(path.rfind('/') + 1); }
   [[nodiscard]] Segment& active() { return *segments.back(); }
   [[nodiscard]] const Segment& active() const { return *segments.back(); }
   // The segment that holds `offset`: the last whose base is not above it. Null if all are above.

@@ -198,9 +198,10 @@ std::expected<void, OpenError> ManagerState::take_clean_mark(LogDir& dir) {
 
 // A directory that failed while a log was made in it keeps an empty one; its partition may have been made in another directory
 // since. It may also keep the log of a topic that was deleted and created again.
-void ManagerState::resolve_duplicates() {
+void ManagerState::resolve_duplicates(bool are_switches_resolved) {
   std::map<std::string, std::vector<LogDir*>> places;
   std::vector<std::pair<LogDir*, std::string>> markers;
+  std::vector<std::pair<LogDir*, std::string>> switches;
   for (const auto& dir : dirs) {
     if (dirs.size() == 1 || !dir->online()) continue;
     const auto entries = world.list(dir->path());
@@ -211,8 +212,11 @@ void ManagerState::resolve_duplicates() {
     for (const auto& entry : *entries) {
       if (entry.is_directory && parse_directory_name(entry.name)) places[entry.name].push_back(dir.get());
       if (entry.name.ends_with(new_log_suffix)) markers.emplace_back(dir.get(), dir->path() + "/" + entry.name);
+      if (is_move_marker(entry) && !are_switches_resolved) switches.emplace_back(dir.get(), entry.name);
     }
   }
+  for (const auto& [dir, marker] : switches) resolve_switch(*dir, marker);
+  if (!switches.empty()) return resolve_duplicates(true);
   const auto is_empty = [&](const std::string& path) {
     const auto files = world.list(path);
     return files && std::ranges::none_of(*files, [](const auto& file) { return file.name.ends_with(log_suffix); });
@@ -246,7 +250,9 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
   std::vector<TopicPartition> found;
   std::set<TopicPartition> here;
   for (const auto& entry : *entries) {
+    if (dirs.size() == 1 && is_move_marker(entry)) remove_move_marker(*dir, entry.name);  // there is no other copy
     if (!entry.is_directory) continue;
+    if (entry.name.ends_with("-future")) futures_.emplace_back(dir, entry.name);
     if (entry.name.ends_with(delete_kind)) dir->delete_later({dir->path() + "/" + entry.name}, 0);
     const auto partition = parse_directory_name(entry.name);
     if (!partition) continue;
@@ -348,6 +354,7 @@ std::expected<void, OpenError> ManagerState::open() {
     if (auto loaded = load_dir(dir); !loaded) return loaded;
   }
   settle_damage();
+  resolve_futures();
   for (const auto& dir : dirs) (void)dir->store_damage(Shortage::keeps_old);
   if (!online()) return std::unexpected(none_usable());
   return {};

@@ -12,6 +12,7 @@
 #include "base/partition_map.h"
 #include "log/log_dir.h"
 #include "log/log_manager.h"
+#include "log/log_move.h"
 #include "log/meta_properties.h"
 #include "runtime/condition.h"
 #include "runtime/gate.h"
@@ -46,6 +47,7 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
                                                            std::string_view only_in, LogFiles files);
   // Renames the log's directory to `<name>.<id>-<kind>`; the log refuses everything from then on. Empty if it has none.
   std::expected<std::string, LogError> take_out(const TopicPartition& partition, std::string_view kind);
+  [[nodiscard]] std::unique_ptr<LogMove> move_log(std::shared_ptr<Log> log, std::string_view dir);
 
   runtime::World& world;
   LogManagerOptions options;
@@ -53,6 +55,7 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   PartitionMap<std::string, std::shared_ptr<Log>> logs;
   std::set<TopicPartition> skipped;  // because of `only_topic`
   std::map<TopicPartition, std::string> preferred_dirs;
+  std::vector<std::unique_ptr<LogMove>> interrupted_moves;
   std::string cluster_id;
   bool was_clean = false;
   std::int64_t previous_broker_epoch = -1;
@@ -74,7 +77,10 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   void identify(LogDir& dir, const std::optional<MetaProperties>& theirs);
   std::expected<void, OpenError> take_clean_mark(LogDir& dir);
   std::expected<void, OpenError> load_dir(const std::shared_ptr<LogDir>& dir);
-  void resolve_duplicates();
+  void resolve_duplicates(bool are_switches_resolved = false);
+  // manager_moves.cc; the first before the logs are loaded, the second after.
+  void resolve_switch(LogDir& dir, const std::string& marker);
+  void resolve_futures();
   // manager_damage.cc; once all directories are loaded.
   void settle_damage();
   void note_absent_logs();
@@ -93,8 +99,9 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   void every(std::string_view name, std::int64_t interval_ms, Work work);
 
   Random ids_;
-  std::vector<AbsentLog> absent_logs_;  // while opening
-  std::set<TopicPartition> creating_;   // each by one fiber at a time
+  std::vector<AbsentLog> absent_logs_;                                    // while opening
+  std::vector<std::pair<std::shared_ptr<LogDir>, std::string>> futures_;  // likewise
+  std::set<TopicPartition> creating_;                                     // each by one fiber at a time
   runtime::Condition created_;
   runtime::Condition stopped_;
   runtime::Gate gate_;

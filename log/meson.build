@@ -3,6 +3,7 @@ log_lib = static_library('squall_log',
         'log_append.cc', 'log_dir.cc', 'log_error.cc', 'log_flush.cc', 'log_manager.cc', 'log_read.cc', 'log_state.cc',
         'log_truncate.cc', 'manager_damage.cc', 'manager_open.cc', 'meta_properties.cc', 'producer_snapshot.cc', 'producer_state.cc',
         'recovery.cc', 'recovery_check.cc', 'recovery_replay.cc', 'replaced_logs.cc', 'retention.cc', 'scrub.cc', 'segment.cc',
-        'segment_check.cc', 'topic_partition.cc', 'validation.cc', 'verify.cc', 'verify_log.cc'),
+        'segment_check.cc', 'topic_partition.cc', 'validation.cc', 'verify.cc', 'verify_log.cc',
+        'log_move.cc', 'log_move_switch.cc', 'manager_moves.cc'),
   implicit_include_directories: false, include_directories: root, dependencies: [base, protocol, runtime])
 log = declare_dependency(link_with: log_lib, include_directories: root, dependencies: [base, protocol, runtime])

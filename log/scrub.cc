@@ -66,6 +66,7 @@ bool overwrite_flaw(Log& log, const ScrubFinding& finding, ByteView batches) {
   if (!is_still_stored(state, finding) || !fills_flaw(batches, finding.flaw, state.epochs)) return false;
   runtime::File& file = *finding.segment->file();
   auto done = runtime::pwrite_all(file, batches, finding.flaw.position);
+  finding.segment->note_overwrite();
   if (done) done = file.sync();
   if (!done) (void)state.failed(done.error(), "repair");
   return done.has_value();

@@ -300,7 +300,7 @@ SegmentResult<bool> Segment::load_indexes() {
 }
 
 void Segment::drop_indexes() {
-  if (!sealed_ || rewrite_ || !indexes_durable_) return;
+  if (!loaded_ || !sealed_ || rewrite_ || !indexes_durable_) return;
   none_aborted_ = known_->transactions.entries().empty();
   known_.reset();
   loaded_ = false;
@@ -379,6 +379,23 @@ void Segment::adopt_transactions(TransactionIndex index) {
   known_.change().transactions = std::move(index);
   rewrite_ = true;
   indexes_durable_ = false;
+}
+
+std::shared_ptr<Segment> Segment::moved_to(std::shared_ptr<runtime::File> file) {
+  auto moved = std::make_shared<Segment>(world_, dir_, base_, std::move(file), size_);
+  moved->known_ = known_;
+  moved->offsets_written_ = offsets_written_;
+  moved->times_written_ = times_written_;
+  moved->transactions_written_ = transactions_written_;
+  moved->interval_bytes_ = interval_bytes_;
+  moved->first_timestamp_ms_ = first_timestamp_ms_;
+  moved->first_known_ = first_known_;
+  moved->loaded_ = loaded_;
+  moved->sealed_ = sealed_;
+  moved->rewrite_ = rewrite_;
+  moved->indexes_durable_ = indexes_durable_;
+  deleted_ = true;
+  return moved;
 }
 
 Result<std::vector<std::string>> Segment::mark_deleted() {

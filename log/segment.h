@@ -108,6 +108,13 @@ class Segment {
   // Renames all its files by adding `.deleted`. Readers that hold the file go on.
   runtime::Result<std::vector<std::string>> mark_deleted();
 
+  // ---- moving to another directory ----
+  // Changes whenever bytes below size() change.
+  [[nodiscard]] std::uint64_t revision() const { return shape_ + overwrites_; }
+  void note_overwrite() { ++overwrites_; }
+  // The same segment on an identical copy of its files. This one stays readable, and writes no index any more.
+  [[nodiscard]] std::shared_ptr<Segment> moved_to(std::shared_ptr<runtime::File> file);
+
  private:
   // Of its batches; most segments of a large cluster are empty.
   struct Known {
@@ -136,6 +143,7 @@ class Segment {
   std::int32_t interval_bytes_ = 4096;
   std::int64_t first_timestamp_ms_ = -1;
   std::uint64_t shape_ = 0;  // raised when it shrinks, so that a write of indexes in flight can tell
+  std::uint32_t overwrites_ = 0;
   bool first_known_ = false;
   bool loaded_ = false;
   bool none_aborted_ = false;  // while not loaded: the transaction index is empty

@@ -71,6 +71,8 @@ constexpr std::array every_fields{
     Fields{EventName::partitions_assigned, {"group", "generation", "partitions"}},
     Fields{EventName::partitions_revoked, {"group", "partitions", "lost"}},
     Fields{EventName::offset_committed, {"group", "generation", "topic", "partition", "offset"}},
+    Fields{EventName::log_moved, {"partition", "source", "dir"}},
+    Fields{EventName::log_move_failed, {"partition", "dir", "reason"}},
     Fields{EventName::log_damaged, {"partition", "from", "to", "reason", "remedy"}},
     Fields{EventName::disk_full, {"dir", "action"}},
     Fields{EventName::log_repaired, {"partition", "end"}},

@@ -70,7 +70,9 @@ namespace squall::runtime {
   X(replication_reduced, 53, "replication-reduced")         \
   X(setting_ignored, 54, "setting-ignored")                 \
   X(feature_not_implemented, 55, "feature-not-implemented") \
-  X(disk_full, 56, "disk-full")
+  X(disk_full, 56, "disk-full")                             \
+  X(log_moved, 80, "log-moved")                             \
+  X(log_move_failed, 81, "log-move-failed")
 
 enum class EventName : std::uint16_t {
 #define SQUALL_EVENT_VALUE(name, value, text) name = value,

@@ -420,6 +420,8 @@ constexpr ConfigKey dynamic_table[] = {
     number("min.insync.replicas", int32, "1", 1, int_max,
            "Default minimum in-sync replicas for acks=all. It can only be set cluster-wide, and overrides `server.properties`. "
            "A new cluster with eligible leader replicas has it set (KIP-966)."),
+    number("replica.alter.log.dirs.io.max.bytes.per.second", int64, long_max_text, 0, long_max,
+           "Bytes per second that a broker copies to move replicas between its log directories (KIP-113)."),
 };
 
 // Keys of `broker_table` that are dynamic, besides the topic defaults.

@@ -20,6 +20,7 @@ using Request = protocol::AssignReplicasToDirsRequest;
 constexpr Duration report_patience = std::chrono::seconds{30};
 constexpr Duration back_off = std::chrono::milliseconds{500};
 constexpr std::size_t replicas_per_request_max = 2'250;  // as Kafka's
+constexpr Uuid lost_directory{0, 1};                     // Kafka's DirectoryId.LOST
 
 using Places = std::map<Uuid, std::map<Uuid, std::vector<std::int32_t>>>;  // directory, topic, partitions
 
@@ -77,6 +78,12 @@ void DirectoryReporter::metadata_changed(const raft::MetadataDelta& change) {
   if (all_topics_ || !topics_.empty()) news_.notify_all();
 }
 
+void DirectoryReporter::replica_moved(const std::string& topic) {
+  if (lifecycle_ == nullptr) return;
+  topics_.insert(topic);
+  news_.notify_all();
+}
+
 void DirectoryReporter::tell_failed() {
   if (lifecycle_ == nullptr) return;
   std::vector<Uuid> failed;
@@ -102,9 +109,12 @@ Request DirectoryReporter::next_request(std::set<std::string>& topics) {
       const auto index = static_cast<std::int32_t>(i);
       const PartitionRef& partition = partitions_.table().find(topic->id, index);
       const auto known = topic->partitions[i].directory_of(self_);
-      if (partition == nullptr || !known || partition->directory().is_zero() || partition->directory() == *known) continue;
-      if (known->is_zero() && !several_) continue;
-      places[partition->directory()][topic->id].push_back(index);
+      if (partition == nullptr || !known) continue;
+      // A replica without a log may have moved to an offline directory before the controller was told.
+      const bool is_lost = partition->directory().is_zero() && several_ && storage_.is_online(*known);
+      const Uuid directory = is_lost ? lost_directory : partition->directory();
+      if (directory.is_zero() || directory == *known || (known->is_zero() && !several_)) continue;
+      places[directory][topic->id].push_back(index);
       ++count;
     }
     if (count == before) continue;

@@ -46,6 +46,8 @@ class DirectoryReporter {
 
   // The partition table agrees with the image after `change`.
   void metadata_changed(const raft::MetadataDelta& change);
+  // A replica of `topic` is in another directory now.
+  void replica_moved(const std::string& topic);
   // After a failure.
   void tell_failed();
 

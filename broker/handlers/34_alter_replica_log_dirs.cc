@@ -1,14 +1,14 @@
-// AlterReplicaLogDirs (KIP-113): chooses the directory of a replica that this broker does not have yet. Squall cannot move an
-// existing replica to another directory.
+// AlterReplicaLogDirs (KIP-113): moves a replica to another log directory, or chooses the directory of one that this broker
+// does not have yet.
 #include <algorithm>
 #include <map>
 
 #include "broker/handlers/handler.h"
 #include "broker/partition/topic_lookup.h"
 #include "broker/storage/node_storage.h"
+#include "broker/storage/replica_mover.h"
 #include "log/log_manager.h"
 #include "protocol/messages/alter_replica_log_dirs.h"
-#include "runtime/events.h"
 
 namespace squall::broker {
 namespace alter_replica_log_dirs_api {
@@ -16,7 +16,7 @@ namespace {
 
 using protocol::ErrorCode;
 
-ErrorCode place(const PartitionLookup& partitions, log::LogManager& logs, const log::TopicPartition& name,
+ErrorCode place(const PartitionLookup& partitions, log::LogManager& logs, ReplicaMover& mover, const log::TopicPartition& name,
                 const log::LogDirInfo* dir) {
   if (dir == nullptr) return ErrorCode::log_dir_not_found;
   if (!dir->online) return ErrorCode::kafka_storage_error;
@@ -27,11 +27,11 @@ ErrorCode place(const PartitionLookup& partitions, log::LogManager& logs, const 
     return ErrorCode::replica_not_available;
   }
   if (found.error != ErrorCode::none) return found.error;
-  const std::string path = dir->path + "/" + log::directory_name(name);
-  return found.partition->log().path() == path ? ErrorCode::none : ErrorCode::unsupported_version;
+  return mover.move(name, dir->path);
 }
 
-Disposition handle(RequestContext& context, const PartitionLookup& partitions, const NodeStorage& storage) {
+Disposition handle(RequestContext& context, const PartitionLookup& partitions, const NodeStorage& storage,
+                   ReplicaMover& mover) {
   protocol::AlterReplicaLogDirsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   const std::vector<log::LogDirInfo> dirs = storage.logs().dirs();
@@ -45,19 +45,13 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions, c
     }
   }
   protocol::AlterReplicaLogDirsResponse response;
-  bool needs_move = false;
   for (const auto& [name, dir] : wanted) {
     if (response.results.empty() || response.results.back().topic_name != name.topic) {
       response.results.emplace_back().topic_name = name.topic;
     }
-    const ErrorCode error = place(partitions, storage.logs(), name, dir);
+    const ErrorCode error = place(partitions, storage.logs(), mover, name, dir);
     response.results.back().partitions.push_back({name.partition.value(), wire(error)});
     context.metrics.error(wire(error));
-    needs_move = needs_move || error == ErrorCode::unsupported_version;
-  }
-  // The response has no field for a message.
-  if (needs_move) {
-    context.world.emit(runtime::EventName::feature_not_implemented, {{"feature", "moving a replica between log directories"}});
   }
   return context.answer(response);
 }
@@ -65,12 +59,12 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions, c
 }  // namespace
 }  // namespace alter_replica_log_dirs_api
 
-ApiHandler alter_replica_log_dirs_handler(const PartitionLookup& partitions, const NodeStorage& storage) {
+ApiHandler alter_replica_log_dirs_handler(const PartitionLookup& partitions, const NodeStorage& storage, ReplicaMover& mover) {
   return {.key = 34,
           .min = 1,
           .max = 2,
           .advertised_min = 1,
-          .handle = bind_handler(&alter_replica_log_dirs_api::handle, partitions, storage)};
+          .handle = bind_handler(&alter_replica_log_dirs_api::handle, partitions, storage, mover)};
 }
 
 }  // namespace squall::broker

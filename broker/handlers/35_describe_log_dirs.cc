@@ -3,6 +3,7 @@
 
 #include "broker/handlers/handler.h"
 #include "broker/storage/node_storage.h"
+#include "broker/storage/replica_mover.h"
 #include "log/log_manager.h"
 #include "protocol/messages/describe_log_dirs.h"
 #include "raft/metadata/metadata_topic.h"
@@ -33,7 +34,21 @@ void describe(const protocol::DescribeLogDirsRequest& request, const log::LogDir
   }
 }
 
-Disposition handle(RequestContext& context, const NodeStorage& storage) {
+void describe_futures(const protocol::DescribeLogDirsRequest& request, const ReplicaMover& mover, Result& result) {
+  for (const auto& [name, move] : mover.moves()) {
+    if (move->target() != result.log_dir || move->has_switched() || !is_wanted(request, name)) continue;
+    auto topic = std::ranges::find_if(result.topics, [&](const auto& one) { return one.name == name.topic; });
+    if (topic == result.topics.end()) topic = result.topics.emplace(topic);
+    topic->name = name.topic;
+    auto& partition = topic->partitions.emplace_back();
+    partition.partition_index = name.partition.value();
+    partition.partition_size = static_cast<std::int64_t>(move->copied_bytes());
+    partition.offset_lag = move->offset_lag();
+    partition.is_future_key = true;
+  }
+}
+
+Disposition handle(RequestContext& context, const NodeStorage& storage, const ReplicaMover& mover) {
   protocol::DescribeLogDirsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::DescribeLogDirsResponse response;
@@ -47,7 +62,12 @@ Disposition handle(RequestContext& context, const NodeStorage& storage) {
       continue;
     }
     describe(request, dir, result);
-    if (const auto space = context.world.space(dir.path)) {
+    describe_futures(request, mover, result);
+  }
+  // Afterwards, because it may wait: a replica that moves meanwhile would be listed twice, or not at all.
+  for (Result& result : response.results) {
+    if (result.error_code != 0) continue;
+    if (const auto space = context.world.space(result.log_dir)) {
       result.total_bytes = static_cast<std::int64_t>(space->total_bytes);
       result.usable_bytes = static_cast<std::int64_t>(space->usable_bytes);
     }
@@ -58,8 +78,12 @@ Disposition handle(RequestContext& context, const NodeStorage& storage) {
 }  // namespace
 }  // namespace describe_log_dirs_api
 
-ApiHandler describe_log_dirs_handler(const NodeStorage& storage) {
-  return {.key = 35, .min = 1, .max = 5, .advertised_min = 1, .handle = bind_handler(&describe_log_dirs_api::handle, storage)};
+ApiHandler describe_log_dirs_handler(const NodeStorage& storage, const ReplicaMover& mover) {
+  return {.key = 35,
+          .min = 1,
+          .max = 5,
+          .advertised_min = 1,
+          .handle = bind_handler(&describe_log_dirs_api::handle, storage, mover)};
 }
 
 }  // namespace squall::broker

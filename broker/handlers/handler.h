@@ -17,6 +17,7 @@ class LocalPartitions;
 class MetadataSource;
 class NodeStatus;
 class NodeStorage;
+class ReplicaMover;
 struct PartitionLookup;
 class ProducerIds;
 class QuorumMember;
@@ -41,7 +42,7 @@ class QuorumMember;
 [[nodiscard]] ApiHandler init_producer_id_handler(ProducerIds& producer_ids);
 [[nodiscard]] ApiHandler offset_for_leader_epoch_handler(const PartitionLookup& partitions);
 [[nodiscard]] ApiHandler describe_configs_handler(const BrokerConfig& config, const MetadataSource& metadata);
-[[nodiscard]] ApiHandler describe_log_dirs_handler(const NodeStorage& storage);
+[[nodiscard]] ApiHandler describe_log_dirs_handler(const NodeStorage& storage, const ReplicaMover& mover);
 [[nodiscard]] ApiHandler delete_groups_handler(GroupService& groups);
 [[nodiscard]] ApiHandler offset_delete_handler(GroupService& groups);
 [[nodiscard]] ApiHandler describe_cluster_handler(const BrokerConfig& config, const NodeIdentity& identity,
@@ -49,7 +50,8 @@ class QuorumMember;
 [[nodiscard]] ApiHandler consumer_group_heartbeat_handler(GroupService& groups);
 [[nodiscard]] ApiHandler consumer_group_describe_handler(GroupService& groups);
 [[nodiscard]] ApiHandler describe_topic_partitions_handler(const BrokerConfig& config, const MetadataSource& metadata);
-[[nodiscard]] ApiHandler alter_replica_log_dirs_handler(const PartitionLookup& partitions, const NodeStorage& storage);
+[[nodiscard]] ApiHandler alter_replica_log_dirs_handler(const PartitionLookup& partitions, const NodeStorage& storage,
+                                                        ReplicaMover& mover);
 [[nodiscard]] ApiHandler describe_producers_handler(const PartitionLookup& partitions);
 [[nodiscard]] ApiHandler list_config_resources_handler(const MetadataSource& metadata);
 void add_security_apis(ApiTable& table);

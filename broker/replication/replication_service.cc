@@ -47,8 +47,13 @@ std::int64_t rate_of(const MetadataImage& image, NodeId id, std::string_view key
 }  // namespace
 
 ReplicationService::ReplicationService(runtime::World& world, const BrokerConfig& config, const AppliedMetadata& metadata,
-                                       FetchService& fetch, ControlPlane& control)
-    : world_{world}, config_{config}, metadata_{metadata}, fetch_{fetch}, control_{control} {}
+                                       FetchService& fetch, ControlPlane& control, ReplicaMover::OnMoved on_moved)
+    : world_{world},
+      config_{config},
+      metadata_{metadata},
+      fetch_{fetch},
+      control_{control},
+      mover_{world, std::move(on_moved)} {}
 
 ReplicationService::~ReplicationService() = default;
 
@@ -101,6 +106,7 @@ std::unique_ptr<PartitionTable> ReplicationService::load(log::LogManager& logs, 
     partitions->set_strays_aside();
   }
   scrubber_ = std::make_unique<Scrubber>(world_, config_, metadata_, logs);
+  mover_.start(logs);
   return partitions;
 }
 
@@ -108,6 +114,7 @@ void ReplicationService::update_throttles() {
   const MetadataImage& image = metadata_.image();
   fetch_.leader_throttle.set_rate(rate_of(image, config_.node_id, "leader.replication.throttled.rate"));
   manager_->follower_throttle().set_rate(rate_of(image, config_.node_id, "follower.replication.throttled.rate"));
+  mover_.set_rate(rate_of(image, config_.node_id, "replica.alter.log.dirs.io.max.bytes.per.second"));
 }
 
 void ReplicationService::start() {
@@ -120,6 +127,7 @@ void ReplicationService::scrub_if_due() {
 
 void ReplicationService::stop() {
   if (scrubber_) scrubber_->stop();
+  mover_.stop();
   if (manager_) manager_->stop();
 }
 

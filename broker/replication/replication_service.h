@@ -10,6 +10,7 @@
 #include "broker/partition/local_partitions.h"
 #include "broker/partition/partition_table.h"
 #include "broker/replication/replica_manager.h"
+#include "broker/storage/replica_mover.h"
 
 namespace squall::broker {
 
@@ -18,7 +19,7 @@ class Scrubber;
 class ReplicationService final : private AlterPartitionSender {
  public:
   ReplicationService(runtime::World& world, const BrokerConfig& config, const AppliedMetadata& metadata, FetchService& fetch,
-                     ControlPlane& control);
+                     ControlPlane& control, ReplicaMover::OnMoved on_moved);
   ~ReplicationService();
   ReplicationService(const ReplicationService&) = delete;
   ReplicationService& operator=(const ReplicationService&) = delete;
@@ -32,6 +33,7 @@ class ReplicationService final : private AlterPartitionSender {
   void stop();
   // Call it periodically. Does nothing before `load` or after `stop`.
   void scrub_if_due();
+  [[nodiscard]] ReplicaMover& mover() { return mover_; }
 
  private:
   client::Result<protocol::AlterPartitionResponse> send(const protocol::AlterPartitionRequest& request,
@@ -45,6 +47,7 @@ class ReplicationService final : private AlterPartitionSender {
   ControlPlane& control_;
   std::shared_ptr<ReplicaManager> manager_;  // null before `load`
   std::unique_ptr<Scrubber> scrubber_;       // likewise
+  ReplicaMover mover_;
 };
 
 }  // namespace squall::broker

@@ -5,5 +5,6 @@ broker_sources += files(
   'format_options.cc',
   'node_storage.cc',
   'repair_metadata.cc',
+  'replica_mover.cc',
   'verify.cc',
 )

@@ -46,6 +46,8 @@ class NodeStorage {
   // The manager that holds the metadata log; it may be `logs`.
   [[nodiscard]] log::LogManager& metadata_logs() const { return metadata_logs_ ? *metadata_logs_ : *logs_; }
 
+  // Whether `directory` is the id of one of `log.dirs` that has not failed.
+  [[nodiscard]] bool is_online(Uuid directory) const { return logs_->is_online(directory); }
   // Why the node cannot continue after `dir` has failed; nothing if it can.
   [[nodiscard]] std::optional<std::string> fatal_error_after(const std::string& dir) const;
 

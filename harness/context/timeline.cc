@@ -62,6 +62,7 @@ Weight weight_of(const runtime::ProductEvent& event) {
     case EventName::log_quarantined:
     case EventName::log_damaged:
     case EventName::log_repaired:
+    case EventName::log_move_failed:
     case EventName::producer_fenced:
     case EventName::sequence_gap: return Weight::replica;
     default: return Weight::routine;

@@ -164,6 +164,7 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
       failed_directories_.emplace_back(event.text("dir").value_or(""));
       if (is_checked()) lifecycle_->directory_failed(failed_directories_.back() == broker_->config().metadata_log_dir);
       return;
+    case EventName::log_moved: return log_moved(event);
     case EventName::log_recovered: return log_recovered(event);
     case EventName::log_damaged:
       if (is_checked()) claims_.reported_damage(event.text("partition").value_or(""), event.text("reason").value_or(""));
@@ -194,6 +195,24 @@ void ServerObserver::log_recovered(const runtime::ProductEvent& event) {
   if (copies.size() != 1) return;
   claims_.recovered(machine_.disk(copies[0]), copies[0], event.number("bytes_cut") > 0);
   recovered_logs_.insert(copies[0]);
+}
+
+// The copy must hold the same batches, durably, and no power cut may bring the original back.
+void ServerObserver::log_moved(const runtime::ProductEvent& event) {
+  const std::string_view name = event.text("partition").value_or("");
+  const auto found = by_name_.find(name);
+  if (found == by_name_.end()) return;
+  Replica& replica = *found->second;
+  const log::Log& log = replica.partition.log();
+  const std::string original = replica.files.path();
+  replica.files = StoredLog{machine_.disk(log.path()), log.path()};
+  const LogShape copy = replica.files.load(log.log_start_offset(), log.log_end_offset());
+  if (!is_checked()) return;
+  cluster_.checks.durability->require(copy.end == log.log_end_offset(),
+                                      "{} moved {}, which ends at {}, but {} has consecutive batches up to {}", machine_.name(),
+                                      original, log.log_end_offset(), log.path(), copy.end);
+  claims_.flushed(replica.files, log.log_end_offset(), "its move");
+  claims_.removed(machine_.disk(original), original);
 }
 
 // Each of these events has the log's name as its first field and an offset as its second.

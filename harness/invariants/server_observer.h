@@ -78,6 +78,7 @@ class ServerObserver final : public broker::NodeObserver {
   [[nodiscard]] Replica* find(const broker::Partition& partition);
   Replica& track(const broker::Partition& partition, Offset end);
   void log_recovered(const runtime::ProductEvent& event);
+  void log_moved(const runtime::ProductEvent& event);
   void log_event(const runtime::ProductEvent& event);
   void appended(Replica& replica, Offset end);
   static void note_cleanup_policy(Replica& replica);

@@ -129,7 +129,8 @@ constexpr auto admin_key_help = std::to_array<KeyInfo>({
     {"operations", "",
      "required. On the clients' own topics: create-topic, delete-topic, add-partitions, alter-config, describe, recreate-topic "
      "(creates a deleted or existing topic). On the named topic: delete-records, list-offsets (at or near a record's "
-     "timestamp), reassign (starts or cancels a random reassignment), elect-leader (preferred), widen-topic (adds a "
+     "timestamp), reassign (starts or cancels a random reassignment), elect-leader (preferred), "
+     "move-replica (to a random log directory of its broker; see `disks`), widen-topic (adds a "
      "partition). Rare requests: replace-topic (deletes and creates an own topic while it is consumed), repeat-fetch (repeats "
      "or "
      "skips an epoch of a fetch session), wrong-epoch (a leader's request to a KRaft controller, with a wrong epoch), "

@@ -44,7 +44,7 @@ constexpr auto group_keys = std::to_array<std::string_view>({"protocol",
 constexpr std::array<std::string_view, admin_operation_count> operations{
     "create-topic",     "delete-topic", "add-partitions", "delete-records", "alter-config",  "describe",     "list-offsets",
     "reassign",         "elect-leader", "recreate-topic", "widen-topic",    "replace-topic", "repeat-fetch", "wrong-epoch",
-    "large-assignment", "test-records", "test-topics",    "test-cluster",   "test-groups"};
+    "large-assignment", "move-replica", "test-records",   "test-topics",    "test-cluster",  "test-groups"};
 constexpr std::array<std::string_view, znode_operation_count> znode_operations{
     "create", "set", "delete", "multi", "read", "sync", "watch", "list", "sequential", "ephemeral", "test-znodes"};
 

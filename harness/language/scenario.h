@@ -92,13 +92,14 @@ enum class AdminOperation : std::uint8_t {
   repeat_fetch,
   wrong_epoch,
   large_assignment,
+  move_replica,
   // From here on: harness/conformance/
   test_records,
   test_topics,
   test_cluster,
   test_groups,
 };
-inline constexpr std::size_t admin_operation_count = 19;
+inline constexpr std::size_t admin_operation_count = 20;
 [[nodiscard]] std::span<const std::string_view> admin_operation_names();  // by their values
 
 // What a client of an ensemble does.

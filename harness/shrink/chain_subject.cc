@@ -76,6 +76,7 @@ Relevance relevance_to_partition(const ChainEvent& event) {
     case log_quarantined:
     case log_damaged:
     case log_repaired:
+    case log_moved:
     case coordinator_loaded:
     case coordinator_unloaded: return Relevance::important;
     default: return event.text("group").empty() ? Relevance::context : Relevance::none;

@@ -34,6 +34,8 @@ constexpr auto event_wordings = std::to_array<EventWording>({
     {EventName::log_quarantined, "truncation", "finds corrupt data{:in} at offset {at}: {reason}"},
     {EventName::log_damaged, "truncation", "finds its log{:of} damaged from offset {from} up to {to}: {reason}"},
     {EventName::log_repaired, "recovery", "has repaired its log{:of}, which ends at offset {end}"},
+    {EventName::log_moved, "node", "has moved its log{:of} from {source} to {dir}"},
+    {EventName::log_move_failed, "node", "cannot move its log{:of} to {dir}: {reason}"},
     {EventName::log_start_moved, "retention", "deletes the records{:of} below offset {offset}"},
     {EventName::high_watermark_moved, "write", "advances the high watermark{:of} to {offset}"},
     {EventName::records_appended, "write", "appends {records}{:to}"},

@@ -83,6 +83,7 @@ class AdminClient {
       case AdminOperation::replace_topic: return replace();
       case AdminOperation::repeat_fetch: return send_rare(&RareRequests::fetch_out_of_order);
       case AdminOperation::wrong_epoch: return send_rare(&RareRequests::send_wrong_epoch);
+      case AdminOperation::move_replica: return send_rare(&RareRequests::move_replica);
       case AdminOperation::large_assignment: return rare_.sync_large_assignment(prefix_) ? succeeded() : failed();
     }
   }

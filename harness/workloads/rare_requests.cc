@@ -8,8 +8,10 @@
 
 #include "client/fetch_session.h"
 #include "client/producer.h"
+#include "harness/plan/node_config.h"
 #include "protocol/messages/allocate_producer_ids.h"
 #include "protocol/messages/alter_partition.h"
+#include "protocol/messages/alter_replica_log_dirs.h"
 #include "protocol/messages/assign_replicas_to_dirs.h"
 #include "protocol/messages/broker_heartbeat.h"
 #include "protocol/messages/find_coordinator.h"
@@ -133,6 +135,27 @@ bool RareRequests::send_wrong_epoch(const client::TopicPartition& partition) {
     return fmt::format("{} accepted the {} of broker {} with a wrong epoch", controller->name, name, state.leader);
   });
   return true;
+}
+
+bool RareRequests::move_replica(const client::TopicPartition& partition) {
+  const auto led = cluster_.led_partition(partition.topic, partition.partition, deadline());
+  if (!led || (*led)->replicas.empty()) return false;
+  const NodeId broker = (*led)->replicas[random_.below((*led)->replicas.size())];
+  protocol::AlterReplicaLogDirsRequest request;
+  auto& dir = request.dirs.emplace_back();
+  dir.path = log_dir(static_cast<std::int64_t>(random_.below(static_cast<std::uint64_t>(run_.plan.disks))));
+  dir.topics.push_back({.name = partition.topic, .partitions = {partition.partition.value()}});
+  const auto connection = cluster_.connection_to(broker, deadline());
+  if (!connection) return false;
+  const auto response = (*connection)->call(request, deadline());
+  if (!response) return false;
+  const bool has_one_result = response->results.size() == 1 && response->results.front().partitions.size() == 1;
+  run_.checks.service().responses->expect(has_one_result, run_.now(), [&] {
+    return fmt::format("broker {} did not return one result for the move of one replica of {}", broker, partition.topic);
+  });
+  if (has_one_result && response->results.front().partitions.front().error_code == 0) return true;
+  cluster_.invalidate();
+  return false;
 }
 
 bool RareRequests::sync_large_assignment(const std::string& group) {

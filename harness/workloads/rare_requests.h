@@ -22,6 +22,8 @@ class RareRequests {
   [[nodiscard]] bool fetch_out_of_order(const client::TopicPartition& partition);
   // Sends the KRaft controller a broker's request in the name of the partition's leader, with one wrong epoch.
   [[nodiscard]] bool send_wrong_epoch(const client::TopicPartition& partition);
+  // Asks a random replica to move to a random log directory of its broker, which may cancel an earlier move (KIP-113).
+  [[nodiscard]] bool move_replica(const client::TopicPartition& partition);
   // Joins a classic group as its only member, assigns itself up to 16 KiB, and leaves.
   [[nodiscard]] bool sync_large_assignment(const std::string& group);
 

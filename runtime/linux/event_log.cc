@@ -96,6 +96,7 @@ EventLevel level_of(EventName name) {
     case EventName::checkpoint_ignored:
     case EventName::log_quarantined:
     case EventName::log_damaged:
+    case EventName::log_move_failed:
     case EventName::request_rejected:
     case EventName::producer_fenced:
     case EventName::setting_ignored:

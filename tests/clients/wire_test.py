@@ -206,7 +206,7 @@ class Administration(WireTest):
         self.start(release="4.2")
         self.assertEqual(codes(self.call("UnregisterController", 0, controller_id=5)), [UNSUPPORTED_VERSION])
 
-    def test_a_new_replica_goes_into_the_chosen_directory_and_an_existing_one_is_not_moved(self):
+    def test_a_new_replica_goes_into_the_chosen_directory(self):
         first, second = self.directory / "first", self.directory / "second"
         self.start()
         self.create("orders")
@@ -219,9 +219,9 @@ class Administration(WireTest):
         self.assertEqual(place(second), [REPLICA_NOT_AVAILABLE])
         self.call("AlterPartitionReassignments", 0, topics=[{"name": "orders", "partitions": [{"replicas": [1, 2]}]}])
         self.wait_for(lambda: place(second) != [REPLICA_NOT_AVAILABLE])
-        self.assertEqual((place(second), place(first)), ([], [UNSUPPORTED_VERSION]))
+        self.assertEqual(place(second), [])
         self.assertTrue((second / "orders-0").is_dir())
-        self.wait_for(lambda: "moving a replica between log directories" in node.output())
+        self.assertNotIn("log-moved", node.output())
 
 
 class Records(WireTest):

@@ -1,0 +1,126 @@
+#include "broker/storage/replica_mover.h"
+
+#include <algorithm>
+#include <mutex>
+#include <utility>
+
+#include "base/reached.h"
+#include "runtime/deadline.h"
+#include "runtime/events.h"
+
+namespace squall::broker {
+
+ReplicaMover::ReplicaMover(runtime::World& world, OnMoved on_moved)
+    : world_{world},
+      on_moved_{std::move(on_moved)},
+      bytes_copied_{world.metrics().counter("squall_broker_log_move_bytes_total")},
+      completed_{world.metrics().counter("squall_broker_log_moves_completed_total")},
+      failed_{world.metrics().counter("squall_broker_log_moves_failed_total")},
+      in_progress_{world.metrics().gauge("squall_broker_log_moves_in_progress")},
+      turn_{world},
+      changed_{world} {}
+
+void ReplicaMover::start(log::LogManager& logs) {
+  logs_ = &logs;
+  for (auto& move : logs.take_interrupted_moves()) add(std::move(move));
+}
+
+void ReplicaMover::stop() {
+  if (std::exchange(is_stopped_, true)) return;
+  changed_.notify_all();
+  if (task_) (void)task_.join();
+  const std::lock_guard turn{turn_};
+  for (const auto& [name, move] : std::exchange(moves_, {})) move->suspend();
+}
+
+void ReplicaMover::set_rate(std::int64_t bytes_per_second) {
+  if (std::exchange(bytes_per_second_, bytes_per_second) != bytes_per_second) changed_.notify_all();
+}
+
+protocol::ErrorCode ReplicaMover::move(const log::TopicPartition& name, const std::string& dir) {
+  const std::lock_guard turn{turn_};
+  const std::shared_ptr<log::Log> log = logs_ == nullptr || is_stopped_ ? nullptr : logs_->find(name);
+  if (log == nullptr) return protocol::ErrorCode::replica_not_available;
+  if (const auto earlier = moves_.find(name); earlier != moves_.end()) {
+    if (earlier->second->log() == log && earlier->second->target() == dir) return protocol::ErrorCode::none;
+    reached<"broker: a move between log directories is cancelled">();
+    earlier->second->abandon();
+    end(earlier);
+  }
+  std::unique_ptr<log::LogMove> move = logs_->move_log(log, dir);
+  if (move == nullptr) return protocol::ErrorCode::none;
+  if (!move->begin()) {
+    report_failure(*move);
+    move->abandon();
+    return log->is_offline() || logs_->find(name) == log ? protocol::ErrorCode::kafka_storage_error
+                                                         : protocol::ErrorCode::replica_not_available;
+  }
+  add(std::move(move));
+  return protocol::ErrorCode::none;
+}
+
+void ReplicaMover::add(std::unique_ptr<log::LogMove> move) {
+  const log::TopicPartition name = move->log()->partition();
+  moves_[name] = std::move(move);
+  in_progress_.set(static_cast<std::int64_t>(moves_.size()));
+  changed_.notify_all();
+  if (!task_ && !is_stopped_) task_ = runtime::start_task(world_, "replica-mover", [this] { run(); });
+}
+
+void ReplicaMover::end(Moves::iterator move) {
+  moves_.erase(move);
+  in_progress_.set(static_cast<std::int64_t>(moves_.size()));
+}
+
+void ReplicaMover::report_failure(const log::LogMove& move) {
+  failed_.add();
+  const std::string name = log::directory_name(move.log()->partition());
+  world_.emit(runtime::EventName::log_move_failed, {{"partition", name}, {"dir", move.target()}, {"reason", move.failure()}});
+}
+
+void ReplicaMover::run() {
+  while (true) {
+    changed_.wait([this] { return is_stopped_ || (!moves_.empty() && bytes_per_second_ > 0); });
+    if (is_stopped_) return;
+    const std::int64_t rate = bytes_per_second_;
+    const Duration pause = step();
+    world_.yield();  // a copy in the page cache never waits
+    if (pause <= Duration{0}) continue;
+    (void)changed_.wait_until(runtime::deadline_in(world_, pause), [&] { return is_stopped_ || bytes_per_second_ != rate; });
+  }
+}
+
+Duration ReplicaMover::step() {
+  using State = log::LogMove::State;
+  constexpr std::int64_t step_bytes_max = std::int64_t{1} << 20U;
+  constexpr Duration second = std::chrono::seconds{1};
+  const std::lock_guard turn{turn_};
+  const std::int64_t rate = bytes_per_second_;
+  if (moves_.empty() || rate == 0) return {};
+  auto next = moves_.upper_bound(last_stepped_);
+  if (next == moves_.end()) next = moves_.begin();
+  last_stepped_ = next->first;
+  log::LogMove& move = *next->second;
+
+  const Instant started = world_.now();
+  const std::uint64_t before = move.bytes_written();
+  const State state = move.step(static_cast<std::uint64_t>(std::clamp<std::int64_t>(rate / 4, 1, step_bytes_max)));
+  const std::uint64_t bytes = move.bytes_written() - before;
+  bytes_copied_.add(bytes);
+  const Duration pause = second * static_cast<std::int64_t>(bytes) / rate - (world_.now() - started);
+
+  blocked_steps_ = state == State::blocked ? blocked_steps_ + 1 : 0;
+  if (state == State::moved) {
+    completed_.add();
+    on_moved_(*move.log());
+  } else if (state == State::failed) {
+    report_failure(move);
+    move.abandon();
+  } else {
+    return blocked_steps_ >= moves_.size() ? std::max(pause, second) : pause;
+  }
+  end(next);
+  return pause;
+}
+
+}  // namespace squall::broker

@@ -1,0 +1,113 @@
+#!/usr/bin/python3
+"""squall-broker moves replicas between its log directories."""
+
+import base64
+import struct
+import unittest
+
+from wire_batches import batch, record
+from wire_test import WireTest, codes
+
+RATE = "replica.alter.log.dirs.io.max.bytes.per.second"
+BATCHES = 60
+
+
+class Moves(WireTest):
+    def setUp(self):
+        super().setUp()
+        self.first, self.second, self.third = self.dirs = [self.directory / name for name in ("first", "second", "third")]
+        self.node = self.start(log_dirs=",".join(map(str, self.dirs)), metadata_log_dir=self.directory / "metadata",
+                               log_segment_delete_delay_ms=0)
+        self.create("orders", segment_bytes="2000")
+        self.assertEqual(self.replicas(), {("first", False)})
+        self.append()
+
+    def append(self):
+        for _ in range(BATCHES):
+            self.assertEqual(self.produce("orders", batch([record(0, b"v" * 100)])), [])
+
+    def move(self, directory):
+        topics = [{"name": "orders", "partitions": [0]}]
+        self.assertEqual(codes(self.call("AlterReplicaLogDirs", 2, dirs=[{"path": str(directory), "topics": topics}])), [])
+
+    def throttle(self, rate):
+        resource = {"resource_type": 4, "resource_name": "1", "configs": [{"name": RATE, "value": str(rate)}]}
+        self.assertEqual(codes(self.call("IncrementalAlterConfigs", 1, resources=[resource])), [])
+
+    def described(self):
+        return {(result["log_dir"].rsplit("/", 1)[1], one["is_future_key"]): one
+                for result in self.call("DescribeLogDirs", 4, topics=None)["results"] for topic in result["topics"] for one in topic["partitions"]}
+
+    def replicas(self):
+        return set(self.described())
+
+    def on_disk(self):
+        return [f"{path.parent.name}/{path.name}" for directory in self.dirs for path in directory.glob("orders-0*")]
+
+    def offsets(self):
+        """The base offsets of all batches that a consumer gets."""
+        offsets = []
+        while True:
+            partition = {"fetch_offset": len(offsets), "partition_max_bytes": 1 << 20}
+            response = self.call("Fetch", 12, max_wait_ms=0, topics=[{"topic": "orders", "partitions": [partition]}])
+            self.assertEqual(codes(response), [])
+            data = response["responses"][0]["partitions"][0]["records"]
+            if not data:
+                return offsets
+            while data:
+                offset, size = struct.unpack_from(">qi", data)
+                offsets.append(offset)
+                data = data[12 + size:]
+
+    def restart(self, stop):
+        stop()
+        self.node.start()
+        self.wait_for(lambda: "node-started" in self.node.output())
+        self.call = self.connect(self.node.port)
+
+    def test_a_throttled_move_shows_its_progress_and_tells_the_controller(self):
+        self.throttle(2000)
+        self.move(self.second)
+        self.wait_for(lambda: self.described()["second", True]["partition_size"] > 0)
+        described = self.described()
+        self.assertLess(described["second", True]["partition_size"], described["first", False]["partition_size"])
+        self.assertIn(described["second", True]["offset_lag"], range(1, BATCHES))
+        self.append()
+        self.throttle(1 << 30)
+        self.wait_for(lambda: self.on_disk() == ["second/orders-0"])
+        self.assertEqual(self.replicas(), {("second", False)})
+        self.append()
+        self.assertEqual(self.offsets(), list(range(3 * BATCHES)))
+        directory_id = (self.second / "meta.properties").read_text().split("directory.id=")[1].split()[0]
+        metadata = self.directory / "metadata" / "__cluster_metadata-0" / f"{0:020}.log"
+        # The registration names the directory once, and the partition's change again.
+        self.wait_for(lambda: metadata.read_bytes().count(base64.urlsafe_b64decode(directory_id + "==")) == 2)
+
+    def test_a_move_is_redirected_and_cancelled(self):
+        self.throttle(0)
+        self.move(self.second)
+        self.move(self.third)
+        self.assertEqual(self.replicas(), {("first", False), ("third", True)})
+        self.move(self.first)
+        self.assertEqual(self.replicas(), {("first", False)})
+        self.wait_for(lambda: self.on_disk() == ["first/orders-0"])
+
+    def test_a_move_resumes_after_a_crash_and_after_a_shutdown(self):
+        self.throttle(1000)
+        self.move(self.second)
+        for stop in (self.node.kill, self.node.stop):
+            self.wait_for(lambda: self.described()["second", True]["partition_size"] > 0)
+            self.restart(stop)
+        self.throttle(1 << 30)
+        self.wait_for(lambda: self.on_disk() == ["second/orders-0"])
+        self.assertEqual(self.offsets(), list(range(BATCHES)))
+
+    def test_deleting_the_topic_deletes_the_copy(self):
+        self.throttle(1000)
+        self.move(self.second)
+        self.assertEqual(codes(self.call("DeleteTopics", 5, topic_names=["orders"], timeout_ms=10_000)), [])
+        self.wait_for(lambda: self.on_disk() == [])
+
+
+if __name__ == "__main__":
+    unittest.main()

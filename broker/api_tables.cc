@@ -11,10 +11,10 @@ void BrokerNode::add_broker_apis() {
   table.add(produce_handler(lookup_, status_, *control_, compressor_));
   table.add(fetch_handler(fetch_, status_, *control_));
   table.add(list_offsets_handler(lookup_));
-  table.add(metadata_handler(config_, identity_, storage_, partitions_, *control_, groups_));
+  table.add(metadata_handler(config_, identity_, storage_, partitions_, *control_, groups_, transactions_));
   table.add(offset_commit_handler(groups_));
   table.add(offset_fetch_handler(groups_));
-  table.add(find_coordinator_handler(groups_));
+  table.add(find_coordinator_handler(groups_, transactions_));
   table.add(join_group_handler(groups_));
   table.add(heartbeat_handler(groups_));
   table.add(leave_group_handler(groups_));
@@ -22,7 +22,12 @@ void BrokerNode::add_broker_apis() {
   table.add(describe_groups_handler(groups_));
   table.add(list_groups_handler(groups_));
   table.add(delete_records_handler(lookup_, status_));
-  table.add(init_producer_id_handler(producer_ids_));
+  table.add(init_producer_id_handler(producer_ids_, transactions_));
+  table.add(add_partitions_to_txn_handler(transactions_));
+  table.add(add_offsets_to_txn_handler(transactions_, groups_));
+  table.add(end_txn_handler(transactions_));
+  table.add(describe_transactions_handler(transactions_));
+  table.add(list_transactions_handler(transactions_));
   table.add(offset_for_leader_epoch_handler(lookup_));
   table.add(describe_log_dirs_handler(storage_, replication_.mover()));
   table.add(alter_replica_log_dirs_handler(lookup_, storage_, replication_.mover()));

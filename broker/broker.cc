@@ -81,6 +81,15 @@ Uuid Broker::metadata_directory() const {
   return member.is_open() ? member.quorum().core().config().local.directory : Uuid{};
 }
 
+std::vector<Broker::OpenTransaction> Broker::open_transactions() const {
+  std::vector<OpenTransaction> open;
+  node_->transactions().for_each([&](const std::string& id, const TransactionMetadata& one) {
+    if (one.is_open())
+      open.push_back({id, to_string(one.state), one.producer.id, one.producer.epoch, one.start_ms, one.timeout_ms});
+  });
+  return open;
+}
+
 void Broker::observe_groups(GroupObserver* observer) { node_->observe_groups(observer); }
 
 const std::vector<runtime::Endpoint>& Broker::endpoints() const { return node_->endpoints(); }

@@ -77,6 +77,16 @@ class Broker {
   [[nodiscard]] std::vector<ReplicaStanding> replicas() const;
   // Null if the broker has no such replica, or has not loaded its replicas. Do not keep the pointer across a wait.
   [[nodiscard]] const Partition* partition(std::string_view topic, std::int32_t index) const;
+  // The transactions that it coordinates and that are ongoing or wait for markers. Costs O(transactional ids).
+  struct OpenTransaction {
+    std::string transactional_id;
+    std::string_view state;  // Kafka's name
+    ProducerId producer_id = no_producer;
+    ProducerEpoch epoch;
+    std::int64_t start_ms = 0;  // by the wall clock of the coordinator at that time
+    std::int32_t timeout_ms = 0;
+  };
+  [[nodiscard]] std::vector<OpenTransaction> open_transactions() const;
   // The newest published image; null before the node takes part in the quorum.
   [[nodiscard]] std::shared_ptr<const raft::MetadataImage> image() const;
 

@@ -46,6 +46,7 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config, NodeObserver*
       replication_{world, config_, applied_, fetch_, *control_, [this](const log::Log& log) { on_log_moved(log); }},
       producer_ids_{world, config_.node_id, *control_, observer},
       groups_{world, config_, status_, applied_, *control_, compressor_},
+      transactions_{world, config_, status_, applied_, *control_, producer_ids_, compressor_, {}},
       forwarded_{world, metrics_, *control_, forwardable_apis_} {
   build_api_tables();
 }
@@ -148,10 +149,12 @@ void BrokerNode::stop() {
   // Fetches no longer wait, so clients would spin on an open connection while a coordinator finishes a slow write.
   broker_server_->begin_stop();
   groups_.stop();  // responds to members that wait for others
+  transactions_.stop();
   // A failed quorum responds to nobody, so requests that wait for the controller get no grace period.
   if (status_.failure()) control_->cancel_client_requests();
   broker_server_->stop(runtime::deadline_in(world_, grace), [this] { control_->end_waits(); });
   if (metrics_server_) metrics_server_->stop();
+  transactions_.stop_markers();
   replication_.stop();
   control_->stop(grace);
   controller_server_->stop(runtime::deadline_in(world_, grace));
@@ -202,6 +205,7 @@ void BrokerNode::load_partitions(UnassignedLogs unassigned) {
   apply_settings(applied_.image(), {.topics = {}, .brokers = true, .all = true});
   partitions_.set_loaded(replication_.load(storage_.logs(), unassigned, observer_));
   groups_.follow(applied_.image(), partitions_.table());
+  transactions_.follow(applied_.image(), partitions_.table());
 }
 
 void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
@@ -214,6 +218,7 @@ void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
   control_->on_partitions_changed(change);
   groups_.follow(*image, partitions_.table());
   groups_.topics_changed(*before, *image, change);
+  transactions_.follow(*image, partitions_.table());
 }
 
 void BrokerNode::accept_connections(ListenerKind kind) {

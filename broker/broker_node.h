@@ -18,6 +18,7 @@
 #include "broker/network/server.h"
 #include "broker/node/setting_warnings.h"
 #include "broker/replication/replication_service.h"
+#include "broker/transactions/transaction_service.h"
 #include "runtime/mutex.h"
 
 namespace squall::broker {
@@ -47,6 +48,7 @@ class BrokerNode final : private ControlPlaneHost {
   [[nodiscard]] const ManagedControlPlane& control() const { return *control_; }
   [[nodiscard]] const QuorumMember& member() const { return member_; }
   [[nodiscard]] const LocalPartitions& partitions() const { return partitions_; }
+  [[nodiscard]] const TransactionService& transactions() const { return transactions_; }
   [[nodiscard]] const std::vector<runtime::Endpoint>& endpoints() const { return endpoints_; }
   [[nodiscard]] const ApiTable& apis(ListenerKind kind) const {
     return kind == ListenerKind::broker ? broker_apis_ : controller_apis_;
@@ -95,6 +97,7 @@ class BrokerNode final : private ControlPlaneHost {
   ReplicationService replication_;
   ProducerIds producer_ids_;
   GroupService groups_;
+  TransactionService transactions_;
 
   ApiTable forwardable_apis_;  // the controller's handlers of the requests that brokers forward
   ForwardedRequests forwarded_;

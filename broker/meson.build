@@ -2,6 +2,7 @@
 subdir('partition/core')
 subdir('replication/core')
 subdir('groups/core')
+subdir('transactions/core')
 subdir('zk_mode/migration')
 
 # The subsystems, lowest first. ../layers.toml lists what each may include.
@@ -17,6 +18,7 @@ subdir('control')
 subdir('replication')
 subdir('coordinator')
 subdir('groups')
+subdir('transactions')
 subdir('zk_mode')
 subdir('handlers')
 subdir('handlers/controller')
@@ -25,6 +27,6 @@ broker_sources += files('api_tables.cc', 'broker.cc', 'broker_node.cc')
 
 broker_lib = static_library('squall_broker', broker_sources,
   implicit_include_directories: false, include_directories: root,
-  dependencies: [base, runtime, protocol, log, client, raft, raft_shell, zookeeper, groups, migration, replication, boost_program_options, re2])
+  dependencies: [base, runtime, protocol, log, client, raft, raft_shell, zookeeper, groups, transactions, migration, replication, boost_program_options, re2])
 broker = declare_dependency(link_with: broker_lib, include_directories: root,
-  dependencies: [base, runtime, protocol, log, client, raft, raft_shell, zookeeper, groups, migration, replication, boost_program_options, re2])
+  dependencies: [base, runtime, protocol, log, client, raft, raft_shell, zookeeper, groups, transactions, migration, replication, boost_program_options, re2])

@@ -305,6 +305,8 @@ constexpr ConfigKey broker_table[] = {
            "How long an idle transactional id without an open transaction is kept, in ms."),
     number("transaction.remove.expired.transaction.cleanup.interval.ms", int32, "3600000", 1, int_max,
            "Interval between checks for expired transactional ids, in ms."),
+    number("squall.transaction.initial.epoch", int16, "0", 0, 32766,
+           "For tests of epoch exhaustion: the first producer epoch of a new transactional id."),
     flag("transaction.partition.verification.enable", "true",
          "Whether a leader asks the coordinator if a partition is in the transaction before its first write (KIP-890)."),
     number("add.partitions.to.txn.retry.backoff.max.ms", int32, "100", 0, int_max,

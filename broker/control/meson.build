@@ -4,6 +4,7 @@ broker_sources += files(
   'controller_watch.cc',
   'directory_reporter.cc',
   'ip_address.cc',
+  'internal_topic.cc',
   'kraft_plane.cc',
   'lifecycle.cc',
   'producer_ids.cc',

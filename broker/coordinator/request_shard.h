@@ -4,6 +4,7 @@
 
 #include <expected>
 #include <map>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -14,8 +15,12 @@ namespace squall::broker {
 
 template <class Response>
 class RequestShard : public CoordinatorShard {
+  struct Pending;
+
  public:
   using Outcome = std::expected<Response, protocol::ErrorCode>;
+  // A submitted request. It must not outlive the shard.
+  using Ticket = std::unique_ptr<Pending>;
 
   // A reply that is not committed within `commit_timeout` becomes COORDINATOR_NOT_AVAILABLE.
   RequestShard(runtime::World& its_world, PartitionRef its_partition, protocol::Compressor& compressor, Duration commit_timeout)
@@ -28,7 +33,20 @@ class RequestShard : public CoordinatorShard {
     if (const protocol::ErrorCode error = admit(writes); error != protocol::ErrorCode::none) return std::unexpected(error);
     Pending pending{*this};
     step(pending.id);
-    Instant deadline = end_of_time;
+    return wait_for(pending, end_of_time);
+  }
+
+  // `serve` in two parts, for a fiber that steps several requests before it waits. Never waits.
+  template <class Step>
+  std::expected<Ticket, protocol::ErrorCode> submit(bool writes, const Step& step) {
+    if (const protocol::ErrorCode error = admit(writes); error != protocol::ErrorCode::none) return std::unexpected(error);
+    Ticket ticket = std::make_unique<Pending>(*this);
+    step(ticket->id);
+    return ticket;
+  }
+
+  // May wait. Without a `deadline`, the commit timeout starts when the state machine replies.
+  Outcome wait_for(Pending& pending, Instant deadline) {
     while (!pending.outcome) {
       if (pending.decided && deadline == end_of_time) deadline = world().now() + commit_timeout_;
       if (pending.changed.wait(deadline) == runtime::Wake::deadline && !pending.outcome) {
@@ -49,7 +67,7 @@ class RequestShard : public CoordinatorShard {
   }
 
  private:
-  // A request without a response yet. It lives on the stack of its fiber, and leaves the map however that fiber ends.
+  // A request without a response yet. It belongs to its fiber, and leaves the map however that fiber ends.
   struct Pending {
     explicit Pending(RequestShard& its_shard) : shard{its_shard}, id{++shard.last_request_}, changed{shard.world()} {
       shard.pending_.emplace(id, this);

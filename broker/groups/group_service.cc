@@ -1,9 +1,6 @@
 #include "broker/groups/group_service.h"
 
-#include <mutex>
-
 #include "broker/groups/core/coordinator_key.h"
-#include "broker/groups/offsets_topic.h"
 #include "broker/partition/partition_table.h"
 #include "raft/shell/metadata_loader.h"
 #include "runtime/events.h"
@@ -32,6 +29,17 @@ GroupConfig group_config(const BrokerConfig& config) {
   return groups;
 }
 
+protocol::CreateTopicsRequest::CreatableTopic describe_offsets_topic(const BrokerConfig& config, std::int64_t replicas) {
+  protocol::CreateTopicsRequest::CreatableTopic topic;
+  topic.name = offsets_topic_name;
+  topic.num_partitions = static_cast<std::int32_t>(config.integer("offsets.topic.num.partitions"));
+  topic.replication_factor = static_cast<std::int16_t>(replicas);
+  topic.configs = {{"cleanup.policy", "compact"},
+                   {"compression.type", "producer"},
+                   {"segment.bytes", std::to_string(config.integer("offsets.topic.segment.bytes"))}};
+  return topic;
+}
+
 // Includes topics that were re-created under the same name.
 std::set<std::string> deleted_topics(const MetadataImage& before, const MetadataImage& image, const ImageChange& change) {
   std::set<std::string> deleted;
@@ -58,7 +66,7 @@ GroupService::GroupService(runtime::World& world, const BrokerConfig& config, co
       group_config_{group_config(config)},
       topics_{applied},
       random_{world.fork_random("group-members")},
-      topic_turn_{world},
+      topic_{world, config, control, {offsets_topic_name, "offsets.topic.replication.factor", &describe_offsets_topic}},
       shards_{world, status, offsets_topic_name, "group-coordinator", [this, &compressor](const PartitionRef& partition) {
                 return std::make_shared<GroupShard>(world_, partition, compressor,
                                                     config_.milliseconds("offsets.commit.timeout.ms"), topics_, group_config_,
@@ -101,23 +109,6 @@ std::expected<std::vector<ListedGroup>, ErrorCode> GroupService::list() const {
     for (ListedGroup& group : shard->list()) all.push_back(std::move(group));
   }
   return all;
-}
-
-std::expected<std::int32_t, std::string> GroupService::offsets_partitions() {
-  const auto known = [&] { return image()->find(offsets_topic_name); };
-  if (known() == nullptr) {
-    const std::lock_guard turn{topic_turn_};
-    if (auto reason = known() == nullptr ? create_offsets_topic(world_, config_, control_) : std::nullopt) {
-      if (const Instant now = world_.now(); now >= next_warning_) {
-        next_warning_ = now + std::chrono::seconds{10};  // clients retry several times per second
-        world_.emit(runtime::EventName::coordinator_unavailable, {{"topic", offsets_topic_name}, {"reason", *reason}});
-      }
-      return std::unexpected(std::move(*reason));
-    }
-  }
-  const MetadataImage::Topic topic = known();
-  if (topic == nullptr) return std::unexpected("it was deleted");
-  return static_cast<std::int32_t>(topic->partitions.size());
 }
 
 }  // namespace squall::broker

@@ -12,10 +12,10 @@
 #include "base/random.h"
 #include "broker/config/config.h"
 #include "broker/control/control_plane.h"
+#include "broker/control/internal_topic.h"
 #include "broker/coordinator/shard_set.h"
 #include "broker/groups/group_shard.h"
 #include "broker/groups/group_topics.h"
-#include "runtime/mutex.h"
 #include "runtime/world.h"
 
 namespace squall::broker {
@@ -52,7 +52,7 @@ class GroupService {
 
   // May wait, for the controller: makes the offsets topic if there is none. The number of its partitions, or the reason
   // why it cannot be created, which is also logged.
-  std::expected<std::int32_t, std::string> offsets_partitions();
+  std::expected<std::int32_t, std::string> offsets_partitions() { return topic_.partitions(); }
 
  private:
   GroupOutcome ask_shard(const GroupAsker& asker, std::string_view group, const GroupRequest& request);
@@ -63,8 +63,7 @@ class GroupService {
   GroupConfig group_config_;
   MetadataTopics topics_;
   Random random_;
-  runtime::Mutex topic_turn_;
-  Instant next_warning_{};
+  InternalTopic topic_;
   GroupObserver* observer_ = nullptr;
   ShardSet<GroupShard> shards_;
 };

@@ -2,6 +2,5 @@ broker_sources += files(
   'group_service.cc',
   'group_shard.cc',
   'group_topics.cc',
-  'offsets_topic.cc',
   'pending_offsets.cc',
 )

@@ -12,6 +12,7 @@
 #include "broker/partition/local_partitions.h"
 #include "broker/partition/topic_lookup.h"
 #include "broker/storage/node_storage.h"
+#include "broker/transactions/transaction_service.h"
 #include "log/log_manager.h"
 #include "protocol/messages/metadata.h"
 #include "raft/controller/decision.h"
@@ -31,6 +32,7 @@ struct Subsystems {
   const LocalPartitions& local;
   ControlPlane& control;
   GroupService& groups;
+  TransactionService& transactions;
 };
 
 // Who serves clients, looked up once for all that is described.
@@ -93,8 +95,9 @@ ErrorCode create_missing(runtime::World& world, const Subsystems& broker, const 
   protocol::CreateTopicsRequest request;
   for (const std::string& name : names) {
     if (is_internal_topic(name)) {
-      // The defaults of topics do not apply. Squall has no coordinator that would create the other internal topics.
+      // The defaults of topics do not apply. Squall has no share coordinator that would create the third internal topic.
       if (name == offsets_topic_name) (void)broker.groups.offsets_partitions();
+      if (name == protocol::transaction_state_topic_name) (void)broker.transactions.state_partitions();
       continue;
     }
     // What is not set on this broker is left to the controller's defaults.
@@ -204,8 +207,9 @@ void name_listed_controller(const MetadataImage& image, const BrokerConfig& conf
 }
 
 Disposition handle(RequestContext& context, const BrokerConfig& config, const NodeIdentity& identity,
-                   const NodeStorage& storage, const LocalPartitions& local, ControlPlane& control, GroupService& groups) {
-  const Subsystems broker{config, storage, local, control, groups};
+                   const NodeStorage& storage, const LocalPartitions& local, ControlPlane& control, GroupService& groups,
+                   TransactionService& transactions) {
+  const Subsystems broker{config, storage, local, control, groups, transactions};
   protocol::MetadataRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::MetadataResponse response;
@@ -232,12 +236,13 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const No
 }  // namespace metadata_api
 
 ApiHandler metadata_handler(const BrokerConfig& config, const NodeIdentity& identity, const NodeStorage& storage,
-                            const LocalPartitions& local, ControlPlane& control, GroupService& groups) {
+                            const LocalPartitions& local, ControlPlane& control, GroupService& groups,
+                            TransactionService& transactions) {
   return {.key = 3,
           .min = 0,
           .max = 13,
           .advertised_min = 0,
-          .handle = bind_handler(&metadata_api::handle, config, identity, storage, local, control, groups)};
+          .handle = bind_handler(&metadata_api::handle, config, identity, storage, local, control, groups, transactions)};
 }
 
 }  // namespace squall::broker

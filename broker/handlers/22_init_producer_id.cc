@@ -1,6 +1,6 @@
-// InitProducerId, for idempotent producers: a fresh id with epoch 0. Transactional ids need a coordinator, which is not served.
-#include "broker/control/producer_ids.h"
+// InitProducerId: a fresh id with epoch 0 for an idempotent producer; the next epoch of its id for a transactional one.
 #include "broker/handlers/handler.h"
+#include "broker/transactions/transaction_service.h"
 #include "protocol/messages/init_producer_id.h"
 
 namespace squall::broker {
@@ -9,24 +9,32 @@ namespace {
 
 using protocol::ErrorCode;
 
-Disposition handle(RequestContext& context, ProducerIds& producer_ids) {
+constexpr std::int16_t first_with_producer_fenced = 4;
+
+TransactionResponse init(ProducerIds& producer_ids, TransactionService& transactions,
+                         const protocol::InitProducerIdRequest& request) {
+  if ((request.producer_id == -1) != (request.producer_epoch == -1)) return {.error = ErrorCode::invalid_request};
+  if (request.transactional_id) {
+    InitTransactions body{.timeout_ms = request.transaction_timeout_ms};
+    if (request.producer_id != -1) {
+      body.expected = TransactionalProducer{ProducerId{request.producer_id}, ProducerEpoch{request.producer_epoch}};
+    }
+    return transactions.ask({.id = *request.transactional_id, .body = body});
+  }
+  const auto id = producer_ids.next();
+  if (!id) return {.error = id.error()};
+  return {.producer = {*id, ProducerEpoch{0}}};
+}
+
+Disposition handle(RequestContext& context, ProducerIds& producer_ids, TransactionService& transactions) {
   protocol::InitProducerIdRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   context.slot.release();  // the controller may be long in coming
+  const TransactionResponse outcome = init(producer_ids, transactions, request);
   protocol::InitProducerIdResponse response;
-  response.producer_id = -1;
-  response.producer_epoch = -1;
-  if (request.transactional_id) {
-    response.error_code =
-        wire(request.transactional_id->empty() ? ErrorCode::invalid_request : ErrorCode::coordinator_not_available);
-  } else if ((request.producer_id == -1) != (request.producer_epoch == -1)) {
-    response.error_code = wire(ErrorCode::invalid_request);
-  } else if (const auto id = producer_ids.next()) {
-    response.producer_id = id->value();
-    response.producer_epoch = 0;
-  } else {
-    response.error_code = wire(id.error());
-  }
+  response.error_code = wire(fencing_error_for(outcome.error, context.version >= first_with_producer_fenced));
+  response.producer_id = outcome.producer.id.value();
+  response.producer_epoch = outcome.producer.epoch.value();
   context.metrics.error(response.error_code);
   return context.answer(response);
 }
@@ -34,9 +42,12 @@ Disposition handle(RequestContext& context, ProducerIds& producer_ids) {
 }  // namespace
 }  // namespace init_producer_id_api
 
-ApiHandler init_producer_id_handler(ProducerIds& producer_ids) {
-  return {
-      .key = 22, .min = 0, .max = 5, .advertised_min = 0, .handle = bind_handler(&init_producer_id_api::handle, producer_ids)};
+ApiHandler init_producer_id_handler(ProducerIds& producer_ids, TransactionService& transactions) {
+  return {.key = 22,
+          .min = 0,
+          .max = 5,
+          .advertised_min = 0,
+          .handle = bind_handler(&init_producer_id_api::handle, producer_ids, transactions)};
 }
 
 }  // namespace squall::broker

@@ -21,16 +21,18 @@ class ReplicaMover;
 struct PartitionLookup;
 class ProducerIds;
 class QuorumMember;
+class TransactionService;
 
 [[nodiscard]] ApiHandler produce_handler(const PartitionLookup& partitions, NodeStatus& status, ControlPlane& control,
                                          protocol::Compressor& compressor);
 [[nodiscard]] ApiHandler fetch_handler(FetchService& fetch, NodeStatus& status, ControlPlane& control);
 [[nodiscard]] ApiHandler list_offsets_handler(const PartitionLookup& partitions);
 [[nodiscard]] ApiHandler metadata_handler(const BrokerConfig& config, const NodeIdentity& identity, const NodeStorage& storage,
-                                          const LocalPartitions& local, ControlPlane& control, GroupService& groups);
+                                          const LocalPartitions& local, ControlPlane& control, GroupService& groups,
+                                          TransactionService& transactions);
 [[nodiscard]] ApiHandler offset_commit_handler(GroupService& groups);
 [[nodiscard]] ApiHandler offset_fetch_handler(GroupService& groups);
-[[nodiscard]] ApiHandler find_coordinator_handler(GroupService& groups);
+[[nodiscard]] ApiHandler find_coordinator_handler(GroupService& groups, TransactionService& transactions);
 [[nodiscard]] ApiHandler join_group_handler(GroupService& groups);
 [[nodiscard]] ApiHandler heartbeat_handler(GroupService& groups);
 [[nodiscard]] ApiHandler leave_group_handler(GroupService& groups);
@@ -39,7 +41,12 @@ class QuorumMember;
 [[nodiscard]] ApiHandler list_groups_handler(GroupService& groups);
 [[nodiscard]] ApiHandler api_versions_handler(const BrokerConfig& config, const NodeIdentity& identity, ControlPlane& control);
 [[nodiscard]] ApiHandler delete_records_handler(const PartitionLookup& partitions, NodeStatus& status);
-[[nodiscard]] ApiHandler init_producer_id_handler(ProducerIds& producer_ids);
+[[nodiscard]] ApiHandler init_producer_id_handler(ProducerIds& producer_ids, TransactionService& transactions);
+[[nodiscard]] ApiHandler add_partitions_to_txn_handler(TransactionService& transactions);
+[[nodiscard]] ApiHandler add_offsets_to_txn_handler(TransactionService& transactions, GroupService& groups);
+[[nodiscard]] ApiHandler end_txn_handler(TransactionService& transactions);
+[[nodiscard]] ApiHandler describe_transactions_handler(TransactionService& transactions);
+[[nodiscard]] ApiHandler list_transactions_handler(TransactionService& transactions);
 [[nodiscard]] ApiHandler offset_for_leader_epoch_handler(const PartitionLookup& partitions);
 [[nodiscard]] ApiHandler describe_configs_handler(const BrokerConfig& config, const MetadataSource& metadata);
 [[nodiscard]] ApiHandler describe_log_dirs_handler(const NodeStorage& storage, const ReplicaMover& mover);

@@ -7,8 +7,6 @@
 
 namespace squall::broker {
 
-[[nodiscard]] inline bool is_internal_topic(std::string_view name) {
-  return name == protocol::offsets_topic_name || name == "__transaction_state" || name == "__share_group_state";
-}
+using protocol::is_internal_topic;
 
 }  // namespace squall::broker

@@ -31,6 +31,7 @@ constexpr bool is_frequent(EventName name) {
     case EventName::log_start_moved:
     case EventName::metadata_replayed:
     case EventName::transaction_applied:
+    case EventName::transaction_state_changed:
     case EventName::log_removed:
     case EventName::duplicate_batch: return true;
     default: return false;

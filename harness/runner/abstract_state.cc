@@ -24,7 +24,7 @@ bool is_state_transition(runtime::EventName name) {
   constexpr std::array routine{high_watermark_moved, records_appended,     log_flushed,      connection_opened,
                                connection_closed,    records_acknowledged, records_consumed, client_retried,
                                segment_rolled,       request_rejected,     listener_opened,  log_start_moved,
-                               metadata_replayed,    transaction_applied,  segment_deleted};
+                               metadata_replayed,    transaction_applied,  segment_deleted,  transaction_state_changed};
   return std::ranges::find(routine, name) == routine.end();
 }
 

@@ -90,6 +90,7 @@ EventLevel level_of(EventName name) {
     case EventName::client_retried:
     case EventName::metadata_replayed:
     case EventName::transaction_applied:
+    case EventName::transaction_state_changed:
     case EventName::duplicate_batch: return EventLevel::debug;
     case EventName::log_truncated:
     case EventName::log_dir_failed:
@@ -103,6 +104,7 @@ EventLevel level_of(EventName name) {
     case EventName::sequence_gap:
     case EventName::controller_missing:
     case EventName::disk_full:
+    case EventName::transaction_timed_out:
     case EventName::registration_refused:
     case EventName::coordinator_unavailable:
     case EventName::replication_reduced:

@@ -19,6 +19,7 @@ SHELLS = {"raft/shell": "raft_shell"}
 # Pure cores inside a folder that is not: they include themselves and these folders alone.
 PURE_PARTS = {
     "broker/groups/core/": ("base/", "protocol/", "broker/coordinator/record.h"),
+    "broker/transactions/core/": ("base/", "protocol/", "broker/coordinator/record.h"),
     "broker/zk_mode/migration/": ("base/", "protocol/", "raft/", "zookeeper/controller/", "zookeeper/wire/"),
     "broker/partition/core/": ("base/", "protocol/"),
     "broker/replication/core/": ("base/", "protocol/", "broker/partition/core/"),

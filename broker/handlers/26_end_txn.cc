@@ -1,0 +1,36 @@
+// EndTxn: responds when the decision is committed. The markers follow.
+#include "broker/handlers/handler.h"
+#include "broker/transactions/transaction_service.h"
+#include "protocol/messages/end_txn.h"
+
+namespace squall::broker {
+namespace end_txn_api {
+namespace {
+
+constexpr std::int16_t first_with_producer_fenced = 2;
+constexpr std::int16_t first_with_epoch_bump = 5;
+
+Disposition handle(RequestContext& context, TransactionService& transactions) {
+  protocol::EndTxnRequest request;
+  if (!context.decode_body(request)) return Disposition::close;
+  context.slot.park(context.frame.size());
+  const EndTransaction end{.producer = {ProducerId{request.producer_id}, ProducerEpoch{request.producer_epoch}},
+                           .commit = request.committed,
+                           .client_version = context.version >= first_with_epoch_bump ? epoch_bump_version : std::int16_t{0}};
+  const TransactionResponse outcome = transactions.ask({.id = std::move(request.transactional_id), .body = end});
+  protocol::EndTxnResponse response;
+  response.error_code = wire(fencing_error_for(outcome.error, context.version >= first_with_producer_fenced));
+  response.producer_id = outcome.producer.id.value();
+  response.producer_epoch = outcome.producer.epoch.value();
+  context.metrics.error(response.error_code);
+  return context.answer(response);
+}
+
+}  // namespace
+}  // namespace end_txn_api
+
+ApiHandler end_txn_handler(TransactionService& transactions) {
+  return {.key = 26, .min = 0, .max = 5, .advertised_min = 0, .handle = bind_handler(&end_txn_api::handle, transactions)};
+}
+
+}  // namespace squall::broker

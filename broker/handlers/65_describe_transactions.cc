@@ -1,0 +1,44 @@
+// DescribeTransactions (KIP-664).
+#include "broker/handlers/handler.h"
+#include "broker/transactions/transaction_service.h"
+#include "protocol/messages/describe_transactions.h"
+
+namespace squall::broker {
+namespace describe_transactions_api {
+namespace {
+
+Disposition handle(RequestContext& context, TransactionService& transactions) {
+  protocol::DescribeTransactionsRequest request;
+  if (!context.decode_body(request)) return Disposition::close;
+  context.slot.park(context.frame.size());
+  protocol::DescribeTransactionsResponse response;
+  for (const std::string& id : request.transactional_ids) {
+    const TransactionResponse outcome = transactions.ask({.id = id, .body = DescribeTransaction{}});
+    auto& result = response.transaction_states.emplace_back();
+    result.transactional_id = id;
+    result.error_code = wire(outcome.error);
+    context.metrics.error(result.error_code);
+    if (!outcome.described) continue;
+    const TransactionMetadata& metadata = *outcome.described;
+    result.transaction_state = to_string(metadata.state);
+    result.transaction_timeout_ms = metadata.timeout_ms;
+    result.transaction_start_time_ms = metadata.start_ms;
+    result.producer_id = metadata.producer.id.value();
+    result.producer_epoch = metadata.producer.epoch.value();
+    for (const auto& [topic, indexes] : metadata.partitions) result.topics.push_back({topic, {indexes.begin(), indexes.end()}});
+  }
+  return context.answer(response);
+}
+
+}  // namespace
+}  // namespace describe_transactions_api
+
+ApiHandler describe_transactions_handler(TransactionService& transactions) {
+  return {.key = 65,
+          .min = 0,
+          .max = 0,
+          .advertised_min = 0,
+          .handle = bind_handler(&describe_transactions_api::handle, transactions)};
+}
+
+}  // namespace squall::broker

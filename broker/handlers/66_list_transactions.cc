@@ -1,0 +1,66 @@
+// ListTransactions: this broker's ids, filtered by state and producer (KIP-664), age (KIP-994) and pattern (KIP-1152).
+#include <re2/re2.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "broker/handlers/handler.h"
+#include "broker/transactions/transaction_service.h"
+#include "protocol/messages/list_transactions.h"
+
+namespace squall::broker {
+namespace list_transactions_api {
+namespace {
+
+using protocol::ErrorCode;
+
+template <class Values, class Value>
+bool passes(const Values& filter, const Value& value) {
+  return filter.empty() || std::find(filter.begin(), filter.end(), value) != filter.end();
+}
+
+protocol::ListTransactionsResponse list(const TransactionService& transactions,
+                                        const protocol::ListTransactionsRequest& request, std::int64_t now_ms) {
+  protocol::ListTransactionsResponse response;
+  std::optional<re2::RE2> pattern;
+  if (const std::string text = request.transactional_id_pattern.value_or(""); !text.empty()) {
+    if (!pattern.emplace(text, re2::RE2::Quiet).ok()) {
+      response.error_code = wire(ErrorCode::invalid_regular_expression);
+      return response;
+    }
+  }
+  const bool is_complete = transactions.for_each([&](const std::string& id, const TransactionMetadata& metadata) {
+    const std::string_view state = to_string(metadata.state);
+    if (!passes(request.state_filters, state) || !passes(request.producer_id_filters, metadata.producer.id.value())) return;
+    if (request.duration_filter >= 0 && metadata.start_ms >= now_ms - request.duration_filter) return;
+    if (pattern && !re2::RE2::FullMatch(id, *pattern)) return;
+    response.transaction_states.push_back({id, metadata.producer.id.value(), std::string{state}});
+  });
+  if (!is_complete) {
+    response.transaction_states.clear();
+    response.error_code = wire(ErrorCode::coordinator_load_in_progress);
+    return response;
+  }
+  for (const std::string& state : request.state_filters) {
+    if (!is_transaction_state_name(state)) response.unknown_state_filters.push_back(state);
+  }
+  return response;
+}
+
+Disposition handle(RequestContext& context, TransactionService& transactions) {
+  protocol::ListTransactionsRequest request;
+  if (!context.decode_body(request)) return Disposition::close;
+  const protocol::ListTransactionsResponse response = list(transactions, request, to_ms(context.world.wall_now()));
+  context.metrics.error(response.error_code);
+  return context.answer(response);
+}
+
+}  // namespace
+}  // namespace list_transactions_api
+
+ApiHandler list_transactions_handler(TransactionService& transactions) {
+  return {
+      .key = 66, .min = 0, .max = 2, .advertised_min = 0, .handle = bind_handler(&list_transactions_api::handle, transactions)};
+}
+
+}  // namespace squall::broker

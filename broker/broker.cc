@@ -1,12 +1,17 @@
 #include "broker/broker.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
+#include "base/reached.h"
 #include "broker/broker_node.h"
 #include "broker/storage/dry_run_world.h"
+#include "broker/storage/repair_metadata.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/quorum_node.h"
+#include "runtime/events.h"
 
 namespace squall::broker {
 
@@ -20,6 +25,26 @@ std::expected<void, StartError> check_directories(runtime::World& world, const B
   // The real start logs storage faults. If there will be none, a second dry run logs them instead.
   if (dry_run(DryRunWorld::Faults::silent)) return {};
   return dry_run(DryRunWorld::Faults::logged);
+}
+
+std::expected<void, StartError> prepare_directories(runtime::World& world, const BrokerConfig& config) {
+  auto checked = check_directories(world, config);
+  if (checked || !checked.error().is_corrupt_metadata_log || !can_repair_metadata(config)) return checked;
+  const auto kept = repair_metadata(world, config);
+  // The files of a dynamic quorum's voter are left as they are.
+  if (!kept) return kept.error().code == ExitCode::bad_usage ? checked : std::unexpected(kept.error());
+  reached<"metadata: a start sets a corrupt log aside">();
+  const std::string remedy = fmt::format(
+      "the files are moved to {}, and the node fetches the log from the quorum's leader; it does not vote until then; if the "
+      "other "
+      "voters elect no leader, restore a majority of them from backups; the error was: {}",
+      *kept, checked.error().message);
+  world.emit(runtime::EventName::log_damaged, {{"partition", raft::metadata_log_name},
+                                               {"from", std::int64_t{0}},
+                                               {"to", std::int64_t{0}},
+                                               {"reason", "unreadable"},
+                                               {"remedy", remedy}});
+  return check_directories(world, config);
 }
 
 Broker::Broker(runtime::World& world, BrokerConfig config, NodeObserver* observer)

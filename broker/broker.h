@@ -111,5 +111,7 @@ class Broker {
 // May wait. Returns the error with which `Broker::start` would reject the node's directories, and changes nothing in them. It
 // is a dry run of the start up to the replay of the local metadata log. Topic logs are not read.
 [[nodiscard]] std::expected<void, StartError> check_directories(runtime::World& world, const BrokerConfig& config);
+// May wait. Like `check_directories`, but a corrupt metadata log that the quorum can replace is set aside (`repair_metadata`).
+[[nodiscard]] std::expected<void, StartError> prepare_directories(runtime::World& world, const BrokerConfig& config);
 
 }  // namespace squall::broker

@@ -25,7 +25,8 @@ enum class DamageKind : std::uint8_t {
   end_missing,    // the log ends below its recovery point
   start_missing,  // the first segment begins above the log start offset
   corrupt_batch,
-  unreadable,  // the log is quarantined; every start finds that again, so it is not stored
+  segment_missing,  // its indexes are still there
+  unreadable,       // the log is quarantined; every start finds that again, so it is not stored
 };
 
 [[nodiscard]] std::string_view to_string(DamageKind kind);

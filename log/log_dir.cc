@@ -200,6 +200,13 @@ runtime::Result<void> LogDir::delete_path(const std::string& path) {
       return {};
     }
   }
+  if (path.ends_with(".log.deleted")) {
+    // Indexes that a power cut brings back without a trace of their segment would look like a lost segment.
+    if (auto synced = world_.sync_dir(parent_of(path)); !synced) {
+      // The next start removes the file, if its directory is still there.
+      return synced.error() == IoError::io_failure ? synced : runtime::Result<void>{};
+    }
+  }
   auto removed = remove_if_exists(world_, path);
   if (!removed && (removed.error() == IoError::is_a_directory || removed.error() == IoError::not_empty)) {
     removed = remove_directory(world_, path);

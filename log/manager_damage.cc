@@ -37,6 +37,13 @@ void note_load_damage(LogState& log, const LoadInput& input, const RecoveryRepor
   };
   if (log.quarantined) return add(DamageKind::unreadable, log.log_start, std::max(flushed, log.log_end));
   if (report.corrupt) add_damage(dir, log.partition, *report.corrupt);
+  for (const Damage& segment : report.vanished) {
+    // A power cut can lose an unflushed segment, and recovery has then truncated the log there.
+    const bool is_a_hole = segment.kind == DamageKind::start_missing || segment.from < flushed;
+    if (!is_a_hole || segment.to <= input.log_start.value_or(Offset{0})) continue;
+    reached<"log: a start finds that a segment has vanished">();
+    add_damage(dir, log.partition, segment);
+  }
   if (input.clean && input.log_start && *input.log_start < log.log_start) {
     add(DamageKind::start_missing, *input.log_start, log.log_start);
   }

@@ -97,6 +97,7 @@ struct RecoveryReport {
   std::vector<RecoveryCase> cases;  // the rows that applied, each once, in the order they were found
   std::uint64_t bytes_cut = 0;
   std::optional<Damage> corrupt;  // spans the batches of row 10
+  std::vector<Damage> vanished;   // segments of row 4 that no deletion explains, and that a later one follows
 
   void note(RecoveryCase found);
   [[nodiscard]] bool has(RecoveryCase found) const;

@@ -62,6 +62,8 @@ std::expected<void, LogError> finish_swap(LogState& log, Offset base, std::vecto
     bases.push_back(base);
     std::ranges::sort(bases);
   }
+  // Indexes that outlive both their segment and the swap file would look like a lost segment.
+  if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "load");
   const auto renamed = log.world.rename(log.path + "/" + swapped, log.path + "/" + segment_file_name(base, log_suffix));
   if (!renamed) return log.failed(renamed.error(), "load");
   return {};
@@ -189,6 +191,21 @@ std::expected<void, LogError> cut_tail(LogState& log, Segment& segment, std::uin
   return {};
 }
 
+// A deletion renames the indexes first, and keeps the renamed segment until that is durable. It never leaves both behind.
+std::optional<Damage> vanished_segment(std::span<const runtime::DirectoryEntry> entries, std::span<const Offset> bases,
+                                       Offset base) {
+  const auto has = [&](const std::string& name) {
+    return std::ranges::count(entries, name, &runtime::DirectoryEntry::name) > 0;
+  };
+  const auto next = std::ranges::upper_bound(bases, base);
+  if (next == bases.end() || !has(segment_file_name(base, index_suffix)) || !has(segment_file_name(base, time_index_suffix)) ||
+      has(segment_file_name(base, log_suffix) + std::string{deleted_suffix})) {
+    return std::nullopt;
+  }
+  return Damage{
+      .kind = next == bases.begin() ? DamageKind::start_missing : DamageKind::segment_missing, .from = base, .to = *next};
+}
+
 }  // namespace
 
 std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, RecoveryReport& report) {
@@ -202,6 +219,10 @@ std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, Recov
     if (entry.is_directory) continue;
     const auto name = parse_segment_file_name(entry.name);
     if (entry.name.ends_with(deleted_suffix)) {
+      // See LogDir::delete_path.
+      if (!report.has(RecoveryCase::deleted_file)) {
+        if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "load");
+      }
       report.note(RecoveryCase::deleted_file);
       if (auto removed = remove(log, entry.name); !removed) return std::unexpected(removed.error());
     } else if (ends_with_any(entry.name, {cleaned_suffix, temporary_suffix})) {
@@ -235,6 +256,11 @@ std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, Recov
     if (std::ranges::find(bases, base) != bases.end()) continue;
     reached<"log: a start finds an index without its segment">();
     report.note(RecoveryCase::orphan_index);
+    if (const auto lost = swaps.empty() ? vanished_segment(*entries, bases, base) : std::nullopt) {
+      if (report.vanished.empty() || report.vanished.back() != *lost) report.vanished.push_back(*lost);
+      log.dir->delete_later({log.path + "/" + name}, 0);  // after the damage has been stored
+      continue;
+    }
     if (auto removed = remove(log, name); !removed) return std::unexpected(removed.error());
   }
   return bases;

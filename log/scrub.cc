@@ -36,11 +36,14 @@ void scrub_log(Log& log, const ScrubHooks& hooks) {
   };
   bool is_compacted = state.config->cleanup_compact;
   std::vector<ScrubFinding> gaps;
-  for (std::size_t i = 0; i + 1 < segments.size(); ++i) {
+  for (std::size_t i = 0; i < segments.size(); ++i) {
     const std::shared_ptr<Segment>& segment = segments[i];
-    const Offset end = segments[i + 1]->base_offset();
-    if (!state.usable() || state.truncating || state.truncations != truncations || end > state.high_watermark) break;
-    if (end <= state.log_start) continue;
+    // An append moves the size and the log end together, and changes no earlier byte.
+    const bool is_active = i + 1 == segments.size();
+    if (is_active && state.segments.back() != segment) break;
+    const Offset end = is_active ? state.log_end : segments[i + 1]->base_offset();
+    if (!state.usable() || state.truncating || state.truncations != truncations) break;
+    if (end <= state.log_start || (is_active && segment->size() == 0)) continue;
     const SegmentBounds bounds{.size = segment->size(), .base = segment->base_offset(), .next_base = end};
     const LeaderEpochs epochs = state.epochs;
     const auto check = check_segment_file(state.world, *segment->file(), bounds, epochs, {.on_read = hooks.on_read});
@@ -53,7 +56,7 @@ void scrub_log(Log& log, const ScrubHooks& hooks) {
     }
     is_compacted = is_compacted || check->shows_compaction;
     for (const SegmentFlaw& flaw : check->flaws) report({.segment = segment, .flaw = flaw, .truncations = truncations});
-    if (check->gap) gaps.push_back({.segment = segment, .flaw = *check->gap, .truncations = truncations});
+    if (check->gap && !is_active) gaps.push_back({.segment = segment, .flaw = *check->gap, .truncations = truncations});
   }
   if (is_compacted) return;
   for (const ScrubFinding& gap : gaps) report(gap);

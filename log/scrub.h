@@ -1,4 +1,4 @@
-// Checks the closed segments of a log that is in use, and overwrites corrupt batches with intact copies.
+// Checks the segments of a log that is in use, and overwrites corrupt batches with intact copies.
 #pragma once
 
 #include <cstdint>
@@ -25,8 +25,8 @@ struct ScrubHooks {
   std::function<void(const ScrubFinding&)> on_finding;  // may wait
 };
 
-// Reads the segments that are closed and wholly below the high watermark. A segment that is truncated or deleted meanwhile
-// gives no finding. May wait.
+// Reads every segment, the active one up to its present end. A segment that is truncated or deleted meanwhile gives no
+// finding. May wait.
 void scrub_log(Log& log, const ScrubHooks& hooks);
 
 // Overwrites the flaw durably, if `batches` are intact and have exactly its size, offsets and leader epochs. May wait.

@@ -156,7 +156,7 @@ int serve(BrokerConfig config, const Arguments& arguments) {
   std::optional<StartError> wrong;
   world.run([&] {
     config.create_empty_indexes = true;
-    if (const auto checked = squall::broker::check_directories(world, config); !checked) {
+    if (const auto checked = squall::broker::prepare_directories(world, config); !checked) {
       wrong = checked.error();
       return;
     }

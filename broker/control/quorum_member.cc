@@ -113,16 +113,21 @@ raft::MetadataLoaderOptions loader_options(const ControlPlaneSetup& state) {
   return options;
 }
 
+std::unexpected<StartError> metadata_log_error(const std::string& message) {
+  return std::unexpected(StartError{
+      .code = ExitCode::corrupt_metadata, .message = message, .is_corrupt_metadata_log = raft::reports_corruption(message)});
+}
+
 // A voter may have acknowledged what it synced. Without those records it could help to elect a leader that lacks committed
 // ones. An observer just fetches them again.
 std::expected<void, StartError> check_nothing_lost(const ControlPlaneSetup& state, const log::TopicPartition& name,
                                                    Offset end) {
   const auto lost = state.storage.metadata_logs().lost_below(name);
   if (!state.config.is_controller || !lost || *lost <= end) return {};
-  return cannot_start(ExitCode::corrupt_metadata,
-                      fmt::format("{}: the metadata log ends at offset {}, but this voter had synced it up to {}; restore the "
-                                  "directory from a backup, or see `squall-broker repair-metadata --help`",
-                                  log_path(state), end, *lost));
+  return metadata_log_error(
+      fmt::format("{}: the metadata log ends at offset {}, but this voter had synced it up to {}; restore the "
+                  "directory from a backup, or see `squall-broker repair-metadata --help`",
+                  log_path(state), end, *lost));
 }
 
 bool has_repair_marker(const ControlPlaneSetup& state) {
@@ -218,7 +223,7 @@ std::expected<void, StartError> QuorumMember::open_metadata_log(Parts& parts) {
   if (!opened) return std::unexpected(opened.error());
   auto metadata_log = raft::MetadataLog::open(setup_.world, std::move(*opened),
                                               {.dir = log_path(setup_), .static_voters = static_voters(setup_)});
-  if (!metadata_log) return cannot_start(ExitCode::corrupt_metadata, metadata_log.error());
+  if (!metadata_log) return metadata_log_error(metadata_log.error());
   const log::TopicPartition name{std::string{raft::metadata_topic_name}, PartitionIndex{0}};
   if (auto whole = check_nothing_lost(setup_, name, (*metadata_log)->log_end()); !whole) return whole;
   setup_.storage.metadata_logs().retain_damage([&](const log::TopicPartition& other) { return other != name; });

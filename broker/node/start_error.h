@@ -11,7 +11,8 @@ namespace squall::broker {
 
 struct StartError {
   ExitCode code = ExitCode::internal_error;
-  std::string message;  // names the file, what is wrong with it, and what to do
+  std::string message;                   // names the file, what is wrong with it, and what to do
+  bool is_corrupt_metadata_log = false;  // or snapshot; a copy from the quorum would let the node start
 };
 
 [[nodiscard]] inline std::unexpected<StartError> cannot_start(ExitCode code, std::string message) {

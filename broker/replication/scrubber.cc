@@ -71,7 +71,7 @@ void Scrubber::scrub_all() {
   // Weak, so that a long pass keeps no removed log open.
   std::vector<std::weak_ptr<log::Log>> queue;
   for (const auto& log : logs_.logs()) {
-    if (log->segment_count() > 1 && metadata_.image().find(log->topic_id()) != nullptr) queue.emplace_back(log);
+    if (log->size_bytes() > 0 && metadata_.image().find(log->topic_id()) != nullptr) queue.emplace_back(log);
   }
   if (queue.empty()) return;
   // A broker that restarts more often than a pass takes still covers all logs.

@@ -1,4 +1,4 @@
-// Reads the closed segments of this broker's partitions at a limited rate, and repairs corrupt batches in place with copies
+// Reads the segments of this broker's partitions at a limited rate, and repairs corrupt batches in place with copies
 // from other replicas. Replicas store identical batches, so a repair changes no role and removes no record.
 #pragma once
 

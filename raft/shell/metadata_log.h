@@ -37,6 +37,11 @@ namespace squall::raft {
 
 inline constexpr Duration recovery_point_interval = std::chrono::seconds{1};
 
+// Whether an error of `MetadataLog::open` means corrupt or missing data, and not a failing disk or a wrong configuration.
+[[nodiscard]] inline bool reports_corruption(std::string_view error) {
+  return error.contains("see `squall-broker repair-metadata --help`");
+}
+
 // An empty file in the log's directory, present while Restored::is_repairing holds.
 inline constexpr std::string_view repair_marker_name = "repair-pending";
 

@@ -243,6 +243,9 @@ void take_snapshot(const ReadSnapshot& newest, VoterHistory& voters) {
 }  // namespace
 
 std::string log_failure(std::string_view dir, std::string_view verb, log::LogError error) {
+  if (error == log::LogError::corrupt_message) {
+    return fmt::format("{}: cannot {} the metadata log: {}; {}", dir, verb, log::to_string(error), restore_or_format);
+  }
   return fmt::format("{}: cannot {} the metadata log: {}; check the disk and the node's log output, then restart the node", dir,
                      verb, log::to_string(error));
 }

@@ -84,8 +84,17 @@ class Disk {
   FaultId phantom_writes(std::uint32_t count, std::string path_prefix = {});  // the next so many
   FaultId misdirect_writes(std::uint32_t count, std::string path_prefix = {});
   FaultId wipe();
+  FaultId lose(const std::string& path);  // durably removes a file, or a directory with its files
   // Lifts everything but what is already damaged.
   void heal();
+
+  struct Flip {
+    std::string path;
+    std::uint64_t at = 0;
+    std::uint8_t mask = 0;
+  };
+  // The bits that `rot` and `rot_anywhere` have flipped, oldest first.
+  [[nodiscard]] const std::vector<Flip>& flips() const { return flips_; }
 
   [[nodiscard]] const std::string& mount() const { return mount_; }
   [[nodiscard]] std::uint64_t capacity_bytes() const;
@@ -177,6 +186,7 @@ class Disk {
   NameTree names_;
   Random random_;
   std::vector<ActiveRule> rules_;
+  std::vector<Flip> flips_;
   std::vector<InodeRef> dirty_files_;  // in the order in which they became dirty
   std::uint32_t failing_syncs_ = 0;
   std::uint32_t phantoms_ = 0;

@@ -103,6 +103,7 @@ FaultId Disk::rot(std::string_view path, std::uint64_t at, std::uint8_t mask) {
   const InodeRef inode = names_.find(path);
   if (!inode || inode->is_directory || at >= inode->image.size()) return fault;
   rot_byte(*inode, at, mask);
+  flips_.push_back({std::string{path}, at, mask});
   hit(fault, path);
   return fault;
 }
@@ -129,6 +130,7 @@ FaultId Disk::rot_anywhere() {
       return;
     }
     rot_byte(inode, at, mask);
+    flips_.push_back({path, at, mask});
     hit(fault, path);
     done = true;
   });
@@ -165,6 +167,21 @@ void Disk::damage_last_write(Inode& inode, const std::string& path, ByteView byt
   const std::uint64_t own = at / sector_bytes;
   const std::uint64_t elsewhere = (own + 1 + random_.below(sectors - 1)) % sectors;
   inode.image.plant({bytes.begin(), bytes.end()}, elsewhere * sector_bytes + at % sector_bytes);
+}
+
+FaultId Disk::lose(const std::string& path) {
+  const FaultId fault = inject("lost-file");
+  std::vector<std::string> files;
+  names_.for_each_file([&](const std::string& file, const Inode&) {
+    if (file == path || file.starts_with(path + "/")) files.push_back(file);
+  });
+  for (const std::string& file : files) {
+    if (names_.remove(file)) hit(fault, file);
+  }
+  (void)names_.remove(path);
+  names_.commit(names_.mark());
+  name_removed();
+  return fault;
 }
 
 FaultId Disk::wipe() {

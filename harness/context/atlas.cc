@@ -12,9 +12,6 @@ namespace {
 // The scheduler of flushes, the sync itself, and acknowledgements under way.
 constexpr Duration flush_slack = std::chrono::seconds{1};
 
-// How long after its return a replica may still be called in sync for what it was before: until it has registered anew.
-constexpr Duration stale_for = std::chrono::seconds{5};
-
 std::optional<std::int64_t> number(const std::optional<std::string>& text) {
   if (!text) return std::nullopt;
   const auto parsed = parse_quantity(*text, Unit::count);
@@ -70,7 +67,7 @@ bool Atlas::may_elect_uncleanly(std::string_view topic) const {
 
 bool Atlas::another_is_clean(PartitionId id, const PartitionView& partition, NodeId struck, Instant now) const {
   const auto is_clean = [&](NodeId replica) {
-    if (replica == struck || damaged_servers_.contains(replica)) return false;
+    if (replica == struck || is_damaged(id, replica)) return false;
     const auto harmed = unclean_.find({id, replica});
     return harmed == unclean_.end() || (harmed->second.served && now >= *harmed->second.served + stale_for);
   };
@@ -149,9 +146,10 @@ void Atlas::waive_late_leader(PartitionId id, LeaderEpoch epoch) {
 
 void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean, const std::function<std::int64_t()>& high_watermark,
                   LeaderEpoch epoch) {
+  damaged_replica_leads(id, leader, unclean, now);
   const auto partition = seen(id);
   if (damaged_.contains(id)) return;
-  if (damaged_servers_.contains(leader)) return waive_corrupt(id);
+  if (unlocated_damage_.contains(leader)) return waive_corrupt(id);
   if (!partition) return;
   PartitionHistory& history = checks_.history().partition(id);
   // A reassignment may have left one replica of several.
@@ -213,6 +211,7 @@ std::int64_t Atlas::promised_by(PartitionId id, NodeId server, Instant now) cons
 
 void Atlas::look(Instant now) {
   note_electable(now);
+  review_damage(now);
   std::erase_if(unclean_, [&](const auto& one) {
     const auto& [replica, unclean] = one;
     if (!unclean.served) return false;
@@ -288,7 +287,7 @@ void Atlas::harm_replica(PartitionId id, NodeId server, Harm harm, const Survivo
   const std::optional<PartitionView>& partition = last_seen_[id];
   const auto is_in = [server](const std::vector<NodeId>& nodes) { return std::ranges::count(nodes, server) > 0; };
   if ((partition && !is_in(partition->replicas)) || is_as_after_a_crash(id, server, survivor)) return;
-  const bool gone = harm == Harm::stored || damaged_.contains(id) || damaged_servers_.contains(server);
+  const bool gone = harm == Harm::stored || damaged_.contains(id) || is_damaged(id, server);
   const std::int64_t promise = gone ? 0 : promised_by(id, server, now);
   // Only an electable replica is known to have the committed records, and only those that clients have seen so far.
   const bool electable = !gone && partition && (is_in(partition->in_sync) || is_in(partition->eligible));
@@ -312,6 +311,7 @@ void Atlas::harm_replica(PartitionId id, NodeId server, Harm harm, const Survivo
 
 void Atlas::damaged(NodeId server) {
   damaged_servers_.insert(server);
+  unlocated_damage_.insert(server);
   controller_corrupted_ = controller_corrupted_ || is_controller(server);
   lose_metadata_with(server);
   for (PartitionId id = 0; id < checks_.history().size(); ++id) {
@@ -326,10 +326,13 @@ void Atlas::damaged(NodeId server) {
 
 void Atlas::reports_damage(PartitionId id, NodeId server) {
   const auto partition = seen(id);
-  if (partition && partition->leader == server && damaged_servers_.contains(server)) waive_corrupt(id);
+  if (partition && partition->leader == server && unlocated_damage_.contains(server)) waive_corrupt(id);
 }
 
 void Atlas::recovered(NodeId server, Instant now) {
+  for (DamagedLog& log : damaged_logs_) {
+    if (log.server == server && log.was_restarted) log.served = now;
+  }
   for (auto& [replica, unclean] : unclean_) {
     if (replica.second == server && !unclean.served) unclean.served = now;
   }

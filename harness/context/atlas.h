@@ -16,8 +16,10 @@
 //   failed sync                   as at a power cut, for the page cache may forget what such a sync should have saved; the
 //                                 broker starts again on the same machine, and must not trust what its page cache shows
 //   wiped disk                    nothing
-// Bit rot, phantom writes, …: the replica is never clean again. Once it leads or may serve consumers, nothing that is stored is
-// guaranteed, but corruption must be detected, not served.
+// Bit rot in a batch, or a lost file: the replica is not clean until it is repaired. Everything stays guaranteed while a clean
+// replica is electable, unless the damaged one serves a batch that the scrubber cannot repair in time (atlas_damage.cc).
+// Other bit rot, phantom writes, …: no replica of the server is ever clean again. Once it leads or may serve consumers, nothing
+// that is stored is guaranteed, but corruption must be detected, not served.
 //
 // Where unclean.leader.election.enable is set, an election of a replica out of sync may cost everything from its own high
 // watermark on, and what the leader of before still acknowledges until it has heard of its successor. Nothing else is excused
@@ -34,6 +36,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -41,6 +44,7 @@
 #include "harness/checks/check_set.h"
 #include "harness/plan/plan.h"
 #include "harness/targets/cluster_view.h"
+#include "harness/targets/stored_damage.h"
 
 namespace squall::scenarios {
 
@@ -84,6 +88,10 @@ class Atlas {
   void votes_again(NodeId server) { lost_controllers_.erase(server); }
   // What the server has stored is damaged, and may be found to be at any time.
   void damaged(NodeId server);
+  // One batch or file of the server is damaged. `committed` is the high watermark of its log.
+  void damaged_at(NodeId server, StoredDamage damage, Offset committed, Instant now);
+  // A new process of the server starts.
+  void launched(NodeId server);
   // The server has found its replica damaged. If it is the elected leader, it may take the partition offline without `leads`.
   void reports_damage(PartitionId partition, NodeId server);
   // The server serves again.
@@ -98,6 +106,22 @@ class Atlas {
   }
   // Servers on whose disks bytes were damaged.
   [[nodiscard]] const std::set<NodeId>& damaged_servers() const { return damaged_servers_; }
+  // Those of them on which any file may be corrupt.
+  [[nodiscard]] const std::set<NodeId>& unlocated_damage() const { return unlocated_damage_; }
+  // Whether a fault has ever damaged the server's metadata log or snapshots, at a known place.
+  [[nodiscard]] bool had_metadata_damage(NodeId server) const { return metadata_damaged_.contains(server); }
+  // Whether the server's copy of the log in the directory named `log` may differ from the others.
+  [[nodiscard]] bool has_damage(std::string_view log, NodeId server) const;
+  // The directory names of the logs that peers cannot repair. They may be offline until an operator accepts the loss.
+  [[nodiscard]] const std::set<std::string, std::less<>>& beyond_repair() const { return beyond_repair_; }
+  // Those of them that have a history.
+  [[nodiscard]] const std::set<PartitionId>& lost_partitions() const { return lost_partitions_; }
+  // Whether a replica was damaged, and all records are still guaranteed.
+  [[nodiscard]] bool expects_repair(PartitionId id) const { return was_damaged_.contains(id) && !damaged_.contains(id); }
+  // The corrupt batches of such partitions that are still on a disk.
+  [[nodiscard]] std::vector<std::pair<NodeId, StoredDamage>> repairable_corruption() const;
+  // Empty unless the scrubber runs often and fast enough to finish a pass within a scenario.
+  [[nodiscard]] std::optional<Duration> scrub_interval() const;
   // How often the server's disks were wiped.
   [[nodiscard]] int wipes(NodeId server) const { return static_cast<int>(wipes_.count(server)); }
   [[nodiscard]] bool controller_wiped() const { return controller_wiped_; }
@@ -114,6 +138,27 @@ class Atlas {
     std::int64_t promise = 0;       // what the flush policy alone guarantees
     std::optional<Instant> served;  // when it served again; nothing: not yet
   };
+
+  struct DamagedLog {
+    NodeId server = no_node;
+    StoredDamage damage;
+    std::optional<PartitionId> partition{};  // if it has a history
+    std::string_view harm_if_served{};       // the reason of the waiver; empty: none is needed
+    bool was_restarted = false;
+    std::optional<Instant> served{};  // when the server's newest process began to serve
+
+    // A process keeps using a removed file until it ends.
+    [[nodiscard]] bool is_on_disk() const { return damage.is_on_disk ? damage.is_on_disk() : !was_restarted; }
+  };
+  static constexpr std::string_view no_intact_replica = "a replica was corrupt or lacked files, and no intact one was in sync";
+  // How long after its return a replica may still be called in sync for what it was before: until it has registered anew.
+  static constexpr Duration stale_for = std::chrono::seconds{5};
+
+  [[nodiscard]] bool is_damaged(PartitionId id, NodeId server) const;
+  [[nodiscard]] bool is_repaired(const DamagedLog& log, Instant now);
+  void review_damage(Instant now);
+  void damaged_replica_leads(PartitionId id, NodeId leader, bool unclean, Instant now);
+  void give_up_repair(const DamagedLog& log, std::string_view reason);
 
   // As it is, or as it was when somebody last knew; null: nobody ever did. Good until the next call.
   [[nodiscard]] const PartitionView* seen(PartitionId id);
@@ -153,6 +198,12 @@ class Atlas {
   std::map<std::string, std::int64_t> flush_policy_from_;  // by partition name
   std::set<NodeId> lost_controllers_;
   std::set<NodeId> damaged_servers_;
+  std::set<NodeId> unlocated_damage_;
+  std::set<NodeId> metadata_damaged_;
+  std::vector<DamagedLog> damaged_logs_;  // until they are repaired
+  std::set<PartitionId> was_damaged_;
+  std::set<PartitionId> lost_partitions_;
+  std::set<std::string, std::less<>> beyond_repair_;
   std::multiset<NodeId> wipes_;
   std::set<NodeId> failed_syncs_;
   std::set<NodeId> forgetful_servers_;

@@ -1,5 +1,6 @@
 harness_sources += files(
   'atlas.cc',
+  'atlas_damage.cc',
   'cluster_status.cc',
   'context.cc',
   'quiet_periods.cc',

@@ -90,9 +90,11 @@ ServerLaunch Supervisor::launching(NodeIndex node) {
   ServerNode& server = run_.servers[node];
   check_last_exit(server);
   permit_loss_by_failed_syncs(server);
+  run_.atlas.launched(server.plan->id);
+  if (run_.atlas.had_metadata_damage(server.plan->id)) run_.checks.nodes().never_truncated->forget(server.name);
   server.runs_in = server.mode;
   server.dir_failed = false;
-  return {server.config, run_.cluster_id, server.repairs_metadata};
+  return {server.config, run_.cluster_id, server.repairs_metadata, run_.atlas.had_metadata_damage(server.plan->id)};
 }
 
 void Supervisor::started_serving(NodeIndex node) {
@@ -138,10 +140,11 @@ void Supervisor::remove_corrupt_metadata(ServerNode& server) {
                             run_.atlas.controller_corrupted() || run_.checks.metadata().destroyed();
   if (!std::exchange(server.metadata_damaged, false) || !is_explained) return;
   // A reformatted voter of a static quorum could elect a leader that lacks committed records. The repair is tried first.
-  const bool can_repair = server.plan->is_controller && !run_.plan.dynamic_voters && !run_.plan.migration &&
-                          server.config->quorum_voters.size() >= 3 && !run_.checks.metadata().destroyed() &&
-                          run_.atlas.damaged_servers().contains(server.plan->id);
-  server.repairs_metadata = can_repair && !server.repairs_metadata;
+  const auto can_repair = [&] {
+    return server.plan->is_controller && !run_.plan.dynamic_voters && !run_.plan.migration &&
+           server.config->quorum_voters.size() >= 3 && !run_.checks.metadata().destroyed();
+  };
+  server.repairs_metadata = can_repair() && run_.atlas.damaged_servers().contains(server.plan->id) && !server.repairs_metadata;
   if (server.repairs_metadata) {
     run_.timeline.add(run_.now(), EntryKind::event, "repair-metadata is run because the metadata log is corrupt", server.name);
     return;
@@ -149,6 +152,7 @@ void Supervisor::remove_corrupt_metadata(ServerNode& server) {
   run_.settle_clients();
   run_.timeline.add(run_.now(), EntryKind::event, "log directories removed because the metadata log is corrupt", server.name);
   run_.atlas.struck(Harm::stored, server.plan->id, run_.now());
+  server.repairs_metadata = can_repair();  // after the format
   FaultStatistics& statistics = run_.target.fault_statistics();
   const std::size_t injected = statistics.injected();
   run_.target.fault_injector()->replace_disks(server.node);

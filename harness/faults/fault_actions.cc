@@ -6,6 +6,7 @@
 #include "harness/context/supervisor.h"
 #include "harness/faults/fault_scheduler.h"
 #include "harness/faults/power_cut_survey.h"
+#include "harness/targets/node_inspector.h"
 
 namespace squall::scenarios {
 namespace {
@@ -36,7 +37,28 @@ bool is_disk_fault(FaultKind kind) {
   using enum FaultKind;
   return kind == disk_stall || kind == disk_slow || kind == disk_limit || kind == disk_eio || kind == disk_full ||
          kind == disk_fail_sync || kind == disk_capacity || kind == bit_rot || kind == misdirected_write ||
-         kind == phantom_write || kind == disk_hang;
+         kind == phantom_write || kind == disk_hang || kind == lose_file;
+}
+
+// The highest high watermark of the log on any running server.
+Offset committed_end(RunContext& run, std::string_view log) {
+  Offset end{0};
+  for (const ServerNode& server : run.servers) {
+    const ServerInspector* process = run.inspect(server);
+    if (process == nullptr) continue;
+    for (const ReplicaStatus& replica : process->replicas()) {
+      if (fmt::format("{}-{}", replica.topic, replica.partition) == log) end = std::max(end, replica.high_watermark);
+    }
+  }
+  return end;
+}
+
+void note_stored_damage(RunContext& run, const ServerNode* server, const AppliedFault& fault) {
+  if (server == nullptr) return run.checks.znodes_damaged();
+  if (fault.damage.empty() || !run.plan.is_cluster()) return run.atlas.damaged(server->plan->id);
+  for (const StoredDamage& damage : fault.damage) {
+    run.atlas.damaged_at(server->plan->id, damage, committed_end(run, damage.log), run.now());
+  }
 }
 
 // Whether the fault may make a flush later than a flush policy by time promises.
@@ -118,12 +140,10 @@ void FaultScheduler::degrade_node(const FaultSpec& spec, NodeIndex node, Random&
   if (is_disk_fault(spec.kind)) {
     if (run_.client_at(node) != nullptr) return;
     run_.settle_clients();
-    if (fault_info(spec.kind).harm == Harm::stored) {
-      server != nullptr ? run_.atlas.damaged(server->plan->id) : run_.checks.znodes_damaged();
-    }
   }
   std::optional<AppliedFault> fault = injector_->inject_on_node(spec, node, random);
   if (!fault) return;
+  if (fault_info(spec.kind).harm == Harm::stored) note_stored_damage(run_, server, *fault);
   run_.quiet.fault_target(spec.kind, node);
   if (delays_flushes(spec.kind, server != nullptr)) run_.atlas.slowed(run_.now(), run_.now() + fault->lasts);
   const bool fails_syncs =

@@ -89,7 +89,7 @@ void sample_storage(Draft& draft, Topic& topic, const Choices& choices) {
   Table& config = topic.config;
   const bool focused = draft.focus == Focus::storage;
   sample_settings(topic_settings, draft, choices, config);
-  if (choices.percent("small segments", focused ? 75 : 40)) {
+  if (choices.percent("small segments", focused || draft.damages_storage ? 75 : 40)) {
     // A segment must hold the largest batch of the generated producers. A roll takes several syncs.
     const bool may_roll_every_batch = draft.record_bytes > 0 && draft.hardware == "nvme-10g";
     config.number("segment.bytes", draft.size(choices, "segment.bytes", may_roll_every_batch ? 128 : 2048, 16'384));
@@ -128,6 +128,7 @@ Topic sample_topic(Draft& draft, std::string name, const Choices& choices) {
   Topic topic{std::move(name)};
   topic.partitions = draft.focus == Focus::groups ? choices.between("partitions", 2, 6) : choices.scaled("partitions", 1, 4);
   topic.replication = std::min<std::int64_t>(draft.brokers, choices.one_of("replication", {1, 2, 2, 3, 3, 3, 3, 3, 3, 4, 5}));
+  if (draft.damages_storage) topic.replication = std::max<std::int64_t>(topic.replication, 3);
   if (topic.replication > 1) {
     const std::int64_t min_isr = choices.one_of("min ISR", {1, 1, 1, 2, 2, 2, 2, 2, 3});
     topic.config.number("min.insync.replicas", std::min(min_isr, topic.replication));

@@ -51,6 +51,7 @@ struct Draft {
   bool calm = false;
   // In some calm scenarios, faults only stop servers. No request is then delayed for long, and no disk loses data.
   bool only_stops = false;
+  bool damages_storage = false;  // faults corrupt or remove data, so topics have at least three replicas
   bool producer_ids_expire = false;
   bool followers_wait_for_bytes = false;  // replica.fetch.min.bytes is set
   bool creates_single_replicas = false;   // set by the admin clients

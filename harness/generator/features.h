@@ -41,6 +41,9 @@ void add_disk_patterns(Draft& draft, const Choices& choices);
 // stale_epoch_patterns.cc
 void add_stale_epoch_patterns(Draft& draft, const Choices& choices);
 
+// storage_feature.cc
+void add_storage_faults(Draft& draft, const Choices& choices);
+
 // api_feature.cc
 void add_api_clients(Draft& draft, const Choices& choices);
 

@@ -52,7 +52,7 @@ void sample_time_scale(Draft& draft, const Choices& choices) {
   const std::int64_t shortest = draft.focus == Focus::groups ? 600 : 200;
   draft.unit =
       slow ? milliseconds{choices.between("unit", 5000, 15'000)} : milliseconds{choices.scaled("unit", shortest, 2000)};
-  draft.calm = draft.mode != Mode::migration && choices.percent("calm", 12);
+  draft.calm = draft.mode != Mode::migration && !draft.damages_storage && choices.percent("calm", 12);
   if (draft.calm) draft.unit = std::max<Duration>(draft.unit, milliseconds{choices.between("calm unit", 1500, 3000)});
   draft.only_stops = draft.calm && choices.percent("only stops", 45);
   draft.producer_ids_expire = draft.only_stops && choices.percent("producer ids expire", 50);
@@ -89,8 +89,13 @@ void add_topology(Draft& draft, const Choices& choices) {
   using enum Mode;
   draft.mode =
       choices.weighted<Mode>("mode", {{kraft, 54}, {single_node, 13}, {zookeeper_mode, 16}, {ensemble, 11}, {migration, 6}});
+  const bool must_damage = draft.required == RequiredFeature::storage;
+  if (must_damage) draft.mode = choices.weighted<Mode>("mode", {{kraft, 4}, {zookeeper_mode, 1}});
   draft.focus = sample_focus(draft.mode, choices);
   sample_nodes(draft, choices);
+  draft.damages_storage =
+      must_damage || ((draft.mode == kraft || draft.mode == zookeeper_mode) && choices.percent("damage", 12));
+  if (draft.damages_storage) draft.brokers = std::max<std::int64_t>(draft.brokers, 3);
   if (draft.brokers > 0) draft.cluster.number("brokers", draft.brokers);
   if (draft.controllers > 0) draft.cluster.number("controllers", draft.controllers);
   if (draft.ensemble > 0) draft.cluster.number("ensemble", draft.ensemble);

@@ -73,8 +73,18 @@ void waive_for_servers(RunContext& run, std::vector<Waiver>& into) {
     }
     if (!names.empty()) into.push_back({std::move(checks), fmt::format("{}", fmt::join(names, ", ")), std::move(reason)});
   };
-  waive(run.atlas.damaged_servers(), {"replicas_equal", "log_matching", "recovers"}, "a fault corrupted the disk");
+  waive(run.atlas.unlocated_damage(), {"replicas_equal", "log_matching", "recovers"}, "a fault corrupted the disk");
   waive(run.atlas.forgetful_servers(), {"committed_never_truncated"}, "a power cut or wipe may shorten the local metadata log");
+  if (!run.atlas.beyond_repair().empty()) {
+    into.push_back({{"replicas_equal", "recovers"},
+                    fmt::format("{}", fmt::join(run.atlas.beyond_repair(), ", ")),
+                    "a replica was damaged, and its repair is not guaranteed"});
+  }
+  if (!run.atlas.lost_partitions().empty()) {
+    into.push_back({{"stays_available", "groups_settle"},
+                    "clients after the heal",
+                    "a partition that cannot be repaired may stay offline"});
+  }
   if (run.checks.metadata().destroyed()) {
     into.push_back({{"metadata_durable", "metadata_linearizable", "identity_kept", "one_leader_an_epoch", "log_matching",
                      "committed_never_truncated", "leader_completeness", "replayed_equally", "recovers"},

@@ -169,6 +169,7 @@ void ClusterWatch::sample() {
   const auto starting =
       std::ranges::find_if(run_.servers, [](const ServerNode& one) { return one.is_current_broker() && !one.serving; });
   if (starting == run_.servers.end()) checks_.recovers->look(newest, run_.now());
+  checks_.recovers->exempt(run_.atlas.beyond_repair());
   if (!before && checks_.recovers->recovered()) {
     run_.timeline.add(run_.now(), EntryKind::phase, "every partition has had its full ISR since the heal");
   }
@@ -182,7 +183,7 @@ void ClusterWatch::healed() {
   for (const ServerNode& server : run_.servers) {
     if (server.is_current_broker()) brokers.push_back(server.plan->id);
   }
-  const std::set<NodeId>& damaged = run_.atlas.damaged_servers();
+  const std::set<NodeId>& damaged = run_.atlas.unlocated_damage();
   // In ZooKeeper mode a new partition is invisible until it has a leader, so a broker's removal can miss its replica.
   std::set<NodeId> removed;
   for (const ServerNode& server : run_.servers) {
@@ -260,7 +261,7 @@ void ClusterWatch::compare_metadata() {
     run_.checks.metadata().replayed(server.name, ImageView{*images.back().image}, run_.now());
     if (run_.znodes_decide) continue;
     const auto standing = run_.inspect(server)->quorum();
-    if (!standing || run_.atlas.damaged_servers().contains(server.plan->id)) continue;
+    if (!standing || run_.atlas.has_damage(raft::metadata_log_name, server.plan->id)) continue;
     logs.push_back({.node = server.name,
                     .log_start = standing->log_start,
                     .high_watermark = standing->committed,
@@ -303,8 +304,9 @@ void ClusterWatch::compare_files(const std::string& partition, const std::vector
 void ClusterWatch::compare_replicas() {
   std::map<std::pair<std::string, std::int32_t>, std::vector<Found>> partitions;
   for (const ServerNode& server : run_.servers) {
-    if (run_.inspect(server) == nullptr || run_.atlas.damaged_servers().contains(server.plan->id)) continue;
+    if (run_.inspect(server) == nullptr) continue;
     for (auto& replica : run_.inspect(server)->replicas()) {
+      if (run_.atlas.has_damage(fmt::format("{}-{}", replica.topic, replica.partition), server.plan->id)) continue;
       const std::pair name{replica.topic, replica.partition};
       partitions[name].push_back({&server, std::move(replica)});
     }

@@ -73,7 +73,21 @@ constexpr std::array disk_eio{
 constexpr std::array disk_full{broker, lasts("2s")};
 constexpr std::array disk_fail_sync{broker, weight("syncs", "1", "number of failing syncs")};
 constexpr std::array disk_capacity{broker, ParameterInfo{"bytes", ParameterKind::value, Unit::bytes, "", "new size"}};
-constexpr std::array bit_rot{broker, ParameterInfo{"flips", ParameterKind::value, Unit::count, "1", "number of flipped bits"}};
+constexpr std::array<std::string_view, 4> rotting_files{"any", "segment", "metadata_log", "metadata_snapshot"};
+constexpr std::array<std::string_view, 6> batch_fields{"any", "records", "offset", "length", "epoch", "magic"};
+constexpr std::array bit_rot{
+    broker, ParameterInfo{"flips", ParameterKind::value, Unit::count, "1", "number of flipped bits"},
+    ParameterInfo{"file", ParameterKind::value, Unit::word, "any",
+                  "any, segment (of a partition), metadata_log or metadata_snapshot", rotting_files},
+    ParameterInfo{
+        "field", ParameterKind::value, Unit::word, "any",
+        "part of the batch, unless `file` is any: any, records (all that the CRC covers), offset, length, epoch or magic",
+        batch_fields}};
+constexpr std::array<std::string_view, 4> losable_files{"segment", "partition", "metadata_log", "metadata_snapshot"};
+constexpr std::array lose_file_parameters{
+    broker,
+    ParameterInfo{"file", ParameterKind::value, Unit::word, "segment",
+                  "segment, partition (its whole directory), metadata_log (one segment) or metadata_snapshot", losable_files}};
 constexpr std::array bad_write{broker, weight("writes", "1", "number of writes")};
 constexpr std::array page_cache{broker, ParameterInfo{"bytes", ParameterKind::value, Unit::bytes, "", "new size"}};
 constexpr std::array only_broker{broker};
@@ -208,6 +222,8 @@ constexpr std::array<FaultInfo, fault_kind_count> faults{{
      short_io},
     {FaultKind::fd_limit, "fd_limit", Harm::none,
      "open and connect fail with EMFILE at the descriptor limit; accept fails before it is reached", fd_limit},
+    {FaultKind::lose_file, "lose_file", Harm::stored, "a random file is deleted; a process that has it open can still use it",
+     lose_file_parameters},
     {FaultKind::add_voter, "add_voter", Harm::none, "an operator adds a controller to the voters", newcomer},
     {FaultKind::remove_voter, "remove_voter", Harm::none, "an operator removes a voter, which may be the leader", voter},
     {FaultKind::replace_voter, "replace_voter", Harm::stored,

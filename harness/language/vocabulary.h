@@ -55,6 +55,7 @@ enum class FaultKind : std::uint8_t {
   disk_hang,
   short_io,
   fd_limit,
+  lose_file,
   add_voter,
   remove_voter,
   replace_voter,

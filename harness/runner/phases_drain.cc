@@ -16,6 +16,7 @@ constexpr Duration longest_awaited_interval = std::chrono::seconds{10};  // a sl
 void wait_for_clients(ActiveRun& run, std::string_view phase, std::string_view problem,
                       const std::function<bool(const ClientNode&)>& pending) {
   RunContext& context = run.context;
+  if (!context.atlas.lost_partitions().empty()) return;
   const Instant limit = context.now() + stop_limit;
   const auto any = [&] { return std::ranges::any_of(context.clients, [&](const auto& client) { return pending(*client); }); };
   while (!run.stopped() && context.now() < limit && any()) {
@@ -86,7 +87,7 @@ void end_workloads(ActiveRun& run) {
   }
   if (!run.stopped()) context.impact->producers_finished();
   if (!run.stopped()) await_replication(run);
-  if (!run.stopped() && run.groups.has_groups()) drain_groups(run);
+  if (!run.stopped() && run.groups.has_groups() && context.atlas.lost_partitions().empty()) drain_groups(run);
   if (!run.stopped()) drain_consumers(run);
   if (run.stopped()) return;
   context.stopping = true;

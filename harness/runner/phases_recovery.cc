@@ -9,6 +9,7 @@
 #include "harness/checks/nodes/node_checks.h"
 #include "harness/faults/liveness_core.h"
 #include "harness/runner/phases.h"
+#include "harness/targets/node_inspector.h"
 #include "harness/workloads/workloads.h"
 
 namespace squall::scenarios {
@@ -55,19 +56,49 @@ void write_to_partitions(ActiveRun& run) {
   // These faults may destroy the only copy of the metadata log.
   const bool topics_at_risk = std::ranges::any_of(context.plan.faults, [](const FaultSpec& fault) {
     return fault.kind == FaultKind::wipe || fault.kind == FaultKind::bit_rot || fault.kind == FaultKind::phantom_write ||
-           fault.kind == FaultKind::misdirected_write;
+           fault.kind == FaultKind::misdirected_write || fault.kind == FaultKind::lose_file;
   });
   const auto task = [&context, topics_at_risk](runtime::World& world, Instant deadline) {
     std::string why;
     // Re-create lost topics, as an operator would.
     if (topics_at_risk && !create_declared_topics(context, world, deadline, why)) return;
-    probe_partitions(context, world, context.partitions, deadline, [&context](const PartitionHistory& partition, bool worked) {
+    std::vector<PartitionId> partitions = context.partitions;
+    const std::size_t lost = context.atlas.lost_partitions().size();
+    std::erase_if(partitions, [&](PartitionId id) { return context.atlas.lost_partitions().contains(id); });
+    probe_partitions(context, world, partitions, deadline, [&context, lost](const PartitionHistory& partition, bool worked) {
+      // A partition that was lost meanwhile may have used up the time.
+      if (!worked && context.atlas.lost_partitions().size() > lost) return;
       StaysAvailable& availability = context.checks.availability();
       worked ? availability.works(partition, context.now()) : availability.never_worked(partition, context.now());
     });
   };
   run.driver.run_control_task("after the heal", context.scenario.run.heal, task);
   if (!run.stopped()) context.timeline.add(context.now(), EntryKind::phase, "every partition is writable and readable");
+}
+
+// A corrupt batch that the log still serves, although a peer has an intact copy.
+std::optional<std::string> unrepaired_batch(RunContext& context) {
+  for (const auto& [id, damage] : context.atlas.repairable_corruption()) {
+    const auto server = std::ranges::find(context.servers, id, [](const ServerNode& one) { return one.plan->id; });
+    const ServerInspector* process = context.inspect(*server);
+    if (process == nullptr) continue;
+    for (const ReplicaStatus& replica : process->replicas()) {
+      if (!replica.path.ends_with("/" + damage.log) || damage.batch_end <= replica.log_start) continue;
+      return fmt::format("{} has not repaired its corrupt batch of {} that ends at offset {}", server->name, damage.log,
+                         damage.batch_end);
+    }
+  }
+  return std::nullopt;
+}
+
+void await_repairs(ActiveRun& run) {
+  RunContext& context = run.context;
+  const auto interval = context.atlas.scrub_interval();
+  if (run.stopped() || !interval || !unrepaired_batch(context)) return;
+  const Instant limit = context.now() + context.scenario.run.heal + 2 * *interval;
+  run.driver.run_until("scrubbing", limit, [&] { return !unrepaired_batch(context); });
+  if (run.stopped()) return;
+  if (const auto left = unrepaired_batch(context)) context.checks.report({"recovers", *left, context.now()});
 }
 
 }  // namespace
@@ -124,7 +155,8 @@ void recover_cluster(ActiveRun& run) {
   if (run.cluster) {
     run.driver.run_until("recovering", run.cluster->recover_by() + RunDriver::step, [&] { return run.cluster->recovered(); });
   }
-  if (run.stopped() || !run.groups.has_groups()) return;
+  await_repairs(run);
+  if (run.stopped() || !run.groups.has_groups() || !context.atlas.lost_partitions().empty()) return;
   run.driver.run_until("groups stabilise", run.groups.settle_by(), [&] { return run.groups.settled(); });
   if (!run.stopped()) run.groups.judge_rest();
 }

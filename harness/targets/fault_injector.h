@@ -8,11 +8,13 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/random.h"
 #include "harness/language/scenario.h"
 #include "harness/targets/fault_statistics.h"
 #include "harness/targets/node_index.h"
+#include "harness/targets/stored_damage.h"
 
 namespace squall::scenarios {
 
@@ -22,6 +24,8 @@ struct AppliedFault {
   std::string description{};     // for the timeline
   std::function<void()> undo{};  // if set, the scheduler calls it after `lasts`, unless the heal came first
   bool fails_syncs = false;      // each of its effects is a failed sync, whose data the page cache may then drop
+  // All places that the fault has damaged. Empty if any of them is unknown, or is outside the segments and metadata snapshots.
+  std::vector<StoredDamage> damage{};
 };
 
 // Samples a numeric parameter of a fault. A negative sample becomes 0.

@@ -103,10 +103,13 @@ class ConsumerClient {
     if (error.failure == client::Failure::out_of_range) {
       if (seek(partition, true)) reader_.thrown_out(partition);
     } else if (error.failure == client::Failure::corrupt) {
-      // The damage was noticed, as it must be. It stays where it is: go on behind it.
+      // The damage was noticed, as it must be. The consumer waits for its repair, or else skips it.
       ++run_.checks.tally().corruption_detected;
       reader_.met_corruption(partition);
-      move(partition, false);
+      if (!run_.atlas.expects_repair(run_.checks.history().partition_id(partition.topic, partition.partition.value()))) {
+        return move(partition, false);
+      }
+      world_.sleep_until(world_.now() + std::chrono::milliseconds{100});
     } else {
       world_.sleep_until(world_.now() + std::chrono::milliseconds{100});
     }

@@ -183,6 +183,7 @@ void sweep(RunContext& run, runtime::World& world, Partitions share, Instant dea
   client::Admin admin{world, run.cluster_options("sweep", try_for)};
   Reader reader{run, consumer, nullptr};
   for (const PartitionId id : share) {
+    if (run.atlas.lost_partitions().contains(id)) continue;  // it may be offline
     PartitionHistory& history = run.checks.history().partition(id);
     const client::TopicPartition partition = named(history);
     const auto begin = admin.list_offset(partition, client::OffsetSpec::earliest(), deadline);

@@ -50,9 +50,8 @@ std::vector<std::string> unregistered(const std::vector<std::string_view>& names
 
 TEST(Generator, UsesEveryFaultAction) {
   const auto names = scenarios::fault_names();
-  // disk_full covers a disk that is too small. A corrupt log can stay offline, because nothing repairs it.
-  EXPECT_THAT(unregistered({names.begin(), names.end()}, {"disk_capacity", "bit_rot", "misdirected_write", "phantom_write"}),
-              IsEmpty());
+  // disk_full covers a disk that is too small. Lost and misdirected writes also hit files without checksums.
+  EXPECT_THAT(unregistered({names.begin(), names.end()}, {"disk_capacity", "misdirected_write", "phantom_write"}), IsEmpty());
 }
 
 TEST(Generator, UsesEveryWorkloadKey) {

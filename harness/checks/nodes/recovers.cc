@@ -50,6 +50,12 @@ void Recovers::begin(const raft::MetadataImage& image) {
   count(partitions_.size() + brokers_.size());
 }
 
+void Recovers::exempt(const std::set<std::string, std::less<>>& logs) {
+  if (logs.empty()) return;
+  std::erase_if(partitions_,
+                [&](const PartitionName& name) { return logs.contains(fmt::format("{}-{}", name.first, name.second)); });
+}
+
 void Recovers::look(const Image& image, Instant at) {
   if (!healed_at_ || image == nullptr || image == seen_ || recovered()) return;
   if (!began_) begin(*image);

@@ -26,6 +26,8 @@ class Recovers final : public Check {
   // Everything is healed. Partitions with a replica on one of `damaged` are not waited for. Those with a replica on one of
   // `removed` need a leader and every other replica in the ISR, unless only removed brokers were in sync.
   void healed(std::vector<NodeId> brokers, std::vector<NodeId> damaged, Instant at, std::set<NodeId> removed = {});
+  // No peer can repair these logs, given by their directory names, so they are not waited for.
+  void exempt(const std::set<std::string, std::less<>>& logs);
   // What the newest live image says now; null: nobody has one. Costs O(partitions that are waited for) if it is news.
   void look(const Image& image, Instant at);
   // Of what was waited for, there is nothing left to wait for.

@@ -101,7 +101,15 @@ AppliedFault damage_disk(const StruckDisk& struck) {
   AppliedFault strike{};
   if (struck.spec.kind == FaultKind::bit_rot) {
     const std::uint64_t flips = struck.drawn("flips");
-    for (std::uint64_t flip = 0; flip < flips; ++flip) strike.id = struck.disk.rot_anywhere();
+    // Locating a flip reads its file.
+    constexpr std::uint64_t located_flips_max = 64;
+    for (std::uint64_t flip = 0; flip < flips; ++flip) {
+      const std::size_t before = struck.disk.flips().size();
+      strike.id = struck.disk.rot_anywhere();
+      if (flips > located_flips_max || struck.disk.flips().size() == before) continue;
+      if (auto damage = describe_last_flip(struck.disk)) strike.damage.push_back(*std::move(damage));
+    }
+    if (strike.damage.size() < flips) strike.damage.clear();
     strike.description = fmt::format("{} flipped on {}", counted(flips, "bit"), struck.name);
     return strike;
   }
@@ -121,6 +129,11 @@ AppliedFault damage_disk(const StruckDisk& struck) {
 }  // namespace
 
 std::optional<AppliedFault> inject_disk_fault(const FaultSpec& spec, sim::Node& node, Random& random) {
+  if (spec.kind == FaultKind::lose_file) return lose_file(spec, node, random);
+  if (spec.kind == FaultKind::bit_rot) {
+    if (const std::string file = spec.value("file").draw_word(random); file != "any")
+      return corrupt_batches(spec, file, node, random);
+  }
   sim::Disk* disk = data_disk(node, random);
   if (disk == nullptr) return std::nullopt;
   const StruckDisk struck{.spec = spec, .disk = *disk, .name = node.name() + ":" + disk->mount(), .random = random};

@@ -2,6 +2,7 @@ harness_sources += files(
   'branching.cc',
   'disk_faults.cc',
   'exchange_tap.cc',
+  'file_faults.cc',
   'hardware.cc',
   'link_faults.cc',
   'message_log.cc',

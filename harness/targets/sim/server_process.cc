@@ -192,6 +192,9 @@ class ServerProcess {
       const auto done = broker::repair_metadata(world_, *launch_.config);
       if (!done && done.error().code != ExitCode::bad_usage) return std::unexpected(done.error());
     }
+    if (launch_.checks_directories) {
+      if (auto checked = broker::prepare_directories(world_, *launch_.config); !checked) return checked;
+    }
     return broker_.start();
   }
 

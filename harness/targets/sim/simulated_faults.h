@@ -40,4 +40,12 @@ class SimulatedFaults final : public FaultInjector {
 // Injects a disk fault into a random data disk of the node. Empty if it has none.
 [[nodiscard]] std::optional<AppliedFault> inject_disk_fault(const FaultSpec& spec, sim::Node& node, Random& random);
 
+// file_faults.cc. The faults are empty if the node has no such file.
+// bit_rot in the batches of files of the class `wanted`.
+[[nodiscard]] std::optional<AppliedFault> corrupt_batches(const FaultSpec& spec, std::string_view wanted, sim::Node& node,
+                                                          Random& random);
+[[nodiscard]] std::optional<AppliedFault> lose_file(const FaultSpec& spec, sim::Node& node, Random& random);
+// Empty unless the disk's newest flipped bit is in an intact batch of a segment or metadata snapshot.
+[[nodiscard]] std::optional<StoredDamage> describe_last_flip(sim::Disk& disk);
+
 }  // namespace squall::scenarios

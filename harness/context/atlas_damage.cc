@@ -1,0 +1,135 @@
+// The fault atlas for corruption and lost files whose place is known. Nothing is waived while peers can repair the replica.
+#include <algorithm>
+#include <utility>
+
+#include "harness/context/atlas.h"
+#include "log/topic_partition.h"
+#include "raft/metadata/metadata_topic.h"
+
+namespace squall::scenarios {
+namespace {
+
+bool lists_node(const std::vector<NodeId>& nodes, NodeId node) { return std::ranges::count(nodes, node) > 0; }
+
+}  // namespace
+
+std::optional<Duration> Atlas::scrub_interval() const {
+  constexpr std::int64_t interval_ms_max = 60'000;
+  constexpr std::int64_t rate_min = 1 << 20;
+  const auto setting = [this](std::string_view key, std::int64_t otherwise) {
+    const auto text = plan_.broker_value(key);
+    return text ? parse_quantity(*text, Unit::count).value_or(otherwise) : otherwise;
+  };
+  const std::int64_t interval_ms = setting("squall.log.scrub.interval.ms", INT64_MAX);
+  if (interval_ms > interval_ms_max || setting("squall.log.scrub.bytes.per.second", rate_min) < rate_min) return std::nullopt;
+  return std::chrono::milliseconds{interval_ms};
+}
+
+void Atlas::damaged_at(NodeId server, StoredDamage damage, Offset committed, Instant now) {
+  damaged_servers_.insert(server);
+  DamagedLog log{.server = server, .damage = std::move(damage)};
+  if (log.damage.log == raft::metadata_log_name) {
+    controller_corrupted_ = controller_corrupted_ || is_controller(server);
+    forgetful_servers_.insert(server);
+    metadata_damaged_.insert(server);
+    lose_metadata_with(server);
+  } else if (const auto name = log::parse_directory_name(log.damage.log);
+             name && checks_.history().find(name->topic, name->partition.value()) != nullptr) {
+    log.partition = checks_.history().partition_id(name->topic, name->partition.value());
+    was_damaged_.insert(*log.partition);
+  } else {
+    // The atlas does not follow the replicas of the admin clients' own topics.
+    beyond_repair_.insert(log.damage.log);
+  }
+  const bool is_corrupt = log.damage.kind != StoredDamage::Kind::removed;
+  if (log.damage.kind == StoredDamage::Kind::offset_or_epoch) {
+    log.harm_if_served = "a replica served a corrupt base offset or leader epoch, which no CRC covers";
+  } else if (is_corrupt && log.damage.batch_end > committed) {
+    log.harm_if_served = "a leader's batch was corrupted before it was replicated";
+  } else if (is_corrupt && !scrub_interval()) {
+    log.harm_if_served = "a corrupt replica served clients, and the scrubber does not run within the scenario";
+  }
+  damaged_logs_.push_back(std::move(log));
+  review_damage(now);
+}
+
+void Atlas::launched(NodeId server) {
+  for (DamagedLog& log : damaged_logs_) {
+    if (log.server != server) continue;
+    log.was_restarted = true;
+    log.served.reset();
+  }
+}
+
+bool Atlas::is_damaged(PartitionId id, NodeId server) const {
+  return unlocated_damage_.contains(server) ||
+         std::ranges::any_of(damaged_logs_, [&](const DamagedLog& log) { return log.partition == id && log.server == server; });
+}
+
+bool Atlas::has_damage(std::string_view log, NodeId server) const {
+  return unlocated_damage_.contains(server) || beyond_repair_.contains(log) ||
+         std::ranges::any_of(damaged_logs_, [&](const DamagedLog& one) {
+           return one.server == server && one.damage.log == log && one.is_on_disk();
+         });
+}
+
+std::vector<std::pair<NodeId, StoredDamage>> Atlas::repairable_corruption() const {
+  std::vector<std::pair<NodeId, StoredDamage>> found;
+  for (const DamagedLog& log : damaged_logs_) {
+    const bool is_corrupt = log.damage.kind != StoredDamage::Kind::removed && log.is_on_disk();
+    if (is_corrupt && log.partition && !damaged_.contains(*log.partition)) found.emplace_back(log.server, log.damage);
+  }
+  return found;
+}
+
+void Atlas::give_up_repair(const DamagedLog& log, std::string_view reason) {
+  beyond_repair_.insert(log.damage.log);
+  lost_partitions_.insert(*log.partition);
+  if (damaged_.insert(*log.partition).second) excuse(*log.partition, 0, reason);
+}
+
+void Atlas::damaged_replica_leads(PartitionId id, NodeId leader, bool unclean, Instant now) {
+  const PartitionView* const partition = seen(id);
+  for (const DamagedLog& log : damaged_logs_) {
+    if (log.partition != id || log.server != leader) continue;
+    if (unclean || partition == nullptr || !another_is_clean(id, *partition, leader, now)) {
+      give_up_repair(log, no_intact_replica);
+    } else if (!log.harm_if_served.empty() && log.is_on_disk()) {
+      give_up_repair(log, log.harm_if_served);
+    }
+  }
+}
+
+// A start may have removed the damage together with good records. The replica is then complete only once it has caught up.
+bool Atlas::is_repaired(const DamagedLog& log, Instant now) {
+  if (log.is_on_disk()) return false;
+  if (!log.was_restarted || !log.partition) return true;
+  const PartitionView* const partition = seen(*log.partition);
+  if (partition == nullptr) return false;
+  if (lists_node(partition->in_sync, log.server)) return log.served && now >= *log.served + stale_for;
+  return log.served && partition->leader != no_node && !lists_node(partition->eligible, log.server) &&
+         !may_elect_uncleanly(checks_.history().partition(*log.partition).topic());
+}
+
+void Atlas::review_damage(Instant now) {
+  std::erase_if(damaged_logs_, [&](const DamagedLog& log) { return is_repaired(log, now); });
+  for (const DamagedLog& log : damaged_logs_) {
+    if (!log.partition) continue;
+    const PartitionId id = *log.partition;
+    const PartitionView* const partition = seen(id);
+    if (partition == nullptr) {
+      give_up_repair(log, no_intact_replica);
+      continue;
+    }
+    const bool is_electable = lists_node(partition->in_sync, log.server) || lists_node(partition->eligible, log.server) ||
+                              partition->leader == no_node;
+    const bool may_serve = partition->leader == log.server || has_deposed_leader(id) || plan_.may_read_from_followers();
+    if (is_electable && !another_is_clean(id, *partition, log.server, now)) {
+      give_up_repair(log, no_intact_replica);
+    } else if (may_serve && !log.harm_if_served.empty() && log.is_on_disk()) {
+      give_up_repair(log, log.harm_if_served);
+    }
+  }
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,148 @@
+// Faults that corrupt or remove single files of a log, and report the place.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/plural.h"
+#include "harness/targets/sim/simulated_faults.h"
+#include "log/files.h"
+#include "log/topic_partition.h"
+#include "protocol/record_batch.h"
+#include "raft/metadata/metadata_topic.h"
+#include "raft/shell/snapshot_file.h"
+
+namespace squall::scenarios {
+namespace {
+
+struct StoredFile {
+  sim::Disk* disk = nullptr;
+  std::string path;
+};
+
+struct ByteSpan {
+  std::uint64_t from = 0;
+  std::uint64_t to = 0;
+};
+
+struct LocatedBatch {
+  ByteSpan bytes;
+  Offset end = no_offset;
+};
+
+constexpr ByteSpan base_offset_field{0, 8};
+constexpr ByteSpan length_field{8, 12};
+constexpr ByteSpan leader_epoch_field{12, 16};
+constexpr ByteSpan magic_field{16, 17};
+
+std::string_view last_component(std::string_view path) { return path.substr(path.rfind('/') + 1); }
+std::string_view log_name_of(std::string_view path) { return last_component(path.substr(0, path.rfind('/'))); }
+
+// The value of the parameter `file` that selects this file; empty if none does.
+std::string_view file_class(std::string_view path) {
+  if (!log::parse_directory_name(log_name_of(path))) return {};
+  const bool is_metadata = log_name_of(path) == raft::metadata_log_name;
+  if (path.ends_with(log::log_suffix)) return is_metadata ? "metadata_log" : "segment";
+  const auto snapshot = raft::parse_snapshot_file_name(last_component(path));
+  return is_metadata && snapshot && *snapshot != raft::bootstrap_snapshot ? "metadata_snapshot" : "";
+}
+
+std::optional<StoredFile> sample_file(sim::Node& node, std::string_view wanted, Random& random) {
+  std::vector<StoredFile> files;
+  for (const auto& disk : node.disks()) {
+    disk->names().for_each_file([&](const std::string& path, const sim::Inode& inode) {
+      if (inode.image.size() > 0 && file_class(path) == wanted) files.push_back({disk.get(), path});
+    });
+  }
+  if (files.empty()) return std::nullopt;
+  return files[random.below(files.size())];
+}
+
+// The batches before the first one whose frame is corrupt.
+std::vector<LocatedBatch> locate_batches(ByteView bytes) {
+  std::vector<LocatedBatch> batches;
+  protocol::BatchCursor cursor{bytes};
+  std::uint64_t position = 0;
+  for (protocol::RecordBatchView batch; cursor.next(batch); position += batch.size_bytes()) {
+    // An earlier fault may have raised the base offset.
+    const bool is_plausible = batch.base_offset() >= Offset{0} && batch.base_offset() < Offset{std::int64_t{1} << 62U};
+    if (batch.validate() && is_plausible) batches.push_back({{position, position + batch.size_bytes()}, batch.next_offset()});
+  }
+  return batches;
+}
+
+ByteSpan field_span(std::string_view field, std::uint64_t batch_bytes) {
+  if (field == "offset") return base_offset_field;
+  if (field == "length") return length_field;
+  if (field == "epoch") return leader_epoch_field;
+  if (field == "magic") return magic_field;
+  return {field == "records" ? magic_field.to : 0, batch_bytes};
+}
+
+// Call right after the flip of the byte `at`.
+StoredDamage describe_flip(const StoredFile& file, const LocatedBatch& batch, std::uint64_t at) {
+  const auto lies_in = [&](ByteSpan field) { return at - batch.bytes.from >= field.from && at - batch.bytes.from < field.to; };
+  const bool is_snapshot = file_class(file.path) == "metadata_snapshot";
+  const bool misleads = !is_snapshot && (lies_in(base_offset_field) || lies_in(leader_epoch_field));
+  // The whole batch is compared, so that other records at this place do not pass for the corrupt ones.
+  const auto stored = [file, span = batch.bytes] {
+    const sim::InodeRef inode = file.disk->names().find(file.path);
+    return inode && inode->image.size() >= span.to ? inode->image.copy(span.from, span.to - span.from) : ByteBuffer{};
+  };
+  return {.log = std::string{log_name_of(file.path)},
+          .kind = misleads ? StoredDamage::Kind::offset_or_epoch : StoredDamage::Kind::detectable,
+          .batch_end = is_snapshot ? no_offset : batch.end,
+          .is_on_disk = [stored, corrupt = stored()] { return stored() == corrupt; }};
+}
+
+}  // namespace
+
+std::optional<StoredDamage> describe_last_flip(sim::Disk& disk) {
+  const sim::Disk::Flip& flip = disk.flips().back();
+  if (file_class(flip.path).empty()) return std::nullopt;
+  ByteBuffer before = disk.peek(flip.path).value_or(ByteBuffer{});
+  before.at(flip.at) ^= flip.mask;
+  for (const LocatedBatch& batch : locate_batches(before)) {
+    if (flip.at >= batch.bytes.from && flip.at < batch.bytes.to) return describe_flip({&disk, flip.path}, batch, flip.at);
+  }
+  return std::nullopt;
+}
+
+std::optional<AppliedFault> corrupt_batches(const FaultSpec& spec, std::string_view wanted, sim::Node& node, Random& random) {
+  AppliedFault fault{};
+  for (std::uint64_t left = sample_count(spec, "flips", random); left > 0; --left) {
+    const std::optional<StoredFile> file = sample_file(node, wanted, random);
+    if (!file) break;
+    std::vector<LocatedBatch> batches = locate_batches(file->disk->peek(file->path).value_or(ByteBuffer{}));
+    // A second flip in one batch could undo the first.
+    std::erase_if(batches, [&](const LocatedBatch& batch) {
+      return std::ranges::any_of(file->disk->flips(), [&](const sim::Disk::Flip& flip) {
+        return flip.path == file->path && flip.at >= batch.bytes.from && flip.at < batch.bytes.to;
+      });
+    });
+    if (batches.empty()) continue;
+    const LocatedBatch& batch = batches[random.below(batches.size())];
+    const ByteSpan field = field_span(spec.value("field").draw_word(random), batch.bytes.to - batch.bytes.from);
+    const std::uint64_t at = batch.bytes.from + field.from + random.below(field.to - field.from);
+    const auto mask = static_cast<std::uint8_t>(1U << random.below(8));
+    fault.id = file->disk->rot(file->path, at, mask);
+    fault.damage.push_back(describe_flip(*file, batch, at));
+    fault.description =
+        fmt::format("{} flipped on {}, last in byte {} of the batch at byte {} of {}", counted(fault.damage.size(), "bit"),
+                    node.name(), at - batch.bytes.from, batch.bytes.from, file->path);
+  }
+  if (fault.damage.empty()) return std::nullopt;
+  return fault;
+}
+
+std::optional<AppliedFault> lose_file(const FaultSpec& spec, sim::Node& node, Random& random) {
+  const std::string wanted = spec.value("file").draw_word(random);
+  const std::optional<StoredFile> file = sample_file(node, wanted == "partition" ? "segment" : wanted, random);
+  if (!file) return std::nullopt;
+  const std::string path = wanted == "partition" ? file->path.substr(0, file->path.rfind('/')) : file->path;
+  AppliedFault fault{.id = file->disk->lose(path), .description = fmt::format("{} loses {}", node.name(), path)};
+  fault.damage.push_back({.log = std::string{log_name_of(file->path)}, .kind = StoredDamage::Kind::removed});
+  return fault;
+}
+
+}  // namespace squall::scenarios

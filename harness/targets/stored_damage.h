@@ -1,0 +1,25 @@
+// The place at which a fault has corrupted or removed stored data.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "base/types.h"
+
+namespace squall::scenarios {
+
+struct StoredDamage {
+  enum class Kind : std::uint8_t {
+    detectable,       // a reader of the batch or snapshot gets an error
+    offset_or_epoch,  // no CRC covers these fields, so a reader takes the wrong value for real
+    removed,
+  };
+
+  std::string log;  // the name of the log's directory, such as orders-0
+  Kind kind = Kind::detectable;
+  Offset batch_end = no_offset;        // if a batch is corrupt
+  std::function<bool()> is_on_disk{};  // whether the corrupt bytes still are; not set for `removed`
+};
+
+}  // namespace squall::scenarios

@@ -38,3 +38,10 @@ benchmark('published failovers', python, args: files('published_failovers.py') +
   depends: [squall], env: {'SQUALL_BUILD': meson.project_build_root()})
 benchmark('virtual and real', python, args: files('virtual_and_real.py') + ['--partitions', '1000', '--rounds', '1'], suite: 'clusters', timeout: 900,
   depends: [squall_broker, squall], env: {'SQUALL_BUILD': meson.project_build_root()})
+# These need Apache Kafka: tests/kafka/fetch_kafka.sh build/kafka.
+benchmark('transaction rate', python, args: [files('transaction_rate.py'), squall_broker], suite: 'kafka', timeout: 600,
+  env: {'SQUALL_BUILD': meson.project_build_root()})
+foreach measure : ['rate', 'memory', 'offsets']
+  benchmark('compaction ' + measure, python, args: [files('compaction.py'), squall_broker, '--measure', measure], suite: 'kafka', timeout: 900,
+    env: {'SQUALL_BUILD': meson.project_build_root()})
+endforeach

@@ -6,6 +6,7 @@ import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.*;
 import org.apache.kafka.common.serialization.*;
 
 public final class JavaClient {
@@ -58,12 +59,67 @@ public final class JavaClient {
         admin.deleteConsumerGroups(List.of(group)).all().get();
     }
 
+    static Producer<String, String> transactionalProducer(String servers, String id) {
+        Map<String, Object> settings = Map.of("bootstrap.servers", servers, "transactional.id", id, "retry.backoff.ms", 20);
+        Producer<String, String> producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
+        producer.initTransactions();
+        return producer;
+    }
+
+    // Leaves a transaction open that has `value` in every partition and `offset` for the consumer's group.
+    static void begin(Producer<String, String> producer, Consumer<String, String> consumer, String topic, String value, long offset) {
+        producer.beginTransaction();
+        for (int i = 0; i < PARTITIONS; ++i) producer.send(new ProducerRecord<>(topic, i, "key", value));
+        producer.sendOffsetsToTransaction(Map.of(new TopicPartition(TOPIC, 0), new OffsetAndMetadata(offset)), consumer.groupMetadata());
+        producer.flush();
+    }
+
+    // Clients from 4.0 use transaction.version 2, and older ones the earlier protocol.
+    static void transact(String servers, Admin admin) throws Exception {
+        String name = "transactions-" + UUID.randomUUID();
+        admin.createTopics(List.of(new NewTopic(name, Optional.of(PARTITIONS), Optional.empty()))).all().get();
+        Map<String, Object> settings = Map.of("bootstrap.servers", servers, "group.id", name, "isolation.level", "read_committed",
+                "auto.offset.reset", "earliest", "enable.auto.commit", false, "fetch.max.wait.ms", 50);
+        try (Consumer<String, String> consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+                Producer<String, String> zombie = transactionalProducer(servers, name)) {
+            begin(zombie, consumer, name, "first", 1);
+            zombie.commitTransaction();
+            begin(zombie, consumer, name, "aborted", 2);
+            zombie.abortTransaction();
+            begin(zombie, consumer, name, "fenced", 3);
+            TransactionDescription open = admin.describeTransactions(List.of(name)).description(name).get();
+            expect(TransactionState.ONGOING, open.state(), "transaction state");
+            expect(PARTITIONS + 1, open.topicPartitions().size(), "partitions in the transaction");
+            TopicPartition input = new TopicPartition(TOPIC, 0);
+            try (Producer<String, String> successor = transactionalProducer(servers, name)) {
+                try {
+                    zombie.commitTransaction();
+                    throw new AssertionError("a fenced producer committed");
+                } catch (ProducerFencedException | InvalidProducerEpochException expected) {
+                    expect(1L, consumer.committed(Set.of(input)).get(input).offset(), "offset after two aborts");
+                }
+                begin(successor, consumer, name, "last", 4);
+                successor.commitTransaction();
+            }
+            expect(4L, consumer.committed(Set.of(input)).get(input).offset(), "offset after the last commit");
+            Map<TopicPartition, List<String>> read = new HashMap<>();
+            for (int i = 0; i < PARTITIONS; ++i) read.put(new TopicPartition(name, i), new ArrayList<>());
+            consumer.assign(read.keySet());
+            long end = System.nanoTime() + Duration.ofSeconds(60).toNanos();
+            while (!read.values().stream().allMatch(values -> values.contains("last")) && System.nanoTime() < end) {
+                for (var record : consumer.poll(Duration.ofMillis(200))) read.get(new TopicPartition(name, record.partition())).add(record.value());
+            }
+            read.forEach((partition, values) -> expect(List.of("first", "last"), values, "records of " + partition));
+        }
+    }
+
     public static void main(String[] arguments) throws Exception {
         String servers = arguments[0];
         try (Admin admin = Admin.create(Map.of("bootstrap.servers", servers))) {
             administer(admin);
             produce(servers);
             for (String protocol : Arrays.copyOfRange(arguments, 1, arguments.length)) consume(servers, protocol, admin);
+            transact(servers, admin);
             admin.deleteTopics(List.of(TOPIC)).all().get();
         }
         System.out.println("passed");

@@ -18,23 +18,29 @@ from ports import free_port  # noqa: E402
 
 LATEST = "4.4.0"
 LAST_WITH_ZOOKEEPER = "3.9.1"
+STREAMS = f"streams-{LATEST}"
 CLUSTER_ID = "c3F1YWxsLWFuZC1rYWZrYQ"
+QUICK_START = ("-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 # Small and quick to start. The values are valid for Squall too.
 SINGLE_NODE = {
     "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0,
     "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1, "transaction.state.log.num.partitions": 1,
     "log.cleaner.dedupe.buffer.size": 2 << 20,
 }
+# Topic settings under which almost every write closes a segment, and every closed segment is cleaned.
+COMPACT_SOON = {"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0", "segment.index.bytes": "4096"}
 
 
-def java_command(main_class, *arguments, version=LATEST, log_level="warn"):
+def java_command(main_class, *arguments, version=LATEST, log_level="warn", classes=None, options=QUICK_START):
+    """`classes` is a directory that is added to the class path, and `options` are for the JVM."""
     directory = BUILD / "kafka" / version
     needs("java", shutil.which("java"), "tools/test installs it")
     needs(f"Apache Kafka {version}", (directory / "complete").exists(), f"run tests/kafka/fetch_kafka.sh {BUILD / 'kafka'}")
     # Kafka 3.9 brings a second SLF4J binding. The first one on the class path wins.
     jars = sorted(directory.glob("*.jar"), key=lambda jar: (not jar.name.startswith("slf4j-simple"), jar.name))
-    return ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
-            f"-Dorg.slf4j.simpleLogger.defaultLogLevel={log_level}", "-cp", ":".join(map(str, jars)), main_class, *map(str, arguments)]
+    class_path = ":".join(map(str, [*jars, classes] if classes else jars))
+    return ["java", *options, "-XX:-UsePerfData", f"-Dorg.slf4j.simpleLogger.defaultLogLevel={log_level}", "-cp", class_path, main_class,
+            *map(str, arguments)]
 
 
 def run_tool(main_class, *arguments, version=LATEST, check=True, seconds=180):
@@ -84,12 +90,12 @@ class Node:
         return run_tool("kafka.tools.StorageTool", "format", "--config", self.write_properties(), "--cluster-id", CLUSTER_ID, *options,
                         version=self.version, check=check)
 
-    def start_kafka(self, wait=True):
-        command = java_command("kafka.Kafka", self.write_properties(), version=self.version, log_level="info")
+    def start_kafka(self, wait=True, options=QUICK_START):
+        command = java_command("kafka.Kafka", self.write_properties(), version=self.version, log_level="info", options=options)
         return self._start(command, "Kafka Server started", wait)
 
-    def start_squall(self, wait=True):
-        return self._start([str(PROGRAM), "--config", str(self.write_properties())], "node-started", wait)
+    def start_squall(self, wait=True, program=PROGRAM):
+        return self._start([str(program), "--config", str(self.write_properties())], "node-started", wait)
 
     def _start(self, command, ready_line, wait):
         assert not self.alive

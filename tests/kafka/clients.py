@@ -31,6 +31,13 @@ def producer(bootstrap, more=None):
     return confluent_kafka.Producer(settings(bootstrap, {"enable.idempotence": True, **(more or {})}))
 
 
+def transactional_producer(bootstrap, transactional_id, more=None):
+    client = producer(bootstrap, {"transactional.id": transactional_id, **(more or {})})
+    client.list_topics(timeout=TIMEOUT)  # without a connection, librdkafka looks for the coordinator only after half a second
+    client.init_transactions(TIMEOUT)
+    return client
+
+
 def consumer(bootstrap, group, more=None):
     defaults = {"group.id": group, "enable.auto.commit": False, "auto.offset.reset": "earliest", "check.crcs": True, "fetch.wait.max.ms": 50}
     return contextlib.closing(confluent_kafka.Consumer(settings(bootstrap, {**defaults, **(more or {})})))
@@ -54,10 +61,17 @@ def until(what, condition, seconds=TIMEOUT):
     raise AssertionError(f"timed out waiting for {what}; last error: {error}")
 
 
-def read_partition(bootstrap, topic, partition):
-    """All messages that a read_committed consumer gets."""
+def assert_eventually(expected, read, seconds=TIMEOUT):
+    deadline = time.monotonic() + seconds
+    while (found := read()) != expected:
+        assert time.monotonic() < deadline, f"expected {expected}, found {found}"
+        time.sleep(0.05)
+
+
+def read_partition(bootstrap, topic, partition, more=None):
+    """All messages that a consumer gets. It is read_committed unless the settings in `more` say otherwise."""
     messages = []
-    with consumer(bootstrap, "reader", {"enable.partition.eof": True}) as client:
+    with consumer(bootstrap, "reader", {"enable.partition.eof": True, **(more or {})}) as client:
         client.assign([confluent_kafka.TopicPartition(topic, partition, confluent_kafka.OFFSET_BEGINNING)])
         while True:
             message = client.poll(TIMEOUT)
@@ -68,6 +82,14 @@ def read_partition(bootstrap, topic, partition):
                 return messages
             else:
                 raise confluent_kafka.KafkaException(message.error())
+
+
+def read_after_roll(bootstrap, topic, more=None):
+    """Reads partition 0 after writing a filler record, which closes an old active segment so that it can be cleaned. Leaves out the fillers."""
+    client = producer(bootstrap, {"enable.idempotence": False})
+    client.produce(topic, b"filler", b"filler", partition=0)
+    assert client.flush(TIMEOUT) == 0
+    return [message for message in read_partition(bootstrap, topic, 0, more) if message.key() != b"filler"]
 
 
 def committed_offset(bootstrap, group, topic, partition=0):

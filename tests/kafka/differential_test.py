@@ -9,6 +9,7 @@ import unittest
 import apache_kafka
 import differential
 import request_cases
+import transaction_cases
 from wire_codec import kafka_messages
 
 # Patterns for the request's label and for the field's path. docs/reference/protocol.md gives the reasons.
@@ -26,19 +27,23 @@ KNOWN_DIFFERENCES = {
                      ("^CreateTopics.*validate_only", "topic_id")],
     "sizes of internal logs": [("^DescribeQuorum", "high_watermark|log_end_offset"), ("^DescribeLogDirs.*is null", "partition_size")],
 }
+KNOWN_TRANSACTION_DIFFERENCES = {
+}
 UNKNOWN_SERVER_ERROR = -1
 # These change the quorum, which a single node cannot do.
 NOT_GENERATED = {"AddRaftVoter", "RemoveRaftVoter"}
 
 
-def explanation(label, path, kafka, squall):
+def explanation(known, label, path, kafka, squall):
     if path.endswith("error_code") and kafka == UNKNOWN_SERVER_ERROR and squall > 0:
         return "specific errors"
-    return next((name for name, patterns in KNOWN_DIFFERENCES.items()
+    return next((name for name, patterns in known.items()
                  if any(re.search(request, label) and re.search(field, path) for request, field in patterns)), None)
 
 
-class Differential(unittest.TestCase):
+class TwoServers(unittest.TestCase):
+    session = differential.Session
+
     @classmethod
     def setUpClass(cls):
         directory = cls.enterClassContext(tempfile.TemporaryDirectory())
@@ -46,35 +51,52 @@ class Differential(unittest.TestCase):
         kafka.format()
         shutil.copytree(kafka.data, squall.data)
         messages = kafka_messages(apache_kafka.BUILD / "kafka" / apache_kafka.LATEST / f"kafka-clients-{apache_kafka.LATEST}.jar")
-        cls.kafka = differential.Session(kafka.start_kafka(), messages)
+        cls.kafka = cls.session(kafka.start_kafka(), messages)
         cls.addClassCleanup(cls.kafka.client.close)
-        cls.squall = differential.Session(squall.start_squall(), messages)
+        cls.squall = cls.session(squall.start_squall(), messages)
         cls.addClassCleanup(cls.squall.client.close)
 
+    def compare(self, runs, known):
+        """`runs` yields (cases, version). Returns the number of requests and the names of the differences that occurred."""
+        unexplained, explained, count = [], set(), 0
+        for cases, version in runs:
+            for (label, kafka), (_, squall) in zip(self.kafka.run(cases, version), self.squall.run(cases, version), strict=True):
+                count += 1
+                for path, left, right in differential.differences(kafka, squall):
+                    reason = explanation(known, label, path, left, right)
+                    if reason:
+                        explained.add(reason)
+                    else:
+                        unexplained.append(f"{label}: {path} is {left!r:.300} in Kafka and {right!r:.300} in Squall")
+        print(f"{count} requests compared")
+        self.assertFalse(len(unexplained), "\n" + "\n".join(unexplained[:100]))
+        self.assertEqual(known.keys() - explained, set(), "remove the entries that no longer apply")
+        page = (apache_kafka.TOP / "docs" / "reference" / "protocol.md").read_text().lower()
+        self.assertEqual([name for name in explained if f"| {name} |" not in page], [])
+        return count, explained
+
+
+class Differential(TwoServers):
     def test_every_api_of_squall_has_kafkas_versions_and_generated_requests(self):
         kafka, squall = self.kafka.served(), self.squall.served()
         self.assertEqual(squall, {api: kafka.get(api) for api in squall})
-        self.assertEqual(squall.keys() - NOT_GENERATED, {cases.api for cases in request_cases.ALL})
+        generated = {cases.api for cases in request_cases.ALL} | {cases.api for cases, _ in transaction_cases.ALL}
+        self.assertEqual(squall.keys() - NOT_GENERATED, generated)
 
     def test_responses_differ_only_as_documented(self):
         served = self.squall.served()
-        unexplained, explained, count = [], set(), 0
-        for cases in request_cases.ALL:
-            for version in served[cases.api]:
-                for (label, kafka), (_, squall) in zip(self.kafka.run(cases, version), self.squall.run(cases, version), strict=True):
-                    count += 1
-                    for path, left, right in differential.differences(kafka, squall):
-                        reason = explanation(label, path, left, right)
-                        if reason:
-                            explained.add(reason)
-                        else:
-                            unexplained.append(f"{label}: {path} is {left!r:.300} in Kafka and {right!r:.300} in Squall")
-        print(f"{count} requests compared")
-        self.assertFalse(len(unexplained), "\n" + "\n".join(unexplained[:100]))
+        count, explained = self.compare(((cases, version) for cases in request_cases.ALL for version in served[cases.api]), KNOWN_DIFFERENCES)
         self.assertGreater(count, 4000)
-        self.assertEqual(explained, {*KNOWN_DIFFERENCES, "specific errors"}, "remove the entries that no longer apply")
-        page = (apache_kafka.TOP / "docs" / "reference" / "protocol.md").read_text().lower()
-        self.assertEqual([name for name in explained if f"| {name} |" not in page], [])
+        self.assertIn("specific errors", explained)
+
+
+class Transactions(TwoServers):
+    session = transaction_cases.Session
+
+    def test_responses_and_resulting_states_differ_only_as_documented(self):
+        runs = ((cases, version) for cases, versions in transaction_cases.ALL for version in versions)
+        count, _ = self.compare(runs, KNOWN_TRANSACTION_DIFFERENCES)
+        self.assertGreater(count, 1800)
 
 
 if __name__ == "__main__":

@@ -9,14 +9,14 @@ import time
 import unittest
 
 import clients
-from apache_kafka import CLUSTER_ID, LAST_WITH_ZOOKEEPER, LATEST, PROGRAM, Node, run_tool
+from apache_kafka import CLUSTER_ID, COMPACT_SOON, LAST_WITH_ZOOKEEPER, LATEST, PROGRAM, Node, run_tool
 from clients import TIMEOUT, admin, confluent_kafka, results, until
 from harness import connect, frame, read_frame, request, text
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 # Older than the default retention, so the records survive only under the cluster's dynamic default.
 OLD_TIMESTAMP = int((time.time() - 30 * 86400) * 1000)
-PROPERTIES = {"log.retention.check.interval.ms": 500, "metadata.log.max.record.bytes.between.snapshots": 1000}
+PROPERTIES = {"log.retention.check.interval.ms": 500, "log.cleaner.backoff.ms": 100, "metadata.log.max.record.bytes.between.snapshots": 1000}
 DUMP_LOG = {LATEST: "org.apache.kafka.tools.DumpLogSegments", LAST_WITH_ZOOKEEPER: "kafka.tools.DumpLogSegments"}
 
 
@@ -39,6 +39,8 @@ class RoundTrip(unittest.TestCase):
         self.topics = {}  # name -> (partitions, max.message.bytes)
         self.offsets = {}  # group -> offset in orders-0
         self.open_transaction = None
+        self.payments = []  # the committed values
+        self.table = {}  # the latest value of each key in the compacted topic
 
     def start(self, start_server):
         start_server()
@@ -72,23 +74,54 @@ class RoundTrip(unittest.TestCase):
                     self.assertEqual(message.offset(), self.offsets.get(group, 0))
                     consumer.commit(message, asynchronous=False)
                     self.offsets[group] = message.offset() + 1
+        self.write_transactions()
+        self.write_table(writer)
 
     def write_transactions(self):
-        """Commits offset 3000, aborts 4000 and leaves 5000 open. Only Kafka can do this."""
-        results(self.admin.create_topics([admin.NewTopic("payments", 1, 1)]))
-        self.topics["payments"] = (1, "1048588")
-        producer = clients.producer(self.address, {"transactional.id": "payments", "transaction.timeout.ms": 900_000})
-        producer.init_transactions(TIMEOUT)
+        """Commits the previous server's open transaction. Then commits one, aborts one and leaves one open, each with a record and an offset."""
+        producer = self.open_transaction
+        if producer is None:
+            results(self.admin.create_topics([admin.NewTopic("payments", 1, 1)]))
+            self.topics["payments"] = (1, "1048588")
+            producer = clients.transactional_producer(self.address, "payments", {"transaction.timeout.ms": 900_000})
+        else:
+            producer.commit_transaction(TIMEOUT)
+            self.payments.append(self.payments[-1] + 2)
+        first = len(self.records)
         with clients.consumer(self.address, "transactional") as consumer:
-            for offset, end in ((3000, producer.commit_transaction), (4000, producer.abort_transaction), (5000, producer.flush)):
+            for offset, end in enumerate((producer.commit_transaction, producer.abort_transaction, producer.flush), first):
                 producer.begin_transaction()
                 producer.produce("payments", b"%d" % offset)
                 producer.flush(TIMEOUT)
                 producer.send_offsets_to_transaction([confluent_kafka.TopicPartition("orders", 0, offset)],
                                                      consumer.consumer_group_metadata(), TIMEOUT)
                 end(TIMEOUT)
-        self.offsets["transactional"] = 3000
+        self.payments.append(first)
+        self.offsets["transactional"] = first
         self.open_transaction = producer
+
+    def write_table(self, writer):
+        """Overwrites and deletes keys in every codec, and waits until this server has compacted the topic."""
+        if not self.table:
+            results(self.admin.create_topics([admin.NewTopic("table", 1, 1, config=COMPACT_SOON)]))
+            self.topics["table"] = (1, "1048588")
+        for codec in CODECS:
+            producer = clients.transactional_producer(self.address, "table", {"compression.type": codec})
+            first = max(len(self.table) - 5, 0)
+            for end in (producer.commit_transaction, producer.abort_transaction):
+                records = {b"%d" % key: None if key % 7 == 0 else f"{writer} {end.__name__} ".encode() * 5 for key in range(first, first + 10)}
+                producer.begin_transaction()
+                for key, value in records.items():
+                    producer.produce("table", value, key)
+                producer.flush(TIMEOUT)
+                end(TIMEOUT)
+                if end == producer.commit_transaction:
+                    self.table |= records
+        clients.assert_eventually(sorted(self.table.items()), lambda: self.read_table("read_uncommitted"))
+
+    def read_table(self, isolation):
+        messages = clients.read_after_roll(self.address, "table", {"isolation.level": isolation})
+        return sorted(((message.key(), message.value()) for message in messages), key=lambda record: record[0])
 
     def verify(self):
         metadata = self.admin.list_topics(timeout=TIMEOUT)
@@ -101,12 +134,12 @@ class RoundTrip(unittest.TestCase):
         read = [(message.key(), message.value(), message.headers(), message.timestamp()[1])
                 for message in clients.read_partition(self.address, "orders", 0)]
         self.assertEqual(read, self.records)
-        if self.open_transaction is not None:
-            self.assertEqual([message.value() for message in clients.read_partition(self.address, "payments", 0)], [b"3000"])
-            latest = {confluent_kafka.TopicPartition("payments", 0): admin.OffsetSpec.latest()}
-            committed = confluent_kafka.IsolationLevel.READ_COMMITTED
-            (stable,) = until("ListOffsets", lambda: results(self.admin.list_offsets(latest, isolation_level=committed)), 20)
-            self.assertEqual(stable.offset, 4)
+        self.assertEqual(self.read_table("read_committed"), sorted(self.table.items()))
+        self.assertEqual([int(message.value()) for message in clients.read_partition(self.address, "payments", 0)], self.payments)
+        latest = {confluent_kafka.TopicPartition("payments", 0): admin.OffsetSpec.latest()}
+        committed = confluent_kafka.IsolationLevel.READ_COMMITTED
+        (stable,) = until("ListOffsets", lambda: results(self.admin.list_offsets(latest, isolation_level=committed)), 20)
+        self.assertEqual(stable.offset, 3 * len(self.payments) + 1)  # each server adds six offsets and two payments
 
     def dump_log(self, option, *patterns):
         files = [path for pattern in patterns for path in sorted(self.node.data.glob(pattern))]
@@ -125,6 +158,8 @@ class RoundTrip(unittest.TestCase):
         groups = self.dump_log("--offsets-decoder", "__consumer_offsets-0/*.log")
         types = set(re.findall(r'key: \{"type":"(\d+)","data":\{"group(?:Id)?":"squall-', groups))
         self.assertEqual(types, {"1", "2", "3", "5", "6", "7", "8"} if "consumer" in self.protocols else {"1", "2"})
+        self.assertIn("payments", self.dump_log("--transaction-log-decoder", "__transaction_state-0/*.log"))
+        self.assertIn("deleteHorizonMs: OptionalLong[", self.dump_log("--deep-iteration", "table-0/*.log"))
 
     def run_squall(self, dynamic):
         self.start(self.node.start_squall)
@@ -149,11 +184,9 @@ class RoundTrip(unittest.TestCase):
         self.node.format(*["--standalone"] * dynamic)
         self.start(self.node.start_kafka)
         self.write("kafka")
-        self.write_transactions()
         self.node.stop()
         self.run_squall(dynamic)
-        if version == LATEST:
-            self.assertIn("event=feature-not-implemented feature=transaction.version finalized=2", self.node.output())
+        self.assertNotIn("event=feature-not-implemented feature=transaction.version", self.node.output())
         self.run_kafka_after_squall()
 
     def test_4_4_static_quorum(self):

@@ -2,9 +2,11 @@
 kafka_tests = [
   'differential',
   'directory',
+  'exactly_once',
   'replacement',
   'properties',
   'stored_settings',
+  'transactions',
   'verify',
 ]
 foreach name : kafka_tests

@@ -1,19 +1,25 @@
 #!/usr/bin/python3
-"""A three-node Apache Kafka cluster under acks=all load is replaced by Squall node by node, and back."""
+"""A three-node Apache Kafka cluster under acks=all load and transactional copiers is replaced by Squall node by node, and back."""
 
+import functools
+import itertools
 import pathlib
 import struct
 import tempfile
 import threading
 import unittest
 
+import applications
 import clients
 from apache_kafka import LATEST, Node
 from clients import TIMEOUT, admin, confluent_kafka, results, until
 from harness import connect, frame, read_frame, request, text
 
 PARTITIONS = 3
-PROPERTIES = {"offsets.topic.replication.factor": 3, "min.insync.replicas": 2, "default.replication.factor": 3}
+PROPERTIES = {"offsets.topic.replication.factor": 3, "min.insync.replicas": 2, "default.replication.factor": 3,
+              "transaction.state.log.replication.factor": 3, "transaction.state.log.min.isr": 2, "transaction.state.log.num.partitions": 3}
+# By target topic. Java's producer uses transaction.version 2, and librdkafka's the earlier protocol.
+COPIERS = {"java-copy": applications.java_copier, "librdkafka-copy": applications.librdkafka_copier}
 
 
 def create_topic(node, name):
@@ -56,7 +62,7 @@ class Load(threading.Thread):
 
 class Replacement(unittest.TestCase):
     def start_kafka_cluster(self):
-        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="squall-test-")))
+        self.directory = directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="squall-test-")))
         self.nodes = [self.enterContext(Node(directory / str(node_id), PROPERTIES, LATEST, node_id)) for node_id in (1, 2, 3)]
         self.bootstrap = ",".join(node.address for node in self.nodes)
         for node in self.nodes:
@@ -85,6 +91,15 @@ class Replacement(unittest.TestCase):
         until("acknowledgements", lambda: min(load.acknowledged) >= target)
         self.assertEqual(clients.committed_offset(self.bootstrap, "billing", "orders"), self.commit)
         self.commit_offset(target)
+        self.wait_for_copies(target)
+
+    def wait_for_copies(self, count):
+        def has_copied():
+            for copier in self.copiers:
+                copier.keep_running()
+            return all(clients.committed_offset(self.bootstrap, name, "orders", partition) >= count
+                       for name in COPIERS for partition in range(PARTITIONS))
+        until("the copiers", has_copied)
 
     def commit_offset(self, offset):
         partitions = [confluent_kafka.TopicPartition("orders", 0, offset)]
@@ -92,22 +107,27 @@ class Replacement(unittest.TestCase):
             until("the commit", lambda: consumer.commit(offsets=partitions, asynchronous=False))
         self.commit = offset
 
+    def numbers(self, topic, partition):
+        return [int(message.value()) for message in clients.read_partition(self.bootstrap, topic, partition)]
+
     def test_nothing_is_lost(self):
         self.start_kafka_cluster()
-        results(self.admin.create_topics([admin.NewTopic("orders", PARTITIONS, 3)]))
-        self.topics = {"orders", "__consumer_offsets"}
+        results(self.admin.create_topics([admin.NewTopic(name, PARTITIONS, 3) for name in ("orders", *COPIERS)]))
+        self.topics = {"orders", "__consumer_offsets", "__transaction_state", *COPIERS}
         self.commit_offset(1)
         load = Load(self.bootstrap)
         load.start()
         self.addCleanup(load.stop)
+        self.copiers = [self.enterContext(create(self.directory, self.bootstrap, "orders", name)) for name, create in COPIERS.items()]
+        self.wait_for_copies(1)
         for server in ("squall", "kafka"):
             for node in self.nodes:
                 self.replace(node, server, load)
         load.stop()
         self.assertEqual((load.errors, load.acknowledged), ([], [load.sent] * PARTITIONS))
-        for partition in range(PARTITIONS):
-            values = [int(message.value()) for message in clients.read_partition(self.bootstrap, "orders", partition)]
-            self.assertEqual(values, list(range(load.sent)))
+        self.wait_for_copies(load.sent)
+        for topic, partition in itertools.product(("orders", *COPIERS), range(PARTITIONS)):
+            clients.assert_eventually(list(range(load.sent)), functools.partial(self.numbers, topic, partition))
         self.assertEqual(set(self.admin.list_topics(timeout=TIMEOUT).topics), self.topics)
 
 

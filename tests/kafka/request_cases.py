@@ -54,6 +54,7 @@ class Cases:
     values: dict = dataclasses.field(default_factory=dict)
     states: tuple = ("shared topic",)
     fixed: tuple = ()  # arrays whose element is not repeated
+    required: tuple = ()  # arrays that are never empty
 
 
 ALL = [
@@ -153,7 +154,8 @@ def _field_variants(field, version, cases, parent):
         yield from elements
     else:
         yield from ((label, [one]) for label, one in elements)
-        yield " is empty", []
+        if field.name not in cases.required:
+            yield " is empty", []
         if field.name not in cases.fixed:
             yield " is repeated", [elements[0][1]] * 2
     if version in field.nullable and (field.is_array or field.fields is not None):

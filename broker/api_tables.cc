@@ -8,7 +8,7 @@ namespace squall::broker {
 
 void BrokerNode::add_broker_apis() {
   ApiTable& table = broker_apis_;
-  table.add(produce_handler(lookup_, status_, *control_, compressor_));
+  table.add(produce_handler(lookup_, status_, *control_, compressor_, verifier_));
   table.add(fetch_handler(fetch_, status_, *control_));
   table.add(list_offsets_handler(lookup_));
   table.add(metadata_handler(config_, identity_, storage_, partitions_, *control_, groups_, transactions_));
@@ -29,6 +29,8 @@ void BrokerNode::add_broker_apis() {
   table.add(describe_transactions_handler(transactions_));
   table.add(list_transactions_handler(transactions_));
   table.add(offset_for_leader_epoch_handler(lookup_));
+  table.add(write_txn_markers_handler(markers_));
+  table.add(txn_offset_commit_handler(lookup_, groups_, verifier_));
   table.add(describe_log_dirs_handler(storage_, replication_.mover()));
   table.add(alter_replica_log_dirs_handler(lookup_, storage_, replication_.mover()));
   table.add(describe_producers_handler(lookup_));

@@ -46,7 +46,11 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config, NodeObserver*
       replication_{world, config_, applied_, fetch_, *control_, [this](const log::Log& log) { on_log_moved(log); }},
       producer_ids_{world, config_.node_id, *control_, observer},
       groups_{world, config_, status_, applied_, *control_, compressor_},
-      transactions_{world, config_, status_, applied_, *control_, producer_ids_, compressor_, {}},
+      markers_{world, status_, lookup_, groups_},
+      transactions_{world,     config_,       status_,     applied_,
+                    *control_, producer_ids_, compressor_, [this](const auto& request) { return markers_.write(request); }},
+      verifier_{world, config_, applied_, *control_,
+                [this](const auto& request, std::int16_t version) { return transactions_.add_partitions(request, version); }},
       forwarded_{world, metrics_, *control_, forwardable_apis_} {
   build_api_tables();
 }
@@ -148,6 +152,7 @@ void BrokerNode::stop() {
   control_->begin_stop();
   // Fetches no longer wait, so clients would spin on an open connection while a coordinator finishes a slow write.
   broker_server_->begin_stop();
+  verifier_.stop();
   groups_.stop();  // responds to members that wait for others
   transactions_.stop();
   // A failed quorum responds to nobody, so requests that wait for the controller get no grace period.
@@ -206,6 +211,7 @@ void BrokerNode::load_partitions(UnassignedLogs unassigned) {
   partitions_.set_loaded(replication_.load(storage_.logs(), unassigned, observer_));
   groups_.follow(applied_.image(), partitions_.table());
   transactions_.follow(applied_.image(), partitions_.table());
+  verifier_.follow();
 }
 
 void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
@@ -219,6 +225,7 @@ void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
   groups_.follow(*image, partitions_.table());
   groups_.topics_changed(*before, *image, change);
   transactions_.follow(*image, partitions_.table());
+  verifier_.follow();
 }
 
 void BrokerNode::accept_connections(ListenerKind kind) {

@@ -17,6 +17,8 @@
 #include "broker/metrics/metrics_server.h"
 #include "broker/network/server.h"
 #include "broker/node/setting_warnings.h"
+#include "broker/participant/marker_writer.h"
+#include "broker/participant/transaction_verifier.h"
 #include "broker/replication/replication_service.h"
 #include "broker/transactions/transaction_service.h"
 #include "runtime/mutex.h"
@@ -97,7 +99,9 @@ class BrokerNode final : private ControlPlaneHost {
   ReplicationService replication_;
   ProducerIds producer_ids_;
   GroupService groups_;
+  MarkerWriter markers_;
   TransactionService transactions_;
+  TransactionVerifier verifier_;
 
   ApiTable forwardable_apis_;  // the controller's handlers of the requests that brokers forward
   ForwardedRequests forwarded_;

@@ -204,7 +204,7 @@ Result<void> TransactionalProducer::send_offsets(const GroupMetadata& group, std
   request.group_id = group.group;
   request.producer_id = id_.value();
   request.producer_epoch = epoch_.value();
-  request.generation_id = group.membership.generation;
+  request.generation_id_or_member_epoch = group.membership.generation;
   request.member_id = group.membership.member_id;
   request.group_instance_id = group.instance_id;
   for (const GroupOffset& one : offsets) {

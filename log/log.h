@@ -112,7 +112,8 @@ class Log : public std::enable_shared_from_this<Log> {
   // batch and record, assigns the next offsets and stamps `epoch` and, where configured, the log-append time into the bytes in
   // place. From a leader or the quorum: offsets and epochs are as given, and must not lie below the log end. One write for all.
   // May wait.
-  std::expected<AppendInfo, AppendError> append(MutableBytes batches, LeaderEpoch epoch, AppendOrigin origin);
+  std::expected<AppendInfo, AppendError> append(MutableBytes batches, LeaderEpoch epoch, AppendOrigin origin,
+                                                const TransactionRules& rules = {});
   // Nothing was ever written to it, and the first append makes its files (LogFiles::with_first_record).
   [[nodiscard]] bool lacks_files() const;
   // Makes everything below the present log end durable and moves the recovery point. Concurrent calls share a sync. May wait.
@@ -180,6 +181,8 @@ class Log : public std::enable_shared_from_this<Log> {
 
   // ---- producers ----
   [[nodiscard]] const ProducerStateManager& producers() const;
+  // See ProducerStateManager::begin_verification. Pass the result to `append`.
+  [[nodiscard]] std::expected<VerificationGuard, LogError> begin_verification(const ProducerBatch& batch, bool bumps_epoch);
 
   [[nodiscard]] LogState& state() { return *state_; }
   [[nodiscard]] const LogState& state() const { return *state_; }

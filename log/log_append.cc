@@ -61,13 +61,19 @@ std::optional<AppendInfo> duplicate_of(const LogState& log, AppendOrigin origin)
   return info;
 }
 
-std::expected<void, AppendError> check_producers(const LogState& log, ByteView bytes, AppendOrigin origin) {
+std::expected<void, AppendError> check_producers(const LogState& log, ByteView bytes, AppendOrigin origin,
+                                                 const TransactionRules& rules) {
+  if (rules.guard) {
+    for (const ProducerBatch& batch : log.appending->producer_batches) {
+      if (auto checked = log.producers.check_verified(batch, *rules.guard); !checked) return checked;
+    }
+  }
   if (auto checked = log.producers.check(log.appending->producer_batches, origin); !checked) return checked;
   for (const BatchInfo& batch : log.appending->batches) {
     if (!batch.control) continue;
     const auto marker = marker_of(protocol::RecordBatchView{bytes.subspan(batch.position, batch.bytes)});
     if (!marker) continue;
-    if (auto checked = log.producers.check(*marker, origin); !checked) return checked;
+    if (auto checked = log.producers.check(*marker, origin, rules.marker_bumps_epoch); !checked) return checked;
   }
   return {};
 }
@@ -151,14 +157,15 @@ AppendInfo info_of(const LogState& log, AppendOrigin origin, std::int64_t now_ms
 
 void emit_refusal(LogState& log, const AppendError& error) {
   const ProducerBatch& batch = log.appending->producer_batches.front();
-  const EventName name = error.code == LogError::invalid_producer_epoch ? EventName::producer_fenced : EventName::sequence_gap;
+  const EventName name = error.code == LogError::out_of_order_sequence ? EventName::sequence_gap : EventName::producer_fenced;
   log.world.emit(
       name,
       {{"partition", log.name()}, {"producer", batch.producer_id.value()}, {"sequence", std::int64_t{batch.first_sequence}}});
 }
 
 // All of an append but waiting for the flush policy.
-std::expected<AppendInfo, AppendError> append_in_turn(Log& self, MutableBytes bytes, LeaderEpoch epoch, AppendOrigin origin) {
+std::expected<AppendInfo, AppendError> append_in_turn(Log& self, MutableBytes bytes, LeaderEpoch epoch, AppendOrigin origin,
+                                                      const TransactionRules& rules) {
   LogState& log = self.state();
   const std::lock_guard turn{log.writing};
   if (const auto usable = log.usable(); !usable) return refuse(usable.error());
@@ -178,7 +185,7 @@ std::expected<AppendInfo, AppendError> append_in_turn(Log& self, MutableBytes by
     log.world.emit(EventName::duplicate_batch, {{"partition", log.name()}, {"offset", duplicate->first_offset.value()}});
     return *duplicate;
   }
-  if (auto checked = check_producers(log, bytes, origin); !checked) {
+  if (auto checked = check_producers(log, bytes, origin, rules); !checked) {
     if (!producer_batches.empty()) emit_refusal(log, checked.error());
     return std::unexpected(std::move(checked.error()));
   }
@@ -208,9 +215,14 @@ std::expected<AppendInfo, AppendError> append_in_turn(Log& self, MutableBytes by
 
 }  // namespace
 
-std::expected<AppendInfo, AppendError> Log::append(MutableBytes batches, LeaderEpoch epoch, AppendOrigin origin) {
+std::expected<VerificationGuard, LogError> Log::begin_verification(const ProducerBatch& batch, bool bumps_epoch) {
+  return state_->producers.begin_verification(batch, bumps_epoch, to_ms(state_->world.wall_now()));
+}
+
+std::expected<AppendInfo, AppendError> Log::append(MutableBytes batches, LeaderEpoch epoch, AppendOrigin origin,
+                                                   const TransactionRules& rules) {
   LogState& log = *state_;
-  auto appended = append_in_turn(*this, batches, epoch, origin);
+  auto appended = append_in_turn(*this, batches, epoch, origin, rules);
   if (!appended) return appended;
   // Outside the turn, so that appends that come meanwhile share one sync.
   if (log.log_end - log.recovery_point >= log.config->flush_messages && log.recovery_point < appended->end_offset()) {

@@ -36,7 +36,7 @@ std::expected<void, AppendError> check_one(const ProducerBatch& batch, const Kno
                                                  batch.producer_epoch, wanted, batch.first_sequence)));
     }
   }
-  if (known.in_transaction && !batch.transactional && batch.producer_epoch == known.epoch) {
+  if (known.in_transaction && !batch.transactional) {
     return std::unexpected(refused(LogError::invalid_transaction_state,
                                    fmt::format("producer {} wrote outside its open transaction", batch.producer_id)));
   }
@@ -97,7 +97,8 @@ std::expected<void, AppendError> ProducerStateManager::check(std::span<const Pro
   return {};
 }
 
-std::expected<void, AppendError> ProducerStateManager::check(const TransactionMarker& marker, AppendOrigin origin) const {
+std::expected<void, AppendError> ProducerStateManager::check(const TransactionMarker& marker, AppendOrigin origin,
+                                                             bool bumps_epoch) const {
   const ProducerEntry* entry = find(marker.producer_id);
   if (entry == nullptr || origin == AppendOrigin::replication) return {};
   if (marker.producer_epoch < entry->producer_epoch) {
@@ -105,10 +106,69 @@ std::expected<void, AppendError> ProducerStateManager::check(const TransactionMa
         refused(LogError::invalid_producer_epoch, fmt::format("producer {} has epoch {}, and its marker {}", marker.producer_id,
                                                               entry->producer_epoch, marker.producer_epoch)));
   }
+  // In the marker's own epoch only a later transaction can be open. Without one, the marker is a harmless retry (KAFKA-19999).
+  // The highest epoch cannot be bumped.
+  if (bumps_epoch && marker.producer_epoch == entry->producer_epoch && entry->current_txn_first_offset != no_offset &&
+      marker.producer_epoch.value() != std::numeric_limits<std::int16_t>::max()) {
+    reached<"log: a late marker would end the producer's next transaction">();
+    return std::unexpected(refused(LogError::invalid_producer_epoch,
+                                   fmt::format("producer {} has begun a new transaction in epoch {}, which is the marker's",
+                                               marker.producer_id, marker.producer_epoch)));
+  }
   if (marker.coordinator_epoch < entry->coordinator_epoch) {
     return std::unexpected(
         refused(LogError::coordinator_fenced,
                 fmt::format("coordinator epoch {} was seen, and {} came", entry->coordinator_epoch, marker.coordinator_epoch)));
+  }
+  return {};
+}
+
+bool ProducerStateManager::has_open_transaction(const ProducerBatch& batch) const {
+  const ProducerEntry* entry = find(batch.producer_id);
+  return entry != nullptr && entry->producer_epoch == batch.producer_epoch && entry->current_txn_first_offset != no_offset;
+}
+
+std::expected<VerificationGuard, LogError> ProducerStateManager::begin_verification(const ProducerBatch& batch,
+                                                                                    bool bumps_epoch, std::int64_t now_ms) {
+  const ProducerEntry* entry = find(batch.producer_id);
+  if (entry != nullptr && batch.producer_epoch < entry->producer_epoch)
+    return std::unexpected(LogError::invalid_producer_epoch);
+  if (has_open_transaction(batch)) return VerificationGuard::none;
+  Verification& verification = verifications_.change()[batch.producer_id];
+  if (verification.guard == VerificationGuard::none) verification.guard = VerificationGuard{++last_guard_};
+  verification.began_ms = now_ms;
+  if (batch.producer_epoch > verification.epoch) {
+    verification.epoch = batch.producer_epoch;
+    verification.lowest_sequence = batch.first_sequence;
+    verification.bumps_epoch = bumps_epoch;
+  } else if (batch.producer_epoch == verification.epoch) {
+    verification.lowest_sequence = std::min(verification.lowest_sequence, batch.first_sequence);
+  }
+  return verification.guard;
+}
+
+std::expected<void, AppendError> ProducerStateManager::check_verified(const ProducerBatch& batch,
+                                                                      VerificationGuard guard) const {
+  if (has_open_transaction(batch)) return {};
+  const ProducerEntry* entry = find(batch.producer_id);
+  if (entry != nullptr && batch.producer_epoch < entry->producer_epoch) {
+    return std::unexpected(
+        refused(LogError::invalid_producer_epoch, fmt::format("producer {} has epoch {}, and wrote with {}", batch.producer_id,
+                                                              entry->producer_epoch, batch.producer_epoch)));
+  }
+  const auto found = verifications_->find(batch.producer_id);
+  if (found == verifications_->end() || found->second.guard != guard) {
+    reached<"log: a transaction ends between the verification of a write and its append">();
+    return std::unexpected(refused(LogError::invalid_transaction_state, "The record is not part of an ongoing transaction."));
+  }
+  // An unknown producer may normally start at any sequence. But a batch must not overtake one whose verification failed, and
+  // under version 2 every transaction starts at 0.
+  const std::int32_t first = found->second.bumps_epoch ? 0 : found->second.lowest_sequence;
+  if (entry == nullptr && batch.first_sequence > first) {
+    reached<"log: a transactional batch overtakes one that was not verified">();
+    return std::unexpected(refused(LogError::out_of_order_sequence,
+                                   fmt::format("producer {} epoch {}: sequence {} is next, and {} came", batch.producer_id,
+                                               batch.producer_epoch, first, batch.first_sequence)));
   }
   return {};
 }
@@ -125,6 +185,7 @@ void ProducerStateManager::update(const ProducerBatch& batch, std::int64_t now_m
               batch.timestamp_ms});
   entry.last_timestamp_ms = batch.timestamp_ms;
   entry.last_seen_ms = now_ms;
+  if (batch.transactional && !verifications_->empty()) verifications_.change().erase(batch.producer_id);
   if (batch.transactional && entry.current_txn_first_offset == no_offset) {
     entry.current_txn_first_offset = batch.first_offset;
     open_transactions_.change().emplace(batch.first_offset, batch.producer_id);
@@ -132,6 +193,11 @@ void ProducerStateManager::update(const ProducerBatch& batch, std::int64_t now_m
 }
 
 std::optional<CompletedTransaction> ProducerStateManager::update(const TransactionMarker& marker, std::int64_t now_ms) {
+  // Under version 2, a marker has the epoch of the next transaction, whose verification may have begun.
+  if (const auto found = verifications_->find(marker.producer_id);
+      found != verifications_->end() && !(found->second.bumps_epoch && found->second.epoch == marker.producer_epoch)) {
+    verifications_.change().erase(marker.producer_id);
+  }
   ProducerEntry& entry = producers_.change()[marker.producer_id];
   entry.producer_id = marker.producer_id;
   if (entry.producer_epoch != marker.producer_epoch) {
@@ -184,6 +250,9 @@ void ProducerStateManager::on_log_start(Offset log_start) {
 
 std::size_t ProducerStateManager::remove_expired(std::int64_t now_ms, std::int64_t expiration_ms) {
   constexpr std::int64_t grace_ms = 600'000;  // five times the default of delivery.timeout.ms
+  if (!verifications_->empty()) {
+    std::erase_if(verifications_.change(), [&](const auto& item) { return now_ms - item.second.began_ms >= grace_ms; });
+  }
   const bool in_grace = reset_ms_ >= 0 && now_ms - reset_ms_ < std::min(expiration_ms, grace_ms);
   if (producers_->empty() || in_grace) return 0;
   return std::erase_if(producers_.change(), [&](const auto& item) {
@@ -196,6 +265,7 @@ void ProducerStateManager::reset(std::span<const ProducerEntry> entries, Offset 
   producers_.reset();
   open_transactions_.reset();
   unreplicated_.reset();
+  verifications_.reset();
   end_ = end;
   reset_ms_ = now_ms;
   for (const ProducerEntry& entry : entries) {

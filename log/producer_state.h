@@ -60,6 +60,17 @@ struct TransactionMarker {
   std::int64_t timestamp_ms = -1;
 };
 
+// Proof that a write was verified with the coordinator, and that no marker has ended its transaction since (KIP-890).
+enum class VerificationGuard : std::uint64_t { none = 0 };
+
+// The rules of KIP-890 for one append.
+struct TransactionRules {
+  // If set, a transactional batch needs an open transaction in its epoch, or this guard must still be valid.
+  std::optional<VerificationGuard> guard = std::nullopt;
+  // Transaction version 2: a marker has a higher epoch than the transaction that it ends (KIP-1228).
+  bool marker_bumps_epoch = false;
+};
+
 struct CompletedTransaction {
   ProducerId producer_id = no_producer;
   Offset first_offset = no_offset;
@@ -105,7 +116,16 @@ class ProducerStateManager {
   [[nodiscard]] std::optional<KeptBatch> find_duplicate(const ProducerBatch& batch) const;
   // Whether the batches, in order, may follow what is known. They are checked as if each were applied before the next.
   [[nodiscard]] std::expected<void, AppendError> check(std::span<const ProducerBatch> batches, AppendOrigin origin) const;
-  [[nodiscard]] std::expected<void, AppendError> check(const TransactionMarker& marker, AppendOrigin origin) const;
+  [[nodiscard]] std::expected<void, AppendError> check(const TransactionMarker& marker, AppendOrigin origin,
+                                                       bool bumps_epoch = false) const;
+
+  // ---- verification of a transaction's first write (KIP-890) ----
+  // Call before asking the coordinator. Returns `none` if the transaction is already open here, so that there is nothing to
+  // ask, and invalid_producer_epoch for a fenced producer. `bumps_epoch`: the producer uses transaction version 2.
+  [[nodiscard]] std::expected<VerificationGuard, LogError> begin_verification(const ProducerBatch& batch, bool bumps_epoch,
+                                                                              std::int64_t now_ms);
+  // Whether a transactional batch may be written now.
+  [[nodiscard]] std::expected<void, AppendError> check_verified(const ProducerBatch& batch, VerificationGuard guard) const;
 
   // ---- after the write, in offset order ----
   void update(const ProducerBatch& batch, std::int64_t now_ms);
@@ -138,10 +158,23 @@ class ProducerStateManager {
   void check_invariants() const;
 
  private:
+  // Lasts from the first attempt to verify a write until a write or a marker of that producer is applied.
+  struct Verification {
+    VerificationGuard guard = VerificationGuard::none;
+    ProducerEpoch epoch = no_producer_epoch;     // the highest that was attempted
+    std::int32_t lowest_sequence = no_sequence;  // attempted in that epoch
+    bool bumps_epoch = false;
+    std::int64_t began_ms = -1;
+  };
+
+  [[nodiscard]] bool has_open_transaction(const ProducerBatch& batch) const;
+
   // Most partitions of a large cluster have had none of them.
   Rare<std::map<ProducerId, ProducerEntry>> producers_;
   Rare<std::map<Offset, ProducerId>> open_transactions_;  // by first offset
   Rare<std::map<Offset, Offset>> unreplicated_;           // ended: first offset -> offset of its marker
+  Rare<std::map<ProducerId, Verification>> verifications_;
+  std::uint64_t last_guard_ = 0;
   Offset end_{0};
   std::int64_t reset_ms_ = -1;
 };

@@ -12,12 +12,25 @@ namespace squall::broker {
 using protocol::ErrorCode;
 using runtime::EventName;
 
+namespace {
+
+protocol::BatchOptions batch_options_of(const RecordTransaction& transaction) {
+  return {.transactional = true,
+          .control = transaction.is_marker,
+          .producer_id = transaction.producer_id,
+          .producer_epoch = transaction.producer_epoch,
+          .base_sequence = transaction.is_marker ? protocol::no_sequence : 0};
+}
+
+}  // namespace
+
 CoordinatorShard::CoordinatorShard(runtime::World& world, PartitionRef partition, protocol::Compressor& compressor)
     : world_{world},
       partition_{std::move(partition)},
       compressor_{compressor},
       leadership_{partition_->leaderships_ended()},
-      batch_bytes_max_{static_cast<std::size_t>(partition_->log().config().max_message_bytes)} {}
+      batch_bytes_max_{static_cast<std::size_t>(partition_->log().config().max_message_bytes)},
+      transaction_appended_{world} {}
 
 bool CoordinatorShard::remains() const {
   return !stopped_ && partition_->online() && partition_->leaderships_ended() == leadership_;
@@ -80,6 +93,8 @@ void CoordinatorShard::unload() {
 void CoordinatorShard::refuse_all(ErrorCode error) {
   loaded_ = false;
   written_.clear();
+  unappended_.clear();
+  transaction_appended_.wake_all();
   held_.clear();
   marks_.clear();
   discard(error);
@@ -95,9 +110,14 @@ ErrorCode CoordinatorShard::admit(bool writes) {
   return ErrorCode::none;
 }
 
-void CoordinatorShard::write(std::vector<CoordinatorRecord> records) {
+void CoordinatorShard::write(std::vector<CoordinatorRecord> records, const std::optional<RecordTransaction>& transaction) {
   SQUALL_ASSERT(loaded_ && !records.empty(), "a loaded state machine writes at least one record");
-  written_.push_back(std::move(records));
+  if (transaction) unappended_.insert(transaction->producer_id);
+  written_.push_back({std::move(records), transaction});
+}
+
+void CoordinatorShard::wait_until_appended(ProducerId producer) {
+  while (unappended_.contains(producer)) (void)transaction_appended_.wait();
 }
 
 void CoordinatorShard::hold_until_committed(CoordinatorPosition position, std::move_only_function<void()> action) {
@@ -135,12 +155,15 @@ bool CoordinatorShard::append_batch() {
     const protocol::NullableBytes value = record.value ? protocol::NullableBytes{*record.value} : std::nullopt;
     return protocol::RecordBatchBuilder::record_bytes_max(ByteView{record.key}, value);
   };
-  builder_.start({});
+  const std::optional<RecordTransaction> transaction = written_.front().transaction;
+  const std::size_t steps = written_.size();
+  builder_.start(transaction ? batch_options_of(*transaction) : protocol::BatchOptions{});
   while (!written_.empty()) {
-    std::vector<CoordinatorRecord>& step = written_.front();
+    std::vector<CoordinatorRecord>& step = written_.front().records;
     std::size_t bytes = 0;
     for (const CoordinatorRecord& record : step) bytes += bytes_of(record);
     const bool empty = builder_.record_count() == 0;
+    if (!empty && (transaction || written_.front().transaction)) break;
     if (!empty && builder_.size_bytes() + bytes > batch_bytes_max_) break;
     std::size_t taken = 0;
     for (const CoordinatorRecord& record : step) {
@@ -153,8 +176,14 @@ bool CoordinatorShard::append_batch() {
     if (!step.empty()) break;
     written_.pop_front();
   }
-  const auto appended = partition_->append(builder_.finish());
+  const bool ends_transactional_step = transaction && written_.size() < steps;
+  const auto appended =
+      partition_->append(builder_.finish(), transaction ? log::AppendOrigin::coordinator : log::AppendOrigin::client);
   if (!appended) return false;
+  if (ends_transactional_step) {
+    unappended_.erase(unappended_.find(transaction->producer_id));
+    transaction_appended_.wake_all();
+  }
   marks_.push_back({appended_, appended->end_offset()});
   return true;
 }

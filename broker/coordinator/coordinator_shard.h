@@ -11,6 +11,8 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
+#include <set>
 #include <vector>
 
 #include "broker/coordinator/record.h"
@@ -19,6 +21,7 @@
 #include "protocol/compression.h"
 #include "protocol/error_code.h"
 #include "protocol/record_batch_builder.h"
+#include "runtime/wait_queue.h"
 
 namespace squall::broker {
 
@@ -49,7 +52,10 @@ class CoordinatorShard {
   // that `writes` while the ISR is too small, COORDINATOR_NOT_AVAILABLE.
   [[nodiscard]] protocol::ErrorCode admit(bool writes);
   // Queues the records of one step. They go into one batch if they fit. Call `stepped` afterwards.
-  void write(std::vector<CoordinatorRecord> records);
+  // The records of a `transaction` get batches of their own.
+  void write(std::vector<CoordinatorRecord> records, const std::optional<RecordTransaction>& transaction = std::nullopt);
+  // May wait. Afterwards the log's producer state reflects all that was written for `producer`, until the caller next waits.
+  void wait_until_appended(ProducerId producer);
   [[nodiscard]] bool is_committed(CoordinatorPosition position) const { return position <= committed_; }
   // Runs `action` on the shard's fiber when `position` is committed, or never if the state machine is discarded first.
   void hold_until_committed(CoordinatorPosition position, std::move_only_function<void()> action);
@@ -74,6 +80,10 @@ class CoordinatorShard {
   // The shard's fiber is about to exit.
   virtual void on_exit() {}
 
+  struct Written {
+    std::vector<CoordinatorRecord> records;
+    std::optional<RecordTransaction> transaction;
+  };
   struct Mark {
     CoordinatorPosition position = 0;
     Offset end;  // of the log, once it held all records up to that position
@@ -106,7 +116,9 @@ class CoordinatorShard {
   WatchList work_;                      // the fiber watches it
   Instant sleeps_until_ = end_of_time;  // unless it is woken
 
-  std::deque<std::vector<CoordinatorRecord>> written_;  // to be appended: the records of each step
+  std::deque<Written> written_;           // to be appended: the records of each step
+  std::multiset<ProducerId> unappended_;  // one entry for each transactional step that is not in the log yet
+  runtime::WaitQueue transaction_appended_;
   CoordinatorPosition appended_ = 0;
   std::deque<Mark> marks_;
   CoordinatorPosition committed_ = 0;

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "base/bytes.h"
+#include "base/types.h"
 
 namespace squall::broker {
 
@@ -12,6 +13,13 @@ namespace squall::broker {
 struct CoordinatorRecord {
   ByteBuffer key;
   std::optional<ByteBuffer> value;
+};
+
+// The transaction that the records of one step belong to.
+struct RecordTransaction {
+  ProducerId producer_id = no_producer;
+  ProducerEpoch producer_epoch{-1};
+  bool is_marker = false;  // the step's only record is the control record that ends the transaction
 };
 
 // The number of records that a state machine has written. Everything that it was loaded from counts as the first.

@@ -8,6 +8,7 @@
 #include "broker/groups/core/group_step.h"
 #include "protocol/error_code.h"
 #include "protocol/record.h"
+#include "protocol/record_batch.h"
 
 namespace squall::broker {
 
@@ -20,7 +21,7 @@ class GroupShardObserver {
   virtual ~GroupShardObserver() = default;
 
   virtual void load_began() = 0;
-  virtual void replayed(const protocol::RecordView& record) = 0;
+  virtual void replayed(const protocol::RecordBatchView& batch, const protocol::RecordView& record) = 0;
   // The shard is about to run the timers that are due, if any.
   virtual void timers_checked(const GroupMoment& at) = 0;
   // Called before the effects are carried out.

@@ -94,10 +94,15 @@ void GroupService::topics_changed(const MetadataImage& before, const MetadataIma
   for (const auto& [index, shard] : shards_.by_partition()) shard->topics_changed();
 }
 
-GroupOutcome GroupService::ask_shard(const GroupAsker& asker, std::string_view group, const GroupRequest& request) {
+std::optional<std::int32_t> GroupService::partition_of(std::string_view group) const {
   const MetadataImage::Topic topic = image()->find(offsets_topic_name);
-  if (topic == nullptr) return std::unexpected(ErrorCode::not_coordinator);
-  const auto shard = shards_.find(coordinator_partition(group, static_cast<std::int32_t>(topic->partitions.size())));
+  if (topic == nullptr) return std::nullopt;
+  return coordinator_partition(group, static_cast<std::int32_t>(topic->partitions.size()));
+}
+
+GroupOutcome GroupService::ask_shard(const GroupAsker& asker, std::string_view group, const GroupRequest& request) {
+  const auto partition = partition_of(group);
+  const auto shard = partition ? shards_.find(*partition) : nullptr;
   if (shard == nullptr) return std::unexpected(ErrorCode::not_coordinator);
   return shard->ask(asker, request);
 }

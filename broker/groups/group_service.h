@@ -45,6 +45,10 @@ class GroupService {
     if (!outcome) return std::unexpected(outcome.error());
     return std::get<typename GroupAnswerTo<Request>::Type>(std::move(*outcome));
   }
+  // The partition of `__consumer_offsets` that holds the group. Empty if the topic does not exist.
+  [[nodiscard]] std::optional<std::int32_t> partition_of(std::string_view group) const;
+  // Null unless this broker leads the partition. Hold the result while waiting.
+  [[nodiscard]] std::shared_ptr<GroupShard> shard(std::int32_t partition) const { return shards_.find(partition); }
   // The published metadata, by which handlers resolve topic ids and features.
   [[nodiscard]] const ImageRef& image() const { return control_.image(); }
   // The groups of all shards. COORDINATOR_LOAD_IN_PROGRESS if one is not loaded.

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "base/assert.h"
+#include "broker/partition/topic_lookup.h"
 #include "protocol/framing.h"
 #include "runtime/events.h"
 
@@ -28,51 +29,40 @@ GroupShard::GroupShard(runtime::World& world, PartitionRef partition, protocol::
 GroupMoment GroupShard::moment() const { return {world().now(), to_ms(world().wall_now()), &topics_}; }
 
 void GroupShard::begin_load() {
-  pending_offsets_ = {};
   if (observer_) observer_->load_began();
   coordinator_ = std::make_unique<GroupCoordinator>(config_, Random{random_.next()});
 }
 
 void GroupShard::replay(const protocol::RecordBatchView& batch, const protocol::RecordView& record) {
   SQUALL_ASSERT(!has_finished_loading(), "no request is admitted while the log is replayed");
-  if (observer_) observer_->replayed(record);
+  if (observer_) observer_->replayed(batch, record);
   if (!record.key) return;
   if (batch.is_control()) {
     const auto type = protocol::control_type_of(record);
     const bool commit = type == protocol::ControlType::commit;
-    if (commit || type == protocol::ControlType::abort) end_transaction(batch.producer_id(), commit);
-  } else if (batch.is_transactional()) {
-    PendingOffsets::Record pending{
-        .key = ByteBuffer{record.key->begin(), record.key->end()}, .value = {}, .offset = record.offset};
-    if (record.value) pending.value.emplace(record.value->begin(), record.value->end());
-    pending_offsets_.add(batch.producer_id(), std::move(pending));
+    if (commit || type == protocol::ControlType::abort) coordinator_->replay_marker(batch.producer_id(), commit);
   } else {
-    apply_record(*record.key, record.value, record.offset);
+    apply_record(batch, *record.key, record.value);
   }
 }
 
-void GroupShard::end_transaction(ProducerId producer, bool commit) {
-  const std::vector<PendingOffsets::Record> records = pending_offsets_.take(producer);
-  if (!commit) return;
-  for (const PendingOffsets::Record& record : records) {
-    apply_record(record.key, record.value ? protocol::NullableBytes{*record.value} : std::nullopt, record.offset);
-  }
-}
-
-// Skips record types from later versions.
-void GroupShard::apply_record(ByteView key_bytes, protocol::NullableBytes value_bytes, Offset offset) {
-  pending_offsets_.supersede(key_bytes, offset);
+// Skips record types from later versions. Only offsets are written in transactions.
+void GroupShard::apply_record(const protocol::RecordBatchView& batch, ByteView key_bytes, protocol::NullableBytes value_bytes) {
   const auto key = protocol::decode_group_key(key_bytes);
   if (!key) return;
-  if (!value_bytes) {
-    coordinator_->replay(*key, nullptr);
-  } else if (const auto value = protocol::decode_group_value(load_be<std::int16_t>(key_bytes.data()), *value_bytes)) {
+  if (!value_bytes) return coordinator_->replay(*key, nullptr);
+  const auto value = protocol::decode_group_value(load_be<std::int16_t>(key_bytes.data()), *value_bytes);
+  if (!value) return;
+  const auto* const offset_key = std::get_if<protocol::OffsetCommitKey>(&*key);
+  const auto* const offset = std::get_if<protocol::OffsetCommitValue>(&*value);
+  if (batch.is_transactional() && offset_key != nullptr && offset != nullptr) {
+    coordinator_->replay_pending(batch.producer_id(), *offset_key, *offset);
+  } else {
     coordinator_->replay(*key, &*value);
   }
 }
 
 void GroupShard::end_load() {
-  pending_offsets_ = {};  // transactions that are still open have no effect
   const GroupMoment at = moment();
   GroupEffects effects = coordinator_->loaded(at);
   SQUALL_ASSERT(coordinator_->position() == loaded_position + effects.records.size(), "the loaded log counts as one record");
@@ -123,10 +113,49 @@ GroupOutcome GroupShard::ask(const GroupAsker& asker, const GroupRequest& reques
   return outcome;
 }
 
+// The state machine applies a record before the log has it, and a rejected append would force a reload. So the log's checks run
+// first. Their result holds until the append, because this shard is the partition's only writer.
+GroupOutcome GroupShard::commit_in_transaction(const GroupAsker& asker, const TransactionalCommit& request,
+                                               std::optional<log::VerificationGuard> guard) {
+  wait_until_appended(request.producer_id);
+  if (is_loaded()) {
+    const log::ProducerStateManager& producers = partition().log().producers();
+    const log::ProducerBatch batch{.producer_id = request.producer_id,
+                                   .producer_epoch = request.producer_epoch,
+                                   .first_sequence = 0,
+                                   .transactional = true};
+    const auto checked =
+        guard ? producers.check_verified(batch, *guard) : producers.check({&batch, 1}, log::AppendOrigin::coordinator);
+    if (!checked) return std::unexpected(error_code_of(checked.error().code));
+  }
+  return ask(asker, &request);
+}
+
+protocol::ErrorCode GroupShard::end_transaction(const OffsetsMarker& marker, bool bumps_epoch) {
+  wait_until_appended(marker.producer_id);
+  if (is_loaded()) {
+    const log::TransactionMarker logged{.producer_id = marker.producer_id,
+                                        .producer_epoch = marker.producer_epoch,
+                                        .commit = marker.commit,
+                                        .coordinator_epoch = marker.coordinator_epoch};
+    const auto checked = partition().log().producers().check(logged, log::AppendOrigin::coordinator, bumps_epoch);
+    if (!checked) return error_code_of(checked.error().code);
+  }
+  CoordinatorRequestId admitted = 0;
+  const GroupOutcome outcome = serve(true, [&](CoordinatorRequestId id) {
+    admitted = id;
+    const GroupMoment at = moment();
+    carry_out(GroupStep::Marker{id, &marker}, at, coordinator_->end_transaction(id, marker));
+  });
+  const protocol::ErrorCode error = outcome ? protocol::ErrorCode::none : outcome.error();
+  if (observer_) observer_->responded(admitted, error);
+  return error;
+}
+
 void GroupShard::carry_out(const GroupStep::Input& input, const GroupMoment& at, GroupEffects effects) {
   if (observer_) observer_->stepped({.at = at, .input = input, .effects = effects, .coordinator = *coordinator_});
   const bool wrote = !effects.records.empty();
-  if (wrote) write(std::move(effects.records));
+  if (wrote) write(std::move(effects.records), effects.transaction);
   for (GroupNews& news : effects.news) {
     const GroupPosition after = news.after;
     if (is_committed(after)) {

@@ -11,7 +11,6 @@
 #include "broker/coordinator/request_shard.h"
 #include "broker/groups/core/group_coordinator.h"
 #include "broker/groups/group_observer.h"
-#include "broker/groups/pending_offsets.h"
 
 namespace squall::broker {
 
@@ -34,6 +33,11 @@ class GroupShard final : public RequestShard<GroupAnswer> {
   // May wait: for other members, and until what the answer stands on is committed. NOT_COORDINATOR,
   // COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE: nothing can be written now, or it is not known to be committed.
   GroupOutcome ask(const GroupAsker& asker, const GroupRequest& request);
+  // May wait, as `ask`. `guard` is as in log::TransactionRules. Also fails with INVALID_PRODUCER_EPOCH or INVALID_TXN_STATE.
+  GroupOutcome commit_in_transaction(const GroupAsker& asker, const TransactionalCommit& request,
+                                     std::optional<log::VerificationGuard> guard);
+  // May wait, until the marker is committed. Fails as `ask`, or with INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED.
+  protocol::ErrorCode end_transaction(const OffsetsMarker& marker, bool bumps_epoch);
   // Only if it is loaded.
   [[nodiscard]] std::vector<ListedGroup> list() const { return coordinator_->list(); }
   void topics_deleted(const std::set<std::string>& topics);
@@ -52,10 +56,8 @@ class GroupShard final : public RequestShard<GroupAnswer> {
   void carry_out(const GroupStep::Input& input, const GroupMoment& at, GroupEffects effects);
   void emit(const GroupNews& news) const;
 
-  void apply_record(ByteView key_bytes, protocol::NullableBytes value_bytes, Offset offset);
-  void end_transaction(ProducerId producer, bool commit);
+  void apply_record(const protocol::RecordBatchView& batch, ByteView key_bytes, protocol::NullableBytes value_bytes);
 
-  PendingOffsets pending_offsets_;  // only during the load
   const GroupTopics& topics_;
   GroupConfig config_;
   Random random_;

@@ -2,5 +2,4 @@ broker_sources += files(
   'group_service.cc',
   'group_shard.cc',
   'group_topics.cc',
-  'pending_offsets.cc',
 )

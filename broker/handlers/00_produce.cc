@@ -6,6 +6,7 @@
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/handlers/handler.h"
 #include "broker/handlers/internal_topics.h"
+#include "broker/handlers/produce_verification.h"
 #include "broker/node/node_status.h"
 #include "broker/partition/recompress.h"
 #include "broker/partition/topic_lookup.h"
@@ -46,6 +47,7 @@ struct ProduceCall {
   protocol::ProduceResponse& response;
   std::vector<Waiting> waiting;
   std::vector<SequenceGap> gaps;
+  ProduceVerification verification{};
   bool any_error = false;
 };
 
@@ -87,10 +89,6 @@ ErrorCode check_records(std::int16_t version, const protocol::Records& records, 
     why = "Java consumers cannot read this LZ4 data: a batch must be one frame of independent blocks, without a dictionary.";
     return ErrorCode::invalid_record;
   }
-  if (batch.is_transactional()) {
-    why = "Transactions are not supported.";
-    return ErrorCode::invalid_txn_state;
-  }
   return ErrorCode::none;
 }
 
@@ -131,6 +129,12 @@ void append_one(ProduceCall& call, std::string_view topic, Uuid topic_id, const 
   if (is_internal_topic(partition->name().topic)) {
     return refuse(answer, ErrorCode::invalid_topic_exception, "Clients may not write to an internal topic.");
   }
+  log::TransactionRules rules;
+  if (protocol::RecordBatchView{data.records.bytes}.is_transactional()) {
+    const auto verified = call.verification.result(data, *partition);
+    if (!verified) return refuse(answer, verified.error().code, verified.error().message);
+    rules = *verified;
+  }
   call.context.world.charge(runtime::Cost::checksummed_byte, data.records.bytes.size());
   call.context.metrics.batches_in->add();
   call.context.metrics.records_bytes_in->add(data.records.bytes.size());
@@ -149,7 +153,7 @@ void append_one(ProduceCall& call, std::string_view topic, Uuid topic_id, const 
   }
   const LeaderEpoch epoch = partition->leader_epoch();
   const std::uint64_t leadership = partition->leaderships_ended();
-  const auto appended = partition->append(bytes);
+  const auto appended = partition->append(bytes, log::AppendOrigin::client, rules);
   if (!appended) {
     note_append_error(answer, appended.error());
     // To a leader of yesterday the next leader's sequences are ahead of its own; but a gap ends an idempotent producer for
@@ -228,7 +232,7 @@ void hint_leaders(ProduceCall& call) {
 }
 
 Disposition handle(RequestContext& context, const PartitionLookup& partitions, NodeStatus& status, ControlPlane& control,
-                   protocol::Compressor& compressor) {
+                   protocol::Compressor& compressor, TransactionVerifier& verifier) {
   ProduceCall call{.context = context,
                    .partitions = partitions,
                    .status = status,
@@ -240,6 +244,9 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions, N
                    .gaps = {}};
   if (!context.decode_body(call.request)) return Disposition::close;
   const bool acks_known = call.request.acks >= -1 && call.request.acks <= 1;
+  // The connection reads no further request meanwhile, so pipelined batches keep their order.
+  if (acks_known && call.request.transactional_id)
+    call.verification.run(context, partitions, naming_of(context), verifier, call.request);
   std::size_t partition_count = 0;
   call.response.responses.resize(call.request.topic_data.size());
   call.response.node_endpoints.clear();
@@ -280,12 +287,12 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions, N
 }  // namespace produce_api
 
 ApiHandler produce_handler(const PartitionLookup& partitions, NodeStatus& status, ControlPlane& control,
-                           protocol::Compressor& compressor) {
+                           protocol::Compressor& compressor, TransactionVerifier& verifier) {
   return {.key = 0,
           .min = 3,
           .max = 13,
           .advertised_min = 0,
-          .handle = bind_handler(&produce_api::handle, partitions, status, control, compressor)};
+          .handle = bind_handler(&produce_api::handle, partitions, status, control, compressor, verifier)};
 }
 
 }  // namespace squall::broker

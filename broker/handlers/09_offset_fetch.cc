@@ -17,6 +17,7 @@ constexpr std::int16_t first_with_topic_ids = 10;
 FetchGroupOffsets only_group(const OffsetFetchRequest& request) {
   FetchGroupOffsets group;
   group.group_id = request.group_id;
+  group.require_stable = request.require_stable;
   if (!request.topics) {
     group.topics = std::nullopt;
     return group;
@@ -112,8 +113,8 @@ Disposition handle(RequestContext& context, GroupService& groups) {
     answer_only_group(request, std::move(group), context.version, response);
     context.metrics.error(response.error_code);
   }
-  for (FetchGroupOffsets& group : request.groups) {
-    response.groups.push_back(fetch(context, groups, std::move(group)));
+  for (auto& group : request.groups) {
+    response.groups.push_back(fetch(context, groups, {std::move(group), request.require_stable}));
     if (must_not_be_told(response.groups.back())) return Disposition::unanswered;
     context.metrics.error(response.groups.back().error_code);
   }

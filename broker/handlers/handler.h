@@ -14,6 +14,7 @@ class ControlPlane;
 struct FetchService;
 class GroupService;
 class LocalPartitions;
+class MarkerWriter;
 class MetadataSource;
 class NodeStatus;
 class NodeStorage;
@@ -22,9 +23,10 @@ struct PartitionLookup;
 class ProducerIds;
 class QuorumMember;
 class TransactionService;
+class TransactionVerifier;
 
 [[nodiscard]] ApiHandler produce_handler(const PartitionLookup& partitions, NodeStatus& status, ControlPlane& control,
-                                         protocol::Compressor& compressor);
+                                         protocol::Compressor& compressor, TransactionVerifier& verifier);
 [[nodiscard]] ApiHandler fetch_handler(FetchService& fetch, NodeStatus& status, ControlPlane& control);
 [[nodiscard]] ApiHandler list_offsets_handler(const PartitionLookup& partitions);
 [[nodiscard]] ApiHandler metadata_handler(const BrokerConfig& config, const NodeIdentity& identity, const NodeStorage& storage,
@@ -48,6 +50,9 @@ class TransactionService;
 [[nodiscard]] ApiHandler describe_transactions_handler(TransactionService& transactions);
 [[nodiscard]] ApiHandler list_transactions_handler(TransactionService& transactions);
 [[nodiscard]] ApiHandler offset_for_leader_epoch_handler(const PartitionLookup& partitions);
+[[nodiscard]] ApiHandler write_txn_markers_handler(MarkerWriter& markers);
+[[nodiscard]] ApiHandler txn_offset_commit_handler(const PartitionLookup& partitions, GroupService& groups,
+                                                   TransactionVerifier& verifier);
 [[nodiscard]] ApiHandler describe_configs_handler(const BrokerConfig& config, const MetadataSource& metadata);
 [[nodiscard]] ApiHandler describe_log_dirs_handler(const NodeStorage& storage, const ReplicaMover& mover);
 [[nodiscard]] ApiHandler delete_groups_handler(GroupService& groups);

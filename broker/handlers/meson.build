@@ -19,6 +19,8 @@ broker_sources += files(
   '24_add_partitions_to_txn.cc',
   '25_add_offsets_to_txn.cc',
   '26_end_txn.cc',
+  '27_write_txn_markers.cc',
+  '28_txn_offset_commit.cc',
   '32_describe_configs.cc',
   '34_alter_replica_log_dirs.cc',
   '35_describe_log_dirs.cc',
@@ -35,4 +37,5 @@ broker_sources += files(
   'cluster_nodes.cc',
   'forwarding.cc',
   'no_security.cc',
+  'produce_verification.cc',
 )

@@ -111,7 +111,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // ---- as a leader ----
   [[nodiscard]] protocol::ErrorCode admit_produce(std::int16_t acks) const;
   // Appends a client's batches, then moves the high watermark. Admitted just before, without a wait between. May wait.
-  std::expected<log::AppendInfo, log::AppendError> append(MutableBytes batches);
+  std::expected<log::AppendInfo, log::AppendError> append(MutableBytes batches,
+                                                          log::AppendOrigin origin = log::AppendOrigin::client,
+                                                          const log::TransactionRules& rules = {});
   // What became of an append of acks=all that ended at `end`, when `leaderships_ended` was `leadership`; empty: it is not
   // known yet. REQUEST_TIMED_OUT if it never will be here, for the leadership has ended. Kafka answers NOT_LEADER_OR_FOLLOWER,
   // which librdkafka takes for "not persisted": it puts the records into other batches than before, and if the next leader has

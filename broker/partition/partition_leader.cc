@@ -18,11 +18,12 @@ ErrorCode Partition::admit_produce(std::int16_t acks) const {
   return alone_ ? ErrorCode::none : core_.leader()->admit_produce(acks);
 }
 
-std::expected<log::AppendInfo, log::AppendError> Partition::append(MutableBytes batches) {
+std::expected<log::AppendInfo, log::AppendError> Partition::append(MutableBytes batches, log::AppendOrigin origin,
+                                                                   const log::TransactionRules& rules) {
   SQUALL_ASSERT(leads_, "only a leader takes what clients produce");
   const Writing writing{*this};
   const Offset stable = log_->last_stable_offset();
-  auto appended = log_->append(batches, leader_epoch(), log::AppendOrigin::client);
+  auto appended = log_->append(batches, leader_epoch(), origin, rules);
   if (log_->last_stable_offset() != stable) watchers_.notify();  // a transaction has ended
   log_moved();
   return appended;

@@ -99,10 +99,12 @@ std::expected<std::string, StartError> formatted_cluster(runtime::World& world, 
 }
 
 raft::Records first_records(const BrokerConfig& config) {
-  const std::map<std::string, std::int16_t> features{
-      {std::string{raft::metadata_version_feature}, raft::metadata_version_default},
-      {std::string{raft::elr_version_feature}, 1},
-      {std::string{raft::group_version_feature}, 1}};
+  std::map<std::string, std::int16_t> features{{std::string{raft::metadata_version_feature}, raft::metadata_version_default},
+                                               {std::string{raft::elr_version_feature}, 1},
+                                               {std::string{raft::group_version_feature}, 1}};
+  if (!config.boolean("zookeeper.metadata.migration.enable")) {
+    features.emplace(raft::transaction_version_feature, raft::transaction_version_max);
+  }
   return raft::bootstrap_records(features, BrokerConfigSchema{config});
 }
 

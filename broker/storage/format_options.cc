@@ -166,6 +166,10 @@ std::expected<raft::Records, std::string> format_records(const BrokerConfig& con
   if (level >= first_with_consumer_protocol) levels.try_emplace(std::string{raft::group_version_feature}, 1);
   const bool migrates = config.boolean("zookeeper.metadata.migration.enable");  // znodes have no place for them
   if (level >= first_with_eligible_replicas && !migrates) levels.try_emplace(std::string{raft::elr_version_feature}, 1);
+  constexpr std::int16_t first_with_transactions_v2 = 24;  // 4.0-IV2
+  if (level >= first_with_transactions_v2 && !migrates) {
+    levels.try_emplace(std::string{raft::transaction_version_feature}, raft::transaction_version_max);
+  }
   return raft::bootstrap_records(levels, BrokerConfigSchema{config});
 }
 

@@ -72,8 +72,10 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
     audit_.emplace(config_, checks_, static_cast<AuditHost&>(*this));
   }
 
-  void replayed(const protocol::RecordView& record) override {
-    audit_->replay(record.offset.value(), record.key, record.value);
+  void replayed(const protocol::RecordBatchView& batch, const protocol::RecordView& record) override {
+    std::optional<broker::RecordTransaction> transaction;
+    if (batch.is_transactional()) transaction = {batch.producer_id(), batch.producer_epoch(), batch.is_control()};
+    audit_->replay(record.offset.value(), record.key, record.value, transaction);
   }
 
   void timers_checked(const broker::GroupMoment& at) override {

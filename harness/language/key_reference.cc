@@ -14,6 +14,8 @@ constexpr auto cluster_key_help = std::to_array<KeyInfo>({
     {"combined", "false", "the first brokers are also the controllers"},
     {"voters", R"("static")", R"("dynamic" allows voter changes (KIP-853))"},
     {"initial_voters", "", "with dynamic voters, the number of controllers that start as voters (default: all)"},
+    {"transaction_version", "2",
+     "the level of `transaction.version` (KIP-890), 0 to 2. It is always 0 in ZooKeeper mode and in a migration"},
     {"ensemble", "0",
      "up to 9 ZooKeeper servers, named zookeeper-1 and so on, with port 2181. Brokers without `controllers` then run in "
      "ZooKeeper mode"},

@@ -226,6 +226,10 @@ void parse_cluster(Section section, ClusterSpec& into) {
   section.read("disks", Unit::count, into.disks, {1, 16});
   into.log_dir_depth = section.integer("log_dir_depth", {0, 8}).value_or(0);
   section.read("disk_size", Unit::bytes, into.disk_size, {1 << 20, INT64_MAX});
+  section.read("transaction_version", Unit::count, into.transaction_version, {0, 2});
+  if (into.transaction_version && into.transaction_version->least() > 0 && into.ensemble > 0 && into.controllers == 0) {
+    section.fail("transaction_version", "must be 0 in ZooKeeper mode; omit it, or use `controllers` instead of `ensemble`");
+  }
   section.read("page_cache", Unit::bytes, into.page_cache, {1 << 16, INT64_MAX});
   section.read("clock_skew", Unit::duration, into.clock_skew);
   into.config = parse_config(section, "config", &into.config_places);

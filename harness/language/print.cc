@@ -84,6 +84,7 @@ std::string cluster_text(const ClusterSpec& cluster) {
   lines.add("disks", cluster.disks, defaults.disks);
   lines.add("log_dir_depth", cluster.log_dir_depth, defaults.log_dir_depth);
   lines.add("disk_size", cluster.disk_size);
+  lines.add("transaction_version", cluster.transaction_version);
   lines.add("page_cache", cluster.page_cache);
   lines.add("clock_skew", cluster.clock_skew);
   lines.add("config", cluster.config);

@@ -51,8 +51,9 @@ struct ClusterSpec {
   Value disks = Value::fixed(1, Unit::count);  // log directories of each broker, each on a disk of its own
   std::int64_t log_dir_depth = 0;              // levels between a disk's mount point and its log directory
   std::optional<Value> page_cache;
-  std::optional<Value> clock_skew;  // of each broker's wall clock
-  std::optional<Value> disk_size;   // else as the hardware profile says
+  std::optional<Value> transaction_version;  // the level that a KRaft cluster is formatted with
+  std::optional<Value> clock_skew;           // of each broker's wall clock
+  std::optional<Value> disk_size;            // else as the hardware profile says
   // Where each key of `config`, `broker_config` and `controller_config` stands.
   std::vector<std::pair<std::string, Place>> config_places;
   std::vector<std::pair<std::string, Place>> broker_config_places;

@@ -124,6 +124,7 @@ Scenario freeze(const Scenario& scenario, std::uint64_t seed) {
   fix(fixed.cluster.ensemble_config, cluster.fork("ensemble_config"));
   fix(fixed.cluster.disks, cluster, "disks");
   fix(fixed.cluster.disk_size, cluster, "disk_size");
+  fix(fixed.cluster.transaction_version, cluster, "transaction_version");
   fix(fixed.cluster.page_cache, cluster, "page_cache");
   fix(fixed.cluster.clock_skew, cluster, "clock_skew");
   for (TopicSpec& topic : fixed.topics) {

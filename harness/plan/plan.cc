@@ -258,6 +258,9 @@ Plan make_plan(const Scenario& written, std::uint64_t seed) {
   plan.disks = cluster.disks.least();
   plan.log_dir_depth = cluster.log_dir_depth;
   if (cluster.disk_size) plan.disk_size = cluster.disk_size->least();
+  if (cluster.transaction_version && !scenario.migration) {
+    plan.transaction_version = static_cast<std::int16_t>(cluster.transaction_version->least());
+  }
   if (cluster.page_cache) plan.page_cache = cluster.page_cache->least();
   if (cluster.clock_skew) plan.clock_skew = Duration{cluster.clock_skew->least()};
   for (const TopicSpec& topic : scenario.topics) {

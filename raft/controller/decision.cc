@@ -15,7 +15,8 @@ SupportedFeatures supported_features() {
   return {{std::string{metadata_version_feature}, {metadata_version_min, metadata_version_max}},
           {std::string{kraft_version_feature}, {0, 1}},
           {std::string{elr_version_feature}, {0, 1}},
-          {std::string{group_version_feature}, {0, 1}}};
+          {std::string{group_version_feature}, {0, 1}},
+          {std::string{transaction_version_feature}, {0, transaction_version_max}}};
 }
 
 Verdict check_broker_epoch(const MetadataImage& image, NodeId broker, std::int64_t epoch) {

@@ -13,7 +13,7 @@ namespace {
 
 // The highest level of Kafka 4.4, or 0 for any other feature.
 std::int16_t tolerated_level_max(std::string_view feature) {
-  if (feature == "transaction.version" || feature == "share.version") return 2;
+  if (feature == "share.version") return 2;
   return feature == "streams.version" ? std::int16_t{1} : std::int16_t{0};
 }
 

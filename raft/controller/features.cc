@@ -94,6 +94,10 @@ Verdict check_update(const DecisionContext& context, const Update& update, Metad
   if (update.feature == elr_version_feature && update.max_version_level > 0 && context.settings.migrates) {
     return invalid(fmt::format("{} cannot be updated until the migration from ZooKeeper is complete.", elr_version_feature));
   }
+  // A broker that goes back to ZooKeeper mode would not know the level, but its clients would keep using it.
+  if (update.feature == transaction_version_feature && update.max_version_level > 0 && context.settings.migrates) {
+    return invalid(fmt::format("{} cannot be updated until the migration from ZooKeeper is complete.", update.feature));
+  }
   if (elr_too_early) return invalid(fmt::format("{} requires metadata.version 23 or later.", elr_version_feature));
   return std::nullopt;
 }

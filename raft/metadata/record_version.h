@@ -17,6 +17,8 @@ inline constexpr std::string_view elr_version_feature = "eligible.leader.replica
 inline constexpr std::string_view group_version_feature = "group.version";  // 1: the consumer protocol (KIP-848)
 inline constexpr std::string_view transaction_version_feature = "transaction.version";
 
+inline constexpr std::int16_t transaction_version_max = 2;  // KIP-890
+
 inline constexpr std::int16_t metadata_version_min = 7;
 inline constexpr std::int16_t metadata_version_max = 33;
 // The level of a new cluster: 4.2-IV1, which every release of Squall can open.

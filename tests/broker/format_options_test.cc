@@ -152,10 +152,13 @@ TEST(FirstFeatures, AreThoseThatKafkaBeginsWith) {
   };
   using Levels = std::map<std::string, int>;
   EXPECT_EQ(levels_of("3.9", {}), (Levels{{"metadata.version", 21}}));
-  EXPECT_EQ(levels_of("4.0", {}), (Levels{{"metadata.version", 25}, {"group.version", 1}}));
-  EXPECT_EQ(levels_of("4.0", {{"group.version", 0}}), (Levels{{"metadata.version", 25}}));
-  EXPECT_EQ(levels_of("4.1", {}),
-            (Levels{{"metadata.version", 27}, {"group.version", 1}, {"eligible.leader.replicas.version", 1}}));
+  EXPECT_EQ(levels_of("4.0", {}), (Levels{{"metadata.version", 25}, {"group.version", 1}, {"transaction.version", 2}}));
+  EXPECT_EQ(levels_of("4.0", {{"group.version", 0}, {"transaction.version", 0}}), (Levels{{"metadata.version", 25}}));
+  EXPECT_EQ(levels_of("3.9", {{"transaction.version", 1}}), (Levels{{"metadata.version", 21}, {"transaction.version", 1}}));
+  EXPECT_EQ(levels_of("4.1", {}), (Levels{{"metadata.version", 27},
+                                          {"group.version", 1},
+                                          {"eligible.leader.replicas.version", 1},
+                                          {"transaction.version", 2}}));
 }
 
 TEST(FirstFeatures, AreWrittenAsNameAndLevel) {

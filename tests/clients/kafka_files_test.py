@@ -72,7 +72,7 @@ class KafkaFiles(BrokerTest):
 
     def test_the_default_features_of_kafka_4_4_are_tolerated_and_named(self):
         node = self.stopped_node()
-        tolerated = {"transaction.version": 2, "share.version": 2, "streams.version": 1}
+        tolerated = {"share.version": 2, "streams.version": 1}
         for name, level in {"metadata.version": 33, **tolerated}.items():
             append(node.log_dir / METADATA, None, feature_level(name, level))
         for _ in range(2):  # the second start reads the registration that the first one wrote at level 33

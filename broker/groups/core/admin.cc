@@ -110,6 +110,7 @@ void GroupCoordinator::delete_group(Group& group) {
   for (const auto& [topic, partitions] : offsets) {
     for (const auto& [index, committed] : partitions) forget_offset(id, topic, index);
   }
+  forget_pending(group, nullptr);
   if (group.consumer) {
     erase_consumer_group(group);
   } else if (group.recorded) {

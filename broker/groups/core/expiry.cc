@@ -85,11 +85,11 @@ bool GroupCoordinator::expire_offsets(Group& group, std::int64_t now_ms) {
     return now_ms - (by_state ? classic.state_since_ms : offset.committed_ms) >= to_ms(config_.offsets_retention);
   };
   std::vector<std::pair<std::string, std::int32_t>> gone;
-  bool any_left = false;
+  bool any_left = !group.pending_offsets.empty();
   for (const auto& [topic, partitions] : group.offsets) {
     const bool kept = has_members && in_use->contains(topic);
     for (const auto& [index, committed] : partitions) {
-      if (!kept && expired(committed)) {
+      if (!kept && expired(committed) && !group.pending_offsets.contains({topic, index})) {
         gone.emplace_back(topic, index);
       } else {
         any_left = true;

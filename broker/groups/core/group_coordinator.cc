@@ -47,12 +47,12 @@ void GroupCoordinator::forget_if_idle(std::string_view id) {
   const Group& group = at->second;
   const ClassicGroup& classic = group.classic;
   const bool idle = !group.has_members() && classic.pending.empty();
-  if (group.recorded || !group.offsets.empty() || !idle) return;
+  if (group.recorded || !group.offsets.empty() || !group.pending_offsets.empty() || !idle) return;
   alarms_.erase({group.alarm, group.id});
   groups_.erase(at);
 }
 
-bool GroupCoordinator::write(const protocol::GroupKey& key, std::int16_t version, const protocol::GroupValue& value) {
+bool GroupCoordinator::encode(const protocol::GroupKey& key, std::int16_t version, const protocol::GroupValue& value) {
   ByteBuffer bytes;
   {
     protocol::Writer writer{bytes};
@@ -62,6 +62,11 @@ bool GroupCoordinator::write(const protocol::GroupKey& key, std::int16_t version
   constexpr std::size_t framing_max = 128;  // of a batch and its only record
   if (name.size() + bytes.size() + framing_max > config_.record_bytes_max) return false;
   effects_.records.push_back({std::move(name), std::move(bytes)});
+  return true;
+}
+
+bool GroupCoordinator::write(const protocol::GroupKey& key, std::int16_t version, const protocol::GroupValue& value) {
+  if (!encode(key, version, value)) return false;
   replay(key, &value);
   note_written(key);
   return true;
@@ -100,6 +105,13 @@ void GroupCoordinator::check_invariants() const {
     SQUALL_ASSERT(group.id == id && group.written <= position_, "a group is found by its id");
     SQUALL_ASSERT(group.alarm <= group.deadline(), "no deadline of a group is missed");
     SQUALL_ASSERT(!group.consumer || group.classic.members.empty(), "a group has one protocol");
+    for (const auto& [key, commits] : group.pending_offsets) {
+      SQUALL_ASSERT(!commits.empty(), "a partition without pending offsets has no entry");
+      for (const PendingOffset& commit : commits) {
+        const auto open = open_transactions_.find(commit.producer_id);
+        SQUALL_ASSERT(open != open_transactions_.end() && open->second.contains(id), "a marker finds every pending offset");
+      }
+    }
     group.classic.check_invariants();
     if (group.consumer) group.consumer->check_invariants();
   }

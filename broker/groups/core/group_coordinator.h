@@ -35,6 +35,15 @@ struct CommittedOffset {
 };
 using GroupOffsets = std::map<std::string, std::map<std::int32_t, CommittedOffset>, std::less<>>;
 
+// An offset that was committed in a transaction that is still open.
+struct PendingOffset {
+  ProducerId producer_id = no_producer;
+  CommittedOffset value;
+  bool superseded = false;  // a later commit has taken effect, so this one never will
+};
+// By topic and partition. Each list is in log order, is not empty, and has a producer at most once.
+using PendingOffsets = std::map<std::pair<std::string, std::int32_t>, std::vector<PendingOffset>>;
+
 struct ListedGroup {
   std::string id;
   std::string protocol_type;
@@ -50,6 +59,9 @@ class GroupCoordinator {
   // ---- loading ----
   // The records of the log in their order; null: a tombstone. Those of kinds that are not known are passed over.
   void replay(const protocol::GroupKey& key, const protocol::GroupValue* value);
+  // The same for a record of a transactional batch, and for a marker.
+  void replay_pending(ProducerId producer, const protocol::OffsetCommitKey& key, const protocol::OffsetCommitValue& value);
+  void replay_marker(ProducerId producer, bool commit);
   // All have been: members have their whole session from now on.
   GroupEffects loaded(const GroupMoment& at);
 
@@ -67,6 +79,10 @@ class GroupCoordinator {
   GroupEffects step(const GroupCall& call, const DescribeGroup& request);
   GroupEffects step(const GroupCall& call, const DescribeConsumerGroup& request);
   GroupEffects step(const GroupCall& call, const DeleteGroup& request);
+
+  // The shell has verified the transaction, and has checked that the log will accept the producer's epoch.
+  GroupEffects step(const GroupCall& call, const TransactionalCommit& request);
+  GroupEffects end_transaction(GroupRequestId request, const OffsetsMarker& marker);
 
   // ---- other events ----
   // At `next_deadline`.
@@ -91,6 +107,7 @@ class GroupCoordinator {
     ClassicGroup classic;                   // empty if it is of the other protocol
     std::optional<ConsumerGroup> consumer;  // KIP-848
     GroupOffsets offsets;
+    PendingOffsets pending_offsets;
     bool recorded = false;      // the log has a record of it, besides its offsets
     GroupPosition written = 0;  // the last record about it: what is said of it must not leave before
     Instant alarm = end_of_time;
@@ -123,6 +140,8 @@ class GroupCoordinator {
   void forget_if_idle(std::string_view id);
   // False, and nothing is changed, if the log could not hold it.
   bool write(const protocol::GroupKey& key, std::int16_t version, const protocol::GroupValue& value);
+  // Only adds the record to the effects.
+  bool encode(const protocol::GroupKey& key, std::int16_t version, const protocol::GroupValue& value);
   void erase(const protocol::GroupKey& key);
   void note_written(const protocol::GroupKey& key);
   void reply(GroupRequestId request, GroupPosition after, GroupAnswer answer);
@@ -199,7 +218,19 @@ class GroupCoordinator {
                                                                  std::string_view member, std::int32_t epoch);
   [[nodiscard]] protocol::ErrorCode check_commit(const GroupCall& call, const protocol::OffsetCommitRequest& request,
                                                  const Group* group) const;
+  [[nodiscard]] static bool is_valid_in_earlier_epoch(const GroupTopics& topics, const Group& group,
+                                                      const protocol::OffsetCommitRequest& request);
   void forget_offset(std::string_view group, std::string_view topic, std::int32_t partition);
+
+  // ---- transactional_offsets.cc ----
+  [[nodiscard]] static protocol::ErrorCode check_transactional_commit(const GroupCall& call, const TransactionalCommit& request,
+                                                                      const Group* group);
+  [[nodiscard]] protocol::ErrorCode write_pending(const GroupCall& call, const TransactionalCommit& request,
+                                                  const std::string& topic,
+                                                  const protocol::OffsetCommitRequest::OffsetCommitRequestPartition& partition);
+  static void complete_pending(Group& group, ProducerId producer, bool commit);
+  // Writes tombstones for the group's pending offsets: those of `topics`, or all if it is null.
+  void forget_pending(Group& group, const std::set<std::string>* topics);
 
   // ---- expiry.cc ----
   void expire(const GroupMoment& at, Group& group);
@@ -221,7 +252,8 @@ class GroupCoordinator {
   GroupConfig config_;
   Random random_;
   std::map<std::string, Group, std::less<>> groups_;
-  std::set<std::pair<Instant, std::string>> alarms_;  // of each group that has one, no later than its deadline
+  std::set<std::pair<Instant, std::string>> alarms_;               // of each group that has one, no later than its deadline
+  std::map<ProducerId, std::set<std::string>> open_transactions_;  // the groups that may have pending offsets of a producer
   Instant offsets_check_ = end_of_time;
   GroupPosition position_ = 0;
   GroupEffects effects_;  // of the step that is being taken

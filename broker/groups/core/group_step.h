@@ -19,7 +19,11 @@ struct GroupStep {
     const GroupCall* call = nullptr;
     GroupRequest body;
   };
-  using Input = std::variant<Loaded, Tick, TopicsDeleted, Request>;
+  struct Marker {
+    GroupRequestId request = 0;
+    const OffsetsMarker* marker = nullptr;
+  };
+  using Input = std::variant<Loaded, Tick, TopicsDeleted, Request, Marker>;
 
   GroupMoment at;
   Input input;

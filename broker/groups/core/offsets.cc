@@ -9,10 +9,27 @@ using protocol::OffsetCommitKey;
 
 namespace {
 
+// KIP-447: the next owner of a partition must not start from an offset that an open transaction may still move.
+void hide_unstable_offsets(const PendingOffsets& pending, protocol::OffsetFetchResponse::OffsetFetchResponseGroup& response) {
+  if (pending.empty()) return;
+  for (auto& topic : response.topics) {
+    for (auto& partition : topic.partitions) {
+      if (!pending.contains({topic.name, partition.partition_index})) continue;
+      reached<"groups: a fetched offset is unstable">();
+      partition.committed_offset = -1;
+      partition.committed_leader_epoch = -1;
+      partition.metadata = "";
+      partition.error_code = to_wire(ErrorCode::unstable_offset_commit);
+    }
+  }
+}
+
+}  // namespace
+
 // KIP-1251: a commit may cross the heartbeat response with the member's next epoch. It is valid for partitions that the member
 // has owned since its epoch. Unlike in Kafka, it never overwrites the commit of a later epoch.
-bool is_valid_in_earlier_epoch(const GroupTopics& topics, const GroupCoordinator::Group& group,
-                               const protocol::OffsetCommitRequest& request) {
+bool GroupCoordinator::is_valid_in_earlier_epoch(const GroupTopics& topics, const Group& group,
+                                                 const protocol::OffsetCommitRequest& request) {
   const ConsumerMember& member = *group.consumer->find(request.member_id);
   const std::int32_t epoch = request.generation_id_or_member_epoch;
   if (epoch > member.epoch) return false;
@@ -30,8 +47,6 @@ bool is_valid_in_earlier_epoch(const GroupTopics& topics, const GroupCoordinator
   }
   return true;
 }
-
-}  // namespace
 
 // A client that manages its partitions by itself states no generation: it may use a group without members.
 ErrorCode GroupCoordinator::check_commit(const GroupCall& call, const protocol::OffsetCommitRequest& request,
@@ -152,6 +167,7 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const FetchGroupOffse
       }
     }
   }
+  if (request.require_stable && group != nullptr) hide_unstable_offsets(group->pending_offsets, response);
   reply(call.request, group == nullptr ? position_ : group->written, std::move(response));
   return take();
 }
@@ -180,7 +196,8 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const protocol::Offse
     for (const auto& partition : topic.partitions) {
       const auto known = group->offsets.find(topic.name);
       const bool there = known != group->offsets.end() && known->second.contains(partition.partition_index);
-      if (!in_use && there) forget_offset(group->id, topic.name, partition.partition_index);
+      const bool is_pending = group->pending_offsets.contains({topic.name, partition.partition_index});
+      if (!in_use && (there || is_pending)) forget_offset(group->id, topic.name, partition.partition_index);
       answers.partitions.push_back(
           {partition.partition_index, to_wire(in_use ? ErrorCode::group_subscribed_to_topic : ErrorCode::none)});
     }
@@ -194,6 +211,7 @@ std::set<std::string> GroupCoordinator::committed_topics() const {
   std::set<std::string> topics;
   for (const auto& [id, group] : groups_) {
     for (const auto& [topic, partitions] : group.offsets) topics.insert(topic);
+    for (const auto& [key, commits] : group.pending_offsets) topics.insert(key.first);
   }
   return topics;
 }
@@ -221,6 +239,12 @@ GroupEffects GroupCoordinator::topics_deleted(const std::set<std::string>& topic
       for (const auto& [index, committed] : partitions) forget_offset(id, topic, index);
     }
     forget_if_idle(id);
+  }
+  for (const auto& [producer, affected] : open_transactions_) {
+    for (const std::string& id : affected) {
+      if (Group* const group = find(id)) forget_pending(*group, &topics);
+      forget_if_idle(id);
+    }
   }
   return take();
 }

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/overloaded.h"
+#include "base/reached.h"
 #include "broker/groups/core/group_coordinator.h"
 
 namespace squall::broker {
@@ -76,10 +77,16 @@ void GroupCoordinator::replay_offset(const protocol::OffsetCommitKey& key, const
                                               .committed_ms = value->commit_timestamp,
                                               .expires_ms = value->expire_timestamp,
                                               .member_epoch = held.consumer ? held.consumer->epoch : 0};
+    if (held.pending_offsets.empty()) return;
+    if (const auto pending = held.pending_offsets.find({key.topic, key.partition}); pending != held.pending_offsets.end()) {
+      reached<"groups: a plain commit supersedes a pending offset">();
+      for (PendingOffset& commit : pending->second) commit.superseded = true;
+    }
     return;
   }
   Group* const group = find(key.group);
   if (group == nullptr) return;
+  group->pending_offsets.erase({key.topic, key.partition});
   const auto topic = group->offsets.find(key.topic);
   if (topic == group->offsets.end()) return;
   topic->second.erase(key.partition);

@@ -91,7 +91,9 @@ struct GroupCall {
 
 // ---- requests that name several groups, taken apart ----
 
-using FetchGroupOffsets = protocol::OffsetFetchRequest::OffsetFetchRequestGroup;
+struct FetchGroupOffsets : protocol::OffsetFetchRequest::OffsetFetchRequestGroup {
+  bool require_stable = false;  // KIP-447
+};
 struct DescribeGroup {
   std::string group_id;
 };
@@ -102,12 +104,31 @@ struct DescribeConsumerGroup {
   std::string group_id;
 };
 
+// ---- transactions ----
+
+// TxnOffsetCommit. The call has the version of that API.
+struct TransactionalCommit : protocol::OffsetCommitRequest {
+  ProducerId producer_id = no_producer;
+  ProducerEpoch producer_epoch{-1};
+};
+
+// A marker for the coordinator's partition, from WriteTxnMarkers.
+struct OffsetsMarker {
+  ProducerId producer_id = no_producer;
+  ProducerEpoch producer_epoch{-1};
+  bool commit = false;
+  std::int32_t coordinator_epoch = -1;
+};
+struct MarkerWritten {
+  std::int16_t error_code = 0;
+};
+
 using GroupAnswer =
     std::variant<protocol::JoinGroupResponse, protocol::SyncGroupResponse, protocol::HeartbeatResponse,
                  protocol::LeaveGroupResponse, protocol::OffsetCommitResponse, protocol::OffsetDeleteResponse,
                  protocol::OffsetFetchResponse::OffsetFetchResponseGroup, protocol::DescribeGroupsResponse::DescribedGroup,
                  protocol::DeleteGroupsResponse::DeletableGroupResult, protocol::ConsumerGroupHeartbeatResponse,
-                 protocol::ConsumerGroupDescribeResponse::DescribedGroup>;
+                 protocol::ConsumerGroupDescribeResponse::DescribedGroup, MarkerWritten>;
 
 // Which of them answers a request.
 template <class Request>
@@ -136,7 +157,7 @@ using GroupRequest =
     std::variant<const protocol::JoinGroupRequest*, const protocol::SyncGroupRequest*, const protocol::HeartbeatRequest*,
                  const protocol::LeaveGroupRequest*, const protocol::OffsetCommitRequest*, const protocol::OffsetDeleteRequest*,
                  const protocol::ConsumerGroupHeartbeatRequest*, const FetchGroupOffsets*, const DescribeGroup*,
-                 const DescribeConsumerGroup*, const DeleteGroup*>;
+                 const DescribeConsumerGroup*, const DeleteGroup*, const TransactionalCommit*>;
 
 // ---- effects ----
 
@@ -167,6 +188,7 @@ struct GroupEffects {
   std::vector<GroupRecord> records;
   std::vector<GroupReply> replies;
   std::vector<GroupNews> news;
+  std::optional<RecordTransaction> transaction;  // of all `records`
 };
 
 }  // namespace squall::broker

@@ -32,7 +32,7 @@ bool reports_logged_state(const broker::GroupAnswer& answer, const ClassicModel&
   if (log.is_consumer_group()) return true;
   if (std::holds_alternative<protocol::LeaveGroupResponse>(answer)) return false;
   if (std::holds_alternative<protocol::JoinGroupResponse>(answer)) return classic.state == broker::ClassicState::stable;
-  return log.classic || !log.offsets.empty();
+  return log.classic || !log.offsets.empty() || !log.pending.empty();
 }
 
 // Operators and fault triggers rely on these server events.
@@ -54,6 +54,9 @@ void check_group_events(const AuditStep& step, std::int32_t generation_before) {
   }
 }
 
+// The key of a control record is a version and a type.
+bool is_commit_marker(ByteView key) { return key.size() == 4 && load_be<std::int16_t>(key.subspan(2).data()) == 1; }
+
 bool is_fencing_error(protocol::ErrorCode error) {
   using enum protocol::ErrorCode;
   return error == unknown_member_id || error == illegal_generation || error == fenced_member_epoch ||
@@ -62,25 +65,39 @@ bool is_fencing_error(protocol::ErrorCode error) {
 
 }  // namespace
 
-CoordinatorAudit::Groups::value_type* CoordinatorAudit::apply(std::optional<ByteView> key, std::optional<ByteView> value) {
+CoordinatorAudit::Groups::value_type* CoordinatorAudit::apply(std::optional<ByteView> key, std::optional<ByteView> value,
+                                                              const std::optional<broker::RecordTransaction>& transaction) {
   ++end_offset_;
   if (!key) return nullptr;
+  if (transaction && transaction->is_marker) {
+    for (auto& [id, group] : groups_) {
+      if (group.log.apply_marker(transaction->producer_id.value(), is_commit_marker(*key))) group.log.end_offset = end_offset_;
+    }
+    return nullptr;
+  }
   const auto decoded_key = protocol::decode_group_key(*key);
   if (!decoded_key) return nullptr;
   auto& entry = *groups_.try_emplace(group_id_of(*decoded_key)).first;
   Group& group = entry.second;
+  group.log.end_offset = end_offset_;
+  const auto* const offset_key = std::get_if<protocol::OffsetCommitKey>(&*decoded_key);
   if (!value) {
     group.log.apply(*decoded_key, nullptr, group.change);
   } else if (const auto decoded = protocol::decode_group_value(load_be<std::int16_t>(key->data()), *value)) {
-    group.log.apply(*decoded_key, &*decoded, group.change);
+    if (transaction && offset_key != nullptr) {
+      group.log.apply_pending(transaction->producer_id.value(), {offset_key->topic, offset_key->partition},
+                              std::get<protocol::OffsetCommitValue>(*decoded), group.change);
+    } else {
+      group.log.apply(*decoded_key, &*decoded, group.change);
+    }
   }
-  group.log.end_offset = end_offset_;
   return &entry;
 }
 
-void CoordinatorAudit::replay(std::int64_t offset, std::optional<ByteView> key, std::optional<ByteView> value) {
+void CoordinatorAudit::replay(std::int64_t offset, std::optional<ByteView> key, std::optional<ByteView> value,
+                              const std::optional<broker::RecordTransaction>& transaction) {
   end_offset_ = offset;
-  if (auto* const entry = apply(key, value)) entry->second.change = {};
+  if (auto* const entry = apply(key, value, transaction)) entry->second.change = {};
 }
 
 void CoordinatorAudit::log_ends_at(std::int64_t offset) {
@@ -108,7 +125,8 @@ AuditStep CoordinatorAudit::view(const broker::GroupStep& step, const Groups::va
 
 void CoordinatorAudit::stepped(const broker::GroupStep& step) {
   if (const auto* const request = std::get_if<broker::GroupStep::Request>(&step.input)) return audit_request(step, *request);
-  for (const broker::GroupRecord& record : step.effects.records) apply(record.key, record.value);
+  if (const auto* const marker = std::get_if<broker::GroupStep::Marker>(&step.input)) return audit_marker(step, *marker);
+  for (const broker::GroupRecord& record : step.effects.records) apply(record.key, record.value, step.effects.transaction);
   const bool is_load = std::holds_alternative<broker::GroupStep::Loaded>(step.input);
   const bool checks_retention = std::holds_alternative<broker::GroupStep::Tick>(step.input) && retention_check_ <= step.at.now;
   if (is_load || checks_retention) retention_check_ = step.at.now + config_.offsets_retention_check_interval;
@@ -128,7 +146,7 @@ void CoordinatorAudit::audit_request(const broker::GroupStep& step, const broker
   auto& entry = *groups_.try_emplace(std::visit([](const auto* one) { return one->group_id; }, request.body)).first;
   Group& group = entry.second;
   const std::optional<ErrorCode> expected = expected_group_error(request, config_, group.classic.model(), group.log);
-  for (const broker::GroupRecord& record : step.effects.records) apply(record.key, record.value);
+  for (const broker::GroupRecord& record : step.effects.records) apply(record.key, record.value, step.effects.transaction);
   AuditStep audited = view(step, entry);
   const auto reply = std::ranges::find(step.effects.replies, request.call->request, &broker::GroupReply::request);
   const bool is_answered = reply != step.effects.replies.end();
@@ -141,7 +159,10 @@ void CoordinatorAudit::audit_request(const broker::GroupStep& step, const broker
   // Before version 9, a commit for a group that does not exist fails as if its generation were over.
   const bool is_old_commit = audited.request<protocol::OffsetCommitRequest>() != nullptr && request.call->version < 9 &&
                              error == ErrorCode::illegal_generation && !step.coordinator.groups().contains(entry.first);
-  if (is_old_commit) error = ErrorCode::unknown_member_id;
+  const bool is_old_transactional_commit = audited.request<broker::TransactionalCommit>() != nullptr &&
+                                           request.call->version < 6 && error == ErrorCode::illegal_generation &&
+                                           !step.coordinator.groups().contains(entry.first);
+  if (is_old_commit || is_old_transactional_commit) error = ErrorCode::unknown_member_id;
   if (expected && !(error == ErrorCode::unknown_server_error && audited.record_may_not_fit())) {
     const std::string_view name = std::visit(
         []<class Request>(const Request*) -> std::string_view {
@@ -160,6 +181,20 @@ void CoordinatorAudit::audit_request(const broker::GroupStep& step, const broker
   group.change = {};
   waiting_[request.call->request] = &group;
   note_responses(step);
+}
+
+void CoordinatorAudit::audit_marker(const broker::GroupStep& step, const broker::GroupStep::Marker& input) {
+  const broker::GroupEffects& effects = step.effects;
+  const bool is_written = effects.records.size() == 1 && effects.transaction && effects.transaction->is_marker &&
+                          effects.transaction->producer_id == input.marker->producer_id &&
+                          effects.transaction->producer_epoch == input.marker->producer_epoch &&
+                          is_commit_marker(effects.records.front().key) == input.marker->commit;
+  if (!is_written) return host_.fail(*checks_.offsets, "the coordinator does not write a transaction marker as it was sent");
+  apply(effects.records.front().key, effects.records.front().value, effects.transaction);
+  required_[input.request] = end_offset_;
+  for (const auto& entry : groups_) {
+    if (entry.second.log.end_offset == end_offset_) audit_offsets(view(step, entry));
+  }
 }
 
 void CoordinatorAudit::audit_group(const AuditStep& step, Group& group) {
@@ -195,6 +230,7 @@ void CoordinatorAudit::audit_group(const AuditStep& step, Group& group) {
   }
   // These requests only postpone deadlines.
   const bool postpones = step.request<protocol::OffsetCommitRequest>() != nullptr ||
+                         step.request<broker::TransactionalCommit>() != nullptr ||
                          (step.accepted<protocol::HeartbeatRequest>() != nullptr) ||
                          (step.request<protocol::ConsumerGroupHeartbeatRequest>() != nullptr && !group.change.membership);
   if (postpones) return;

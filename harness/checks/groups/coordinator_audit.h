@@ -21,7 +21,8 @@ class CoordinatorAudit {
       : config_{config}, checks_{checks}, host_{host} {}
 
   // A record of the log, before the step that ends the load.
-  void replay(std::int64_t offset, std::optional<ByteView> key, std::optional<ByteView> value);
+  void replay(std::int64_t offset, std::optional<ByteView> key, std::optional<ByteView> value,
+              const std::optional<broker::RecordTransaction>& transaction = std::nullopt);
   // The log ends here when the load ends.
   void log_ends_at(std::int64_t offset);
   void stepped(const broker::GroupStep& step);
@@ -53,9 +54,11 @@ class CoordinatorAudit {
   };
   using Groups = std::map<std::string, Group, std::less<>>;
 
-  Groups::value_type* apply(std::optional<ByteView> key, std::optional<ByteView> value);
+  Groups::value_type* apply(std::optional<ByteView> key, std::optional<ByteView> value,
+                            const std::optional<broker::RecordTransaction>& transaction);
   [[nodiscard]] AuditStep view(const broker::GroupStep& step, const Groups::value_type& group) const;
   void audit_request(const broker::GroupStep& step, const broker::GroupStep::Request& request);
+  void audit_marker(const broker::GroupStep& step, const broker::GroupStep::Marker& input);
   void audit_group(const AuditStep& step, Group& group);
   void note_responses(const broker::GroupStep& step);
 

@@ -52,13 +52,24 @@ class ErrorOracle {
     if (fenced != Code::none && (fenced != Code::stale_member_epoch || !has_owned_since_its_epoch(*request))) return fenced;
     // The log does not have the epoch of a commit. `commits_kept` checks that none of a later epoch is overwritten.
     if (fenced != Code::none && may_overwrite_later_commit(*request)) return std::nullopt;
-    for (const auto& topic : request->topics) {
-      for (const auto& partition : topic.partitions) {
-        const auto& metadata = partition.committed_metadata;
-        if (metadata && metadata->size() > config.offset_metadata_max_bytes) return Code::offset_metadata_too_large;
-      }
+    return check_metadata_size(*request);
+  }
+
+  // KIP-447. A rebalance does not reject it, and neither does the lack of a member id.
+  [[nodiscard]] std::optional<Code> operator()(const broker::TransactionalCommit* request) const {
+    constexpr std::int16_t first_with_stale_epochs = 6;
+    const std::int32_t generation = request->generation_id_or_member_epoch;
+    const bool is_empty = log.members.empty() && classic.state == broker::ClassicState::empty;
+    const bool is_anonymous = request->member_id.empty() && !request->group_instance_id;
+    if (generation < 0 && (is_empty || is_anonymous)) return check_metadata_size(*request);
+    const Code fenced = log.is_consumer_group() ? check_epoch(request->member_id, generation)
+                                                : check_generation(request->member_id, request->group_instance_id, generation);
+    if (fenced == Code::none) return check_metadata_size(*request);
+    if (log.find(request->member_id) == nullptr) return fenced;
+    if (has_owned_since_its_epoch(*request)) {
+      return may_overwrite_later_commit(*request) ? std::nullopt : std::optional{check_metadata_size(*request)};
     }
-    return Code::none;
+    return call.version >= first_with_stale_epochs ? fenced : Code::illegal_generation;
   }
 
   [[nodiscard]] std::optional<Code> operator()(const broker::FetchGroupOffsets* request) const {
@@ -95,6 +106,16 @@ class ErrorOracle {
   [[nodiscard]] std::optional<Code> operator()(const protocol::OffsetDeleteRequest*) const { return if_group_exists(); }
 
  private:
+  [[nodiscard]] Code check_metadata_size(const protocol::OffsetCommitRequest& request) const {
+    for (const auto& topic : request.topics) {
+      for (const auto& partition : topic.partitions) {
+        const auto& metadata = partition.committed_metadata;
+        if (metadata && metadata->size() > config.offset_metadata_max_bytes) return Code::offset_metadata_too_large;
+      }
+    }
+    return Code::none;
+  }
+
   // A group without records or members may or may not exist in memory.
   [[nodiscard]] std::optional<Code> if_group_exists() const {
     const bool exists = log.has_group_record() || !log.offsets.empty() || !classic.members.empty();

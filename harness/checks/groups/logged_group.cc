@@ -55,8 +55,12 @@ void apply_assignment_record(LoggedGroup& group, const std::string& id,
 
 void apply_offset_record(LoggedGroup& group, const CommitKey& key, const protocol::OffsetCommitValue* value,
                          LogChange& change) {
+  if (value == nullptr && std::erase_if(group.pending, [&](const auto& one) { return one.first.first == key; }) > 0) {
+    change.pending_deleted.push_back(key);
+  }
   if (value != nullptr) {
     group.offsets[key] = *value;
+    group.commit_log_offsets[key] = group.end_offset;
     group.commit_epochs[key] = group.epoch.value_or(0);
     ++change.offsets_written;
   } else if (const auto found = group.offsets.find(key); found != group.offsets.end()) {
@@ -110,6 +114,28 @@ void LoggedGroup::apply(const protocol::GroupKey& key, const protocol::GroupValu
       [](const auto&) {},
   };
   std::visit(apply_record, key);
+}
+
+void LoggedGroup::apply_pending(std::int64_t producer, const CommitKey& key, const protocol::OffsetCommitValue& value,
+                                LogChange& change) {
+  pending[{key, producer}] = {.value = value, .log_offset = end_offset, .group_epoch = epoch.value_or(0)};
+  ++change.pending_written;
+}
+
+bool LoggedGroup::apply_marker(std::int64_t producer, bool commit) {
+  for (const auto& [owner, one] : pending) {
+    const CommitKey& key = owner.first;
+    if (!commit || owner.second != producer || commit_log_offsets[key] > one.log_offset) continue;
+    offsets[key] = one.value;
+    commit_log_offsets[key] = one.log_offset;
+    commit_epochs[key] = one.group_epoch;
+  }
+  return std::erase_if(pending, [&](const auto& one) { return one.first.second == producer; }) > 0;
+}
+
+bool LoggedGroup::has_pending(const CommitKey& key) const {
+  const auto first = pending.lower_bound({key, 0});
+  return first != pending.end() && first->first.first == key;
 }
 
 const LoggedMember* LoggedGroup::find(std::string_view member) const {

@@ -54,7 +54,16 @@ struct LogChange {
   bool group_tombstone = false;
   std::map<std::string, std::optional<LoggedMember>, std::less<>> members_before;  // of the members that changed
   std::size_t offsets_written = 0;
+  std::size_t pending_written = 0;
+  std::vector<CommitKey> pending_deleted;
   std::vector<DeletedOffset> offsets_deleted;
+};
+
+// An offset record of a transaction that has no marker yet.
+struct PendingCommit {
+  protocol::OffsetCommitValue value;
+  std::int64_t log_offset = 0;
+  std::int32_t group_epoch = 0;
 };
 
 struct LoggedGroup {
@@ -69,11 +78,19 @@ struct LoggedGroup {
 
   std::map<CommitKey, protocol::OffsetCommitValue> offsets;
   std::map<CommitKey, std::int32_t> commit_epochs;  // the group epoch at the last commit
-  std::int64_t end_offset = 0;                      // the log offset after the group's last record
+  std::map<CommitKey, std::int64_t> commit_log_offsets;
+  std::map<std::pair<CommitKey, std::int64_t>, PendingCommit> pending;  // by partition and producer id
+  std::int64_t end_offset = 0;                                          // the log offset after the group's last record
 
   // A null `value` is a tombstone.
   void apply(const protocol::GroupKey& key, const protocol::GroupValue* value, LogChange& change);
 
+  // Both this and `apply` expect `end_offset` to be just after the record.
+  void apply_pending(std::int64_t producer, const CommitKey& key, const protocol::OffsetCommitValue& value, LogChange& change);
+  // False if the producer has no pending offset in this group.
+  bool apply_marker(std::int64_t producer, bool commit);
+
+  [[nodiscard]] bool has_pending(const CommitKey& key) const;
   [[nodiscard]] bool is_consumer_group() const { return epoch.has_value() || !members.empty(); }
   [[nodiscard]] bool has_group_record() const { return classic.has_value() || is_consumer_group(); }
   [[nodiscard]] const LoggedMember* find(std::string_view member) const;

@@ -13,7 +13,7 @@ bool offset_has_expired(const AuditStep& step, const CommitKey& key, const proto
   const std::int64_t ends_ms = value.expire_timestamp >= 0
                                    ? value.expire_timestamp
                                    : empty_since_ms.value_or(value.commit_timestamp) + to_ms(step.config.offsets_retention);
-  return now_ms >= ends_ms && !step.log.subscribes(key.first);
+  return now_ms >= ends_ms && !step.log.subscribes(key.first) && !step.log.has_pending(key);
 }
 
 void check_committed_offsets(const AuditStep& step) {
@@ -32,6 +32,39 @@ void check_committed_offsets(const AuditStep& step) {
       step.expect(step.checks.offsets, is_stored, "accepts offset {} for {}/{}, but does not store it as it was sent",
                   partition.committed_offset, topic.name, partition.partition_index);
     }
+  }
+}
+
+void check_pending_offsets(const AuditStep& step) {
+  const auto* const request = step.accepted<broker::TransactionalCommit>();
+  if (request == nullptr) {
+    if (step.change.pending_written > 0 && step.error != protocol::ErrorCode::offset_metadata_too_large) {
+      step.expect(step.checks.offsets, false, "stores a pending offset without accepting a transactional commit");
+    }
+    return;
+  }
+  for (const auto& topic : request->topics) {
+    for (const auto& partition : topic.partitions) {
+      const auto found = step.log.pending.find({{topic.name, partition.partition_index}, request->producer_id.value()});
+      step.expect(step.checks.offsets,
+                  found != step.log.pending.end() && found->second.value.offset == partition.committed_offset,
+                  "accepts offset {} for {}/{} in a transaction, but does not store it as pending", partition.committed_offset,
+                  topic.name, partition.partition_index);
+    }
+  }
+}
+
+// A pending offset never expires, and is deleted with its topic or its group.
+void check_deleted_pending_offsets(const AuditStep& step) {
+  for (const auto& [topic, partition] : step.change.pending_deleted) {
+    step.expect(step.checks.offsets, !step.is_tick(), "expires its offset for {}/{} during a transaction", topic, partition);
+  }
+  const auto* const topics = std::get_if<broker::GroupStep::TopicsDeleted>(&step.step.input);
+  if (topics == nullptr && step.accepted<broker::DeleteGroup>() == nullptr) return;
+  for (const auto& [owner, commit] : step.log.pending) {
+    const std::string& topic = owner.first.first;
+    step.expect(step.checks.offsets, topics != nullptr && !topics->topics->contains(topic),
+                "keeps a pending offset of {} after the group or the topic is deleted", topic);
   }
 }
 
@@ -69,7 +102,12 @@ void check_fetched_offsets(const AuditStep& step) {
   for (const auto& topic : response->topics) {
     for (const auto& partition : topic.partitions) {
       const auto found = step.log.offsets.find({topic.name, partition.partition_index});
-      const bool exists = found != step.log.offsets.end();
+      const bool is_unstable = request->require_stable && step.log.has_pending({topic.name, partition.partition_index});
+      if (is_unstable != (partition.error_code == to_wire(protocol::ErrorCode::unstable_offset_commit))) {
+        step.expect(step.checks.matches_log, false, "reports its offset for {}/{} as {}, but its log says otherwise",
+                    topic.name, partition.partition_index, is_unstable ? "stable" : "unstable");
+      }
+      const bool exists = found != step.log.offsets.end() && !is_unstable;
       const std::int64_t offset = exists ? found->second.offset : -1;
       step.expect(step.checks.matches_log,
                   partition.committed_offset == offset &&
@@ -98,9 +136,12 @@ void check_loaded_offsets(const AuditStep& step) {
 
 void audit_offsets(const AuditStep& step) {
   check_committed_offsets(step);
+  check_pending_offsets(step);
   check_deleted_offsets(step);
+  check_deleted_pending_offsets(step);
   check_fetched_offsets(step);
-  if (std::holds_alternative<broker::GroupStep::Loaded>(step.step.input) || !step.change.offsets_deleted.empty()) {
+  if (std::holds_alternative<broker::GroupStep::Loaded>(step.step.input) ||
+      std::holds_alternative<broker::GroupStep::Marker>(step.step.input) || !step.change.offsets_deleted.empty()) {
     check_loaded_offsets(step);
   }
 }
@@ -111,7 +152,7 @@ void audit_offset_expiry(const AuditStep& step, bool has_pending_members) {
                 "keeps its offset for {}/{} after the retention time", key.first, key.second);
   }
   const bool is_unused = step.state.classic.state == broker::ClassicState::empty && step.log.members.empty() &&
-                         step.log.offsets.empty() && !has_pending_members;
+                         step.log.offsets.empty() && step.log.pending.empty() && !has_pending_members;
   step.expect(step.checks.offsets, !is_unused || !step.log.has_group_record(), "has no members or offsets, but is not deleted");
 }
 

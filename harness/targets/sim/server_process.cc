@@ -19,6 +19,7 @@ namespace {
 // With a dynamic quorum, the initial voters are formatted with known directory ids. Other controllers are added later.
 broker::FormatOptions format_options(const Plan& plan, const ServerPlan& server, const std::string& cluster_id, bool again) {
   broker::FormatOptions options{.cluster_id = cluster_id, .ignore_formatted = true};
+  if (plan.transaction_version) options.features.emplace("transaction.version", *plan.transaction_version);
   if (!plan.dynamic_voters || !server.is_controller) return options;
   const auto voters = plan.first_voters();
   if (again || std::ranges::find(voters, &server) == voters.end()) {
@@ -182,7 +183,7 @@ class ServerProcess {
   // An operator formats a node before its first start. A single node and a ZooKeeper-mode broker format themselves.
   std::expected<void, broker::StartError> start() {
     if (launch_.config->uses_znodes()) server_.formatted = true;
-    if (setup_.plan.is_cluster() && !server_.formatted) {
+    if ((setup_.plan.is_cluster() || setup_.plan.transaction_version) && !server_.formatted) {
       const auto options = format_options(setup_.plan, *server_.plan, launch_.cluster_id, server_.ever_formatted);
       if (auto done = broker::format_node(world_, *launch_.config, options); !done) return std::unexpected(done.error());
       server_.formatted = server_.ever_formatted = true;

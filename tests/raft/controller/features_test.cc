@@ -44,6 +44,8 @@ TEST(UpdateFeatures, Table) {
       {"of no known type", "group.version", 1, 4, refused},
       {"another feature", "group.version", 1, upgrade, ErrorCode::none},
       {"another feature off", "group.version", 0, upgrade, ErrorCode::none},
+      {"transactions v2", "transaction.version", 2, upgrade, ErrorCode::none},
+      {"transactions v3", "transaction.version", 3, upgrade, refused},
       {"kraft.version, by the quorum", "kraft.version", 1, upgrade, ErrorCode::none},
   };
   for (const Row& row : table) {

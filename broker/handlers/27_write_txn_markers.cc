@@ -1,0 +1,29 @@
+// WriteTxnMarkers: from a transaction coordinator, or from an operator who aborts a hanging transaction (KIP-664).
+#include "broker/handlers/handler.h"
+#include "broker/participant/marker_writer.h"
+
+namespace squall::broker {
+namespace write_txn_markers_api {
+namespace {
+
+Disposition handle(RequestContext& context, MarkerWriter& markers) {
+  protocol::WriteTxnMarkersRequest request;
+  if (!context.decode_body(request)) return Disposition::close;
+  context.slot.park(context.frame.size());
+  const protocol::WriteTxnMarkersResponse response = markers.write(request);
+  for (const auto& marker : response.markers) {
+    for (const auto& topic : marker.topics) {
+      for (const auto& partition : topic.partitions) context.metrics.error(partition.error_code);
+    }
+  }
+  return context.answer(response);
+}
+
+}  // namespace
+}  // namespace write_txn_markers_api
+
+ApiHandler write_txn_markers_handler(MarkerWriter& markers) {
+  return {.key = 27, .min = 1, .max = 2, .advertised_min = 1, .handle = bind_handler(&write_txn_markers_api::handle, markers)};
+}
+
+}  // namespace squall::broker

@@ -1,0 +1,4 @@
+broker_sources += files(
+  'marker_writer.cc',
+  'transaction_verifier.cc',
+)

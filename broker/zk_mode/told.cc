@@ -20,19 +20,20 @@ namespace {
 // Of a StopReplica: the topic is being deleted.
 constexpr std::int32_t told_of_deletion = -2;
 
-// The controller sends a new partition only once it has a live replica, but a group's coordinator depends on the partition
-// count of the offsets topic. If `records` create that topic, this adds placeholders for the rest of its assignment.
-void complete_offsets_topic(SessionKeeper& session, std::int64_t configured_partitions, raft::Records& records) {
+// The controller sends a new partition only once it has a live replica, but the choice of a coordinator depends on the
+// partition count of its topic. If `records` create the topic `name`, this adds placeholders for the rest of its assignment.
+void complete_coordinator_topic(SessionKeeper& session, std::string_view name, std::int64_t configured_partitions,
+                                raft::Records& records) {
   std::optional<Uuid> id;
   std::int32_t known = 0;
   for (const protocol::MetadataRecord& record : records) {
     const auto* const topic = std::get_if<protocol::TopicRecord>(&record);
-    if (topic != nullptr && topic->name == protocol::offsets_topic_name) id = topic->topic_id;
+    if (topic != nullptr && topic->name == name) id = topic->topic_id;
     const auto* const partition = std::get_if<protocol::PartitionRecord>(&record);
     if (partition != nullptr && id == partition->topic_id) ++known;
   }
   if (!id || known == configured_partitions) return;
-  const auto znodes = session.read_all({zookeeper::topic_path(protocol::offsets_topic_name)});
+  const auto znodes = session.read_all({zookeeper::topic_path(name)});
   const auto assignment = znodes.front() ? zookeeper::decode_topic(*znodes.front()) : std::nullopt;
   if (!assignment || assignment->id != *id) return;
   for (; known < std::ssize(assignment->partitions); ++known) {
@@ -96,7 +97,10 @@ void ZnodePlane::add_configs(raft::Records& records) {
 
 void ZnodePlane::publish(raft::Records records, bool complete) {
   add_configs(records);  // it syncs with the ensemble if there is a new topic
-  complete_offsets_topic(session_, setup_.config.integer("offsets.topic.num.partitions"), records);
+  complete_coordinator_topic(session_, protocol::offsets_topic_name, setup_.config.integer("offsets.topic.num.partitions"),
+                             records);
+  complete_coordinator_topic(session_, protocol::transaction_state_topic_name,
+                             setup_.config.integer("transaction.state.log.num.partitions"), records);
   if (stopped_) return;
   if (!records.empty()) {
     const ImageUpdate update = updated(*image_, records);

@@ -115,11 +115,13 @@ class Replication(WireTest):
         self.assertEqual(codes(self.call("FindCoordinator", 3, key="billing")), [])
         self.assertEqual(len(self.describe("__consumer_offsets")["partitions"][0]["replica_nodes"]), 2)
 
-    def test_the_default_factor_is_capped_with_a_warning_and_other_internal_topics_are_not_created(self):
+    def test_the_default_factor_is_capped_with_a_warning_and_the_share_topic_is_not_created(self):
         node = self.start()
         self.assertEqual(codes(self.call("FindCoordinator", 3, key="billing")), [])
         self.wait_for(lambda: "replication-reduced" in node.output())
-        self.assertEqual(codes(self.describe("__transaction_state", create=True)), [UNKNOWN_TOPIC_OR_PARTITION])
+        self.assertEqual(codes(self.describe("__share_group_state", create=True)), [UNKNOWN_TOPIC_OR_PARTITION])
+        self.assertEqual(codes(self.call("FindCoordinator", 3, key="payments", key_type=1)), [])
+        self.assertEqual(len(self.describe("__transaction_state")["partitions"]), 50)
 
     def test_a_leader_without_the_listener_is_not_named_and_a_tool_may_read_its_follower(self):
         self.start()
@@ -157,7 +159,7 @@ class Administration(WireTest):
             self.assertIn("does not implement SASL", call("SaslAuthenticate", 2)["error_message"])
             self.assertIn("does not implement ACLs", call("DescribeAcls", 3)["error_message"])
             self.assertEqual(codes([call("CreateAcls", 3, creations=[{}, {}]), call("DeleteAcls", 3, filters=[{}])]), [54] * 3)
-        self.assertIn("does not implement transactions", self.call("FindCoordinator", 3, key="a", key_type=1)["error_message"])
+        self.assertIn("Only group and transaction", self.call("FindCoordinator", 3, key="a", key_type=2)["error_message"])
 
     def test_descriptions(self):
         self.start()

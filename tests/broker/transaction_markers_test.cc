@@ -1,0 +1,144 @@
+// The transaction coordinator in a cluster: markers reach every partition through failovers and topic deletion.
+#include "protocol/messages/add_partitions_to_txn.h"
+#include "protocol/messages/delete_topics.h"
+#include "protocol/messages/describe_transactions.h"
+#include "protocol/messages/end_txn.h"
+#include "protocol/messages/find_coordinator.h"
+#include "protocol/messages/init_producer_id.h"
+#include "tests/broker/replica_fixture.h"
+
+namespace squall::broker {
+namespace {
+
+struct TransactionMarkerDelivery : testing::Test {
+  TransactionMarkerDelivery() {
+    cluster.talk([&](runtime::World& world) {
+      protocol::FindCoordinatorRequest request;
+      request.key = "payments";
+      request.key_type = 1;
+      const auto found = Caller{world, "b0"}.ask<protocol::FindCoordinatorResponse>(request, 3);
+      EXPECT_TRUE(found && found->error_code == 0);
+    });
+    cluster.run_for(1s);
+    protocol::InitProducerIdRequest request;
+    request.transactional_id = "payments";
+    request.transaction_timeout_ms = 600'000;
+    producer = ask(request, 5);
+  }
+
+  std::int32_t coordinator() { return cluster.partition("__transaction_state").leader.value(); }
+  template <class Request>
+  typename Request::Response ask(const Request& request, std::int16_t version) {
+    typename Request::Response response;
+    cluster.talk([&](runtime::World& world) {
+      Caller caller{world, ReplicaCluster::host(coordinator())};
+      const auto received = caller.ask<typename Request::Response>(request, version);
+      EXPECT_TRUE(received.has_value());
+      if (received) response = *received;
+    });
+    return response;
+  }
+  std::vector<ErrorCode> add(const std::vector<std::string>& topics, std::int16_t version = 3) {
+    protocol::AddPartitionsToTxnRequest request;
+    request.v3_and_below_transactional_id = "payments";
+    request.v3_and_below_producer_id = producer.producer_id;
+    request.v3_and_below_producer_epoch = producer.producer_epoch;
+    for (const std::string& topic : topics) request.v3_and_below_topics.push_back({topic, {0}});
+    std::vector<ErrorCode> errors;
+    const auto response = ask(request, version);
+    errors.reserve(topics.size());
+    for (const auto& topic : response.results_by_topic_v3_and_below) {
+      errors.push_back(protocol::error_from_wire(topic.results_by_partition.at(0).partition_error_code));
+    }
+    return errors;
+  }
+  void commit() {
+    const protocol::EndTxnRequest request{"payments", producer.producer_id, producer.producer_epoch, true};
+    EXPECT_EQ(ask(request, 4).error_code, 0);
+  }
+  std::string state() {
+    return ask(protocol::DescribeTransactionsRequest{{"payments"}}, 0).transaction_states.at(0).transaction_state;
+  }
+  // The topics hold nothing else.
+  std::size_t marker_count(const std::string& topic) {
+    std::vector<std::string> values;
+    const std::string leader = ReplicaCluster::host(cluster.partition(topic).leader.value());
+    cluster.talk([&](runtime::World& world) { values = values_at(world, leader, topic); });
+    for (const std::string& value : values) EXPECT_EQ(value.size(), 6U) << value;
+    return values.size();
+  }
+  // Prepares a commit on "orders", whose only replica is isolated.
+  void commit_while_partition_is_offline() {
+    const std::int32_t other = (coordinator() + 1) % broker_count;
+    cluster.create("orders", {}, {other});
+    EXPECT_THAT(add({"orders"}), testing::ElementsAre(ErrorCode::none));
+    cluster.cut_off(other);
+    cluster.run_for(6s);
+    commit();
+    EXPECT_EQ(state(), "PrepareCommit");
+    EXPECT_THAT(add({"orders"}), testing::ElementsAre(ErrorCode::concurrent_transactions));
+  }
+
+  ReplicaCluster cluster{1, {{"transaction.state.log.num.partitions", "1"}}};
+  protocol::InitProducerIdResponse producer;
+};
+
+TEST_F(TransactionMarkerDelivery, LocalAndRemoteLeadersGetOneMarkerPerTransaction) {
+  cluster.create("local", {}, {coordinator(), (coordinator() + 1) % broker_count});
+  cluster.create("remote", {}, {(coordinator() + 1) % broker_count, coordinator()});
+  for (std::size_t count = 1; count <= 3; ++count) {
+    EXPECT_THAT(add({"local", "remote"}), testing::ElementsAre(ErrorCode::none, ErrorCode::none));
+    commit();
+    EXPECT_EQ(state(), "CompleteCommit");
+    EXPECT_EQ(marker_count("local"), count);
+    EXPECT_EQ(marker_count("remote"), count);
+  }
+}
+
+TEST_F(TransactionMarkerDelivery, InvalidAdditionsChangeNothing) {
+  cluster.create("orders");
+  EXPECT_THAT(add({"orders", "missing", "__transaction_state"}),
+              testing::ElementsAre(ErrorCode::operation_not_attempted, ErrorCode::unknown_topic_or_partition,
+                                   ErrorCode::topic_authorization_failed));
+  ++producer.producer_epoch;
+  EXPECT_THAT(add({"orders"}, 1), testing::ElementsAre(ErrorCode::invalid_producer_epoch));
+  EXPECT_THAT(add({"orders"}, 2), testing::ElementsAre(ErrorCode::producer_fenced));
+  EXPECT_EQ(state(), "Empty");
+}
+
+TEST_F(TransactionMarkerDelivery, AMarkerFollowsANewLeaderWithoutWaitingForTheOld) {
+  const std::int32_t isolated = (coordinator() + 1) % broker_count;
+  cluster.create("orders", {}, {isolated, (coordinator() + 2) % broker_count});
+  add({"orders"});
+  commit();  // opens the connection that the partition will block
+  add({"orders"});
+  cluster.cut_off(isolated);
+  commit();
+  cluster.run_for(5s);
+  EXPECT_EQ(state(), "CompleteCommit");
+  EXPECT_EQ(marker_count("orders"), 2U);
+}
+
+TEST_F(TransactionMarkerDelivery, ANewCoordinatorCompletesAPreparedCommit) {
+  commit_while_partition_is_offline();
+  const std::int32_t first = coordinator();
+  cluster.node(first).crash();
+  cluster.heal();
+  cluster.run_for(15s);
+  ASSERT_NE(coordinator(), first);
+  EXPECT_EQ(state(), "CompleteCommit");
+  EXPECT_EQ(marker_count("orders"), 1U);
+}
+
+TEST_F(TransactionMarkerDelivery, DeletingATopicCompletesItsTransactions) {
+  commit_while_partition_is_offline();
+  protocol::DeleteTopicsRequest request;
+  request.topic_names = {"orders"};
+  request.timeout_ms = 5000;
+  EXPECT_EQ(ask(request, 5).responses.at(0).error_code, 0);
+  cluster.run_for(1s);
+  EXPECT_EQ(state(), "CompleteCommit");
+}
+
+}  // namespace
+}  // namespace squall::broker

@@ -6,6 +6,7 @@
 #include "broker/config/stored_settings.h"
 #include "broker/config/topic_config.h"
 #include "broker/config/unsupported_keys.h"
+#include "raft/controller/configs.h"
 #include "raft/controller/decision.h"
 #include "raft/metadata/metadata_image.h"
 
@@ -29,7 +30,7 @@ ConfigKey bounded_group_key(std::string_view name, const BrokerConfig& config) {
 std::optional<std::string> BrokerConfigSchema::refuses(ConfigResource resource, const std::vector<std::string>& keys) const {
   if (resource == ConfigResource::topic || resource == ConfigResource::group) return std::nullopt;
   if (resource != ConfigResource::broker) {
-    return fmt::format("Unsupported resource type {}", static_cast<std::int8_t>(resource));
+    return raft::unsupported_resource_message(static_cast<std::int8_t>(resource));
   }
   std::string names;
   std::string why;

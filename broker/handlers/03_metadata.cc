@@ -203,7 +203,8 @@ void name_listed_controller(const MetadataImage& image, const BrokerConfig& conf
     node.rack = config.rack;
   }
   const bool listed = std::ranges::any_of(response.brokers, [&](const auto& node) { return node.node_id == self; });
-  response.controller_id = listed || response.brokers.empty() ? self : response.brokers.front().node_id;
+  const std::int32_t other = response.brokers.empty() ? no_node.value() : response.brokers.front().node_id;
+  response.controller_id = listed ? self : other;
 }
 
 Disposition handle(RequestContext& context, const BrokerConfig& config, const NodeIdentity& identity,

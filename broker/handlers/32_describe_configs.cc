@@ -8,6 +8,7 @@
 #include "broker/node/metadata_image.h"
 #include "broker/node/metadata_source.h"
 #include "protocol/messages/describe_configs.h"
+#include "raft/controller/configs.h"
 #include "raft/controller/decision.h"
 
 namespace squall::broker {
@@ -176,7 +177,7 @@ void describe(const BrokerConfig& config, const MetadataImage& image, const Reso
       return describe_group(config, image, resource, request, result);
     case ConfigResource::client_metrics: break;
   }
-  refuse(result, ErrorCode::invalid_request, "Unsupported resource type.");
+  refuse(result, ErrorCode::invalid_request, raft::unsupported_resource_message(resource.resource_type));
 }
 
 Disposition handle(RequestContext& context, const BrokerConfig& config, const MetadataSource& metadata) {

@@ -25,7 +25,6 @@ void describe_brokers(const RequestContext& context, NodeId self, const Metadata
                       const protocol::DescribeClusterRequest& request, protocol::DescribeClusterResponse& response) {
   constexpr std::int16_t first_with_fenced = 2;
   const bool with_fenced = context.version >= first_with_fenced && request.include_fenced_brokers;
-  response.controller_id = self.value();  // any broker does: it hands on what is the controller's
   for (const ClusterNode& known : cluster_nodes(image, context.connection.listener->config.name, with_fenced)) {
     auto& node = response.brokers.emplace_back();
     node.broker_id = known.id.value();
@@ -33,6 +32,8 @@ void describe_brokers(const RequestContext& context, NodeId self, const Metadata
     node.port = known.endpoint->port;
     node.rack = known.broker->rack;
     node.is_fenced = known.broker->fenced;
+    // Any listed broker does: it hands on what is the controller's.
+    if (known.id == self || (response.controller_id < 0 && !node.is_fenced)) response.controller_id = node.broker_id;
   }
 }
 

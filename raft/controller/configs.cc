@@ -179,7 +179,7 @@ Verdict check_resource(const DecisionContext& context, const Alterations& resour
   const auto type = static_cast<ConfigResource>(resource.resource_type);
   if (type != ConfigResource::topic && type != ConfigResource::broker && type != ConfigResource::client_metrics &&
       type != ConfigResource::group) {
-    return Refusal{ErrorCode::invalid_request, fmt::format("Unsupported resource type {}", resource.resource_type)};
+    return Refusal{ErrorCode::invalid_request, unsupported_resource_message(resource.resource_type)};
   }
   std::vector<std::string> keys;
   for (const auto& change : resource.configs) {
@@ -231,6 +231,15 @@ Verdict alter_resource(const DecisionContext& context, const Alterations& resour
 }
 
 }  // namespace
+
+std::string unsupported_resource_message(std::int8_t resource_type) {
+  constexpr std::int8_t broker_logger = 8;
+  if (resource_type == broker_logger) return "Squall does not implement broker loggers (KIP-412); it has one event log";
+  if (static_cast<ConfigResource>(resource_type) == ConfigResource::client_metrics) {
+    return "Squall does not implement client metrics (KIP-714)";
+  }
+  return fmt::format("Unsupported resource type {}", resource_type);
+}
 
 Decision<protocol::IncrementalAlterConfigsResponse> decide_alter_configs(
     const DecisionContext& context, const protocol::IncrementalAlterConfigsRequest& request) {

@@ -13,6 +13,9 @@ namespace squall::raft {
 [[nodiscard]] Decision<protocol::IncrementalAlterConfigsResponse> decide_alter_configs(
     const DecisionContext& context, const protocol::IncrementalAlterConfigsRequest& request);
 
+// The error message for a resource type that has no settings here. It names a feature that Squall lacks.
+[[nodiscard]] std::string unsupported_resource_message(std::int8_t resource_type);
+
 struct ProducerIdBlock {
   std::int64_t first = 0;
   std::int64_t count = 0;

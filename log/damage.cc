@@ -22,6 +22,8 @@ constexpr std::array<std::string_view, 3> retired_kinds{"delete", "stray", "futu
 
 std::string_view to_string(DamageKind kind) { return damage_kind_names.at(static_cast<std::size_t>(kind)); }
 
+bool has_exact_log_start(const TopicPartition& partition) { return partition.topic != "__cluster_metadata"; }
+
 std::string damage_list_text(const DamageList& list) {
   std::string lines;
   std::size_t count = 0;

@@ -43,6 +43,10 @@ struct Damage {
 
 using DamageList = std::map<TopicPartition, Damage>;
 
+// False for the metadata log: Apache Kafka deletes its segments without updating the checkpoints of a separate
+// metadata.log.dir. A snapshot must cover its start instead.
+[[nodiscard]] bool has_exact_log_start(const TopicPartition& partition);
+
 [[nodiscard]] std::string damage_list_text(const DamageList& list);
 [[nodiscard]] std::optional<DamageList> parse_damage_list(std::string_view text);
 

@@ -10,13 +10,19 @@
 namespace squall::log {
 namespace {
 
-std::string reserve_path(const LogDir& dir) { return dir.path() + "/.squall_reserve"; }
+std::string reserve_path(const LogDir& dir) { return dir.path() + "/" + std::string{disk_reserve_name}; }
 
 std::uint64_t reserve_size(const runtime::DiskSpace& space, std::uint64_t wanted) {
   return std::min(wanted, space.total_bytes / 16);
 }
 
 }  // namespace
+
+bool ManagerState::release_reserve(const LogDir& dir) {
+  if (!world.remove(reserve_path(dir))) return false;
+  (void)world.sync_dir(dir.path());  // a journaling file system reuses blocks only after a commit
+  return true;
+}
 
 void ManagerState::release_reserves() {
   if (options.reserve_bytes == 0) return;
@@ -25,8 +31,7 @@ void ManagerState::release_reserves() {
     const auto space = world.space(dir->path());
     if (!space || space->usable_bytes >= reserve_size(*space, options.reserve_bytes)) continue;
     dir->started_full = true;
-    const bool released = world.remove(reserve_path(*dir)).has_value();
-    if (released) (void)world.sync_dir(dir->path());  // a journaling file system reuses blocks only after a commit
+    const bool released = release_reserve(*dir);
     world.emit(runtime::EventName::disk_full, {{"dir", dir->path()},
                                                {"action", released ? "released the reserve to start and apply retention"
                                                                    : "no reserve to release; free some space"}});
@@ -44,6 +49,7 @@ void ManagerState::restore_reserves() {
     const std::uint64_t size = std::min(wanted, (space->usable_bytes + dir->reserved_bytes) / 8 * 7);
     if (size > dir->reserved_bytes) {
       const auto file = world.open(reserve_path(*dir), runtime::OpenMode::create);
+      if (file && dir->reserved_bytes == 0) (void)(*file)->truncate(0);  // an earlier process may have reserved more
       if (file && (*file)->preallocate(size)) dir->reserved_bytes = size;
     }
     dir->short_of_space = dir->reserved_bytes < wanted;

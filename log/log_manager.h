@@ -31,6 +31,8 @@ struct LogManagerOptions {
   std::vector<std::string> log_dirs;  // log.dirs; created if absent (their parents must exist)
   std::string cluster_id;             // written to a new directory; must equal that of an old one
   NodeId node_id = no_node;
+  // A lower version of meta.properties is upgraded. Kafka in ZooKeeper mode accepts only 0.
+  std::int32_t meta_properties_version = 1;
   // Directories for which the sync of a parent has failed. Such a directory goes offline unless it is formatted already.
   std::map<std::string, runtime::IoError> unsynced_dirs{};
   // The configuration of a topic's logs, asked at open and at create_log.

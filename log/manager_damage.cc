@@ -44,7 +44,7 @@ void note_load_damage(LogState& log, const LoadInput& input, const RecoveryRepor
     reached<"log: a start finds that a segment has vanished">();
     add_damage(dir, log.partition, segment);
   }
-  if (input.clean && input.log_start && *input.log_start < log.log_start) {
+  if (input.clean && has_exact_log_start(log.partition) && input.log_start && *input.log_start < log.log_start) {
     add(DamageKind::start_missing, *input.log_start, log.log_start);
   }
   // A power cut in a truncation of the whole log can keep the deletion of the old segments and lose the new, empty one.

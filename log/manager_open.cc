@@ -139,9 +139,12 @@ std::expected<void, OpenError> ManagerState::check_owner(const LogDir& dir, cons
 
 // Completes meta.properties, or writes it to a directory that is new.
 void ManagerState::identify(LogDir& dir, const std::optional<MetaProperties>& theirs) {
-  MetaProperties ours{.cluster_id = cluster_id, .node_id = options.node_id, .directory_id = {}};
+  MetaProperties ours{.version = std::max(options.meta_properties_version, theirs ? theirs->version : 0),
+                      .cluster_id = cluster_id,
+                      .node_id = options.node_id,
+                      .directory_id = {}};
   if (theirs) ours.directory_id = theirs->directory_id;
-  const bool complete = theirs && theirs->version == 1 && !theirs->directory_id.is_zero();
+  const bool complete = theirs && theirs->version == ours.version && !theirs->directory_id.is_zero();
   if (ours.directory_id.is_zero()) ours.directory_id = Uuid::random(ids_);
   dir.directory_id = ours.directory_id;
   if (complete) return;
@@ -251,6 +254,7 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
   std::set<TopicPartition> here;
   for (const auto& entry : *entries) {
     if (dirs.size() == 1 && is_move_marker(entry)) remove_move_marker(*dir, entry.name);  // there is no other copy
+    if (entry.name == disk_reserve_name && options.reserve_bytes == 0) release_reserve(*dir);
     if (!entry.is_directory) continue;
     if (entry.name.ends_with("-future")) futures_.emplace_back(dir, entry.name);
     if (entry.name.ends_with(delete_kind)) dir->delete_later({dir->path() + "/" + entry.name}, 0);

@@ -19,6 +19,8 @@
 
 namespace squall::log {
 
+inline constexpr std::string_view disk_reserve_name = ".squall_reserve";
+
 class ManagerState : public std::enable_shared_from_this<ManagerState> {
  public:
   ManagerState(runtime::World& its_world, LogManagerOptions its_options);
@@ -86,6 +88,7 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   void note_absent_logs();
   void revise_damage(LogDir& dir) const;
   // disk_reserve.cc
+  bool release_reserve(const LogDir& dir);  // false if there was none
   void release_reserves();
   void restore_reserves();
   void start_reclaiming();

@@ -60,10 +60,11 @@ std::optional<std::string> set_property(MetaProperties& properties, std::string_
 }  // namespace
 
 std::string to_text(const MetaProperties& properties) {
-  std::string text = fmt::format("#\ncluster.id={}\n", properties.cluster_id);
+  std::string text = properties.version == 0 ? fmt::format("broker.id={}\n", properties.node_id) : "#\n";
+  text += fmt::format("cluster.id={}\n", properties.cluster_id);
   if (!properties.directory_id.is_zero()) text += fmt::format("directory.id={}\n", properties.directory_id.to_string());
-  text += fmt::format("node.id={}\nversion=1\n", properties.node_id);
-  return text;
+  if (properties.version != 0) text += fmt::format("node.id={}\n", properties.node_id);
+  return text + fmt::format("version={}\n", properties.version);
 }
 
 std::expected<MetaProperties, std::string> parse_meta_properties(std::string_view text) {

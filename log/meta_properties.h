@@ -1,5 +1,5 @@
 // `meta.properties` of a log directory: whose it is. Version 1 names the node and the directory (KIP-631, KIP-858); version 0
-// has broker.id instead of node.id and is read, and rewritten as 1. See docs/reference/formats/meta-properties.md. Pure.
+// has broker.id instead of node.id and is for ZooKeeper mode. See docs/reference/formats/meta-properties.md. Pure.
 #pragma once
 
 #include <expected>

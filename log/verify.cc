@@ -47,6 +47,7 @@ class DirectoryVerifier {
       if (!name) continue;
       const CheckpointedLog log{.path = dir + "/" + entry.name,
                                 .is_clean = is_clean,
+                                .has_exact_start = is_clean && has_exact_log_start(*name),
                                 .was_compacted = cleaned.contains(*name),
                                 .recovery_point = entry_for(flushed, *name),
                                 .log_start = entry_for(starts, *name)};

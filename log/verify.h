@@ -43,6 +43,7 @@ struct VerifyReport {
 struct CheckpointedLog {
   std::string path;
   bool is_clean = false;
+  bool has_exact_start = false;  // no segment begins above `log_start`, unless one is lost
   bool was_compacted = false;
   std::optional<Offset> recovery_point{};
   std::optional<Offset> log_start{};

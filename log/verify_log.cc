@@ -41,7 +41,7 @@ class LogVerifier {
       if (name && name->suffix == log_suffix) bases.push_back(name->base);
       if (name && name->suffix == snapshot_suffix) check_snapshot(entry.name);
     }
-    if (log_.is_clean && log_.log_start && !bases.empty() && *log_.log_start < bases.front()) {
+    if (log_.has_exact_start && log_.log_start && !bases.empty() && *log_.log_start < bases.front()) {
       add_flaw(log_.path, "start-missing", std::nullopt, *log_.log_start, bases.front());
     }
     std::optional<Offset> end = log_start();

@@ -93,6 +93,7 @@ log::LogManagerOptions NodeStorage::manager_options(const std::vector<std::strin
   options.unsynced_dirs = unsynced_dirs_;
   options.cluster_id = cluster_id;
   options.node_id = config_.node_id;
+  options.meta_properties_version = config_.uses_znodes() ? 0 : 1;
   options.config_of = [this](std::string_view topic) {
     if (topic != raft::metadata_topic_name) return metadata_.topic_config(topic).log;
     log::LogConfig metadata_log = raft::metadata_log_config(

@@ -1,10 +1,13 @@
 #!/usr/bin/python3
-"""squall-broker moves replicas between its log directories."""
+"""The log directories of squall-broker: moves between them, and their small files."""
 
 import base64
+import itertools
 import struct
+import subprocess
 import unittest
 
+from harness import PROGRAM
 from wire_batches import batch, record
 from wire_test import WireTest, codes
 
@@ -107,6 +110,34 @@ class Moves(WireTest):
         self.move(self.second)
         self.assertEqual(codes(self.call("DeleteTopics", 5, topic_names=["orders"], timeout_ms=10_000)), [])
         self.wait_for(lambda: self.on_disk() == [])
+
+
+class Files(WireTest):
+    def test_the_reserve_shrinks_and_goes_with_its_setting(self):
+        node = self.start()
+        reserve = node.log_dir / ".squall_reserve"
+        for size in (4 << 20, 1 << 20, 0):
+            self.assertEqual(node.stop(), 0)
+            node.properties["squall.log.reserve.bytes"] = size
+            node.start()
+            self.wait_for(lambda size=size: (reserve.stat().st_blocks // 2048 << 20 if reserve.exists() else 0) == size)
+        self.assertFalse(reserve.exists())
+
+    def test_metadata_segments_that_kafka_deleted_are_not_lost(self):
+        metadata = self.directory / "metadata"
+        node = self.start(metadata_log_dir=metadata, metadata_log_segment_ms=1, metadata_max_retention_bytes=0,
+                          metadata_log_max_record_bytes_between_snapshots=1)
+        first = metadata / "__cluster_metadata-0" / f"{0:020}.log"
+        names = (f"topic-{number}" for number in itertools.count())
+        self.wait_for(lambda: self.create(next(names)) and not first.exists())
+        self.assertEqual(node.stop(), 0)
+        # Kafka leaves the checkpoints and the clean-shutdown marker of this directory as it found them.
+        (metadata / "log-start-offset-checkpoint").write_text("0\n1\n__cluster_metadata 0 0\n")
+        verified = subprocess.run([PROGRAM, "verify", "--config", node.write_properties()], capture_output=True, text=True, check=False)
+        self.assertEqual(verified.returncode, 0, verified.stdout)
+        node.start()
+        self.wait_for(lambda: "node-started" in node.output())
+        self.assertNotIn("log-damaged", node.output())
 
 
 if __name__ == "__main__":

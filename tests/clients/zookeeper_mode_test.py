@@ -14,6 +14,7 @@ import unittest
 from cluster_clients import idempotent, kcat, kcat_consumer
 from cluster_harness import HOST, Cluster, kafka_frames, until
 from harness import PROGRAM, Broker, free_port, idempotent_program, needs
+from wire_codec import Client, squall_messages
 from zookeeper_servers import JAR, OurServer, RealServer
 
 needs(PROGRAM, PROGRAM.is_file(), "it is not built")
@@ -154,6 +155,30 @@ class ZooKeeperMode(unittest.TestCase):
             return known["adding_replicas"] == {} and known["removing_replicas"] == {}
 
         self.assertTrue(until(lambda: is_there() and is_finished(), 30), cluster.last_words())
+
+    def test_a_reassignment_is_listed_and_cancelled_through_any_broker(self):
+        cluster = self.start(self.serve(OurServer))
+        self.assertIn("version=0", (cluster.nodes[0].data / "meta.properties").read_text(), "Kafka accepts no other in this mode")
+        controller = self.controller(cluster)
+        other, target = (node for node in cluster.nodes if node is not controller)
+        client = Client(other.broker_port, squall_messages())
+        self.addCleanup(client.close)
+        assignment = {"partition_index": 0, "broker_ids": [controller.id]}
+        client.call("CreateTopics", 7, topics=[{"name": "orders", "num_partitions": -1, "replication_factor": -1, "assignments": [assignment]}])
+        cluster.wait_whole(topic="orders", partitions=1)
+        target.pause()  # it stays registered, but copies nothing
+
+        def alter(replicas):
+            response = client.call("AlterPartitionReassignments", 0, topics=[{"name": "orders", "partitions": [{"replicas": replicas}]}])
+            return response["responses"][0]["partitions"][0]["error_code"]
+
+        def listed():
+            return [(topic["name"], one["adding_replicas"], one["removing_replicas"])
+                    for topic in client.call("ListPartitionReassignments", 0, topics=None)["topics"] for one in topic["partitions"]]
+        self.assertEqual((alter([target.id]), listed()), (0, [("orders", [target.id], [controller.id])]))
+        self.assertEqual((alter(None), listed()), (0, []))
+        self.assertEqual(alter(None), 85, "NO_REASSIGNMENT_IN_PROGRESS")
+        self.assertEqual(json.loads(self.znodes.get("/brokers/topics/orders")[0])["partitions"], {"0": [controller.id]})
 
     def lose_controllers(self, cluster, faults):
         """Under load, one controller after the other is killed or frozen and comes back: every record is read as it was acknowledged."""

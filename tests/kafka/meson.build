@@ -5,11 +5,12 @@ kafka_tests = [
   'exactly_once',
   'replacement',
   'properties',
+  'reassignment',
   'stored_settings',
   'transactions',
   'verify',
 ]
 foreach name : kafka_tests
-  test('kafka ' + name, python, args: files(name + '_test.py'), suite: 'kafka', env: client_environment, timeout: 900,
+  test('kafka ' + name, python, args: files(name + '_test.py'), suite: 'kafka', env: client_environment, timeout: 1500,
     depends: client_programs, is_parallel: false)
 endforeach

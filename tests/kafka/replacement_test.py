@@ -61,13 +61,19 @@ class Load(threading.Thread):
 
 
 class Replacement(unittest.TestCase):
-    def start_kafka_cluster(self):
+    def start_kafka_cluster(self, dynamic):
         self.directory = directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="squall-test-")))
         self.nodes = [self.enterContext(Node(directory / str(node_id), PROPERTIES, LATEST, node_id)) for node_id in (1, 2, 3)]
         self.bootstrap = ",".join(node.address for node in self.nodes)
+        voters = [f"{voter.id}@{voter.controller_address}" for voter in self.nodes]
         for node in self.nodes:
-            node.properties["controller.quorum.voters"] = ",".join(f"{voter.id}@{voter.controller_address}" for voter in self.nodes)
-            node.format()
+            if dynamic:
+                node.properties |= {"controller.quorum.voters": None,
+                                    "controller.quorum.bootstrap.servers": ",".join(voter.controller_address for voter in self.nodes)}
+                node.format("--initial-controllers", ",".join(f"{voter}:directory-of-voter-{voter[0]}AA" for voter in voters))
+            else:
+                node.properties["controller.quorum.voters"] = ",".join(voters)
+                node.format()
         for node in self.nodes:
             node.start_kafka(wait=False)
         for node in self.nodes:
@@ -110,8 +116,14 @@ class Replacement(unittest.TestCase):
     def numbers(self, topic, partition):
         return [int(message.value()) for message in clients.read_partition(self.bootstrap, topic, partition)]
 
-    def test_nothing_is_lost(self):
-        self.start_kafka_cluster()
+    def test_nothing_is_lost_with_static_voters(self):
+        self.replace_all_and_back(dynamic=False)
+
+    def test_nothing_is_lost_with_dynamic_voters(self):
+        self.replace_all_and_back(dynamic=True)
+
+    def replace_all_and_back(self, dynamic):
+        self.start_kafka_cluster(dynamic)
         results(self.admin.create_topics([admin.NewTopic(name, PARTITIONS, 3) for name in ("orders", *COPIERS)]))
         self.topics = {"orders", "__consumer_offsets", "__transaction_state", *COPIERS}
         self.commit_offset(1)

@@ -41,6 +41,12 @@ TEST(MetaProperties, RoundTrip) {  // docs/reference/formats/meta-properties.md
   EXPECT_EQ(parse_meta_properties(text), ours);
 }
 
+TEST(MetaProperties, VersionZeroNamesTheBroker) {
+  const MetaProperties ours{0, "c", NodeId{3}, Uuid{1, 2}};
+  EXPECT_EQ(to_text(ours), "broker.id=3\ncluster.id=c\ndirectory.id=AAAAAAAAAAEAAAAAAAAAAg\nversion=0\n");
+  EXPECT_EQ(parse_meta_properties(to_text(ours)), ours);
+}
+
 TEST(MetaProperties, ReadsWhatJavaWrites) {
   const auto theirs = parse_meta_properties("#\n#Thu Jan 01 00:00:00 UTC 2026\r\nbroker.id = 4\nversion=0\ncluster.id=a\\=b\n");
   ASSERT_TRUE(theirs.has_value());

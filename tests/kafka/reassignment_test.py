@@ -1,0 +1,124 @@
+#!/usr/bin/python3
+"""Kafka's reassignment tool against Squall, and ZooKeeper-mode directories and unfinished moves that pass between the two servers."""
+
+import json
+import pathlib
+import re
+import subprocess
+import tempfile
+import unittest
+
+import clients
+from apache_kafka import CLUSTER_ID, LAST_WITH_ZOOKEEPER, LATEST, PROGRAM, Node, run_tool
+from clients import TIMEOUT, admin, results, until
+from wire_codec import Client, squall_messages
+from zookeeper_servers import OurServer
+
+TOOL = "org.apache.kafka.tools.reassign.ReassignPartitionsCommand"
+VALUES = [b"%01000d" % number for number in range(3000)]
+RATE = "replica.alter.log.dirs.io.max.bytes.per.second"
+
+
+def replica_directories(node):
+    """The partition's directories, with the random part of their names left out."""
+    return sorted(re.sub(r"\.[0-9a-f]{32}", "", str(path.relative_to(node.directory))) for path in node.directory.glob("*/orders-0*"))
+
+
+class Reassignment(unittest.TestCase):
+    def setUp(self):
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="squall-test-")))
+        self.zookeeper = None
+
+    def create_node(self, node_id, version=LATEST):
+        directory = self.directory / str(node_id)
+        properties = {"log.dirs": f"{directory / 'first'},{directory / 'second'}", "log.segment.delete.delay.ms": 0, "log.initial.task.delay.ms": 0}
+        node = self.enterContext(Node(directory, properties, version, node_id))
+        if self.zookeeper:
+            node.properties |= dict.fromkeys(("process.roles", "node.id", "controller.listener.names", "controller.quorum.voters"))
+            node.properties |= {"broker.id": node_id, "zookeeper.connect": self.zookeeper.address, "listeners": f"PLAINTEXT://{node.address}"}
+        return node
+
+    def start_zookeeper(self):
+        self.zookeeper = OurServer(self.directory / "zookeeper")
+        self.addCleanup(self.zookeeper.kill)
+        self.zookeeper.start()
+
+    def write_topic(self, node):
+        """Returns the directory that has the replica, and the other one."""
+        client = clients.admin_client(node.address)
+        results(client.create_topics([admin.NewTopic("orders", 1, replica_assignment=[[node.id]], config={"segment.bytes": str(1 << 20)})]))
+        producer = clients.producer(node.address)
+        for value in VALUES:
+            producer.produce("orders", value)
+        self.assertEqual(producer.flush(TIMEOUT), 0)
+        return ("first", "second") if replica_directories(node) == ["first/orders-0"] else ("second", "first")
+
+    def assert_intact(self, node):
+        self.assertEqual([message.value() for message in clients.read_partition(node.address, "orders", 0)], VALUES)
+
+    def run_plan(self, node, plan, *options):
+        path = self.directory / "plan.json"
+        path.write_text(json.dumps(plan))
+        return run_tool(TOOL, "--bootstrap-server", node.address, "--reassignment-json-file", path, *options).stdout
+
+    def move_with_the_tool(self, one, two):
+        """A throttled plan is listed and cancelled. Then it is executed, and so is the rollback plan that the tool prints."""
+        here, there = self.write_topic(one)
+        log_dirs = [str(one.directory / there), str(two.directory / "second")]
+        plan = {"version": 1, "partitions": [{"topic": "orders", "partition": 0, "replicas": [1, 2], "log_dirs": log_dirs}]}
+        self.run_plan(one, plan, "--execute", "--throttle", "1", "--replica-alter-log-dirs-throttle", "1")
+        self.assertIn("orders-0: replicas: 1,2. adding: 2.", run_tool(TOOL, "--bootstrap-server", two.address, "--list").stdout)
+        self.assertEqual(replica_directories(one), sorted([f"{here}/orders-0", f"{there}/orders-0-future"]))
+        self.assertIn("Successfully cancelled partition reassignment", self.run_plan(two, plan, "--cancel"))
+        until("the cancellation", lambda: (replica_directories(one), replica_directories(two)) == ([f"{here}/orders-0"], []))
+
+        output = self.run_plan(one, plan, "--execute")
+        until("the move", lambda: (replica_directories(one), replica_directories(two)) == ([f"{there}/orders-0"], ["second/orders-0"]))
+        until("the tool to see it", lambda: self.run_plan(one, plan, "--verify").count("completed") == 3)
+        self.run_plan(one, json.loads(re.search(r"(?m)^\{.*", output)[0]), "--execute")
+        until("the rollback", lambda: (replica_directories(one), replica_directories(two)) == ([f"{here}/orders-0"], []))
+        self.assert_intact(one)
+
+    def test_the_tool_moves_replicas_under_kraft(self):
+        one, two = self.create_node(1), self.create_node(2)
+        two.properties |= {"process.roles": "broker", "listeners": f"PLAINTEXT://{two.address}",
+                           "controller.quorum.voters": one.properties["controller.quorum.voters"]}
+        for node in (one, two):
+            subprocess.run([PROGRAM, "format", "--config", node.write_properties(), "--cluster-id", CLUSTER_ID], check=True, capture_output=True)
+            node.start_squall()
+        self.move_with_the_tool(one, two)
+
+    def test_the_tool_moves_replicas_in_zookeeper_mode(self):
+        self.start_zookeeper()
+        self.move_with_the_tool(self.create_node(1).start_squall(), self.create_node(2).start_squall())
+
+    def pass_moves_between_servers(self, node):
+        """Each server begins a move, and the other one finishes it."""
+        messages = squall_messages()
+        node.start_kafka()
+        here, there = self.write_topic(node)
+        for start_next in (node.start_squall, node.start_kafka):
+            clients.set_config(clients.admin_client(node.address), "broker", "1", RATE, "1000")
+            client = Client(node.port, messages)
+            self.addCleanup(client.close)
+            client.call("AlterReplicaLogDirs", 2, dirs=[{"path": str(node.directory / there), "topics": [{"name": "orders", "partitions": [0]}]}])
+            node.stop()
+            self.assertIn(f"{there}/orders-0-future", replica_directories(node))
+            start_next()
+            clients.set_config(clients.admin_client(node.address), "broker", "1", RATE, "100000000")
+            until("the move", lambda there=there: replica_directories(node) == [f"{there}/orders-0"])
+            self.assert_intact(node)
+            here, there = there, here
+
+    def test_kafka_4_4_and_squall_finish_each_others_moves(self):
+        node = self.create_node(1)
+        node.format()
+        self.pass_moves_between_servers(node)
+
+    def test_kafka_3_9_and_squall_alternate_in_zookeeper_mode(self):
+        self.start_zookeeper()
+        self.pass_moves_between_servers(self.create_node(1, LAST_WITH_ZOOKEEPER))
+
+
+if __name__ == "__main__":
+    unittest.main()

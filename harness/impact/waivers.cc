@@ -65,6 +65,34 @@ void waive_for_partitions(RunContext& run, std::vector<Waiver>& into) {
                   "retention or DeleteRecords removed the records below the log start offset"});
 }
 
+void waive_for_tables(RunContext& run, std::vector<Waiver>& into) {
+  const History& history = run.checks.history();
+  const TableChecks& tables = run.checks.tables();
+  for (const auto& [id, keys] : tables.returned_keys()) {
+    into.push_back(
+        {{"table_deletes_kept"},
+         history.partition(id).name(),
+         fmt::format("a replica lagged for longer than delete.retention.ms; deleted keys that returned: {}", keys.size())});
+  }
+  std::vector<PartitionId> lossy;
+  std::vector<PartitionId> unreliable;
+  for (const PartitionId id : run.partitions) {
+    if (!tables.has_partition(id)) continue;
+    if (history.partition(id).excused_until() > Instant{}) lossy.push_back(id);
+    if (!tables.are_transactions_reliable(id)) unreliable.push_back(id);
+  }
+  if (!lossy.empty()) {
+    into.push_back({{"table_latest_survives", "table_deletes_kept", "table_lag_respected"},
+                    partition_list(history, lossy),
+                    "a key is not checked while its last write may be lost"});
+  }
+  if (unreliable.empty()) return;
+  into.push_back(
+      {{"table_latest_survives", "table_deletes_kept", "table_lag_respected", "table_aborts_hidden", "compaction_progresses"},
+       partition_list(history, unreliable),
+       "transaction markers may be lost, or a replica lagged for longer than delete.retention.ms"});
+}
+
 void waive_for_servers(RunContext& run, std::vector<Waiver>& into) {
   const auto waive = [&](const std::set<NodeId>& ids, std::vector<std::string_view> checks, std::string reason) {
     std::vector<std::string_view> names;
@@ -120,6 +148,7 @@ std::vector<Waiver> waivers_of(RunContext& run) {
   std::vector<Waiver> waivers;
   for (const WorkloadPlan& workload : run.plan.workloads) waive_for_workload(run.plan, workload, waivers);
   waive_for_partitions(run, waivers);
+  waive_for_tables(run, waivers);
   waive_for_servers(run, waivers);
   waive_time_bounds(run, waivers);
   return waivers;

@@ -23,6 +23,12 @@ std::optional<CompactionTimes> compaction_times(const Plan& plan, std::string_vi
                          .delete_retention_ms = setting("delete.retention.ms", 86'400'000)};
 }
 
+bool steps_clocks(const Plan& plan) {
+  return plan.clock_skew != Duration{} || std::ranges::any_of(plan.faults, [](const FaultSpec& one) {
+           return one.kind == FaultKind::clock_jump || one.kind == FaultKind::clock_drift;
+         });
+}
+
 void start_invariant_checks(RunContext& run) {
   const NodeChecks& checks = run.checks.nodes();
   checks.invariants.set_clock([&run] { return run.now(); });
@@ -42,9 +48,6 @@ void start_invariant_checks(RunContext& run) {
     const bool is_known = history != nullptr && std::ranges::none_of(run.plan.faults, changes_retention);
     return is_known ? std::optional{Offset{history->deletable_below()}} : std::nullopt;
   };
-  const bool steps_clocks = run.plan.clock_skew != Duration{} || std::ranges::any_of(run.plan.faults, [](const FaultSpec& one) {
-                              return one.kind == FaultKind::clock_jump || one.kind == FaultKind::clock_drift;
-                            });
   run.inspector->check_invariants(
       checks.invariants, {.suspended = suspended,
                           .disk_corrupted = [&run] { return !run.atlas.damaged_servers().empty(); },
@@ -53,7 +56,7 @@ void start_invariant_checks(RunContext& run) {
                           .is_overdue = is_overdue,
                           .deletable_below = deletable_below,
                           .compaction_times = [&run](std::string_view topic) { return compaction_times(run.plan, topic); },
-                          .steps_clocks = steps_clocks,
+                          .steps_clocks = steps_clocks(run.plan),
                           .migrates = run.plan.migration.has_value()});
 }
 

@@ -14,6 +14,8 @@ struct RunContext;
 // The run's target must have an inspector.
 void start_invariant_checks(RunContext& run);
 
+// See `InvariantScope::steps_clocks`.
+[[nodiscard]] bool steps_clocks(const Plan& plan);
 // See `InvariantScope::compaction_times`.
 [[nodiscard]] std::optional<CompactionTimes> compaction_times(const Plan& plan, std::string_view topic);
 

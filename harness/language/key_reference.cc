@@ -50,6 +50,7 @@ constexpr auto workload_key_help = std::to_array<KeyInfo>({
     {"consume", "", "the topic to read"},
     {"admin", "", "a prefix for the topics that admin clients create, and the name of the topic that they operate on"},
     {"znodes", "", R"(the znode path under which ZooKeeper clients work, such as "/app")"},
+    {"table", "", "a compacted topic, which clients write as a keyed table and restore"},
     {"name", "", "used in selectors and reports (default: the kind and topic)"},
     {"clients", "1", "number of clients; they share the workload's `rate`"},
     {"start", R"("0s")", "when the workload starts"},
@@ -125,6 +126,24 @@ constexpr auto member_key_help = std::to_array<KeyInfo>({
      "probability per second that a member sends a late request of an earlier membership, or describes or tries to delete its "
      "group or an offset"},
     {"assign_time", R"("0s")", "time that the leader of a classic group takes to assign partitions, sampled at each use"},
+});
+
+constexpr auto table_key_help = std::to_array<KeyInfo>({
+    {"rate", R"("50/s")", "writes and deletes, at random intervals"},
+    {"keys", R"x("uniform(1, 30)")x", "the key, sampled per write; it selects the partition"},
+    {"deletes", R"("20%")", "probability that a write is a tombstone"},
+    {"record_size", "128", "value bytes, at least 40; sampled per write"},
+    {"compression", R"("none")", "none, gzip, snappy, lz4 or zstd"},
+    {"batch_size", "16384", "batch.size"},
+    {"linger", R"("0s")", "linger.ms"},
+    {"in_flight", "5", "max.in.flight.requests.per.connection, at most 5: the producer is idempotent"},
+    {"delivery_timeout", R"("30s")", "delivery.timeout.ms, and the time limit of a restore"},
+    {"restore_interval", R"("1s")", "time between a client's restores of a random partition; sampled at each use"},
+    {"max_bytes", "1048576", "maximum bytes per fetch of a restore"},
+    {"think", R"("0s")", "the delay between the polls of a restore; sampled per poll"},
+    {"transaction_size", "0", "writes per transaction, sampled at each use; 0: no transactions"},
+    {"abort", R"("25%")", "probability that a transaction is aborted"},
+    {"transaction_timeout", R"("10s")", "transaction.timeout.ms"},
 });
 
 constexpr auto admin_key_help = std::to_array<KeyInfo>({
@@ -235,7 +254,7 @@ constexpr auto key_tables = std::to_array<KeyTable>({
      "smallest value",
      cluster_key_help},
     {"topic", "[[topic]]: a topic that is created at startup", topic_key_help},
-    {"workload", "[[workload]]: clients of one kind. Set exactly one of `produce`, `consume`, `admin` and `znodes`",
+    {"workload", "[[workload]]: clients of one kind. Set exactly one of `produce`, `consume`, `admin`, `znodes` and `table`",
      workload_key_help},
     {"producer", "[[workload]] with `produce`", producer_key_help},
     {"consumer", "[[workload]] with `consume`", consumer_key_help},
@@ -246,6 +265,7 @@ constexpr auto key_tables = std::to_array<KeyTable>({
      "metadata may be stale",
      admin_key_help},
     {"znode client", "[[workload]] with `znodes`", znode_key_help},
+    {"table client", "[[workload]] with `table`. No other kind of workload may use its topic", table_key_help},
     {"fault", "[[fault]]: a trigger and exactly one action from `squall list faults`", fault_key_help},
     {"swarm",
      "[swarm]: random faults with their default parameters. In a multi-node cluster they target any.server, and links from "

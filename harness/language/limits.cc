@@ -80,7 +80,7 @@ void check_workload_totals(const Scenario& scenario, ErrorSink& errors) {
     const uint128 count = expected_records(workload, scenario.run.duration.count());
     clients.add(widened(workload.clients.greatest()), at, workload.place);
     records.add(count, at, workload.place);
-    if (workload.kind != WorkloadKind::produce) continue;
+    if (workload.kind != WorkloadKind::produce && workload.kind != WorkloadKind::table) continue;
     bytes.add(count * estimated_mean(workload.record_size), at, workload.place);
     buffers.add(widened(workload.clients.greatest()) * widened(workload.record_size.greatest()), at, workload.place);
   }

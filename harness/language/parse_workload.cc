@@ -182,6 +182,25 @@ void parse_znodes(Section& section, WorkloadSpec& into) {
   into.znode_operations = default_znode_operations();
 }
 
+void parse_table(Section& section, WorkloadSpec& into) {
+  section.read("rate", Unit::rate, into.rate, {1, INT64_MAX});
+  section.read("keys", Unit::count, into.table_keys, {0, INT64_MAX});
+  section.read("deletes", Unit::probability, into.deletes);
+  section.read("record_size", Unit::bytes, into.record_size, {40, 1 << 19});
+  section.read("compression", Unit::word, into.compression, {}, codecs);
+  section.read("batch_size", Unit::bytes, into.batch_size, {1, 64 << 20});
+  section.read("linger", Unit::duration, into.linger, {0, INT64_MAX});
+  section.read("in_flight", Unit::count, into.in_flight, {1, 5});
+  section.read("request_timeout", Unit::duration, into.request_timeout, {1'000'000, INT64_MAX});
+  section.read("delivery_timeout", Unit::duration, into.delivery_timeout, {1'000'000, INT64_MAX});
+  section.read("restore_interval", Unit::duration, into.restore_interval, {1'000'000, INT64_MAX});
+  section.read("max_bytes", Unit::bytes, into.max_bytes, {1, INT32_MAX});
+  section.read("think", Unit::duration, into.think, {0, INT64_MAX});
+  section.read("transaction_size", Unit::count, into.table_transaction_size, {0, 10'000});
+  section.read("abort", Unit::probability, into.table_abort);
+  section.read("transaction_timeout", Unit::duration, into.table_transaction_timeout, {1'000'000, 900'000'000'000});
+}
+
 }  // namespace
 
 bool needs_group(std::string_view key) { return std::ranges::find(group_keys, key) != group_keys.end(); }
@@ -195,7 +214,7 @@ std::vector<ZnodeOperation> default_znode_operations() {
 }
 
 WorkloadSpec parse_workload(Section section) {
-  constexpr std::array<std::string_view, 4> kinds{"produce", "consume", "admin", "znodes"};
+  constexpr auto kinds = std::to_array<std::string_view>({"produce", "consume", "admin", "znodes", "table"});
   WorkloadSpec workload;
   workload.place = section.place();
   std::size_t found = 0;
@@ -208,9 +227,11 @@ WorkloadSpec parse_workload(Section section) {
     ++found;
   }
   if (found == 0 && !section.misspells(kinds)) {
-    section.fail("", "needs one of produce = \"topic\", consume = \"topic\", admin = \"prefix\" or znodes = \"/path\"");
+    section.fail(
+        "",
+        "needs one of produce = \"topic\", consume = \"topic\", admin = \"prefix\", znodes = \"/path\" or table = \"topic\"");
   } else if (found > 1) {
-    section.fail("", "has more than one of produce, consume, admin and znodes; write one [[workload]] for each");
+    section.fail("", "has more than one of produce, consume, admin, znodes and table; write one [[workload]] for each");
   }
   workload.name =
       section.text("name").value_or(fmt::format("{} {}", kinds[static_cast<std::size_t>(workload.kind)], workload.topic));
@@ -228,6 +249,7 @@ WorkloadSpec parse_workload(Section section) {
     case WorkloadKind::consume: parse_consume(section, workload); break;
     case WorkloadKind::admin: parse_admin(section, workload); break;
     case WorkloadKind::znodes: parse_znodes(section, workload); break;
+    case WorkloadKind::table: parse_table(section, workload); break;
   }
   section.finish();
   return workload;

@@ -144,7 +144,7 @@ void add_step(const StepSpec& step, Lines& lines) {
 }
 
 std::string workload_text(const WorkloadSpec& workload) {
-  constexpr std::array<std::string_view, 4> kinds{"produce", "consume", "admin", "znodes"};
+  constexpr auto kinds = std::to_array<std::string_view>({"produce", "consume", "admin", "znodes", "table"});
   const std::string_view kind = kinds[static_cast<std::size_t>(workload.kind)];
   Lines lines;
   lines.add(kind, toml_string(workload.topic));

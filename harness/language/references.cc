@@ -35,6 +35,18 @@ void check_topics(const Scenario& scenario, ErrorSink& errors) {
   }
 }
 
+// The checks of other workloads expect that every record stays.
+void check_table_topics(const Scenario& scenario, ErrorSink& errors) {
+  for (const WorkloadSpec& workload : scenario.workloads) {
+    const auto is_its_table = [&](const WorkloadSpec& one) {
+      return one.kind == WorkloadKind::table && one.topic == workload.topic;
+    };
+    if (workload.kind == WorkloadKind::table || std::ranges::none_of(scenario.workloads, is_its_table)) continue;
+    errors.report(workload.place, "workload",
+                  fmt::format("\"{}\" is the topic of a table workload; use another topic", workload.topic));
+  }
+}
+
 // Who serves a workload must be there.
 void check_servers(const Scenario& scenario, ErrorSink& errors) {
   for (const WorkloadSpec& workload : scenario.workloads) {
@@ -260,6 +272,7 @@ void check_references(Scenario& scenario, ErrorSink& errors) {
   name_faults(scenario);
   check_topics(scenario, errors);
   check_servers(scenario, errors);
+  check_table_topics(scenario, errors);
   check_workload_names(scenario, errors);
   check_groups(scenario, errors);
   check_times(scenario, errors);

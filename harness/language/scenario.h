@@ -75,7 +75,7 @@ struct TopicSpec {
   Place place;
 };
 
-enum class WorkloadKind : std::uint8_t { produce, consume, admin, znodes };
+enum class WorkloadKind : std::uint8_t { produce, consume, admin, znodes, table };
 
 enum class AdminOperation : std::uint8_t {
   create_topic,
@@ -198,6 +198,14 @@ struct WorkloadSpec {
   Value resubscribe = Value::fixed(0, Unit::probability);
   Value stray_request = Value::fixed(0, Unit::probability);
   Value assign_time = Value::fixed(0, Unit::duration);
+
+  // table; it also uses settings of producers and consumers
+  Value table_keys = *Value::parse("uniform(1, 30)", Unit::count);
+  Value deletes = Value::fixed(probability_certain / 5, Unit::probability);
+  Value restore_interval = Value::fixed(1'000'000'000, Unit::duration);
+  Value table_transaction_size = Value::fixed(0, Unit::count);  // 0: no transactions
+  Value table_abort = Value::fixed(probability_certain / 4, Unit::probability);
+  Value table_transaction_timeout = Value::fixed(10'000'000'000, Unit::duration);
 
   // admin
   std::vector<AdminOperation> operations;

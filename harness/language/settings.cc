@@ -11,8 +11,9 @@ constexpr auto produce = WorkloadKind::produce;
 constexpr auto consume = WorkloadKind::consume;
 constexpr auto admin = WorkloadKind::admin;
 constexpr auto znodes = WorkloadKind::znodes;
+constexpr auto keyed_table = WorkloadKind::table;
 
-constexpr std::array<WorkloadSetting, 50> settings{{
+constexpr auto settings = std::to_array<WorkloadSetting>({
     {"clients", &WorkloadSpec::clients, produce, true},
     {"start", &WorkloadSpec::start, produce, true},
     {"request_timeout", &WorkloadSpec::request_timeout, produce, true},
@@ -63,7 +64,21 @@ constexpr std::array<WorkloadSetting, 50> settings{{
     {"data_size", &WorkloadSpec::data_size, znodes, false, true},
     {"in_flight", &WorkloadSpec::znode_requests, znodes},
     {"session_timeout", &WorkloadSpec::znode_session, znodes},
-}};
+    {"keys", &WorkloadSpec::table_keys, keyed_table, false, true},
+    {"deletes", &WorkloadSpec::deletes, keyed_table},
+    {"record_size", &WorkloadSpec::record_size, keyed_table, false, true},
+    {"compression", &WorkloadSpec::compression, keyed_table},
+    {"batch_size", &WorkloadSpec::batch_size, keyed_table},
+    {"linger", &WorkloadSpec::linger, keyed_table},
+    {"in_flight", &WorkloadSpec::in_flight, keyed_table},
+    {"delivery_timeout", &WorkloadSpec::delivery_timeout, keyed_table},
+    {"restore_interval", &WorkloadSpec::restore_interval, keyed_table, false, true},
+    {"max_bytes", &WorkloadSpec::max_bytes, keyed_table},
+    {"think", &WorkloadSpec::think, keyed_table, false, true},
+    {"transaction_size", &WorkloadSpec::table_transaction_size, keyed_table, false, true},
+    {"abort", &WorkloadSpec::table_abort, keyed_table},
+    {"transaction_timeout", &WorkloadSpec::table_transaction_timeout, keyed_table},
+});
 
 }  // namespace
 

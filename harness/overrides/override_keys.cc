@@ -41,9 +41,9 @@ std::vector<std::string> table_spellings(const toml::table& document, const std:
   }
   names.push_back(array + rest);
   if (array == "fault" && rest.empty()) names.push_back(path);
-  for (const std::string_view kind : {"produce", "consume", "admin", "znodes"}) {
+  for (const std::string_view kind : {"produce", "consume", "admin", "znodes", "table"}) {
     if (array != "workload" || !element[kind]) continue;
-    if (kind.ends_with('e')) names.push_back(fmt::format("{}r{}", kind, rest));  // producer, consumer
+    if (kind == "produce" || kind == "consume") names.push_back(fmt::format("{}r{}", kind, rest));  // producer, consumer
     names.push_back(fmt::format("{}{}", kind, rest));
   }
   return names;

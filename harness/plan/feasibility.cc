@@ -16,8 +16,9 @@ struct Obstacle {
   std::string message;
 };
 
-// A compacted topic rejects records without a key, such as the writes that probe each partition after the heal.
-constexpr auto no_compaction = R"(scenarios cannot check a compacted topic; use the cleanup policy "delete")";
+// Other workloads write records without a key, and their checks expect that every record stays.
+constexpr auto no_compaction =
+    R"(only a `table` workload can check a compacted topic; add one, or use the cleanup policy "delete")";
 bool lists_compaction(const std::string& policy) { return std::ranges::count(broker::parse_list(policy), "compact") > 0; }
 
 std::optional<Obstacle> group_obstacle(const Plan& plan, const GroupPlan& group, const broker::BrokerConfig& config) {
@@ -105,7 +106,9 @@ std::optional<Obstacle> step_obstacle(const Plan& plan, const FaultSpec& fault, 
   if (fault.kind == FaultKind::remove_broker) return removal_obstacle(plan, config);
   const bool restarts = fault.kind == FaultKind::rolling_restart;
   for (const auto& [key, value] : fault.step.config) {
-    if (key.ends_with("cleanup.policy") && lists_compaction(value.to_string())) return Obstacle{key, no_compaction};
+    if (key.ends_with("cleanup.policy") && lists_compaction(value.to_string()) && !plan.is_table(fault.step.topic)) {
+      return Obstacle{key, no_compaction};
+    }
     auto wrong =
         restarts ? static_setting_error(key, value.to_string()) : dynamic_setting_error(fault.step, key, value.to_string());
     if (wrong) return Obstacle{key, std::move(*wrong)};
@@ -121,6 +124,7 @@ std::optional<LanguageError> find_impossible_setting(const Scenario& scenario, c
                                                      std::span<const broker::BrokerConfig> configs) {
   if (configs.empty()) return {};
   for (const TopicSpec& topic : scenario.topics) {
+    if (plan.is_table(topic.name)) continue;
     if (!lists_compaction(plan.topic_value(topic.name, "cleanup.policy", "log.cleanup.policy").value_or(""))) continue;
     return LanguageError{scenario.file, find_place(topic.config_places, "cleanup.policy", topic.place),
                          fmt::format("topic \"{}\".config.cleanup.policy", topic.name), no_compaction};

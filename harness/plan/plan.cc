@@ -71,6 +71,18 @@ void plan_consume(const WorkloadSpec& spec, WorkloadPlan& plan) {
   if (!spec.group.empty()) plan.group = plan_group(spec);
 }
 
+void plan_table(const WorkloadSpec& spec, WorkloadPlan& plan) {
+  plan_produce(spec, plan);
+  plan_consume(spec, plan);
+  plan.keys = spec.table_keys;
+  if (plan.interval_ns == 0) plan.interval_ns = 20'000'000 * static_cast<std::int64_t>(plan.clients);
+  plan.table = {.deletes = spec.deletes.least(),
+                .restore_interval = spec.restore_interval,
+                .transaction_size = spec.table_transaction_size,
+                .abort = spec.table_abort.least(),
+                .transaction_timeout = Duration{spec.table_transaction_timeout.least()}};
+}
+
 WorkloadPlan plan_workload(const WorkloadSpec& spec, std::size_t index) {
   WorkloadPlan plan;
   plan.index = index;
@@ -95,6 +107,7 @@ WorkloadPlan plan_workload(const WorkloadSpec& spec, std::size_t index) {
   switch (spec.kind) {
     case WorkloadKind::produce: plan_produce(spec, plan); break;
     case WorkloadKind::consume: plan_consume(spec, plan); break;
+    case WorkloadKind::table: plan_table(spec, plan); break;
     case WorkloadKind::admin:
       plan.operations = spec.operations;
       plan.topics = spec.topics.least();
@@ -226,6 +239,10 @@ std::int32_t Plan::offsets_partition_of(std::string_view group) const {
 
 bool Plan::may_read_from_followers() const {
   return std::ranges::any_of(workloads, [](const WorkloadPlan& workload) { return workload.rack != 0; });
+}
+
+bool Plan::is_table(std::string_view topic) const {
+  return std::ranges::any_of(workloads, [&](const WorkloadPlan& one) { return one.table && one.topic == topic; });
 }
 
 bool Plan::has_retention(std::string_view topic) const {

@@ -77,6 +77,16 @@ struct GroupPlan {
   }
 };
 
+struct TablePlan {
+  std::int64_t deletes = 0;  // parts per million, like `abort`
+  Value restore_interval;
+  Value transaction_size;
+  std::int64_t abort = 0;
+  Duration transaction_timeout{};
+
+  [[nodiscard]] bool is_transactional() const { return transaction_size.greatest() > 0; }
+};
+
 // A workload with its settings drawn. Settings of the other kinds keep their defaults.
 struct WorkloadPlan {
   std::size_t index = 0;
@@ -114,6 +124,7 @@ struct WorkloadPlan {
   Value think;
   Value rewind;
   std::optional<GroupPlan> group;
+  std::optional<TablePlan> table;
 
   std::vector<AdminOperation> operations;
   std::int64_t topics = 4;
@@ -181,6 +192,8 @@ struct Plan {
   // The partition of the offsets topic that has what the group is and has committed.
   [[nodiscard]] std::int32_t offsets_partition_of(std::string_view group) const;
 
+  // Whether a table workload uses the topic.
+  [[nodiscard]] bool is_table(std::string_view topic) const;
   // Whether the topic's old records are deleted by themselves, as far as the scenario says.
   [[nodiscard]] bool has_retention(std::string_view topic) const;
   // Whether a workload has a rack, so that a follower may serve it (KIP-392).

@@ -115,6 +115,7 @@ void ActiveRun::sample() {
   }
   if (cluster) cluster->sample();
   groups.sample();
+  tables.sample();
   coordinators.sample();
   if (gauges && !context.stopping) gauges->sample();
 }

@@ -15,6 +15,7 @@
 #include "harness/runner/gauges.h"
 #include "harness/runner/group_watch.h"
 #include "harness/runner/run_driver.h"
+#include "harness/runner/table_watch.h"
 #include "harness/service/quiet_watch.h"
 #include "harness/service/service_watch.h"
 #include "log/topic_partition.h"
@@ -38,6 +39,7 @@ class ActiveRun {
   Supervisor supervisor{context};
   FaultScheduler faults;
   GroupWatch groups{context};
+  TableWatch tables{context};
   CoordinatorWatch coordinators{context};
   std::optional<ClusterWatch> cluster;    // if there are brokers, and the target has an inspector
   std::optional<EnsembleWatch> ensemble;  // likewise for ZooKeeper servers

@@ -12,15 +12,16 @@ std::vector<std::string> gates_closed_by(const RunResult& result, const ExpectSp
   const auto has = [&](WorkloadKind kind) {
     return std::ranges::any_of(plan.workloads, [&](const auto& one) { return one.kind == kind; });
   };
-  std::vector<std::string> closed = closed_gates({.acked_min = has(WorkloadKind::produce) ? expect.acked_min : 0,
-                                                  .read_min = has(WorkloadKind::consume) ? expect.read_min : 0,
-                                                  .faults_min = expect.faults_min >= 0 ? expect.faults_min
-                                                                : plan.faults.empty()  ? 0
-                                                                                       : 1,
-                                                  .operations_min = has(WorkloadKind::admin) || has(WorkloadKind::znodes)
-                                                                        ? std::max<std::int64_t>(1, expect.operations_min)
-                                                                        : expect.operations_min},
-                                                 result.tally, result.faults_that_hit);
+  std::vector<std::string> closed =
+      closed_gates({.acked_min = has(WorkloadKind::produce) || has(WorkloadKind::table) ? expect.acked_min : 0,
+                    .read_min = has(WorkloadKind::consume) ? expect.read_min : 0,
+                    .faults_min = expect.faults_min >= 0 ? expect.faults_min
+                                  : plan.faults.empty()  ? 0
+                                                         : 1,
+                    .operations_min = has(WorkloadKind::admin) || has(WorkloadKind::znodes)
+                                          ? std::max<std::int64_t>(1, expect.operations_min)
+                                          : expect.operations_min},
+                   result.tally, result.faults_that_hit);
   if (plan.workloads.empty()) closed.emplace_back("the scenario has no workload");
   const auto gate = [&](const std::optional<Value>& wanted, Duration had, std::string_view what) {
     if (!wanted || had >= Duration{wanted->least()}) return;

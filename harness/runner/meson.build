@@ -13,4 +13,5 @@ harness_sources += files(
   'run_driver.cc',
   'run_result.cc',
   'runner.cc',
+  'table_watch.cc',
 )

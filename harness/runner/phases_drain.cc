@@ -32,7 +32,8 @@ void await_producers(ActiveRun& run) {
   const RunContext& context = run.context;
   wait_for_clients(run, "producers recover", "none of its records is acknowledged", [&](const ClientNode& client) {
     const WorkloadPlan& plan = context.plan.workloads[client.workload];
-    const bool sends = plan.kind == WorkloadKind::produce && !client.finished && context.now() >= context.begun + plan.start;
+    const bool sends =
+        (plan.kind == WorkloadKind::produce || plan.table) && !client.finished && context.now() >= context.begun + plan.start;
     return sends && Duration{plan.interval_ns} <= longest_awaited_interval && !client.goes_on;
   });
 }
@@ -79,7 +80,8 @@ void end_workloads(ActiveRun& run) {
   for (bool progressed = true; progressed;) {
     const std::uint64_t acknowledged = context.checks.tally().records_acked;
     run.driver.run_until("workloads end", context.now() + stop_limit, [&] {
-      return finished(WorkloadKind::produce) && finished(WorkloadKind::admin) && finished(WorkloadKind::znodes);
+      return finished(WorkloadKind::produce) && finished(WorkloadKind::admin) && finished(WorkloadKind::znodes) &&
+             finished(WorkloadKind::table);
     });
     if (run.stopped() || finished(WorkloadKind::produce)) break;
     context.settle_clients();

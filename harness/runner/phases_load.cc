@@ -74,6 +74,7 @@ void run_under_faults(ActiveRun& run) {
   context.timeline.add(context.now(), EntryKind::phase, "the workloads start");
   if (context.inspector != nullptr) run.service.emplace(context);
   run.groups.start();
+  run.tables.start();
   context.impact->start();
   run.gauges.emplace(context, run.groups);
   start_clients(context);

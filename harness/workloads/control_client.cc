@@ -73,21 +73,25 @@ bool works(RunContext& run, runtime::World& world, client::Producer& producer, c
   std::array<std::uint8_t, 64> payload{};
   write_payload(payload, tag);
   const Instant sent = run.now();
+  // A table has its own history, and needs keys. Each probe has another, so that the cleaner keeps it.
+  const bool is_table = run.checks.tables().has_partition(id);
   const auto offset = producer.send_and_wait({.topic = partition.topic,
                                               .partition = partition.partition,
                                               .timestamp_ms = tag.timestamp_ms,
-                                              .key = {},
+                                              .key = is_table ? protocol::NullableBytes{ByteView{payload}} : std::nullopt,
                                               .value = ByteView{payload},
                                               .headers = {}});
   if (!offset) return false;
-  run.checks.acked({.partition = id,
-                    .client = client,
-                    .first_sequence = tag.sequence,
-                    .count = 1,
-                    .base_offset = offset->value(),
-                    .sent = sent,
-                    .at = run.now(),
-                    .probe = true});
+  if (!is_table) {
+    run.checks.acked({.partition = id,
+                      .client = client,
+                      .first_sequence = tag.sequence,
+                      .count = 1,
+                      .base_offset = offset->value(),
+                      .sent = sent,
+                      .at = run.now(),
+                      .probe = true});
+  }
   if (!consumer.seek(partition, *offset)) return false;
   while (world.now() < deadline) {
     const auto polled = consumer.poll(std::min(deadline, world.now() + try_for));
@@ -184,6 +188,7 @@ void sweep(RunContext& run, runtime::World& world, Partitions share, Instant dea
   Reader reader{run, consumer, nullptr};
   for (const PartitionId id : share) {
     if (run.atlas.lost_partitions().contains(id)) continue;  // it may be offline
+    if (run.checks.tables().has_partition(id)) continue;     // it has a final restore instead
     PartitionHistory& history = run.checks.history().partition(id);
     const client::TopicPartition partition = named(history);
     const auto begin = admin.list_offset(partition, client::OffsetSpec::earliest(), deadline);

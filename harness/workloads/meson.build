@@ -10,6 +10,8 @@ harness_sources += files(
   'reader.cc',
   'start_clients.cc',
   'stray_requests.cc',
+  'table_client.cc',
+  'table_restorer.cc',
   'znode_client.cc',
   'znode_control.cc',
   'znode_reporter.cc',

@@ -18,6 +18,9 @@ void run_consumer(RunContext& run, ClientNode& client, runtime::World& world);
 void run_group_member(RunContext& run, ClientNode& client, runtime::World& world);
 void run_admin(RunContext& run, ClientNode& client, runtime::World& world);
 void run_znodes(RunContext& run, ClientNode& client, runtime::World& world);
+void run_table_client(RunContext& run, ClientNode& client, runtime::World& world);
+// The partitions of a table workload's topic, by index.
+[[nodiscard]] std::vector<PartitionId> table_partitions(RunContext& run, const WorkloadPlan& workload);
 // Where the clients of the workload make their ephemeral znodes.
 [[nodiscard]] std::string ephemerals_path(const WorkloadPlan& workload);
 

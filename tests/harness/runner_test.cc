@@ -91,9 +91,11 @@ TEST(Runner, AQuietRunHoldsAndComparesWithEveryRecordCheck) {
                                         "producer_state_matches_log",
                                         "api_conforms",
                                         "compaction_valid",
+                                        "compaction_progresses",
                                         "leaders_handed_over",
                                         "ensemble_recovers"};
   for (const CheckResult& check : result.checks) {
+    if (check.name.starts_with("table_")) continue;  // see table_checks_test.cc
     if (check.name.starts_with("group_")) continue;  // see group_run_test.cc
     EXPECT_EQ(check.compared > 0, !of_others.contains(check.name)) << check.name;
   }

@@ -37,6 +37,7 @@ HistoryChecks::HistoryChecks(AvailabilityBounds bounds, Check::Reporter reporter
              .watches = list_.add<WatchesTellOnce>(),
              .recovers = list_.add<EnsembleRecovers>()};
   service_ = ServiceChecks{list_};
+  tables_.emplace(list_, history_);
 }
 
 void HistoryChecks::acked(const AckedBatch& batch) {

@@ -10,6 +10,7 @@
 #include "harness/checks/history/metadata_linearizable.h"
 #include "harness/checks/history/service_checks.h"
 #include "harness/checks/history/stays_available.h"
+#include "harness/checks/history/table_checks.h"
 #include "harness/checks/history/tally.h"
 #include "harness/checks/history/znode_checks.h"
 
@@ -28,6 +29,7 @@ class HistoryChecks {
   [[nodiscard]] MetadataLinearizable& linearizable() { return *linearizable_; }
   [[nodiscard]] StaysAvailable& availability() { return *availability_; }
   [[nodiscard]] const GroupChecks& groups() { return groups_; }
+  [[nodiscard]] TableChecks& tables() { return *tables_; }
   [[nodiscard]] const ZnodeChecks& znodes() const { return znodes_; }
   [[nodiscard]] const ServiceChecks& service() const { return service_; }
   [[nodiscard]] std::span<const std::unique_ptr<Check>> history_checks() const { return list_.checks(); }
@@ -53,6 +55,7 @@ class HistoryChecks {
   GroupChecks groups_;
   ZnodeChecks znodes_;
   ServiceChecks service_;
+  std::optional<TableChecks> tables_;
 };
 
 }  // namespace squall::scenarios

@@ -23,6 +23,7 @@ harness_sources += files(
   'released_before_given.cc',
   'session_order_kept.cc',
   'stays_available.cc',
+  'table_checks.cc',
   'timestamps_kept.cc',
   'watches_tell_once.cc',
   'watermarks_monotonic.cc',

@@ -178,6 +178,33 @@ std::optional<std::string> find_invalid_cleaning(std::span<const LoggedBatch> be
   return CleaningAudit{before, after, limits}.run();
 }
 
+std::optional<std::string> find_uncleaned(std::span<const LoggedBatch> log, Offset start, Offset end, bool horizons_pass) {
+  const LoggedTable table{log, end};
+  // Even an empty batch keeps its transaction's marker, and a producer's last marker holds its epoch.
+  std::set<ProducerId> has_batch;
+  std::map<ProducerId, Offset> expired_marker;
+  for (const LoggedBatch& batch : log) {
+    if (batch.end > table.stable_end()) break;
+    if (batch.is_control()) {
+      if (const auto earlier = expired_marker.find(batch.producer); earlier != expired_marker.end()) {
+        return fmt::format("the expired marker at offset {}", earlier->second);
+      }
+      const bool is_needed = has_batch.erase(batch.producer) > 0;
+      if (horizons_pass && !is_needed && !batch.records.empty() && batch.base >= start)
+        expired_marker[batch.producer] = batch.base;
+      continue;
+    }
+    has_batch.insert(batch.producer);
+    for (const LoggedRecord& record : batch.records) {
+      if (record.offset < start) continue;
+      if (table.is_aborted(batch)) return fmt::format("the aborted record at offset {}", record.offset);
+      if (table.is_superseded(record)) return fmt::format("the superseded record at offset {}", record.offset);
+      if (record.is_tombstone && horizons_pass) return fmt::format("the expired tombstone at offset {}", record.offset);
+    }
+  }
+  return std::nullopt;
+}
+
 ContentComparison compare_compacted(std::span<const CompactedReplica> replicas, bool horizon_may_have_passed) {
   ContentComparison result;
   for (const CompactedReplica& holder : replicas) {

@@ -29,6 +29,11 @@ struct CleaningLimits {
                                                                std::span<const LoggedBatch> after,
                                                                const CleaningLimits& limits);
 
+// Describes a record from `start` up to `end` that a complete cleaning would have removed, as in "the aborted record at offset
+// 7". Tombstones and markers count only if `horizons_pass`.
+[[nodiscard]] std::optional<std::string> find_uncleaned(std::span<const LoggedBatch> log, Offset start, Offset end,
+                                                        bool horizons_pass);
+
 struct CompactedReplica {
   std::string node;
   Offset log_start;

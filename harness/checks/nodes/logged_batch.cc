@@ -43,6 +43,7 @@ LoggedBatch logged_batch_of(const protocol::RecordBatchView& view, protocol::Com
                     .identity = digest_of_fields({view.producer_id().value(), view.producer_epoch().value(),
                                                   view.base_sequence(), view.attributes() & 0x38}),
                     .max_timestamp_ms = view.max_timestamp_ms(),
+                    .bytes = static_cast<std::int64_t>(view.size_bytes()),
                     .is_intact = view.validate().has_value()};
   if (view.is_transactional()) batch.kind = transactional;
   if (view.is_control()) batch.kind = other_control;

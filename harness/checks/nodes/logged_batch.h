@@ -34,6 +34,7 @@ struct LoggedBatch {
   std::uint64_t identity = 0;  // a digest of its producer, sequence and type
   std::int64_t max_timestamp_ms = -1;
   std::optional<std::int64_t> delete_horizon_ms{};
+  std::int64_t bytes = 0;
   bool is_intact = true;  // its checksum is correct, and its records can be decoded
   std::vector<LoggedRecord> records{};
 

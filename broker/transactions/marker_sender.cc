@@ -27,8 +27,8 @@ MarkerSender::MarkerSender(runtime::World& world, const BrokerConfig& config, co
       applied_{applied},
       write_locally_{std::move(write_locally)},
       channel_{world, config, published, "txn-markers", marker_requests_per_broker},
-      pending_{world.metrics().gauge("squall_transaction_markers_pending")},
-      retries_{world.metrics().counter("squall_transaction_marker_retries_total")},
+      pending_{world.metrics().gauge("squall_broker_transaction_markers_pending")},
+      retries_{world.metrics().counter("squall_broker_transaction_marker_retries_total")},
       stopping_{world},
       gate_{world} {}
 

@@ -15,12 +15,12 @@ constexpr Duration transaction_commit_timeout = std::chrono::seconds{5};
 }  // namespace
 
 TransactionMetrics::TransactionMetrics(runtime::Metrics& metrics)
-    : ids{metrics.gauge("squall_transactional_ids")},
-      open{metrics.gauge("squall_transactions_open")},
-      committed{metrics.counter("squall_transactions_committed_total")},
-      aborted{metrics.counter("squall_transactions_aborted_total")},
-      timed_out{metrics.counter("squall_transactions_timed_out_total")},
-      fenced{metrics.counter("squall_transactions_fenced_total")} {}
+    : ids{metrics.gauge("squall_broker_transactional_ids")},
+      open{metrics.gauge("squall_broker_transactions_open")},
+      committed{metrics.counter("squall_broker_transactions_committed_total")},
+      aborted{metrics.counter("squall_broker_transactions_aborted_total")},
+      timed_out{metrics.counter("squall_broker_transactions_timed_out_total")},
+      fenced{metrics.counter("squall_broker_transactions_fenced_total")} {}
 
 TransactionShard::TransactionShard(runtime::World& world, PartitionRef partition, protocol::Compressor& compressor,
                                    const TransactionConfig& config, const AppliedMetadata& applied, MarkerSender& markers,

@@ -1,8 +1,12 @@
 #include "log/scrub.h"
 
 #include <algorithm>
+#include <iterator>
+#include <limits>
 #include <mutex>
 
+#include "base/reached.h"
+#include "log/files.h"
 #include "log/log_state.h"
 
 namespace squall::log {
@@ -23,6 +27,60 @@ bool fills_flaw(ByteView batches, const SegmentFlaw& flaw, const LeaderEpochs& e
     next = batch.next_offset();
   }
   return !batches.empty() && cursor.rest().empty() && next == flaw.to;
+}
+
+struct SegmentCopy {
+  Offset base{0};
+  Offset end{0};
+  bool has_transaction_index = true;
+};
+
+// Writes the batches durably to `path`. Returns their size.
+std::optional<std::uint64_t> write_segment_copy(LogState& log, const std::string& path, const SegmentCopy& copy,
+                                                const BatchSource& source) {
+  auto file = log.world.open(path, runtime::OpenMode::create);
+  if (!file || !(*file)->truncate(0)) return std::nullopt;
+  std::uint64_t size = 0;
+  for (Offset next = copy.base; next < copy.end;) {
+    const std::optional<ByteBuffer> bytes = source(next);
+    if (!bytes) return std::nullopt;
+    protocol::BatchCursor cursor{*bytes};
+    std::size_t taken = 0;
+    for (protocol::RecordBatchView batch; next < copy.end && cursor.next(batch); taken += batch.size_bytes()) {
+      if (!batch.validate() || batch.base_offset() != next || batch.next_offset() > copy.end) return std::nullopt;
+      if (!has_expected_epoch(batch, log.epochs) || (batch.is_control() && !copy.has_transaction_index)) return std::nullopt;
+      next = batch.next_offset();
+    }
+    if (taken == 0 || size + taken > std::uint64_t{std::numeric_limits<std::int32_t>::max()}) return std::nullopt;
+    if (!runtime::pwrite_all(**file, ByteView{*bytes}.first(taken), size)) return std::nullopt;
+    size += taken;
+  }
+  return (*file)->sync() ? std::optional{size} : std::nullopt;
+}
+
+// A crash leaves the old file or the whole new one.
+bool install_segment_copy(LogState& log, const ScrubFinding& finding, const std::string& temporary, Offset base) {
+  const std::lock_guard turn{log.writing};
+  if (!is_still_stored(log, finding) || log.config->cleanup_compact) return false;
+  const bool replaces = base == finding.segment->base_offset();
+  // The new segment reads its indexes from their files.
+  auto done = replaces && !finding.segment->indexes_durable() ? finding.segment->write_indexes(true) : runtime::Result<void>{};
+  if (done) done = log.world.rename(temporary, log.path + "/" + segment_file_name(base, log_suffix));
+  if (done) done = log.world.sync_dir(log.path);
+  auto segment = done ? Segment::open(log.world, log.path, base) : std::unexpected(done.error());
+  if (!segment) {
+    (void)log.failed(segment.error(), "repair");
+    return false;
+  }
+  const auto old = std::ranges::find(log.segments, finding.segment);
+  if (old == log.segments.end()) return false;
+  if (replaces) {
+    log.not_in_use(finding.segment);
+    *old = *std::move(segment);
+  } else {
+    log.segments.insert(std::next(old), *std::move(segment));
+  }
+  return true;
 }
 
 }  // namespace
@@ -49,7 +107,8 @@ void scrub_log(Log& log, const ScrubHooks& hooks) {
     const auto check = check_segment_file(state.world, *segment->file(), bounds, epochs, {.on_read = hooks.on_read});
     if (!check) {
       // Other errors, such as a lack of descriptors, say nothing about the data.
-      if (check.error() != runtime::IoError::io_failure && check.error() != runtime::IoError::invalid_argument) continue;
+      using enum runtime::IoError;
+      if (check.error() != io_failure && check.error() != invalid_argument && check.error() != not_found) continue;
       const SegmentFlaw whole{.end_position = bounds.size, .from = bounds.base, .to = end};
       report({.segment = segment, .flaw = whole, .truncations = truncations, .is_read_error = true});
       continue;
@@ -67,12 +126,43 @@ bool overwrite_flaw(Log& log, const ScrubFinding& finding, ByteView batches) {
   LogState& state = log.state();
   const std::lock_guard turn{state.writing};
   if (!is_still_stored(state, finding) || !fills_flaw(batches, finding.flaw, state.epochs)) return false;
+  reached<"log: a corrupt batch is overwritten">();
   runtime::File& file = *finding.segment->file();
   auto done = runtime::pwrite_all(file, batches, finding.flaw.position);
   finding.segment->note_overwrite();
   if (done) done = file.sync();
   if (!done) (void)state.failed(done.error(), "repair");
   return done.has_value();
+}
+
+bool restore_segment(Log& log, const ScrubFinding& finding, const BatchSource& source) {
+  LogState& state = log.state();
+  // Another replica may still have records whose tombstones this one has dropped.
+  if (!is_still_stored(state, finding) || is_in_active_segment(log, finding) || state.config->cleanup_compact) return false;
+  const bool is_missing = !finding.is_read_error && finding.flaw.kind == FlawKind::offsets_missing;
+  const SegmentCopy copy{.base = is_missing ? finding.flaw.from : finding.segment->base_offset(),
+                         .end = segment_end(log, finding),
+                         .has_transaction_index = !is_missing};
+  const std::string temporary = state.path + "/" + segment_file_name(copy.base, log_suffix) + std::string{temporary_suffix};
+  const auto size = write_segment_copy(state, temporary, copy, source);
+  // The indexes stay valid, because replicas store the same batches. The old file may have lost its end.
+  const bool keeps_indexes = is_missing || size >= finding.segment->size();
+  if (size && keeps_indexes && install_segment_copy(state, finding, temporary, copy.base)) {
+    reached<"log: a segment is restored from a replica">();
+    return true;
+  }
+  (void)remove_if_exists(state.world, temporary);
+  return false;
+}
+
+bool is_in_active_segment(const Log& log, const ScrubFinding& finding) {
+  return log.state().segments.back() == finding.segment;
+}
+
+Offset segment_end(const Log& log, const ScrubFinding& finding) {
+  const auto& segments = log.state().segments;
+  const auto next = std::ranges::upper_bound(segments, finding.segment->base_offset(), {}, &Segment::base_offset);
+  return next == segments.end() ? log.log_end_offset() : (*next)->base_offset();
 }
 
 }  // namespace squall::log

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "base/bytes.h"
 #include "log/log.h"
@@ -31,5 +32,16 @@ void scrub_log(Log& log, const ScrubHooks& hooks);
 
 // Overwrites the flaw durably, if `batches` are intact and have exactly its size, offsets and leader epochs. May wait.
 [[nodiscard]] bool overwrite_flaw(Log& log, const ScrubFinding& finding, ByteView batches);
+
+// Gives the next intact batches from `from` on, at least one; nothing if it has none. May wait.
+using BatchSource = std::function<std::optional<ByteBuffer>(Offset from)>;
+
+// Writes a closed segment again from `source`: the finding's own, or the one that is missing after it. The batches must be
+// intact, consecutive and of the expected leader epochs. False if they are not, or if the log is compacted. May wait.
+[[nodiscard]] bool restore_segment(Log& log, const ScrubFinding& finding, const BatchSource& source);
+
+[[nodiscard]] bool is_in_active_segment(const Log& log, const ScrubFinding& finding);
+// The base offset of the next segment, or else the log end.
+[[nodiscard]] Offset segment_end(const Log& log, const ScrubFinding& finding);
 
 }  // namespace squall::log

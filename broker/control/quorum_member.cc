@@ -110,6 +110,8 @@ raft::MetadataLoaderOptions loader_options(const ControlPlaneSetup& state) {
   options.snapshot_interval = config.milliseconds("metadata.log.max.snapshot.interval.ms");
   options.retention.bytes = static_cast<std::uint64_t>(config.integer("metadata.max.retention.bytes"));
   options.retention.ms = config.integer("metadata.max.retention.ms");
+  options.scrub_interval = config.milliseconds("squall.log.scrub.interval.ms");
+  options.scrub_bytes_per_second = config.integer("squall.log.scrub.bytes.per.second");
   return options;
 }
 

@@ -31,6 +31,15 @@ protocol::FetchRequest scrub_fetch_request(const log::Log& log, Offset from, std
   return request;
 }
 
+// Ends at the peer's segment boundary, and may end inside a batch.
+std::optional<ByteBuffer> fetch_from_peer(client::Connection& peer, const log::Log& log, Offset from, std::size_t bytes) {
+  client::ResponseBody body;
+  const auto response = peer.call(scrub_fetch_request(log, from, bytes), body);
+  if (!response || response->responses.size() != 1 || response->responses[0].partitions.size() != 1) return std::nullopt;
+  const ByteView records = response->responses[0].partitions[0].records.bytes;
+  return ByteBuffer{records.begin(), records.end()};
+}
+
 }  // namespace
 
 Scrubber::Scrubber(runtime::World& world, const BrokerConfig& config, const AppliedMetadata& metadata, log::LogManager& logs)
@@ -99,48 +108,59 @@ void Scrubber::repair(log::Log& log, const log::ScrubFinding& finding) {
   std::vector<NodeId> peers;
   if (state != nullptr) peers.assign(state->replicas.begin(), state->replicas.end());
   std::erase(peers, config_.node_id);
-  const std::uint64_t bytes = flaw.end_position - flaw.position;
-  const bool can_copy = !peers.empty() && !finding.is_read_error && bytes > 0 && bytes <= repair_bytes_max;
-  const std::string replace = fmt::format("if another replica is complete, stop this broker and move {} away", log.path());
   const std::string remedy =
       peers.empty() ? "there is no other replica; stop this broker and restore the segment from a backup"
-      : can_copy    ? "the broker copies these batches from a replica; if no log-repaired follows, then, " + replace
-                    : replace;
+                    : fmt::format(
+                          "the broker copies these batches from a replica; if no log-repaired follows and another replica is "
+                          "complete, stop this broker and move {} away",
+                          log.path());
   findings_.add();
   world_.emit(runtime::EventName::log_damaged, {{"partition", name},
                                                 {"from", flaw.from.value()},
                                                 {"to", flaw.to.value_or(flaw.from).value()},
                                                 {"reason", finding.is_read_error ? "read-error" : to_string(flaw.kind)},
                                                 {"remedy", remedy}});
-  if (!can_copy) return;
   for (const NodeId peer : peers) {
-    const auto copy = fetch_copy(peer, log, flaw);
-    if (!copy || !log::overwrite_flaw(log, finding, *copy)) continue;
+    if (!repair_from(peer, log, finding)) continue;
     repairs_.add();
     world_.emit(runtime::EventName::log_repaired, {{"partition", name}, {"end", log.log_end_offset().value()}});
     return;
   }
 }
 
-std::optional<ByteBuffer> Scrubber::fetch_copy(NodeId peer, const log::Log& log, const log::SegmentFlaw& flaw) {
+bool Scrubber::repair_from(NodeId peer, log::Log& log, const log::ScrubFinding& finding) {
+  const std::shared_ptr<client::Connection> connection = connect(peer);
+  if (connection == nullptr) return false;
+  const std::uint64_t bytes = finding.flaw.end_position - finding.flaw.position;
+  if (!finding.is_read_error && bytes > 0 && bytes <= repair_bytes_max) {
+    const auto copy = fetch_copy(*connection, log, finding.flaw);
+    if (!copy) return false;
+    if (log::overwrite_flaw(log, finding, *copy)) return true;
+  }
+  constexpr std::size_t piece_bytes = std::size_t{1} << 20U;
+  return log::restore_segment(log, finding, [&](Offset from) { return fetch_from_peer(*connection, log, from, piece_bytes); });
+}
+
+std::shared_ptr<client::Connection> Scrubber::connect(NodeId peer) {
   const BrokerImage* broker = metadata_.image().brokers.get(peer);
   const BrokerEndpointImage* address = broker == nullptr ? nullptr : endpoint_of(*broker, config_.inter_broker_listener);
-  if (address == nullptr) return std::nullopt;
+  if (address == nullptr) return nullptr;
   const runtime::Endpoint endpoint{address->host, address->port};
   client::ConnectionOptions options;
   options.client_id = fmt::format("broker-{}-scrubber", config_.node_id);
   options.request_timeout = config_.milliseconds("replica.socket.timeout.ms");
-  const auto connection = client::Connection::open(world_, endpoint, options);
-  if (!connection) return std::nullopt;
+  auto connection = client::Connection::open(world_, endpoint, options);
+  return connection ? *std::move(connection) : nullptr;
+}
+
+std::optional<ByteBuffer> Scrubber::fetch_copy(client::Connection& peer, const log::Log& log, const log::SegmentFlaw& flaw) {
   const auto wanted = static_cast<std::size_t>(flaw.end_position - flaw.position);
   ByteBuffer copy;
   Offset next = flaw.from;
-  // A response ends at the peer's segment boundary.
   while (copy.size() < wanted) {
-    client::ResponseBody body;
-    const auto response = (*connection)->call(scrub_fetch_request(log, next, wanted - copy.size()), body);
-    if (!response || response->responses.size() != 1 || response->responses[0].partitions.size() != 1) return std::nullopt;
-    protocol::BatchCursor cursor{response->responses[0].partitions[0].records.bytes};
+    const auto records = fetch_from_peer(peer, log, next, wanted - copy.size());
+    if (!records) return std::nullopt;
+    protocol::BatchCursor cursor{*records};
     protocol::RecordBatchView batch;
     const std::size_t before = copy.size();
     while (copy.size() < wanted && cursor.next(batch) && batch.base_offset() == next && batch.validate()) {

@@ -1,8 +1,9 @@
-// Reads the segments of this broker's partitions at a limited rate, and repairs corrupt batches in place with copies
+// Reads the segments of this broker's partitions at a limited rate, and repairs corrupt batches and segments with copies
 // from other replicas. Replicas store identical batches, so a repair changes no role and removes no record.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "broker/config/config.h"
@@ -10,6 +11,10 @@
 #include "log/log_manager.h"
 #include "log/scrub.h"
 #include "runtime/task.h"
+
+namespace squall::client {
+class Connection;
+}  // namespace squall::client
 
 namespace squall::broker {
 
@@ -27,8 +32,11 @@ class Scrubber {
   void scrub_all();
   void pace(std::uint64_t bytes);
   void repair(log::Log& log, const log::ScrubFinding& finding);
+  [[nodiscard]] bool repair_from(NodeId peer, log::Log& log, const log::ScrubFinding& finding);
+  [[nodiscard]] std::shared_ptr<client::Connection> connect(NodeId peer);
   // The peer's batches from the flaw's first offset, cut to its size. Nothing if it has too few.
-  [[nodiscard]] std::optional<ByteBuffer> fetch_copy(NodeId peer, const log::Log& log, const log::SegmentFlaw& flaw);
+  [[nodiscard]] static std::optional<ByteBuffer> fetch_copy(client::Connection& peer, const log::Log& log,
+                                                            const log::SegmentFlaw& flaw);
 
   runtime::World& world_;
   const BrokerConfig& config_;

@@ -14,6 +14,7 @@
 #include "raft/shell/metadata_log.h"
 #include "runtime/condition.h"
 #include "runtime/cost.h"
+#include "runtime/deadline.h"
 #include "runtime/events.h"
 #include "runtime/news.h"
 #include "runtime/wait_group.h"
@@ -52,7 +53,7 @@ void merge(Change& into, Change more) {
 
 }  // namespace
 
-struct MetadataLoader::State {
+struct MetadataLoader::State : std::enable_shared_from_this<State> {
   State(runtime::World& the_world, QuorumNode& the_quorum, MetadataLoaderOptions the_options)
       : world{the_world},
         quorum{the_quorum},
@@ -83,6 +84,9 @@ struct MetadataLoader::State {
   std::uint64_t bytes_since_snapshot = 0;
   Instant last_snapshot{};
   Instant next_clean{};
+  Instant next_scrub = end_of_time;
+  bool is_scrubbing = false;
+  bool wants_repair = false;
   bool stopped = false;
   bool failed = false;
   runtime::News work;  // for the fiber
@@ -99,6 +103,9 @@ struct MetadataLoader::State {
   [[nodiscard]] bool snapshot_due() const;
   void write_snapshot();
   void clean();
+  void schedule_scrub();
+  void start_scrub();
+  void repair();
   void fail(std::string reason);
   void end();
   [[nodiscard]] bool ended() const { return stopped || failed; }
@@ -107,14 +114,55 @@ struct MetadataLoader::State {
 void MetadataLoader::State::run() {
   last_snapshot = world.now();
   next_clean = world.now() + clean_interval;
+  schedule_scrub();
   while (!ended()) {
     const std::uint64_t seen = work.count();
     catch_up();
     if (!ended() && snapshot_due()) write_snapshot();
     if (!ended() && world.now() >= next_clean) clean();
-    (void)work.wait_for_more(seen, next_clean);
+    if (!ended() && wants_repair) repair();
+    if (!ended() && world.now() >= next_scrub) start_scrub();
+    (void)work.wait_for_more(seen, std::min(next_clean, next_scrub));
   }
   news.notify_all();
+}
+
+void MetadataLoader::State::schedule_scrub() {
+  next_scrub = options.scrub_bytes_per_second == 0 ? end_of_time : runtime::deadline_in(world, options.scrub_interval);
+}
+
+void MetadataLoader::State::start_scrub() {
+  next_scrub = end_of_time;
+  is_scrubbing = true;
+  fibers.add();
+  world.spawn("metadata-scrubber", [self = shared_from_this(), this] {
+    const auto pace = [this](std::uint64_t bytes) {
+      world.metrics().counter("squall_broker_scrub_bytes_total").add(bytes);
+      if (options.scrub_bytes_per_second == 0) return;
+      const Duration pause =
+          Duration{std::chrono::seconds{1}} * static_cast<std::int64_t>(bytes) / options.scrub_bytes_per_second;
+      (void)news.wait_until(runtime::deadline_in(world, pause), [this] { return ended(); });
+    };
+    wants_repair = quorum.log().scrub(pace);
+    is_scrubbing = false;
+    schedule_scrub();
+    work.tell();
+    fibers.done();
+  });
+}
+
+// If the snapshot cannot be written, the next scrub tries again.
+void MetadataLoader::State::repair() {
+  const std::optional<Offset> needed = quorum.log().corrupt_below();
+  if (needed && (position.id.offset < *needed || replayed->before_transaction != nullptr)) return;
+  wants_repair = false;
+  if (!needed) return;
+  write_snapshot();
+  if (ended()) return;
+  const auto cleaned = quorum.log().delete_corrupt_files();
+  if (stopped) return;
+  if (!cleaned) return fail(cleaned.error());
+  if (*cleaned) quorum.tell(**cleaned);
 }
 
 void MetadataLoader::State::catch_up() {
@@ -200,7 +248,8 @@ void MetadataLoader::State::write_snapshot() {
   const auto newest = quorum.core().log().latest_snapshot();
   bytes_since_snapshot = 0;
   last_snapshot = world.now();
-  if (newest && newest->id.offset >= position.id.offset) {
+  const bool rewrites = newest && newest->id == position.id && quorum.log().is_corrupt(position.id);
+  if (newest && newest->id.offset >= position.id.offset && !rewrites) {
     reached<"metadata: a snapshot is due that would tell nothing new">();
     return;
   }
@@ -214,7 +263,7 @@ void MetadataLoader::State::write_snapshot() {
   if (stopped) return;
   if (!created) return fail(created.error());
   // Without room there is none this time: what it would have freed stays where it is.
-  if (*created) quorum.tell(SnapshotCreated{**created});
+  if (*created && !rewrites) quorum.tell(SnapshotCreated{**created});
   clean();
 }
 
@@ -249,6 +298,12 @@ MetadataLoader::~MetadataLoader() { state_->end(); }
 
 void MetadataLoader::start() {
   const auto state = state_;
+  state->quorum.log().on_suspicion([weak = std::weak_ptr{state}] {
+    const auto loader = weak.lock();
+    if (loader == nullptr || loader->is_scrubbing || loader->wants_repair) return;
+    loader->next_scrub = loader->world.now();
+    loader->work.tell();
+  });
   state->fibers.add();
   state->world.spawn("metadata-loader", [state] {
     state->run();

@@ -1,4 +1,5 @@
-// Follows the committed metadata log and publishes images of it: what a broker works by. Also writes this node's snapshots.
+// Follows the committed metadata log and publishes images of it: what a broker works by. Also writes this node's snapshots,
+// and scrubs them and the log.
 //
 // One fiber. A node that lags behind the log start loads the newest snapshot first. While a metadata transaction is open
 // nothing of it is published (KIP-868).
@@ -33,6 +34,8 @@ struct MetadataLoaderOptions {
   std::uint64_t snapshot_bytes = std::uint64_t{20} << 20;  // metadata.log.max.record.bytes.between.snapshots
   Duration snapshot_interval = std::chrono::hours{1};      // metadata.log.max.snapshot.interval.ms
   MetadataRetention retention;
+  Duration scrub_interval = std::chrono::hours{1};  // squall.log.scrub.interval.ms
+  std::int64_t scrub_bytes_per_second = 0;          // 0: only when a replica keeps fetching the same bytes
 };
 
 class MetadataLoader {

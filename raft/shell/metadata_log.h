@@ -120,6 +120,19 @@ class MetadataLog {
   // quorum, if anything went.
   MetadataLogResult<std::optional<LogCleaned>> clean(const MetadataRetention& retention);
 
+  // ---- scrubbing ----
+  // Checks the snapshots and segments, and logs what is corrupt. True if anything is. `on_read` may wait, and so may this.
+  bool scrub(const std::function<void(std::uint64_t bytes)>& on_read);
+  // An intact snapshot at or above this offset makes all known corruption unnecessary. Empty: none is known.
+  [[nodiscard]] std::optional<Offset> corrupt_below() const;
+  // `create_snapshot` replaces such a snapshot, if the new file has the same size.
+  [[nodiscard]] bool is_corrupt(OffsetAndEpoch snapshot) const;
+  // Deletes everything before the newest snapshot, if that covers the known corruption. Returns what `clean` does. May wait.
+  MetadataLogResult<std::optional<LogCleaned>> delete_corrupt_files();
+  // Asks for an early scrub, by calling the callback. Neither waits.
+  void suspect_corruption();
+  void on_suspicion(std::function<void()> callback);
+
   // ---- reading ----
   // File ranges of whole batches in [from, end), at least one batch: what a Fetch is answered with. No bytes: `from` is the
   // end, or lies below the log start by now, or above the log end.

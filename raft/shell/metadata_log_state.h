@@ -46,6 +46,10 @@ struct MetadataLog::State {
   std::vector<StoredSnapshot> snapshots;  // by offset
   std::map<OffsetAndEpoch, Part> parts;
   std::shared_ptr<RecoveryPointKeeper> keeper;
+  std::optional<Offset> corrupt_below{};
+  std::optional<OffsetAndEpoch> corrupt_snapshot{};  // the newest
+  std::uint64_t unrepaired_findings = 0;
+  std::function<void()> on_suspicion{};
 
   [[nodiscard]] std::string path(OffsetAndEpoch id, std::string_view suffix = checkpoint_suffix) const {
     return options.dir + "/" + snapshot_file_name(id, suffix);

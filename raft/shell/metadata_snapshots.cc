@@ -91,7 +91,9 @@ MetadataLogResult<std::optional<Snapshot>> MetadataLog::create_snapshot(OffsetAn
   State& state = *state_;
   SQUALL_ASSERT(id.offset > Offset{0} && id.offset <= log_end(), "a snapshot holds what the log held");
   SQUALL_ASSERT(!state.parts.contains(id), "a snapshot that is being fetched is not written");
-  if (const StoredSnapshot* found = state.find(id)) return std::optional{found->snapshot};
+  std::optional<Snapshot> replaced;
+  if (const StoredSnapshot* found = state.find(id)) replaced = found->snapshot;
+  if (replaced && !is_corrupt(id)) return replaced;
   auto writer = SnapshotWriter::begin(state.world, state.path(id, part_suffix), id.epoch, head);
   if (!writer) return std::unexpected(std::move(writer.error()));
   const MetadataVersion version{metadata_version};
@@ -103,9 +105,14 @@ MetadataLogResult<std::optional<Snapshot>> MetadataLog::create_snapshot(OffsetAn
     discard_part(id);
     return std::nullopt;
   }
+  if (replaced && replaced->size_bytes != *size) {
+    discard_part(id);
+    return std::nullopt;
+  }
   if (auto named = rename_durably(state.world, state.path(id, part_suffix), state.path(id)); !named) {
     return std::unexpected(std::move(named.error()));
   }
+  if (is_corrupt(id)) state.corrupt_snapshot.reset();
   const Snapshot snapshot{.id = id, .size_bytes = *size};
   state.note(snapshot, head.last_timestamp_ms);
   return std::optional{snapshot};

@@ -99,6 +99,7 @@ struct QuorumNode::State : std::enable_shared_from_this<State> {
   std::map<NodeId, std::unique_ptr<Peer>> peers;
   std::optional<Flush> flush_wish;
   ResendCounter resends;
+  ResendCounter snapshot_resends;
   bool has_repair_marker = core.is_repairing();
   bool flushing = false;
   // Ends of records that a lone voter must never cut off, of which no recovery point on disk says so: the first and the last.

@@ -61,6 +61,11 @@ std::optional<QuorumAnswer> QuorumNode::ask(RequestBody request, std::uint64_t b
   state->askers[token] = &asker;
   const auto* fetch = std::get_if<FetchRequest>(&request);
   const NodeId replica = fetch == nullptr ? no_node : fetch->replica.id;
+  // A replica fetches a snapshot again if it was corrupt.
+  const auto* piece = std::get_if<FetchSnapshotRequest>(&request);
+  if (piece != nullptr && piece->position == 0 && state->snapshot_resends.is_suspect(piece->replica.id, piece->id.offset)) {
+    state->log.suspect_corruption();
+  }
   state->step(RequestReceived{token, std::move(request)});
   while (!asker.answer && !state->ended()) asker.told.wait();
   if (!asker.answer || state->failed) return std::nullopt;
@@ -74,12 +79,14 @@ std::optional<QuorumAnswer> QuorumNode::ask(RequestBody request, std::uint64_t b
 void QuorumNode::State::check_resent(const QuorumAnswer& answer, NodeId replica) {
   const auto* fetch = std::get_if<FetchResponse>(&answer.body);
   const bool has_successor = core.voters().size() > core.voters().majority();
-  if (fetch == nullptr || answer.bytes.bytes == 0 || !has_successor || !resends.is_suspect(replica, fetch->records_from))
-    return;
+  if (fetch == nullptr || answer.bytes.bytes == 0 || !resends.is_suspect(replica, fetch->records_from)) return;
   ByteBuffer bytes(answer.bytes.bytes);
   const auto read = runtime::pread_full(*answer.bytes.file, bytes, answer.bytes.position);
   if (!read || ended() || core.epoch() != fetch->current.epoch || fetch->records_from < core.log().start()) return;
   if (const auto offset = first_corrupt_offset(bytes, fetch->records_from, core.log())) {
+    // A snapshot can replace committed records. The others are left to another leader.
+    if (*offset < core.high_watermark()) return log.suspect_corruption();
+    if (!has_successor) return;
     fail(fmt::format(
         "{}: the batch at offset {} is corrupt, so node {} cannot catch up; see `squall-broker repair-metadata --help`",
         log.directory(), *offset, replica));
@@ -120,6 +127,8 @@ void QuorumNode::State::add_records(QuorumAnswer& answer, const FetchResponse& f
   }
   if (range) {
     answer.bytes = *std::move(range);
+  } else if (reports_corruption(range.error()) && fetch.records_from < core.high_watermark()) {
+    log.suspect_corruption();
   } else {
     fail(range.error());
   }

@@ -202,6 +202,16 @@ class ThreeReplicas(BrokerTest):
             self.assertNotIn("isr-shrunk", node.output())
         self.assert_repaired()
 
+    def test_the_scrubber_restores_a_missing_segment(self):
+        first, _, _ = self.filled(**SCRUB_SOON)
+        self.assertEqual(first.stop(), 0)
+        for path in (first.data / "orders-0").glob(segments(first)[1].stem + ".*"):
+            path.unlink()
+        first.start()
+        self.wait_for(first, "event=log-repaired partition=orders-0")
+        self.assertIn("reason=offsets-missing", first.output())
+        self.assert_repaired()
+
     def test_the_only_eligible_replica_stays_offline_until_the_loss_is_accepted(self):
         first, _, last = self.filled(min_insync_replicas=1)
         self.stop_all()
@@ -245,7 +255,7 @@ class ThreeVoters(BrokerTest):
         self.assertTrue(until(lambda: "event=log-repaired partition=__cluster_metadata-0" in damaged.output(), 30, 0.05))
         self.assertFalse((damaged.data / "__cluster_metadata-0" / "repair-pending").exists())
 
-    def test_a_leader_with_a_corrupt_log_gives_way(self):
+    def test_a_leader_replaces_its_corrupt_log_with_a_snapshot(self):
         cluster = Cluster(self.directory, controllers=3, brokers=1)
         self.addCleanup(cluster.kill)
         leader = active(cluster.start())
@@ -254,9 +264,17 @@ class ThreeVoters(BrokerTest):
         self.assertEqual(self.repair(broker).returncode, 0)
         flip(segments(leader, "__cluster_metadata-0")[0], 70)
         broker.start()
-        self.assertEqual(leader.wait(), 4, cluster.last_words())
-        self.assertIn("the batch at offset 0 is corrupt, so node 1 cannot catch up", leader.output())
         self.assertTrue(until(lambda: broker.output().count("event=node-started") == 2, 30, 0.05), cluster.last_words())
+        self.assertRegex(leader.output(), "event=log-damaged partition=__cluster_metadata-0 from=0 to=[0-9]+ reason=bad-crc")
+        self.assertIn("event=log-repaired partition=__cluster_metadata-0", leader.output())
+
+        self.assertEqual(broker.stop(), 0)
+        self.assertEqual(self.repair(broker).returncode, 0)
+        flip(max((leader.data / "__cluster_metadata-0").glob("*.checkpoint")), 70)
+        broker.start()
+        self.assertTrue(until(lambda: broker.output().count("event=node-started") == 3, 30, 0.05), cluster.last_words())
+        self.assertIn("reason=bad-snapshot", leader.output())
+        self.assertEqual(leader.stop(), 0)
 
     def test_a_single_voter_is_not_repaired(self):
         broker = self.broker()

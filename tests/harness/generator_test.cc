@@ -108,6 +108,15 @@ TEST(Generator, ScenariosAndTheirMutationsAreValid) {
   EXPECT_THAT(names, ::testing::ElementsAreArray(scenario_names()));
 }
 
+TEST(Generator, StorageFocusDamagesDataInEveryScenario) {
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    const GeneratedScenario generated = generate({.seed = seed, .run_seed = seed, .required = RequiredFeature::storage});
+    const auto scenario = scenarios::parse_scenario(generated.text, "generated", generated.name);
+    ASSERT_TRUE(scenario) << scenario.error().to_string() << "\n" << generated.text;
+    EXPECT_THAT(generated.text, HasSubstr("name = \"damage-1\""));
+  }
+}
+
 TEST(Generator, ResamplingTheFaultsKeepsTheClusterAndWorkloads) {
   const std::string parent = generate({7, 7}).text;
   const std::string child = generate({7, 7, {{"fault/", 99}}}).text;

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "log/damage.h"
 #include "log/verify.h"
 #include "tests/log/log_fixture.h"
 
@@ -105,6 +106,61 @@ TEST_F(ScrubTest, MissingSegmentIsAFindingUnlessTheTopicIsCompacted) {
   with_log([&](Log& log) { EXPECT_TRUE(scrub(log).empty()); });
 }
 
+TEST_F(ScrubTest, ActiveSegmentIsRepairedAndStillTakesAppends) {
+  with_log([&](Log& log) {
+    fill(log);
+    const ByteBuffer intact = disk_.file(segment(12))->cached;
+    disk_.file(segment(12))->cached.back() ^= 1U;
+    const std::vector<ScrubFinding> findings = scrub(log);
+    ASSERT_EQ(findings.size(), 1U);
+    EXPECT_EQ(findings[0].flaw.to, Offset{18});
+    ASSERT_TRUE(append(log, {.records = 2}, AppendOrigin::client, 3).has_value());
+    EXPECT_TRUE(overwrite_flaw(log, findings[0], ByteView{intact}.last(batch_bytes_)));
+    EXPECT_TRUE(scrub(log, [&](std::uint64_t) { ASSERT_TRUE(append(log, {}, AppendOrigin::client, 3).has_value()); }).empty());
+  });
+}
+
+TEST_F(ScrubTest, MissingSegmentIsRestoredOnlyFromAWholeCopy) {
+  with_log(fill);
+  const ByteBuffer intact = disk_.file(segment(6))->cached;
+  disk_.erase(segment(6));
+  with_log([&](Log& log) {
+    const std::vector<ScrubFinding> findings = scrub(log);
+    ASSERT_EQ(findings.size(), 1U);
+    const auto batches_below = [&](Offset end) {
+      return [&, end](Offset from) -> std::optional<ByteBuffer> {
+        if (from >= end) return std::nullopt;
+        const ByteView batch =
+            ByteView{intact}.subspan(static_cast<std::size_t>(from.value() - 6) / 2 * batch_bytes_, batch_bytes_);
+        return ByteBuffer{batch.begin(), batch.end()};
+      };
+    };
+    EXPECT_FALSE(restore_segment(log, findings[0], batches_below(Offset{10})));
+    EXPECT_EQ(log.segment_count(), 2U);
+    ASSERT_TRUE(restore_segment(log, findings[0], batches_below(Offset{12})));
+    EXPECT_EQ(disk_.file(segment(6))->durable, intact);
+    EXPECT_TRUE(scrub(log).empty());
+    const auto read = log.read(Offset{8}, {.max_bytes = 1, .upper_bound = Offset{18}, .min_one_message = true});
+    ASSERT_TRUE(read.has_value());
+    EXPECT_EQ(read->range.position, batch_bytes_);
+  });
+}
+
+TEST_F(ScrubTest, StartFindsAVanishedSegmentByItsIndexes) {
+  with_log(fill);
+  disk_.erase(segment(6));
+  with_log([&](Log& log) {
+    EXPECT_EQ(damage_of(log), (Damage{.kind = DamageKind::segment_missing, .from = Offset{6}, .to = Offset{12}}));
+  });
+}
+
+TEST_F(ScrubTest, IndexesOfADeletedSegmentAreNoDamage) {
+  with_log(fill);
+  tests::MemoryWorld world{disk_};
+  world.run([&] { ASSERT_TRUE(world.rename(segment(6), segment(6) + ".deleted").has_value()); });
+  with_log([&](Log& log) { EXPECT_EQ(damage_of(log), std::nullopt); });
+}
+
 TEST_F(ScrubTest, GapsFromACompactedLeaderAreNoFinding) {
   with_log([&](Log& log) {
     for (const std::int64_t base : {0, 7, 30, 32, 90}) {
@@ -133,6 +189,10 @@ TEST_F(ScrubTest, ReadErrorIsReportedAndLeavesTheDirectoryOnline) {
     ASSERT_EQ(findings.size(), 1U);
     EXPECT_TRUE(findings[0].is_read_error);
     EXPECT_FALSE(log.is_offline());
+    world_->fault = nullptr;
+    const ByteBuffer intact = disk_.file(segment(0))->cached;
+    EXPECT_TRUE(restore_segment(log, findings[0], [&](Offset) { return std::optional{intact}; }));
+    EXPECT_TRUE(scrub(log).empty());
   });
 }
 

@@ -70,6 +70,12 @@ std::uint64_t OffsetIndex::lookup(std::int64_t relative_offset) const {
   return after == entries_.begin() ? 0 : static_cast<std::uint64_t>(std::prev(after)->position);
 }
 
+std::optional<std::int32_t> OffsetIndex::offset_after(std::uint64_t position) const {
+  const auto found = std::ranges::lower_bound(entries_, position, {},
+                                              [](const Entry& entry) { return static_cast<std::uint64_t>(entry.position); });
+  return found == entries_.end() ? std::nullopt : std::optional{found->relative_offset};
+}
+
 void OffsetIndex::truncate_to_position(std::uint64_t position) {
   while (!entries_.empty() && static_cast<std::uint64_t>(entries_.back().position) >= position) entries_.pop_back();
   batch_bytes_.resize(entries_.size());

@@ -43,6 +43,8 @@ class OffsetIndex {
   [[nodiscard]] std::optional<std::uint64_t> cut_batch(std::uint64_t position) const;
   // The position of the last entry whose offset is not above `relative_offset`; 0 if there is none.
   [[nodiscard]] std::uint64_t lookup(std::int64_t relative_offset) const;
+  // The offset of the first entry at or after `position`. Every batch before `position` has lower offsets.
+  [[nodiscard]] std::optional<std::int32_t> offset_after(std::uint64_t position) const;
   // Drops entries of batches that begin at `position` or later.
   void truncate_to_position(std::uint64_t position);
   [[nodiscard]] const std::vector<Entry>& entries() const { return entries_; }

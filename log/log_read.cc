@@ -113,6 +113,11 @@ std::expected<ReadResult, LogError> Log::read(Offset from, const ReadLimits& lim
     const std::uint64_t bytes = whole_batches(*(*place)->segment, first, result.readable_bytes, *end);
     const auto next = segment_after(log, *(*place)->segment);
     result.has_later_segment = bytes > 0 && next != nullptr && next->base_offset() < bound;
+    result.range_bound = result.has_later_segment ? next->base_offset() : bound;
+    if (first.position + bytes < *end) {
+      result.range_bound =
+          std::min(result.range_bound, (*place)->segment->offset_after(first.position + bytes).value_or(bound));
+    }
     if (bytes > 0) result.range = {(*place)->segment->file(), first.position, bytes};
     return result;
   }
@@ -186,8 +191,10 @@ std::expected<std::vector<AbortedTransaction>, LogError> Log::aborted_transactio
     if (!index) return log.failed(index.error(), "read");
     if ((*index)->entries().empty()) continue;
     log.used(segment);
-    for (const TransactionIndex::Entry& entry : (*index)->entries()) {
-      if (entry.last_offset >= from && entry.first_offset < upper_bound) {
+    const auto& entries = (*index)->entries();
+    const auto first = std::ranges::lower_bound(entries, from, {}, &TransactionIndex::Entry::last_offset);
+    for (const TransactionIndex::Entry& entry : std::span{first, entries.end()}) {
+      if (entry.first_offset < upper_bound) {
         aborted.push_back({entry.producer_id, entry.first_offset});
       }
       // Every transaction that begins below is decided here: what lies further on cannot reach back (KIP-98).

@@ -82,6 +82,11 @@ class Segment {
   [[nodiscard]] std::optional<std::uint64_t> cut_batch(std::uint64_t position) const {
     return known_->built.offsets.cut_batch(position);
   }
+  // An offset above all batches before `position`, if the index has one. Does not wait.
+  [[nodiscard]] std::optional<Offset> offset_after(std::uint64_t position) const {
+    const auto relative = known_->built.offsets.offset_after(position);
+    return relative ? std::optional{base_ + *relative} : std::nullopt;
+  }
   // The first batch that may hold a record with that timestamp or a later one.
   SegmentResult<std::optional<BatchInfo>> find_timestamp(std::int64_t timestamp_ms);
   // The largest timestamp; -1 if there is none.

@@ -57,7 +57,7 @@ void read_records(const FetchPartition& wanted, const FetchLimits& limits, std::
   pass.readable_bytes += static_cast<std::int64_t>(result->readable_bytes);
   pass.answer_at_once = pass.answer_at_once || result->has_later_segment;
   if (!limits.read_committed || read.range.bytes == 0) return;
-  auto aborted = log.aborted_transactions(wanted.fetch_offset, read.seen_end);
+  auto aborted = log.aborted_transactions(wanted.fetch_offset, result->range_bound);
   if (aborted) {
     read.aborted = std::move(*aborted);
   } else {

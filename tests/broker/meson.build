@@ -8,7 +8,7 @@ test('broker', executable('broker_test',
   env: {'SQUALL_SOURCE_DIR': meson.project_source_root()})
 test('replicas', executable('replicas_test',
   files('controller_listener_test.cc', 'follower_retention_test.cc', 'forwarding_test.cc', 'replica_fixture.cc',
-        'replica_manager_test.cc', 'transaction_markers_test.cc', 'waiting_produce_test.cc'),
+        'replica_manager_test.cc', 'transaction_markers_test.cc', 'transactional_writes_test.cc', 'waiting_produce_test.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [broker, client, sim, gtest, gmock]), suite: 'unit', timeout: 600)
 test('voters', executable('voters_test',
   files('dynamic_voters_random_test.cc', 'dynamic_voters_test.cc', 'format_options_test.cc', 'voter_cluster.cc'),

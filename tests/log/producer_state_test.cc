@@ -135,6 +135,71 @@ TEST_F(ProducerStateTest, AnOpenTransactionHoldsTheLastStableOffset) {
 TEST_F(ProducerStateTest, NothingElseIsWrittenInsideATransaction) {
   accept(batch(0, 1, 0, true));
   EXPECT_EQ(refusal(batch(1, 1, 0, false)), LogError::invalid_transaction_state);
+  EXPECT_EQ(refusal(batch(0, 1, 1, false)), LogError::invalid_transaction_state);
+}
+
+TEST_F(ProducerStateTest, AMarkerInvalidatesTheGuardOfAVerification) {
+  const ProducerBatch first = batch(0, 1, 0, true);
+  EXPECT_FALSE(state_.check_verified(first, VerificationGuard::none));
+  const VerificationGuard stale = state_.begin_verification(first, false, 0).value();
+  EXPECT_TRUE(state_.check_verified(first, stale));
+  (void)state_.update(marker(false), 0);
+  EXPECT_EQ(state_.check_verified(first, stale).error().code, LogError::invalid_transaction_state);
+  const VerificationGuard fresh = state_.begin_verification(first, false, 0).value();
+  EXPECT_FALSE(state_.check_verified(first, stale)) << "the next verification does not revive it";
+  EXPECT_TRUE(state_.check_verified(first, fresh));
+}
+
+TEST_F(ProducerStateTest, AnOpenTransactionNeedsNoVerificationUntilItsMarker) {
+  accept(batch(0, 1, 3, true));
+  const ProducerBatch second = batch(1, 1, 3, true);
+  EXPECT_EQ(state_.begin_verification(second, false, 0), VerificationGuard::none);
+  EXPECT_TRUE(state_.check_verified(second, VerificationGuard::none));
+  EXPECT_NE(state_.begin_verification(batch(0, 1, 4, true), false, 0).value(), VerificationGuard::none);
+  EXPECT_EQ(state_.begin_verification(batch(0, 1, 2, true), false, 0).error(), LogError::invalid_producer_epoch);
+  (void)state_.update(marker(true, 3), 0);
+  EXPECT_FALSE(state_.check_verified(second, VerificationGuard::none));
+}
+
+TEST_F(ProducerStateTest, UnderVersion2TheNextTransactionsGuardSurvivesThePreviousMarker) {
+  accept(batch(0, 1, 3, true));
+  const ProducerBatch next = batch(0, 1, 4, true);
+  const VerificationGuard guard = state_.begin_verification(next, true, 0).value();
+  (void)state_.update(marker(true, 4), 0);
+  EXPECT_TRUE(state_.check_verified(next, guard));
+  (void)state_.update(marker(false, 5), 0);
+  EXPECT_EQ(state_.check_verified(next, guard).error().code, LogError::invalid_producer_epoch);
+}
+
+TEST_F(ProducerStateTest, AnUnknownProducerCannotOvertakeItsUnverifiedBatch) {
+  (void)state_.begin_verification(batch(5, 1, 0, true), false, 0);
+  const VerificationGuard guard = state_.begin_verification(batch(6, 1, 0, true), false, 0).value();
+  EXPECT_EQ(state_.check_verified(batch(6, 1, 0, true), guard).error().code, LogError::out_of_order_sequence);
+  EXPECT_TRUE(state_.check_verified(batch(5, 1, 0, true), guard));
+  (void)state_.begin_verification(batch(5, 1, 1, true), true, 0);
+  EXPECT_FALSE(state_.check_verified(batch(5, 1, 1, true), guard)) << "version 2 starts at sequence 0";
+}
+
+TEST_F(ProducerStateTest, ALateRetryDoesNotBlockTheNextTransaction) {
+  accept(batch(0, 1, 0, true));
+  (void)state_.update(marker(true), 0);
+  (void)state_.begin_verification(batch(0, 1, 0, true), false, 0);
+  const ProducerBatch next = batch(1, 1, 0, true);
+  EXPECT_TRUE(state_.check_verified(next, state_.begin_verification(next, false, 0).value()));
+}
+
+TEST_F(ProducerStateTest, AVersion2MarkerNeverEndsATransactionOfItsOwnEpoch) {
+  const auto accepts = [&](std::int16_t epoch, bool bumps) {
+    return state_.check(marker(true, epoch), AppendOrigin::coordinator, bumps).has_value();
+  };
+  accept(batch(0, 1, 3, true));
+  EXPECT_TRUE(accepts(3, false));
+  EXPECT_FALSE(accepts(3, true));
+  EXPECT_TRUE(accepts(4, true));
+  (void)state_.update(marker(true, 4), 0);
+  EXPECT_TRUE(accepts(4, true)) << "a retry";
+  accept(batch(0, 1, INT16_MAX, true));
+  EXPECT_TRUE(accepts(INT16_MAX, true)) << "the last epoch cannot be bumped";
 }
 
 TEST_F(ProducerStateTest, AMarkerOfAnOlderCoordinatorIsFenced) {

@@ -82,6 +82,11 @@ struct GroupFixture : testing::Test {
   void restart() {
     core = std::make_unique<GroupCoordinator>(config, Random{++incarnation});
     for (const GroupRecord& record : log) {
+      const auto transaction = transactions.find(static_cast<std::size_t>(&record - log.data()));
+      if (transaction != transactions.end() && transaction->second.is_marker) {
+        core->replay_marker(transaction->second.producer_id, record.key.back() == 1);
+        continue;
+      }
       const auto key = protocol::decode_group_key(record.key);
       ASSERT_TRUE(key.has_value());
       if (!record.value) {
@@ -90,14 +95,22 @@ struct GroupFixture : testing::Test {
       }
       const auto value = protocol::decode_group_value(load_be<std::int16_t>(record.key.data()), *record.value);
       ASSERT_TRUE(value.has_value());
-      core->replay(*key, &*value);
+      if (transaction == transactions.end()) {
+        core->replay(*key, &*value);
+      } else {
+        core->replay_pending(transaction->second.producer_id, std::get<protocol::OffsetCommitKey>(*key),
+                             std::get<protocol::OffsetCommitValue>(*value));
+      }
     }
     answers.clear();
     take(core->loaded(at));
   }
 
   void take(GroupEffects effects) {
-    for (GroupRecord& record : effects.records) log.push_back(std::move(record));
+    for (GroupRecord& record : effects.records) {
+      if (effects.transaction) transactions[log.size()] = *effects.transaction;
+      log.push_back(std::move(record));
+    }
     for (GroupReply& reply : effects.replies) {
       EXPECT_LE(reply.after, core->position());
       EXPECT_TRUE(answers.emplace(reply.request, std::move(reply.answer)).second) << "a request is answered once";
@@ -254,6 +267,7 @@ struct GroupFixture : testing::Test {
   GroupRequestId last = 0;
   std::int32_t generation = 0;
   std::vector<GroupRecord> log;
+  std::map<std::size_t, RecordTransaction> transactions;  // by index in `log`
   std::map<GroupRequestId, GroupAnswer> answers;
   std::map<GroupRequestId, GroupPosition> after;
   std::vector<GroupNews> news;

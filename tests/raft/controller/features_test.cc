@@ -60,6 +60,14 @@ TEST(UpdateFeatures, Table) {
   }
 }
 
+TEST(UpdateFeatures, TransactionVersionStaysZeroDuringAMigration) {
+  ControllerSettings settings = test_settings();
+  settings.migrates = true;
+  Cluster cluster{plain_features, settings};
+  EXPECT_EQ(update(cluster, "transaction.version", 2, upgrade), ErrorCode::invalid_update_version);
+  EXPECT_EQ(cluster.controller.image()->feature("transaction.version"), 0);
+}
+
 TEST(UpdateFeatures, AllOrNothing) {
   Cluster cluster{{{"metadata.version", 24}}};
   protocol::UpdateFeaturesRequest request;

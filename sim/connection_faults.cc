@@ -30,6 +30,18 @@ Instant Network::delay_segment(Stream& stream, std::size_t side, std::uint64_t c
   return arrival;
 }
 
+// Recognises a write that starts with a whole Kafka request: its size, then its API key.
+void Network::delay_request(Stream& stream, ByteView bytes) {
+  Node& sender = *stream.sides[0].node;
+  const TimedFault& fault = sender.fault(TimedFaultKind::request_delay);
+  if (bytes.size() < 8 || load_be<std::uint32_t>(bytes.data()) > bytes.size() - 4) return;
+  const auto api_key = load_be<std::uint16_t>(bytes.data() + 4);
+  if (api_key >= 64 || (fault.options.api_keys >> api_key & 1) == 0 || !sender.sample(TimedFaultKind::request_delay)) return;
+  Pipe& pipe = stream.pipes[0];
+  pipe.delayed_until = std::max(pipe.delayed_until, now() + std::min(fault.options.delay_max, fault.until - now()));
+  pipe.last_arrival = std::max(pipe.last_arrival, pipe.delayed_until);
+}
+
 std::uint64_t Network::stall_within(Stream& stream, std::size_t side, std::uint64_t count) {
   for (const StreamSide& end : stream.sides) {
     if (!end.node->sample(TimedFaultKind::connection_stall)) continue;

@@ -120,6 +120,10 @@ class Network {
   [[nodiscard]] std::uint64_t admit(Stream& stream, std::size_t side, std::uint64_t count, Instant now) {
     return now < connection_faults_until_ ? stall_within(stream, side, count) : count;
   }
+  // Call with the bytes of each write, before `sent`.
+  void note_write(Stream& stream, std::size_t side, ByteView bytes, Instant now) {
+    if (now < connection_faults_until_ && side == 0) delay_request(stream, bytes);
+  }
   // The side has put `count` bytes into its pipe: sends them on their way, behind what was corked.
   void sent(Stream& stream, std::size_t side, std::uint64_t count);
   // The side has taken `count` bytes out of the other's pipe.
@@ -150,6 +154,7 @@ class Network {
   void add_node_clogs(Link& link, int step, FaultId fault);
   // The arrival of the `count` bytes just written, or of the last of them. Without a delay it is `arrival`.
   [[nodiscard]] Instant delay_segment(Stream& stream, std::size_t side, std::uint64_t count, Instant arrival);
+  void delay_request(Stream& stream, ByteView bytes);
   [[nodiscard]] std::uint64_t stall_within(Stream& stream, std::size_t side, std::uint64_t count);
   void end_stall(Pipe& pipe);
   runtime::Result<void> suffer_look_up_faults(NodeWorld& world, Instant limit);

@@ -13,19 +13,22 @@ namespace squall::sim {
 namespace {
 
 constexpr std::array<std::string_view, timed_fault_kind_count> timed_fault_names{
-    "fiber-delay",      "disk-delay", "connection-delay", "connection-stall", "short-io",
-    "descriptor-limit", "dns-slow",   "dns-failure",      "dns-dead-address"};
+    "fiber-delay", "disk-delay",       "connection-delay", "connection-stall", "request-delay",
+    "short-io",    "descriptor-limit", "dns-slow",         "dns-failure",      "dns-dead-address"};
 
 }  // namespace
 
 FaultId Node::inject(TimedFaultKind kind, const TimedFaultOptions& options) {
   TimedFault& timed = fault(kind);
   timed.id = simulation_.inject(timed_fault_names[static_cast<std::size_t>(kind)], name());
+  const std::uint64_t still_delayed = timed.active(simulation_.now()) ? timed.options.api_keys : 0;
   timed.until = std::max(timed.until, simulation_.now() + options.duration);
   timed.options = options;
+  timed.options.api_keys |= still_delayed;
   timed.random = simulation_.fork_random(fmt::format("timed fault {}", timed.id));
   if (kind == TimedFaultKind::fiber_delay) holds_fibers_ = true;
-  if (kind == TimedFaultKind::connection_delay || kind == TimedFaultKind::connection_stall) {
+  if (kind == TimedFaultKind::connection_delay || kind == TimedFaultKind::connection_stall ||
+      kind == TimedFaultKind::request_delay) {
     simulation_.network().expect_connection_faults(timed.until);
   }
   return timed.id;

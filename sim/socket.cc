@@ -139,6 +139,7 @@ Result<std::size_t> SimConnection::writev(std::span<const ByteView> from, runtim
     }
   });
   world_.record(Crossing::net_write, serial_, count, digest_of(bytes));
+  network_.note_write(*stream_, side_, bytes, world_.scheduler().now());
   sent(count, more);
   return count;
 }

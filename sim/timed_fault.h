@@ -16,6 +16,7 @@ enum class TimedFaultKind : std::uint8_t {
   disk_delay,        // a disk call takes long, so that later calls overtake it
   connection_delay,  // one direction of a connection is late from a random byte on
   connection_stall,  // one direction stops at a random byte and blocks its writer
+  request_delay,     // a Kafka request is late, and with it the rest of its connection
   short_io,          // a read or write returns a short count
   descriptor_limit,  // see Node::limit_descriptors
   dns_slow,          // a name look-up takes long
@@ -28,6 +29,7 @@ struct TimedFaultOptions {
   Duration duration{};
   std::uint32_t per_million = 1'000'000;  // the share of operations that are affected
   Duration delay_max{};
+  std::uint64_t api_keys = 0;  // for request_delay: a bit for each API key
 };
 
 struct TimedFault {

@@ -5,6 +5,7 @@
 
 #include "base/config_text.h"
 #include "harness/checks/nodes/node_checks.h"
+#include "protocol/internal_topics.h"
 
 namespace squall::scenarios {
 namespace {
@@ -40,7 +41,8 @@ bool Atlas::flush_policy_applies(const PartitionHistory& partition, Instant at) 
 std::int64_t Atlas::promised(const PartitionHistory& partition, Instant now, bool by_time) const {
   const FlushPolicy policy = policy_of(partition.topic());
   if (!flush_policy_applies(partition, policy.interval ? now - *policy.interval - flush_slack : now)) return 0;
-  if (partition.topic() == offsets_topic) return policy.messages == 1 ? INT64_MAX : 0;  // nobody tells how long it is
+  if (protocol::is_internal_topic(partition.topic()))
+    return policy.messages == 1 ? INT64_MAX : 0;  // nobody tells how long it is
   std::int64_t floor = 0;
   if (policy.messages) floor = std::max<std::int64_t>(0, partition.acknowledged_until(now) - (*policy.messages - 1));
   if (by_time && policy.interval) {
@@ -102,7 +104,8 @@ bool Atlas::may_serve_lost_records(PartitionId id) const {
   const auto lossy = lossy_epochs_.find(id);
   if (view_ == nullptr || lossy == lossy_epochs_.end()) return false;
   const PartitionHistory& history = checks_.history().partition(id);
-  return history.topic() != offsets_topic && plan_.may_read_from_followers() && plan_.broker_value("replica.selector.class") &&
+  return !protocol::is_internal_topic(history.topic()) && plan_.may_read_from_followers() &&
+         plan_.broker_value("replica.selector.class") &&
          view_->has_replica_before(history.topic(), history.partition(), lossy->second);
 }
 

@@ -1,6 +1,7 @@
 // The impact bounds of `[expect]`. Each is checked as soon as its figure changes, so that a run stops at the breach.
 #include <fmt/format.h>
 
+#include "harness/checks/history/transaction_checks.h"
 #include "harness/context/context.h"
 #include "harness/impact/meter.h"
 
@@ -61,6 +62,19 @@ void ImpactMeter::check_consumers() {
     if (expired <= bounds.expired_max->least()) continue;
     breach("expired_max", fmt::format("retention removed {} records unread ({} \"{}\" on {}), but expired_max is {}", expired,
                                       kind, consumer.name(), consumer.expired().back().partition, bounds.expired_max->least()));
+  }
+}
+
+void ImpactMeter::transactions_judged() {
+  const ImpactBounds& bounds = run_.scenario.expect.impact;
+  const TransactionCounts counts = run_.checks.transactions().counts();
+  if (bounds.torn_max && counts.torn + counts.lost > bounds.torn_max->least()) {
+    breach("torn_max", fmt::format("{} transactions were torn and {} lost, but torn_max is {}", counts.torn, counts.lost,
+                                   bounds.torn_max->least()));
+  }
+  if (bounds.aborted_reads_max && counts.aborted_reads > bounds.aborted_reads_max->least()) {
+    breach("aborted_reads_max", fmt::format("{} records of aborted transactions are visible, but aborted_reads_max is {}",
+                                            counts.aborted_reads, bounds.aborted_reads_max->least()));
   }
 }
 

@@ -33,7 +33,21 @@ std::string describe(const Loss& loss) {
                      loss.records == 1 ? "" : "s", where);
 }
 
+std::string summary_of(const TransactionCounts& counts) {
+  std::string text = fmt::format("{} of {} transactions committed", counts.committed, counts.total());
+  const auto add = [&text](std::int64_t count, std::string_view what) {
+    if (count > 0) text += fmt::format(", {} {}", count, what);
+  };
+  add(counts.torn, "torn");
+  add(counts.lost, "lost");
+  add(counts.aborted_reads, "aborted reads");
+  add(counts.inputs_duplicated, "inputs duplicated");
+  add(counts.inputs_skipped, "inputs skipped");
+  return text;
+}
+
 std::string summary_of(const Impact& impact) {
+  if (impact.transactions && impact.partitions.empty()) return summary_of(*impact.transactions);
   std::string text = impact.complete ? "no acknowledged record lost" : "no loss detected (logs not fully read)";
   if (impact.records_lost > 0) {
     text = fmt::format("{}{} of {} acknowledged records lost", impact.complete ? "" : "at least ", impact.records_lost,
@@ -46,6 +60,7 @@ std::string summary_of(const Impact& impact) {
   // Reads stop with most write outages, so a shorter read outage adds little.
   if (impact.read_outage >= impact.write_outage + listed_outage_min)
     text += "; longest read outage " + show_rounded(impact.read_outage);
+  if (impact.transactions) text += "; " + summary_of(*impact.transactions);
   return text;
 }
 

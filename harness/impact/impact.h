@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/time.h"
+#include "harness/checks/history/transaction_counts.h"
 
 namespace squall::scenarios {
 
@@ -153,6 +155,7 @@ struct Impact {
   Lag lag;  // the highest of any consumer, over all its partitions
   LatencySummary produce_latency;
   LatencySummary end_to_end_latency;
+  std::optional<TransactionCounts> transactions;  // if a workload has any
   std::vector<AcksLatency> latency_by_acks;
   std::vector<Loss> losses;
   std::vector<Expiry> expired;
@@ -189,6 +192,7 @@ struct Explanation {
 
 // One line for a verdict: "3208 of 5002 acknowledged records lost; longest write outage 10.2s".
 [[nodiscard]] std::string summary_of(const Impact& impact);
+[[nodiscard]] std::string summary_of(const TransactionCounts& counts);
 
 // A time to three significant digits.
 [[nodiscard]] std::string show_rounded(Duration time);

@@ -37,6 +37,7 @@ class ImpactMeter {
   // Called about every 100 virtual milliseconds until the clients stop.
   void sample(SeriesSet& series);
   void producers_finished();
+  void transactions_judged();
   // Whether every leader has committed its whole log.
   [[nodiscard]] bool all_committed() const;
   // Called once, at the end of the run.

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "base/sort.h"
+#include "harness/checks/history/transaction_checks.h"
 #include "harness/context/context.h"
 #include "harness/impact/loss_cause.h"
 #include "harness/impact/meter.h"
@@ -120,6 +121,7 @@ Impact ImpactMeter::finish() {
   Impact impact;
   impact.complete = true;
   impact.records_failed = failed_;
+  if (run_.plan.has_transactions()) impact.transactions = run_.checks.transactions().counts();
   for (ConsumerMeter& one : consumers_) one.finish(impact);
   std::int64_t undecided = 0;
   for (MeteredPartition& one : partitions_) {

@@ -4,7 +4,9 @@
 
 #include <set>
 
+#include "harness/checks/history/transaction_checks.h"
 #include "harness/context/context.h"
+#include "protocol/internal_topics.h"
 
 namespace squall::scenarios {
 namespace {
@@ -41,7 +43,10 @@ void waive_for_partitions(RunContext& run, std::vector<Waiver>& into) {
   for (const auto& [reason, ids] : run.atlas.waived()) {
     std::vector<PartitionId> data;
     std::vector<PartitionId> offsets;
-    for (const PartitionId id : ids) (history.partition(id).topic() == offsets_topic ? offsets : data).push_back(id);
+    for (const PartitionId id : ids) {
+      const std::string& topic = history.partition(id).topic();
+      if (topic != protocol::transaction_state_topic_name) (topic == offsets_topic ? offsets : data).push_back(id);
+    }
     if (!data.empty()) {
       into.push_back(
           {{"acknowledged_survive", "reads_stable", "no_duplicates", "order_kept", "offsets_dense", "offsets_for_times",
@@ -91,6 +96,20 @@ void waive_for_tables(RunContext& run, std::vector<Waiver>& into) {
       {{"table_latest_survives", "table_deletes_kept", "table_lag_respected", "table_aborts_hidden", "compaction_progresses"},
        partition_list(history, unreliable),
        "transaction markers may be lost, or a replica lagged for longer than delete.retention.ms"});
+}
+
+void waive_for_transactions(const RunContext& run, std::vector<Waiver>& into) {
+  const TransactionChecks& checks = run.checks.transactions();
+  std::vector<std::string_view> names{"transactions_atomic", "reads_committed", "exactly_once"};
+  if (checks.may_hang()) {
+    names.insert(names.end(), {"zombies_fenced", "producer_epochs_valid", "no_hanging_transaction", "transactions_progress"});
+    into.push_back({names, "all transactions",
+                    checks.may_have_lost_data() ? "a partition that they use may have lost records or producer state"
+                                                : "partition verification is off under the old protocol"});
+  } else if (const std::int64_t exposed = checks.exposed_to_late_requests(); exposed > 0) {
+    into.push_back({names, fmt::format("{} transactions", exposed),
+                    "under the old protocol, a late EndTxn or TxnOffsetCommit may act on a later transaction"});
+  }
 }
 
 void waive_for_servers(RunContext& run, std::vector<Waiver>& into) {
@@ -149,6 +168,7 @@ std::vector<Waiver> waivers_of(RunContext& run) {
   for (const WorkloadPlan& workload : run.plan.workloads) waive_for_workload(run.plan, workload, waivers);
   waive_for_partitions(run, waivers);
   waive_for_tables(run, waivers);
+  waive_for_transactions(run, waivers);
   waive_for_servers(run, waivers);
   waive_time_bounds(run, waivers);
   return waivers;

@@ -8,6 +8,7 @@
 #include "broker/groups/group_observer.h"
 #include "broker/partition/partition_table.h"
 #include "harness/checks/groups/coordinator_audit.h"
+#include "harness/checks/history/transaction_checks.h"
 #include "harness/checks/nodes/node_checks.h"
 #include "harness/inspection/member_progress.h"
 
@@ -215,6 +216,7 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
 
   void offset_expired(const std::string& group, const CommitKey& key) override {
     run_.checks.groups().commits->expired(group, run_.checks.history().partition_id(key.first, key.second), run_.now());
+    run_.checks.transactions().offsets_expired(group);
   }
 
   void group_deleted(const std::string& group) override { run_.checks.history().group_deleted(group, run_.now()); }

@@ -50,6 +50,9 @@ ImpactBounds parse_impact_bounds(Section& expect, const Scenario& scenario) {
     bounds.*key.member = impact_bound_of(*node, key);
     if (!(bounds.*key.member)) {
       expect.fail(key.name, std::string{impact_bound_form(key)});
+    } else if (key.of_transactions) {
+      if (has(WorkloadKind::transactions)) continue;
+      expect.fail(key.name, "has nothing to measure; add a [[workload]] with transactions = \"TOPIC\", or remove this key");
     } else if (!has(WorkloadKind::produce) || (key.needs_consumer && !has(WorkloadKind::consume))) {
       expect.fail(key.name, fmt::format("has nothing to measure; add a [[workload]] with {} = \"TOPIC\", or remove this key",
                                         has(WorkloadKind::produce) ? "consume" : "produce"));

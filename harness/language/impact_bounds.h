@@ -20,6 +20,8 @@ struct ImpactBounds {
   std::optional<Value> outage_max;
   std::optional<Value> lag_max;  // a time or a count
   std::optional<Value> latency_p99_max;
+  std::optional<Value> torn_max;
+  std::optional<Value> aborted_reads_max;
   std::int64_t expired_min = 0;  // with fewer the run is inconclusive
 };
 
@@ -30,9 +32,10 @@ struct ImpactBoundKey {
   bool takes_time;
   bool needs_consumer;
   std::string_view property;
+  bool of_transactions = false;
 };
 
-inline constexpr std::array<ImpactBoundKey, 6> impact_bound_keys{{
+inline constexpr std::array<ImpactBoundKey, 8> impact_bound_keys{{
     {"lost_max", &ImpactBounds::lost_max, true, false, false,
      "No more acknowledged records are lost than the scenario allows."},
     {"duplicates_max", &ImpactBounds::duplicates_max, true, false, false,
@@ -43,6 +46,10 @@ inline constexpr std::array<ImpactBoundKey, 6> impact_bound_keys{{
     {"lag_max", &ImpactBounds::lag_max, true, true, true, "No consumer lags more than the scenario allows."},
     {"latency_p99_max", &ImpactBounds::latency_p99_max, false, true, false,
      "The p99 produce latency is no higher than the scenario allows."},
+    {"torn_max", &ImpactBounds::torn_max, true, false, false, "No more transactions are torn or lost than the scenario allows.",
+     true},
+    {"aborted_reads_max", &ImpactBounds::aborted_reads_max, true, false, false,
+     "No more records of aborted transactions are visible than the scenario allows.", true},
 }};
 
 // Reads these keys from `[expect]`. The workloads and `[run]` of `scenario` are parsed already: a bound that they leave

@@ -51,6 +51,7 @@ constexpr auto workload_key_help = std::to_array<KeyInfo>({
     {"admin", "", "a prefix for the topics that admin clients create, and the name of the topic that they operate on"},
     {"znodes", "", R"(the znode path under which ZooKeeper clients work, such as "/app")"},
     {"table", "", "a compacted topic, which clients write as a keyed table and restore"},
+    {"transactions", "", "the topic to write to in transactions. Other kinds of workload, except `admin`, must not use it"},
     {"name", "", "used in selectors and reports (default: the kind and topic)"},
     {"clients", "1", "number of clients; they share the workload's `rate`"},
     {"start", R"("0s")", "when the workload starts"},
@@ -175,6 +176,38 @@ constexpr auto znode_key_help = std::to_array<KeyInfo>({
     {"session_timeout", R"("6s")", "the ensemble grants 2 to 20 ticks. An expired session is replaced"},
 });
 
+constexpr auto transaction_key_help = std::to_array<KeyInfo>({
+    {"rate", "", "mean rate of transactions (default: 10/s)"},
+    {"transaction_size", "4", "records per transaction, each to a random partition; sampled per transaction"},
+    {"work", R"("0s")", "pause in the middle of a transaction; sampled per transaction"},
+    {"transaction_timeout", R"("10s")", "transaction.timeout.ms"},
+    {"transaction_protocol", R"("latest")",
+     "latest uses transaction.version 2 if the cluster has it; old behaves like a client from before Kafka 4.0"},
+    {"abort", "0", "probability that the application aborts a transaction"},
+    {"abandon", "0",
+     "probability that the application crashes in a transaction. Half of the restarts use a new transactional id, so the "
+     "transaction must time out"},
+    {"zombie", "0",
+     "probability that the application continues a transaction after a successor has taken its transactional id, or after a "
+     "stall longer than `transaction_timeout` (in a pipeline, `max_poll_interval`)"},
+    {"readers", "1", "number of the clients that also read the topic with read_committed"},
+    {"max_bytes", "1048576", "max.partition.fetch.bytes of those readers"},
+    {"record_size", "128", "value bytes, at least 40; sampled per record"},
+    {"compression", R"("none")", "none, gzip, snappy, lz4 or zstd"},
+    {"batch_size", "16384", "batch.size"},
+    {"linger", R"("0s")", "linger.ms"},
+    {"delivery_timeout", R"("30s")",
+     "delivery.timeout.ms. A call that takes `request_timeout` longer restarts the application"},
+});
+
+constexpr auto pipeline_key_help = std::to_array<KeyInfo>({
+    {"input", "", "the topic to consume with read_committed. A `produce` or an earlier `transactions` workload must write it"},
+    {"protocol", R"("eager")", "the group protocol: eager, cooperative or consumer"},
+    {"session_timeout", R"("10s")", "session.timeout.ms; KIP-848 uses the brokers' setting instead"},
+    {"max_poll_interval", R"("15s")", "max.poll.interval.ms"},
+    {"poll_records", "500", "max.poll.records, which replaces `transaction_size`"},
+});
+
 constexpr auto fault_key_help = std::to_array<KeyInfo>({
     {"name", "", "used by `after` and in reports"},
     {"at", "", "triggers at this time"},
@@ -212,6 +245,8 @@ constexpr auto impact_key_help = std::to_array<KeyInfo>({
     {"outage_max", "", R"(longest write outage, such as "< 5s"; checked every 100 ms)"},
     {"lag_max", "", "consumer lag, as a time or a record count; checked every 100 ms"},
     {"latency_p99_max", "", "p99 produce latency; checked when the producers have finished"},
+    {"torn_max", "", "transactions that are partly visible, or committed and invisible; checked at the final read"},
+    {"aborted_reads_max", "", "visible records of aborted transactions; checked at the final read"},
 });
 
 constexpr auto recovery_key_help = std::to_array<KeyInfo>({
@@ -235,6 +270,7 @@ constexpr auto activity_key_help = std::to_array<KeyInfo>({
     {"read_min", "1", "records read, if there is a consumer"},
     {"faults_min", "", "faults that had an effect (default: 1 if there are faults)"},
     {"operations_min", "", "successful admin or znode operations; at least 1 if there is such a workload"},
+    {"committed_min", "1", "transactions committed, if there is such a workload"},
     {"produce_latency_min", "", R"(longest produce latency, such as "> 2s")"},
     {"unavailable_min", "", "longest time between two acknowledgements"},
     {"expired_min", "0", "records that retention removed before they were read"},
@@ -254,7 +290,9 @@ constexpr auto key_tables = std::to_array<KeyTable>({
      "smallest value",
      cluster_key_help},
     {"topic", "[[topic]]: a topic that is created at startup", topic_key_help},
-    {"workload", "[[workload]]: clients of one kind. Set exactly one of `produce`, `consume`, `admin`, `znodes` and `table`",
+    {"workload",
+     "[[workload]]: clients of one kind. Set exactly one of `produce`, `consume`, `transactions`, `admin`, `znodes` and "
+     "`table`",
      workload_key_help},
     {"producer", "[[workload]] with `produce`", producer_key_help},
     {"consumer", "[[workload]] with `consume`", consumer_key_help},
@@ -266,6 +304,12 @@ constexpr auto key_tables = std::to_array<KeyTable>({
      admin_key_help},
     {"znode client", "[[workload]] with `znodes`", znode_key_help},
     {"table client", "[[workload]] with `table`. No other kind of workload may use its topic", table_key_help},
+    {"transactional producer", "[[workload]] with `transactions`. After the heal, it commits every transaction",
+     transaction_key_help},
+    {"pipeline",
+     "[[workload]] with `transactions` and `input`: each transaction writes one record per input record of a poll, and commits "
+     "the offsets. The workload's `name` is its group",
+     pipeline_key_help},
     {"fault", "[[fault]]: a trigger and exactly one action from `squall list faults`", fault_key_help},
     {"swarm",
      "[swarm]: random faults with their default parameters. In a multi-node cluster they target any.server, and links from "

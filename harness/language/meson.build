@@ -11,6 +11,7 @@ harness_sources += files(
   'parse_load.cc',
   'parse_quantity.cc',
   'parse_step.cc',
+  'parse_transactions.cc',
   'parse_workload.cc',
   'print.cc',
   'properties.cc',

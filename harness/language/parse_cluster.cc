@@ -297,6 +297,7 @@ void parse_expect(Section section, ExpectSpec& into) {
   into.acked_min = section.integer("acked_min", {0, INT64_MAX}).value_or(into.acked_min);
   into.read_min = section.integer("read_min", {0, INT64_MAX}).value_or(into.read_min);
   into.faults_min = section.integer("faults_min", {0, INT64_MAX}).value_or(into.faults_min);
+  into.committed_min = section.integer("committed_min", {0, INT64_MAX}).value_or(into.committed_min);
   into.operations_min = section.integer("operations_min", {0, INT64_MAX}).value_or(into.operations_min);
   section.finish();
 }

@@ -6,6 +6,8 @@
 
 namespace squall::scenarios {
 
+inline constexpr std::array<std::string_view, 5> codec_names{"none", "gzip", "snappy", "lz4", "zstd"};
+
 void parse_cluster(Section section, ClusterSpec& into);
 [[nodiscard]] TopicSpec parse_topic(Section section);
 [[nodiscard]] WorkloadSpec parse_workload(Section section);
@@ -29,6 +31,10 @@ void parse_step(Section& section, FaultSpec& into);
 [[nodiscard]] std::int64_t mean_record_size(const Value& size);
 void parse_producer_rate(Section& section, WorkloadSpec& into);  // needs `record_size`
 void parse_partition_work(Section& section, WorkloadSpec& into);
+
+// parse_transactions.cc
+void parse_transactions(Section& section, WorkloadSpec& into);
+void check_transaction_references(const Scenario& scenario, ErrorSink& errors);
 
 // step_references.cc: racks, brokers, partitions and times that operator steps and workloads refer to.
 void check_step_references(const Scenario& scenario, ErrorSink& errors);

@@ -9,7 +9,6 @@ namespace squall::scenarios {
 namespace {
 
 constexpr std::array<std::string_view, 3> acks{"all", "1", "0"};
-constexpr std::array<std::string_view, 5> codecs{"none", "gzip", "snappy", "lz4", "zstd"};
 constexpr std::array<std::string_view, 4> partitioning{"round-robin", "random", "key", "sticky"};
 constexpr std::array<std::string_view, 2> starts{"earliest", "latest"};
 constexpr std::array<std::string_view, 2> version_choices{"latest", "random"};
@@ -58,7 +57,7 @@ void refuse_unordered(Section& section, const WorkloadSpec& produce) {
 void parse_produce(Section& section, WorkloadSpec& into) {
   section.read("acks", Unit::word, into.acks, {}, acks);
   section.read("idempotence", Unit::word, into.idempotence, {}, truths);
-  section.read("compression", Unit::word, into.compression, {}, codecs);
+  section.read("compression", Unit::word, into.compression, {}, codec_names);
   section.read("record_size", Unit::bytes, into.record_size, {40, 16 << 20});
   parse_producer_rate(section, into);
   section.read("keys", Unit::count, into.keys, {0, INT64_MAX});
@@ -187,7 +186,7 @@ void parse_table(Section& section, WorkloadSpec& into) {
   section.read("keys", Unit::count, into.table_keys, {0, INT64_MAX});
   section.read("deletes", Unit::probability, into.deletes);
   section.read("record_size", Unit::bytes, into.record_size, {40, 1 << 19});
-  section.read("compression", Unit::word, into.compression, {}, codecs);
+  section.read("compression", Unit::word, into.compression, {}, codec_names);
   section.read("batch_size", Unit::bytes, into.batch_size, {1, 64 << 20});
   section.read("linger", Unit::duration, into.linger, {0, INT64_MAX});
   section.read("in_flight", Unit::count, into.in_flight, {1, 5});
@@ -214,7 +213,7 @@ std::vector<ZnodeOperation> default_znode_operations() {
 }
 
 WorkloadSpec parse_workload(Section section) {
-  constexpr auto kinds = std::to_array<std::string_view>({"produce", "consume", "admin", "znodes", "table"});
+  constexpr auto kinds = std::to_array<std::string_view>({"produce", "consume", "admin", "znodes", "table", "transactions"});
   WorkloadSpec workload;
   workload.place = section.place();
   std::size_t found = 0;
@@ -227,11 +226,12 @@ WorkloadSpec parse_workload(Section section) {
     ++found;
   }
   if (found == 0 && !section.misspells(kinds)) {
-    section.fail(
-        "",
-        "needs one of produce = \"topic\", consume = \"topic\", admin = \"prefix\", znodes = \"/path\" or table = \"topic\"");
+    section.fail("",
+                 "needs one of produce = \"topic\", consume = \"topic\", transactions = \"topic\", admin = \"prefix\", znodes "
+                 "= \"/path\" or table = \"topic\"");
   } else if (found > 1) {
-    section.fail("", "has more than one of produce, consume, admin, znodes and table; write one [[workload]] for each");
+    section.fail(
+        "", "has more than one of produce, consume, transactions, admin, znodes and table; write one [[workload]] for each");
   }
   workload.name =
       section.text("name").value_or(fmt::format("{} {}", kinds[static_cast<std::size_t>(workload.kind)], workload.topic));
@@ -249,6 +249,7 @@ WorkloadSpec parse_workload(Section section) {
     case WorkloadKind::consume: parse_consume(section, workload); break;
     case WorkloadKind::admin: parse_admin(section, workload); break;
     case WorkloadKind::znodes: parse_znodes(section, workload); break;
+    case WorkloadKind::transactions: parse_transactions(section, workload); break;
     case WorkloadKind::table: parse_table(section, workload); break;
   }
   section.finish();

@@ -144,7 +144,7 @@ void add_step(const StepSpec& step, Lines& lines) {
 }
 
 std::string workload_text(const WorkloadSpec& workload) {
-  constexpr auto kinds = std::to_array<std::string_view>({"produce", "consume", "admin", "znodes", "table"});
+  constexpr auto kinds = std::to_array<std::string_view>({"produce", "consume", "admin", "znodes", "table", "transactions"});
   const std::string_view kind = kinds[static_cast<std::size_t>(workload.kind)];
   Lines lines;
   lines.add(kind, toml_string(workload.topic));
@@ -156,6 +156,7 @@ std::string workload_text(const WorkloadSpec& workload) {
   const bool some = workload.kind == WorkloadKind::znodes && workload.znode_operations != default_znode_operations();
   if (some) lines.add("operations", operations_text(workload.znode_operations, znode_operation_names()));
   if (!workload.group.empty()) lines.add("group", toml_string(workload.group));
+  if (!workload.input.empty()) lines.add("input", toml_string(workload.input));
   lines.add("rate", workload.rate);
   add_load(workload, lines);
   add_rack(workload.rack, lines);
@@ -271,6 +272,7 @@ std::string expect_text(const ExpectSpec& expect) {
   lines.add("acked_min", expect.acked_min, defaults.acked_min);
   lines.add("read_min", expect.read_min, defaults.read_min);
   lines.add("faults_min", expect.faults_min, defaults.faults_min);
+  lines.add("committed_min", expect.committed_min, defaults.committed_min);
   lines.add("operations_min", expect.operations_min, defaults.operations_min);
   return lines.empty() ? "" : lines.table("[expect]");
 }

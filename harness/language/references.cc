@@ -191,7 +191,9 @@ void check_selector(const Scenario& scenario, const FaultSpec& fault, std::strin
                   fmt::format("there is no {}: the workloads have {} clients", selector.to_string(), client_count(scenario)));
   }
   if (selector.is_replica()) check_replica(scenario, place, key, selector, errors);
-  const bool names_group = selector.kind == Selector::Kind::coordinator;
+  const bool names_pipeline = std::ranges::any_of(
+      scenario.workloads, [&](const WorkloadSpec& one) { return !one.input.empty() && one.name == selector.topic; });
+  const bool names_group = selector.kind == Selector::Kind::coordinator && !names_pipeline;
   if (names_group && std::ranges::find(scenario.workloads, selector.topic, &WorkloadSpec::group) == scenario.workloads.end()) {
     std::vector<std::string_view> names;
     for (const WorkloadSpec& workload : scenario.workloads) {
@@ -275,6 +277,7 @@ void check_references(Scenario& scenario, ErrorSink& errors) {
   check_table_topics(scenario, errors);
   check_workload_names(scenario, errors);
   check_groups(scenario, errors);
+  check_transaction_references(scenario, errors);
   check_times(scenario, errors);
   std::vector<std::string_view> names;
   for (const FaultSpec& fault : scenario.faults) {

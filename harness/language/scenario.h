@@ -75,7 +75,7 @@ struct TopicSpec {
   Place place;
 };
 
-enum class WorkloadKind : std::uint8_t { produce, consume, admin, znodes, table };
+enum class WorkloadKind : std::uint8_t { produce, consume, admin, znodes, table, transactions };
 
 enum class AdminOperation : std::uint8_t {
   create_topic,
@@ -219,6 +219,17 @@ struct WorkloadSpec {
   Value znode_requests = Value::fixed(10, Unit::count);  // under way at once, of each client
   Value znode_session = Value::fixed(6'000'000'000, Unit::duration);
 
+  // transactions; also some members of produce and consume
+  Value transaction_size = Value::fixed(4, Unit::count);
+  Value transaction_timeout = Value::fixed(10'000'000'000, Unit::duration);
+  Value transaction_protocol = Value::word("latest");
+  Value abort = Value::fixed(0, Unit::probability);
+  Value zombie = Value::fixed(0, Unit::probability);
+  Value readers = Value::fixed(1, Unit::count);
+  std::string input;  // the topic that a pipeline consumes; empty: the workload only produces
+  Value pipeline_session = Value::fixed(10'000'000'000, Unit::duration);
+  Value pipeline_poll_interval = Value::fixed(15'000'000'000, Unit::duration);
+
   Place place;
 };
 
@@ -314,6 +325,7 @@ struct ExpectSpec {
   std::int64_t read_min = 1;
   std::int64_t faults_min = -1;     // that hit; -1: one, if the run has any
   std::int64_t operations_min = 0;  // admin operations that succeeded
+  std::int64_t committed_min = 1;   // transactions
   ImpactBounds impact;
 };
 

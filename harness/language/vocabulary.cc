@@ -114,6 +114,16 @@ constexpr std::array connection_delay{node, affected_share("5%", "share of write
                                       longest_delay("2s"), lasts("3s")};
 constexpr std::array connection_stall{node, affected_share("2%", "share of writes that stall, in either direction"),
                                       lasts("2s")};
+constexpr std::array request_delay{
+    ParameterInfo{"node", ParameterKind::node, Unit::word, "any.node", "the nodes that send the requests"},
+    ParameterInfo{
+        "api", ParameterKind::value, Unit::word, "any",
+        "Produce, InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn, TxnOffsetCommit, EndTxn, WriteTxnMarkers, or any "
+        "of these",
+        delayed_api_names},
+    affected_share("20%", "share of those requests that are delayed"),
+    ParameterInfo{"by", ParameterKind::value, Unit::duration, "6s", "the delay; choose more than the sender's request timeout"},
+    lasts("10s")};
 constexpr std::array swizzle{
     ParameterInfo{"node", ParameterKind::node, Unit::word, "all.servers", "the nodes from which the subset is sampled"},
     lasts("3s")};
@@ -211,6 +221,9 @@ constexpr std::array<FaultInfo, fault_kind_count> faults{{
      "single connections of the node stop in one direction: a sender stops in the middle of a frame, or a receiver stops "
      "reading",
      connection_stall},
+    {FaultKind::request_delay, "request_delay", Harm::none,
+     "single requests are held in the network with the rest of their connection, and arrive even if the sender has closed it",
+     request_delay},
     {FaultKind::swizzle, "swizzle", Harm::none,
      "a random subset of nodes is clogged one by one, then unclogged in random order", swizzle},
     {FaultKind::dns, "dns", Harm::none, "the node's name look-ups are slow, fail or return a dead address", dns},

@@ -14,6 +14,12 @@ namespace squall::scenarios {
 // What a flag may be set to.
 inline constexpr std::array<std::string_view, 2> truths{"true", "false"};
 
+// The values of the parameter `api` of request_delay, and their API keys. "any" means all the others.
+inline constexpr std::array<std::string_view, 8> delayed_api_names{
+    "any",    "Produce",         "InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn",
+    "EndTxn", "WriteTxnMarkers", "TxnOffsetCommit"};
+inline constexpr std::array<int, 8> delayed_api_keys{-1, 0, 22, 24, 25, 26, 27, 28};
+
 enum class FaultKind : std::uint8_t {
   pause,
   crash,
@@ -49,6 +55,7 @@ enum class FaultKind : std::uint8_t {
   fiber_delay,
   connection_delay,
   connection_stall,
+  request_delay,
   swizzle,
   dns,
   disk_delay,

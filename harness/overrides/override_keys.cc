@@ -41,7 +41,7 @@ std::vector<std::string> table_spellings(const toml::table& document, const std:
   }
   names.push_back(array + rest);
   if (array == "fault" && rest.empty()) names.push_back(path);
-  for (const std::string_view kind : {"produce", "consume", "admin", "znodes", "table"}) {
+  for (const std::string_view kind : {"produce", "consume", "admin", "znodes", "transactions", "table"}) {
     if (array != "workload" || !element[kind]) continue;
     if (kind == "produce" || kind == "consume") names.push_back(fmt::format("{}r{}", kind, rest));  // producer, consumer
     names.push_back(fmt::format("{}{}", kind, rest));

@@ -53,6 +53,18 @@ std::optional<Obstacle> group_obstacle(const Plan& plan, const GroupPlan& group,
                                          limit, config.integer(limit))};
 }
 
+std::optional<Obstacle> workload_obstacle(const Plan& plan, const WorkloadPlan& workload, const broker::BrokerConfig& config) {
+  if (workload.group) return group_obstacle(plan, *workload.group, config);
+  const TransactionPlan& own = workload.transactions;
+  if (const Duration most = config.milliseconds("transaction.max.timeout.ms"); own.timeout > most) {
+    return Obstacle{
+        "transaction_timeout",
+        fmt::format("the brokers accept at most {}; lower it, or set transaction.max.timeout.ms in [cluster] config",
+                    show(most))};
+  }
+  return own.is_pipeline() ? group_obstacle(plan, own.group, config) : std::nullopt;
+}
+
 // The checks follow only these dynamic broker settings. The other ones are topic defaults, or limits that reject correct
 // clients.
 bool is_step_setting(std::string_view key) {
@@ -87,7 +99,9 @@ std::optional<std::string> static_setting_error(const std::string& key, const st
 
 // The offsets topic is created when the first group starts, with at most one replica per broker.
 std::optional<Obstacle> removal_obstacle(const Plan& plan, const broker::BrokerConfig& config) {
-  const auto creates_it = [](const WorkloadPlan& one) { return one.group && one.start == Duration{}; };
+  const auto creates_it = [](const WorkloadPlan& one) {
+    return (one.group || one.transactions.is_pipeline()) && one.start == Duration{};
+  };
   // `config` has a factor that is already capped at the brokers that are left.
   constexpr std::string_view key = "offsets.topic.replication.factor";
   std::int64_t factor = config.integer(key);
@@ -131,8 +145,8 @@ std::optional<LanguageError> find_impossible_setting(const Scenario& scenario, c
   }
   for (const WorkloadPlan& workload : plan.workloads) {
     // A member that stops need not ever join: the scenario may be about a misconfigured client.
-    if (!workload.group || workload.stop) continue;
-    if (const auto obstacle = group_obstacle(plan, *workload.group, configs.front())) {
+    if (workload.stop) continue;
+    if (const auto obstacle = workload_obstacle(plan, workload, configs.front())) {
       const WorkloadSpec& spec = scenario.workloads[workload.index];
       return LanguageError{scenario.file, find_place(spec.places, obstacle->key, spec.place),
                            fmt::format("workload[{}].{}", workload.index + 1, obstacle->key), obstacle->message};

@@ -13,8 +13,8 @@ namespace {
 std::string joined(std::string list, const std::string& more) { return list.empty() ? more : std::move(list) + "," + more; }
 
 // Brokers wait for as many peers as the factor says. A scenario may use production settings with fewer brokers.
-void cap_offsets_replicas(const Plan& plan, broker::ConfigValues& values) {
-  const auto found = values.find("offsets.topic.replication.factor");
+void cap_replicas(const Plan& plan, const std::string& key, broker::ConfigValues& values) {
+  const auto found = values.find(key);
   if (found == values.end()) return;
   std::string& text = found->second;
   std::int16_t factor = 0;
@@ -79,7 +79,13 @@ broker::ConfigValues node_values(const Plan& plan, const ServerPlan& server, Met
   if (server.is_broker) {
     for (const auto& [key, value] : plan.broker_config) values[key] = value;
   }
-  cap_offsets_replicas(plan, values);
+  cap_replicas(plan, "offsets.topic.replication.factor", values);
+  if (plan.uses_transaction_coordinator()) {
+    values.try_emplace("transaction.state.log.replication.factor", "3");
+    values.try_emplace("transaction.state.log.min.isr", values["transaction.state.log.replication.factor"] == "1" ? "1" : "2");
+    cap_replicas(plan, "transaction.state.log.replication.factor", values);
+    cap_replicas(plan, "transaction.state.log.min.isr", values);
+  }
   return values;
 }
 

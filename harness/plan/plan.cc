@@ -6,6 +6,7 @@
 #include <charconv>
 #include <cstdlib>
 
+#include "base/config_text.h"
 #include "harness/plan/freeze.h"
 
 namespace squall::scenarios {
@@ -83,6 +84,27 @@ void plan_table(const WorkloadSpec& spec, WorkloadPlan& plan) {
                 .transaction_timeout = Duration{spec.table_transaction_timeout.least()}};
 }
 
+void plan_transactions(const WorkloadSpec& spec, WorkloadPlan& plan) {
+  plan_produce(spec, plan);
+  plan.max_bytes = spec.max_bytes.least();
+  if (plan.interval_ns == 0) plan.interval_ns = 100'000'000 * static_cast<std::int64_t>(plan.clients);
+  plan.transactions = {.size = spec.transaction_size,
+                       .work = spec.work,
+                       .timeout = Duration{spec.transaction_timeout.least()},
+                       .old_protocol = spec.transaction_protocol.to_string() == "old",
+                       .abort = spec.abort.least(),
+                       .abandon = spec.abandon.least(),
+                       .zombie = spec.zombie.least(),
+                       .readers = spec.readers.least(),
+                       .input = spec.input,
+                       .group = plan_group(spec)};
+  GroupPlan& group = plan.transactions.group;
+  group.name = spec.name;
+  group.session_timeout = Duration{spec.pipeline_session.least()};
+  group.heartbeat_interval = std::min<Duration>(group.session_timeout / 3, std::chrono::seconds{1});
+  group.max_poll_interval = Duration{spec.pipeline_poll_interval.least()};
+}
+
 WorkloadPlan plan_workload(const WorkloadSpec& spec, std::size_t index) {
   WorkloadPlan plan;
   plan.index = index;
@@ -108,6 +130,7 @@ WorkloadPlan plan_workload(const WorkloadSpec& spec, std::size_t index) {
     case WorkloadKind::produce: plan_produce(spec, plan); break;
     case WorkloadKind::consume: plan_consume(spec, plan); break;
     case WorkloadKind::table: plan_table(spec, plan); break;
+    case WorkloadKind::transactions: plan_transactions(spec, plan); break;
     case WorkloadKind::admin:
       plan.operations = spec.operations;
       plan.topics = spec.topics.least();
@@ -174,6 +197,20 @@ bool is_changed_by_step(const Plan& plan, std::string_view topic, std::string_vi
   });
 }
 
+std::int32_t internal_partitions(const Plan& plan, std::string_view key) {
+  constexpr std::int64_t partitions_default = 50;
+  return static_cast<std::int32_t>(
+      parse_quantity(plan.broker_value(key).value_or(""), Unit::count).value_or(partitions_default));
+}
+
+// `abs(String.hashCode()) % partitions`
+std::int32_t partition_of_key(std::string_view key, std::int32_t partitions) {
+  std::uint32_t hash = 0;
+  for (const char letter : key) hash = hash * 31 + static_cast<unsigned char>(letter);
+  const std::int64_t positive = std::abs(std::int64_t{static_cast<std::int32_t>(hash)}) & INT32_MAX;
+  return static_cast<std::int32_t>(positive % partitions);
+}
+
 }  // namespace
 
 std::string rack_name(std::int64_t rack) { return rack > 0 ? fmt::format("rack-{}", rack) : ""; }
@@ -225,16 +262,25 @@ std::int16_t Plan::replication_of(std::string_view topic) const {
   return static_cast<std::int16_t>(most);
 }
 
-// `abs(String.hashCode()) % partitions`, of the group's name.
 std::int32_t Plan::offsets_partition_of(std::string_view group) const {
-  constexpr std::int64_t partitions_default = 50;
-  std::uint32_t hash = 0;
-  for (const char letter : group) hash = hash * 31 + static_cast<unsigned char>(letter);
-  const std::int64_t positive = std::abs(std::int64_t{static_cast<std::int32_t>(hash)}) & INT32_MAX;
-  const auto wanted = broker_value("offsets.topic.num.partitions");
-  const std::int64_t partitions =
-      wanted ? parse_quantity(*wanted, Unit::count).value_or(partitions_default) : partitions_default;
-  return static_cast<std::int32_t>(positive % partitions);
+  return partition_of_key(group, internal_partitions(*this, "offsets.topic.num.partitions"));
+}
+
+bool Plan::has_transactions() const {
+  return std::ranges::count(workloads, WorkloadKind::transactions, &WorkloadPlan::kind) > 0;
+}
+
+bool Plan::verifies_transactions() const {
+  constexpr std::string_view key = "transaction.partition.verification.enable";
+  return config_text::parse_boolean(broker_value(key).value_or("")).value_or(true) && !is_changed_by_step(*this, "", key, key);
+}
+
+std::int32_t Plan::transaction_state_partitions() const {
+  return internal_partitions(*this, "transaction.state.log.num.partitions");
+}
+
+std::int32_t Plan::transaction_state_partition_of(std::string_view transactional_id) const {
+  return partition_of_key(transactional_id, transaction_state_partitions());
 }
 
 bool Plan::may_read_from_followers() const {
@@ -288,6 +334,9 @@ Plan make_plan(const Scenario& written, std::uint64_t seed) {
     plan.workloads.push_back(plan_workload(scenario.workloads[at], at));
   }
   for (WorkloadPlan& workload : plan.workloads) {
+    if (GroupPlan& group = workload.transactions.group; group.protocol == "consumer") {
+      group.session_timeout = broker_time(plan, "group.consumer.session.timeout.ms", 45'000);
+    }
     if (!workload.group || workload.group->protocol != "consumer") continue;
     workload.group->session_timeout = broker_time(plan, "group.consumer.session.timeout.ms", 45'000);
     workload.group->heartbeat_interval = broker_time(plan, "group.consumer.heartbeat.interval.ms", 5'000);

@@ -87,6 +87,22 @@ struct TablePlan {
   [[nodiscard]] bool is_transactional() const { return transaction_size.greatest() > 0; }
 };
 
+// The settings of a `transactions` workload. Probabilities are in parts per million.
+struct TransactionPlan {
+  Value size;  // sampled per transaction
+  Value work;
+  Duration timeout{};
+  bool old_protocol = false;
+  std::int64_t abort = 0;
+  std::int64_t abandon = 0;
+  std::int64_t zombie = 0;
+  std::int64_t readers = 0;
+  std::string input;
+  GroupPlan group;  // of a pipeline
+
+  [[nodiscard]] bool is_pipeline() const { return !input.empty(); }
+};
+
 // A workload with its settings drawn. Settings of the other kinds keep their defaults.
 struct WorkloadPlan {
   std::size_t index = 0;
@@ -135,6 +151,11 @@ struct WorkloadPlan {
   Value data_size;  // drawn for each write
   Duration session_timeout{};
 
+  TransactionPlan transactions;
+
+  [[nodiscard]] bool is_transactional() const {
+    return kind == WorkloadKind::transactions || (table && table->is_transactional());
+  }
   // Whether its clients send invalid requests on purpose, and validate the responses themselves.
   [[nodiscard]] bool tests_api() const {
     return std::ranges::any_of(operations, [](AdminOperation one) { return one >= AdminOperation::test_records; });
@@ -191,6 +212,16 @@ struct Plan {
   [[nodiscard]] std::int16_t replication_of(std::string_view topic) const;
   // The partition of the offsets topic that has what the group is and has committed.
   [[nodiscard]] std::int32_t offsets_partition_of(std::string_view group) const;
+  // Whether there is a `transactions` workload.
+  [[nodiscard]] bool has_transactions() const;
+  // Likewise, or a transactional table.
+  [[nodiscard]] bool uses_transaction_coordinator() const {
+    return std::ranges::any_of(workloads, &WorkloadPlan::is_transactional);
+  }
+  // Whether partition leaders verify transactional writes under the old protocol.
+  [[nodiscard]] bool verifies_transactions() const;
+  [[nodiscard]] std::int32_t transaction_state_partitions() const;
+  [[nodiscard]] std::int32_t transaction_state_partition_of(std::string_view transactional_id) const;
 
   // Whether a table workload uses the topic.
   [[nodiscard]] bool is_table(std::string_view topic) const;

@@ -22,6 +22,11 @@ std::vector<std::string> gates_closed_by(const RunResult& result, const ExpectSp
                                           ? std::max<std::int64_t>(1, expect.operations_min)
                                           : expect.operations_min},
                    result.tally, result.faults_that_hit);
+  if (const std::optional<TransactionCounts>& counts = result.impact.transactions;
+      counts && counts->committed < expect.committed_min) {
+    closed.push_back(
+        fmt::format("only {} of at least {} transactions were committed", counts->committed, expect.committed_min));
+  }
   if (plan.workloads.empty()) closed.emplace_back("the scenario has no workload");
   const auto gate = [&](const std::optional<Value>& wanted, Duration had, std::string_view what) {
     if (!wanted || had >= Duration{wanted->least()}) return;

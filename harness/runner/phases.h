@@ -30,6 +30,15 @@ void end_workloads(ActiveRun& run);
 // Reads every partition and znode from start to end.
 void final_read(ActiveRun& run);
 
+// ---- phases_transactions.cc; each returns at once in a run without transactions ----
+// Makes the checks and the fault atlas follow the partitions that transactions use.
+void track_transactions(ActiveRun& run);
+// Each transactional producer must commit after the heal.
+void await_transactions(ActiveRun& run);
+// Call after the other producers have stopped.
+void drain_pipelines(ActiveRun& run);
+void final_read_committed(ActiveRun& run);
+
 // ---- phases_shutdown.cc ----
 // All voter changes must complete, and all nodes must agree on the voters.
 void settle_voters(ActiveRun& run);

@@ -69,6 +69,7 @@ void drain_consumers(ActiveRun& run) {
 void end_workloads(ActiveRun& run) {
   RunContext& context = run.context;
   await_producers(run);
+  if (!run.stopped()) await_transactions(run);
   if (run.stopped()) return;
   context.sending = false;
   const auto finished = [&](WorkloadKind kind) {
@@ -91,9 +92,11 @@ void end_workloads(ActiveRun& run) {
   if (!run.stopped()) await_replication(run);
   if (!run.stopped() && run.groups.has_groups() && context.atlas.lost_partitions().empty()) drain_groups(run);
   if (!run.stopped()) drain_consumers(run);
+  if (!run.stopped()) drain_pipelines(run);
   if (run.stopped()) return;
   context.stopping = true;
-  run.driver.run_until("workloads end", context.now() + stop_limit, [&] { return finished(WorkloadKind::consume); });
+  run.driver.run_until("workloads end", context.now() + stop_limit,
+                       [&] { return finished(WorkloadKind::consume) && finished(WorkloadKind::transactions); });
   if (run.stopped()) return;
   for (const auto& client : context.clients) check_exit(context, client->node, client->finished);
 }
@@ -107,6 +110,8 @@ void final_read(ActiveRun& run) {
     });
   }
   if (run.stopped() || !context.plan.has_brokers()) return;
+  final_read_committed(run);
+  if (run.stopped()) return;
   const bool finished = run.driver.run_control_task(
       "final read", final_read_limit,
       [&context](runtime::World& world, Instant deadline) { sweep_partitions(context, world, deadline); });

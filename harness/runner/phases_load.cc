@@ -64,6 +64,7 @@ std::expected<void, LanguageError> set_up(ActiveRun& run) {
     return std::unexpected(LanguageError{context.scenario.file, {}, "", "the cluster never came up: " + why});
   }
   track_partitions(run);
+  track_transactions(run);
   context.begun = context.now();
   run.is_set_up = !run.stopped();
   return {};

@@ -26,9 +26,11 @@ std::int64_t partitions_in(const RunContext& run) {
   bool has_groups = false;
   for (const WorkloadPlan& workload : run.plan.workloads) {
     if (workload.kind == WorkloadKind::admin) partitions += 4 * workload.topics * static_cast<std::int64_t>(workload.clients);
-    has_groups = has_groups || workload.group || std::ranges::count(workload.operations, AdminOperation::test_groups) > 0;
+    has_groups = has_groups || workload.group || workload.transactions.is_pipeline() ||
+                 std::ranges::count(workload.operations, AdminOperation::test_groups) > 0;
   }
   if (has_groups && !run.servers.empty()) partitions += run.servers.front().config->integer("offsets.topic.num.partitions");
+  if (run.plan.uses_transaction_coordinator()) partitions += run.plan.transaction_state_partitions();
   return partitions;
 }
 
@@ -87,7 +89,12 @@ bool is_light(const RunContext& run, const HardwareCosts& costs) {
     used += cost >= interval ? whole : cost.count() * 1'000 / std::max<std::int64_t>(1, interval.count() / 1'000);
   };
   for (const WorkloadPlan& workload : run.plan.workloads) {
-    if (workload.kind != WorkloadKind::consume) add(operation_cost(run, workload, costs), shortest_interval(run, workload));
+    // Each record of a transaction may need a state record and a marker too.
+    const std::int64_t writes = workload.kind == WorkloadKind::transactions
+                                    ? 3 * std::min<std::int64_t>(workload.transactions.size.greatest(), 100'000) + 4
+                                    : 1;
+    if (workload.kind != WorkloadKind::consume)
+      add(writes * operation_cost(run, workload, costs), shortest_interval(run, workload));
   }
   for (const std::string_view key :
        {"metadata.max.idle.interval.ms", "replica.high.watermark.checkpoint.interval.ms",

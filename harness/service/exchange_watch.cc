@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <utility>
 
@@ -39,6 +40,23 @@ bool is_group_api(ApiKey api) {
 // A coordinator responds once its writes to the offsets topic are committed.
 bool waits_for_offsets_topic(ApiKey api) {
   return api == ApiKey::delete_groups || api == ApiKey::offset_delete || api == ApiKey::consumer_group_describe;
+}
+
+bool is_transaction_api(ApiKey api) { return api >= ApiKey::add_partitions_to_txn && api <= ApiKey::txn_offset_commit; }
+
+// The transaction checks judge whether a producer was fenced for a cause.
+bool is_transaction_outcome(ApiKey api, KafkaError code) {
+  using enum protocol::ErrorCode;
+  constexpr std::array codes{invalid_producer_epoch,    producer_fenced,       invalid_producer_id_mapping,
+                             invalid_txn_state,         transaction_abortable, concurrent_transactions,
+                             coordinator_not_available, not_coordinator,       coordinator_load_in_progress,
+                             network_exception};
+  return (api == ApiKey::produce || api == ApiKey::init_producer_id) && std::ranges::count(codes, code) > 0;
+}
+
+bool is_from_transactional_client(RunContext& run, const Exchange& exchange) {
+  const ClientNode* const client = run.client_at(exchange.client);
+  return client != nullptr && run.plan.workloads[client->workload].is_transactional();
 }
 
 // A client may keep asking for a topic that an admin client has deleted, or has failed to create.
@@ -115,7 +133,7 @@ void ExchangeWatch::answered(const Exchange& exchange) {
     checks_.responses->expect(summary->defect.empty() || run_.quiet.had_data_destroyed(), run_.now(),
                               [&] { return fmt::format("{} got a response with {}", subject(exchange), summary->defect); });
     if (!summary->errors.empty() && !may_be_invalid(exchange)) judge_errors(exchange, *summary, route);
-    if (summary->producer_ids > 0) judge_producer_ids(exchange, *summary);
+    if (summary->producer_ids > 0 && !is_from_transactional_client(run_, exchange)) judge_producer_ids(exchange, *summary);
     if (!summary->records.empty()) judge_fetch_wait(exchange, *summary);
   }
   judge_duration(exchange, summary);
@@ -141,6 +159,7 @@ bool ExchangeWatch::wants_large_response(const Exchange& exchange) const {
 
 bool ExchangeWatch::is_explained(const Exchange& exchange, ErrorCause cause, KafkaError code) const {
   if (cause == ErrorCause::request || cause == ErrorCause::change) return true;
+  if (is_transaction_outcome(exchange.api, code) && is_from_transactional_client(run_, exchange)) return true;
   if (code == KafkaError::invalid_record && may_compact_) return true;  // a compacted topic rejects records without a key
   if (cause == ErrorCause::server_defect) return run_.checks.metadata().destroyed() || !run_.atlas.damaged_servers().empty();
   if (run_.quiet.had_data_destroyed()) return true;
@@ -216,6 +235,10 @@ void ExchangeWatch::judge_duration(const Exchange& exchange, const ResponseSumma
   // Other requests may wait for a long poll of the metadata log.
   Duration wait = needs_followers ? allowances.replication : std::chrono::seconds{1};
   if (waits_for_offsets_topic(exchange.api)) wait = std::max(wait, allowances.replication);
+  // It may wait for the previous transaction's markers and its last state record, and then for its own writes.
+  const bool is_transactional_write = (exchange.api == ApiKey::produce || exchange.api == ApiKey::init_producer_id) &&
+                                      is_from_transactional_client(run_, exchange);
+  if (is_transactional_write || is_transaction_api(exchange.api)) wait = std::chrono::seconds{1} + 4 * allowances.replication;
   const Duration limit = allowances.response + wait + confirmation_wait(exchange, summary);
   const Duration waited = run_.now() - exchange.first_in_line;
   checks_.timely->expect(waited <= limit, run_.now(), [&] {
@@ -227,6 +250,8 @@ void ExchangeWatch::judge_duration(const Exchange& exchange, const ResponseSumma
 void ExchangeWatch::judge_fetch_wait(const Exchange& exchange, const ResponseSummary& summary) {
   const bool from_follower = sender_of(exchange) == SenderKind::server;
   if (!wants_large_response(exchange) || (from_follower && may_throttle_) || fetch_min_bytes(exchange).value_or(2) > 1) return;
+  // A read_committed Fetch waits for the last stable offset.
+  if (is_from_transactional_client(run_, exchange)) return;
   const ServerInspector* server = run_.inspector->server(exchange.server);
   const auto image = server == nullptr ? nullptr : server->image();
   if (image == nullptr) return;
@@ -271,6 +296,13 @@ Duration ExchangeWatch::least_period(const Exchange& exchange) const {
 // A client may repeat a successful request as often as it likes, and a server forwards what clients send.
 void ExchangeWatch::judge_repetition(const Exchange& exchange, const ResponseSummary* summary, Route& route) {
   bool fruitless = !exchange.response.empty() && exchange.api != ApiKey::envelope;
+  // Under the old protocol, the markers and verifications of consecutive transactions are equal.
+  if (is_transaction_api(exchange.api)) {
+    fruitless = fruitless && std::ranges::none_of(run_.plan.workloads, [&](const WorkloadPlan& one) {
+                  return one.is_transactional() &&
+                         (one.transactions.is_pipeline() || Duration{one.interval_ns} < 4 * least_period(exchange));
+                });
+  }
   if (const SenderKind sender = sender_of(exchange); sender != SenderKind::server) {
     const bool empty_fetch = summary != nullptr && exchange.api == ApiKey::fetch && summary->records.empty();
     fruitless = sender == SenderKind::workload && summary != nullptr && (empty_fetch || !summary->errors.empty());

@@ -141,7 +141,8 @@ void StabilityWatch::judge_idle_writes() {
   // Many new partitions are written before the first of them has a leader.
   const std::int64_t offsets_partitions =
       run_.servers.empty() ? 0 : run_.servers.front().config->integer("offsets.topic.num.partitions");
-  const std::int64_t allowed = idle_writes_max + no_ops + 2 * offsets_partitions;
+  const std::int64_t state_partitions = run_.plan.uses_transaction_coordinator() ? run_.plan.transaction_state_partitions() : 0;
+  const std::int64_t allowed = idle_writes_max + no_ops + 2 * (offsets_partitions + state_partitions);
   checks_.bounded->expect(position - idle_->position <= allowed, now, [&] {
     return fmt::format("the cluster wrote {} {} in {}, with no fault and no admin request", position - idle_->position,
                        leader != nullptr ? "ZooKeeper transactions" : "metadata records", show_rounded(now - idle_->at));

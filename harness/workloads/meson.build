@@ -1,6 +1,7 @@
 harness_sources += files(
   'admin_client.cc',
   'client_versions.cc',
+  'committed_reader.cc',
   'consumer_client.cc',
   'control_client.cc',
   'group_client.cc',
@@ -12,6 +13,9 @@ harness_sources += files(
   'stray_requests.cc',
   'table_client.cc',
   'table_restorer.cc',
+  'transaction_client.cc',
+  'transaction_control.cc',
+  'transaction_instance.cc',
   'znode_client.cc',
   'znode_control.cc',
   'znode_reporter.cc',

@@ -11,7 +11,6 @@
 #include "harness/workloads/workloads.h"
 
 namespace squall::scenarios {
-namespace {
 
 using protocol::Codec;
 
@@ -22,6 +21,8 @@ Codec codec_named(std::string_view name) {
   if (name == "zstd") return Codec::zstd;
   return Codec::none;
 }
+
+namespace {
 
 // To which partition the next record goes.
 enum class Choice : std::uint8_t { in_turn, sticky, random, by_key };

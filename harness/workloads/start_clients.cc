@@ -10,6 +10,7 @@ void run_workload_client(RunContext& run, ClientNode& client, runtime::World& wo
     case WorkloadKind::produce: return run_producer(run, client, world);
     case WorkloadKind::consume: return workload.group ? run_group_member(run, client, world) : run_consumer(run, client, world);
     case WorkloadKind::table: return run_table_client(run, client, world);
+    case WorkloadKind::transactions: return run_transactions(run, client, world);
     case WorkloadKind::admin: return run_admin(run, client, world);
     case WorkloadKind::znodes: return run_znodes(run, client, world);
   }

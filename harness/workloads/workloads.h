@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "harness/context/context.h"
+#include "protocol/compression.h"
 #include "runtime/world.h"
 
 namespace squall::scenarios {
@@ -21,6 +22,9 @@ void run_znodes(RunContext& run, ClientNode& client, runtime::World& world);
 void run_table_client(RunContext& run, ClientNode& client, runtime::World& world);
 // The partitions of a table workload's topic, by index.
 [[nodiscard]] std::vector<PartitionId> table_partitions(RunContext& run, const WorkloadPlan& workload);
+void run_transactions(RunContext& run, ClientNode& client, runtime::World& world);
+// The codec for a value of the key `compression`.
+[[nodiscard]] protocol::Codec codec_named(std::string_view name);
 // Where the clients of the workload make their ephemeral znodes.
 [[nodiscard]] std::string ephemerals_path(const WorkloadPlan& workload);
 
@@ -35,6 +39,11 @@ void probe_partitions(RunContext& run, runtime::World& world, std::span<const Pa
 void await_brokers(const RunContext& run, runtime::World& world, Instant deadline);
 // Reads everything from log start to log end, and compares the topics with what must be there.
 void sweep_partitions(RunContext& run, runtime::World& world, Instant deadline);
+
+// Waits until the pipeline has committed all its input.
+void drain_pipeline(RunContext& run, runtime::World& world, const TransactionPlan& pipeline, Instant deadline);
+// Waits until no transaction is open, reads all committed records and offsets, and runs the final checks on transactions.
+void audit_transactions(RunContext& run, runtime::World& world, Instant deadline);
 
 // Makes the znodes that the workloads begin with, trying until they are there.
 [[nodiscard]] bool create_znodes(RunContext& run, runtime::World& world, Instant deadline, std::string& why);

@@ -85,6 +85,20 @@ Json member_json(const MemberImpact& one) {
   return with_lag(Json::object({{"consumer", one.consumer}, {"member", one.member}, {"records", one.records}}), one.lag);
 }
 
+Json transactions_json(const std::optional<TransactionCounts>& counts) {
+  if (!counts) return {};
+  return Json::object({{"committed", counts->committed},
+                       {"aborted", counts->aborted},
+                       {"unknown", counts->unknown},
+                       {"torn", counts->torn},
+                       {"lost", counts->lost},
+                       {"aborted_reads", counts->aborted_reads},
+                       {"inputs_duplicated", counts->inputs_duplicated},
+                       {"inputs_skipped", counts->inputs_skipped},
+                       {"producers_fenced", counts->producers_fenced},
+                       {"records_read", counts->records_read}});
+}
+
 Json waiver_json(const Waiver& one) {
   return Json::object({{"checks", Json::array(one.checks)}, {"subject", one.subject}, {"reason", one.reason}});
 }
@@ -120,6 +134,7 @@ Json impact_json(const Impact& impact) {
                        {"brokers", Json::array(impact.brokers, broker_json)},
                        {"consumers", Json::array(impact.consumers, consumer_json)},
                        {"members", Json::array(impact.members, member_json)},
+                       {"transactions", transactions_json(impact.transactions)},
                        {"waived", Json::array(impact.waived, waiver_json)},
                        {"notes", Json::array(impact.notes)}});
 }

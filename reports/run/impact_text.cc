@@ -51,6 +51,7 @@ class ImpactPrinter {
   std::string print() && {
     if (!impact_.partitions.empty()) {
       text_ += "impact\n";
+      print_transactions();
       print_records();
       print_outages("write outage", OutageKind::write, impact_.write_outage);
       if (!impact_.consumers.empty()) print_outages("read outage", OutageKind::read, impact_.read_outage);
@@ -59,6 +60,11 @@ class ImpactPrinter {
       print_errors();
       row("note", impact_.notes);
       if (detail_ != Detail::brief) print_tables();
+      text_ += "\n";
+    } else if (impact_.transactions) {
+      text_ += "impact\n";
+      print_transactions();
+      print_errors();
       text_ += "\n";
     }
     print_waivers();
@@ -73,6 +79,18 @@ class ImpactPrinter {
       lines.push_back(fmt::format("and {} more lines: --verbose or --json", hidden));
     }
     for (const std::string& line : lines) text_ += fmt::format("  {:<16} {}\n", std::exchange(label, ""), printable(line));
+  }
+
+  void print_transactions() {
+    if (!impact_.transactions) return;
+    const TransactionCounts& counts = *impact_.transactions;
+    row("transactions",
+        {fmt::format("{} committed, {} aborted, {} with unknown outcome; {} fenced", counts.committed, counts.aborted,
+                     counts.unknown, counted(counts.producers_fenced, "producer")),
+         fmt::format("{} torn, {} lost, {}", counts.torn, counts.lost, counted(counts.aborted_reads, "aborted read"))});
+    if (counts.inputs_duplicated + counts.inputs_skipped == 0) return;
+    row("pipelines",
+        {fmt::format("{} duplicated, {} skipped", counted(counts.inputs_duplicated, "input"), counts.inputs_skipped)});
   }
 
   void print_records() {

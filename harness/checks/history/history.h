@@ -69,6 +69,9 @@ class PartitionHistory {
   }
 
   // ---- what stands where ----
+  // Transaction markers take offsets at which a consumer gets no record.
+  void allow_gaps() { has_gaps_ = true; }
+  [[nodiscard]] bool has_gaps() const { return has_gaps_; }
   [[nodiscard]] const Slot* slot(std::int64_t offset) const {
     return offset >= 0 && static_cast<std::size_t>(offset) < slots_.size() ? &slots_[static_cast<std::size_t>(offset)]
                                                                            : nullptr;
@@ -194,6 +197,7 @@ class PartitionHistory {
   std::int64_t deletion_floor_ = INT64_MAX;
   std::vector<Excuse> excuses_;
   std::uint32_t generation_ = 0;
+  bool has_gaps_ = false;
   std::uint64_t excused_records_ = 0;
 };
 

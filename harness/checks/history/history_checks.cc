@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "harness/checks/history/payload.h"
+#include "harness/checks/history/transaction_checks.h"
 
 namespace squall::scenarios {
 
@@ -37,6 +38,7 @@ HistoryChecks::HistoryChecks(AvailabilityBounds bounds, Check::Reporter reporter
              .watches = list_.add<WatchesTellOnce>(),
              .recovers = list_.add<EnsembleRecovers>()};
   service_ = ServiceChecks{list_};
+  transactions_ = std::make_shared<TransactionChecks>(list_, history_);
   tables_.emplace(list_, history_);
 }
 

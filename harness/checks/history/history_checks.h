@@ -2,6 +2,7 @@
 // These checks need no access to servers, but waivers for unclean elections and lost replicas come from server events.
 #pragma once
 
+#include <memory>
 #include <vector>
 
 #include "harness/checks/history/check_list.h"
@@ -15,6 +16,8 @@
 #include "harness/checks/history/znode_checks.h"
 
 namespace squall::scenarios {
+
+class TransactionChecks;
 
 class HistoryChecks {
  public:
@@ -30,6 +33,7 @@ class HistoryChecks {
   [[nodiscard]] StaysAvailable& availability() { return *availability_; }
   [[nodiscard]] const GroupChecks& groups() { return groups_; }
   [[nodiscard]] TableChecks& tables() { return *tables_; }
+  [[nodiscard]] TransactionChecks& transactions() const { return *transactions_; }
   [[nodiscard]] const ZnodeChecks& znodes() const { return znodes_; }
   [[nodiscard]] const ServiceChecks& service() const { return service_; }
   [[nodiscard]] std::span<const std::unique_ptr<Check>> history_checks() const { return list_.checks(); }
@@ -55,6 +59,7 @@ class HistoryChecks {
   GroupChecks groups_;
   ZnodeChecks znodes_;
   ServiceChecks service_;
+  std::shared_ptr<TransactionChecks> transactions_;  // shared, so that this header needs no definition
   std::optional<TableChecks> tables_;
 };
 

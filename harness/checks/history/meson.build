@@ -25,6 +25,8 @@ harness_sources += files(
   'stays_available.cc',
   'table_checks.cc',
   'timestamps_kept.cc',
+  'transaction_checks.cc',
+  'transaction_producers.cc',
   'watches_tell_once.cc',
   'watermarks_monotonic.cc',
   'znodes_survive.cc',

@@ -14,7 +14,7 @@ class OffsetsDense final : public Check {
     for (const ObservedRecord& record : batch.records) {
       if (next >= 0) {
         count();
-        if (record.offset != next) {
+        if (record.offset < next || (record.offset > next && !history.partition(batch.partition).has_gaps())) {
           violated(batch.at, fmt::format("a consumer of {} was at offset {} and received offset {}",
                                          history.partition(batch.partition).name(), next, record.offset));
           return;

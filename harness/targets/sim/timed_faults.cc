@@ -35,6 +35,20 @@ AppliedFault disturb_look_ups(const FaultSpec& spec, sim::Node& node, Random& ra
   return inject(TimedFaultKind::dns_dead_address, "return a dead address first");
 }
 
+AppliedFault delay_requests(const FaultSpec& spec, sim::Node& node, Random& random) {
+  sim::TimedFaultOptions options{.duration = spec.value("for").draw_duration(random)};
+  options.per_million = static_cast<std::uint32_t>(sample_count(spec, "rate", random));
+  options.delay_max = spec.value("by").draw_duration(random);
+  const std::string api = spec.value("api").draw_word(random);
+  for (std::size_t at = 1; at < delayed_api_names.size(); ++at) {
+    if (api == "any" || api == delayed_api_names[at]) options.api_keys |= std::uint64_t{1} << delayed_api_keys[at];
+  }
+  return {options.duration, node.inject(TimedFaultKind::request_delay, options),
+          fmt::format("{} has {} of its {} requests delayed by {} for {}", node.name(),
+                      show_quantity(options.per_million, Unit::probability), api == "any" ? "Produce and transaction" : api,
+                      show(options.delay_max), show(options.duration))};
+}
+
 AppliedFault limit_descriptors(const FaultSpec& spec, sim::Node& node, Random& random) {
   const Duration lasts = spec.value("for").draw_duration(random);
   const std::uint64_t spare = sample_count(spec, "spare", random);
@@ -66,6 +80,7 @@ std::optional<AppliedFault> inject_timed_fault(const FaultSpec& spec, sim::Node&
       return affect_share(spec, node, random, TimedFaultKind::connection_stall, "packets", "stall their connection");
     case FaultKind::short_io:
       return affect_share(spec, node, random, TimedFaultKind::short_io, "reads and writes", "return short counts");
+    case FaultKind::request_delay: return delay_requests(spec, node, random);
     case FaultKind::dns: return disturb_look_ups(spec, node, random);
     case FaultKind::fd_limit: return limit_descriptors(spec, node, random);
     case FaultKind::swizzle: return swizzle_node(spec, node, random);

@@ -35,6 +35,10 @@ TableExample table_example(std::string_view name) {
       {"group member", {"workload[1]", workload + "consume = 't'\ngroup = 'g'\n"}},
       {"admin client", {"workload[1]", workload + "admin = 't'\noperations = ['describe']\n"}},
       {"znode client", {"workload[1]", "[cluster]\nensemble = 3\n[[workload]]\nznodes = '/a'\n"}},
+      {"transactional producer", {"workload[1]", workload + "transactions = 't'\n"}},
+      {"pipeline",
+       {"workload[2]",
+        "[[topic]]\nname = 'i'\n" + workload + "produce = 'i'\n[[workload]]\ntransactions = 't'\ninput = 'i'\n"}},
       {"fault", {"fault[1]", "[[fault]]\nat = '1s'\ncrash = {}\n"}},
       {"swarm", {"swarm", "[swarm]\ncount = 1\nbetween = '1s'\nfaults = ['crash']\n"}},
       {"migration", {"migration", "[cluster]\nensemble = 3\nbrokers = 3\ncontrollers = 3\n[migration]\n"}},
@@ -59,12 +63,13 @@ TEST(KeyReference, DescribesExactlyTheKeysThatTheParserReads) {
   std::set<std::string> parsed{"cluster.properties"};  // read before the other keys
   for (const KeyTable& table : all_key_tables()) {
     const TableExample example = table_example(table.name);
-    for (const KeyInfo& key : table.keys) described.insert(fmt::format("{}.{}", example.path, key.name));
+    const std::string family = example.path.substr(0, example.path.find('['));
+    for (const KeyInfo& key : table.keys) described.insert(fmt::format("{}.{}", family, key.name));
     const auto document = parse_toml(example.text, "x.toml");
     ASSERT_TRUE(document) << table.name;
     for (const auto& [path, key] : known_keys(*document)) {
       const bool is_action = key.table_path == "fault[1]" && fault_named(key.key) != nullptr;
-      if (key.table_path == example.path && !is_action) parsed.insert(path);
+      if (key.table_path == example.path && !is_action) parsed.insert(fmt::format("{}.{}", family, key.key));
     }
   }
   for (const std::string& path : parsed) EXPECT_TRUE(described.contains(path)) << "add " << path << " to key_reference.cc";
@@ -128,6 +133,7 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
       {"cluster.costs", {"", "{ replica_role = '70us' }"}},
       {"topic.config", {"", "{ 'segment.bytes' = 70000 }"}},
       {"producer.record_size", {"", "70"}},
+      {"transactional producer.record_size", {"", "70"}},
       {"producer.rate_changes", {"rate = '1/s'\n", "[{ at = '1s', to = '7/s' }]"}},
       {"group member.partition_work", {"", "{ 0 = '7ms' }"}},
       {"znode client.operations", {"", "['set']"}},
@@ -136,13 +142,15 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
   };
   // No valid scenario lacks these, or they are not kept by design. Other tests print them.
   const std::set<std::string_view> elsewhere{
-      "cluster.properties", "topic.name",      "workload.produce", "workload.consume",
-      "workload.admin",     "workload.znodes", "consumer.mode",    "admin client.operations",
-      "fault.at",           "fault.on",        "fault.after",      "swarm.faults",
-      "swarm.count",        "swarm.between"};
+      "cluster.properties", "topic.name",    "workload.produce",        "workload.consume", "workload.admin",
+      "workload.znodes",    "consumer.mode", "admin client.operations", "fault.at",         "fault.on",
+      "fault.after",        "swarm.faults",  "workload.transactions",   "pipeline.input",   "swarm.count",
+      "swarm.between"};
   // For the keys that need more servers or clients than their table's example has.
   const std::string cluster = "[cluster]\nensemble = 3\nbrokers = 3\ncontrollers = 3\nracks = 2\n[migration]\n";
-  const std::string clients = "[[topic]]\nname = 'u'\n[[workload]]\nproduce = 'u'\n[[workload]]\nconsume = 'u'\n";
+  const std::string clients =
+      "[[topic]]\nname = 'u'\n[[workload]]\nproduce = 'u'\n[[workload]]\nconsume = 'u'\n"
+      "[[topic]]\nname = 'v'\n[[workload]]\ntransactions = 'v'\n";
   for (const KeyTable& table : all_key_tables()) {
     for (const KeyInfo& key : table.keys) {
       const std::string name = fmt::format("{}.{}", table.name, key.name);

@@ -1,0 +1,262 @@
+// The client of a `transactions` workload: a transactional producer, or one instance of a consume-transform-produce pipeline.
+// Until the heal it aborts, abandons its transaction, or continues as a zombie, as often as the scenario says.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "base/reached.h"
+#include "client/group_consumer.h"
+#include "harness/impact/meter.h"
+#include "harness/workloads/client_versions.h"
+#include "harness/workloads/committed_reader.h"
+#include "harness/workloads/transaction_instance.h"
+#include "harness/workloads/workloads.h"
+#include "runtime/task.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr Duration transaction_client_tick = std::chrono::milliseconds{250};
+
+// What one transaction writes.
+struct TransactionContent {
+  std::vector<std::optional<PipelineOffset>> inputs;  // one for each output record
+  client::GroupMetadata group;                        // as it was when the input was polled
+  std::vector<client::GroupOffset> offsets;
+  std::vector<client::GroupOffset> first_offsets;  // where to continue after an abort
+};
+
+enum class Misbehaviour : std::uint8_t { none, abort, abandon, successor, stall };
+// The steps of a transaction. A misbehaviour happens before one of them.
+enum class TransactionStep : std::uint8_t { first_records, other_records, offsets, end };
+enum class StepResult : std::uint8_t { done, must_abort, must_restart };
+
+class TransactionClient final : public client::RebalanceListener {
+ public:
+  TransactionClient(RunContext& run, ClientNode& node, runtime::World& world)
+      : run_{&run},
+        node_{&node},
+        world_{&world},
+        plan_{&run.plan.workloads[node.workload]},
+        own_{&plan_->transactions},
+        random_{world.fork_random("workload")} {}
+  TransactionClient(const TransactionClient&) = delete;
+  TransactionClient& operator=(const TransactionClient&) = delete;
+  TransactionClient(TransactionClient&&) = delete;
+  TransactionClient& operator=(TransactionClient&&) = delete;
+  virtual ~TransactionClient() = default;
+
+  void run() {
+    while (continues() && run_->now() < run_->begun + plan_->start) pause(transaction_client_tick);
+    runtime::Task<void> reader;
+    if (std::cmp_less(node_->number, own_->readers)) {
+      reader = runtime::start_task(*world_, "committed reader", [this] { read_committed_forever(*run_, *node_, *world_); });
+    }
+    runtime::Task<void> work = runtime::start_task(*world_, "transactions", [this] {
+      while (continues()) run_instance();
+    });
+    while (continues()) pause(transaction_client_tick);
+    // The last transaction may finish. A consumer that waits for stable offsets would never return.
+    (void)work.wait_until(world_->now() + std::min<Duration>(plan_->delivery_timeout, std::chrono::seconds{30}));
+  }
+
+  void on_assigned(std::int32_t /*generation*/, std::span<const client::TopicPartition> /*partitions*/) override {}
+  void on_revoked(std::span<const client::TopicPartition> /*partitions*/) override {}
+  void on_lost(std::span<const client::TopicPartition> /*partitions*/) override {}
+  void on_given(std::int32_t generation, std::span<const client::TopicPartition> /*partitions*/) override {
+    generation_ = generation;
+    given_at_ = run_->now();
+  }
+  void on_committed_found(const client::GroupOffset& found, Instant /*asked*/) override {
+    run_->checks.transactions().offset_found(
+        {.group = own_->group.name, .partition = history_id(*run_, found.partition), .offset = found.offset.value()},
+        generation_, given_at_, run_->now());
+  }
+
+ private:
+  [[nodiscard]] bool continues() const {
+    if (plan_->stop && run_->now() >= run_->begun + *plan_->stop) return false;
+    return own_->is_pipeline() ? !run_->stopping : run_->sending;
+  }
+  void pause(Duration time) { world_->sleep_until(world_->now() + time); }
+  void pause_until_heal(Duration time) {
+    const Instant until = world_->now() + time;
+    while (!run_->healed && continues() && world_->now() < until)
+      pause(std::min(transaction_client_tick, until - world_->now()));
+  }
+  [[nodiscard]] bool happens(std::int64_t probability) {
+    return !run_->healed && random_.chance(static_cast<std::uint64_t>(probability), probability_certain);
+  }
+  [[nodiscard]] std::unique_ptr<TransactionInstance> new_instance() {
+    const std::string suffix = renames_ == 0 ? "" : fmt::format("-{}.{}", node_->incarnations, renames_);
+    return std::make_unique<TransactionInstance>(*run_, *node_, *world_, node_->name + suffix);
+  }
+
+  // Runs one producer, and its consumer, until it must be replaced.
+  void run_instance() {
+    const bool is_initialised = successor_ != nullptr;
+    instance_ = is_initialised ? std::exchange(successor_, nullptr) : new_instance();
+    if (is_initialised || instance_->init()) {
+      if (own_->is_pipeline()) start_consumer();
+      while (continues() && run_transaction()) {
+      }
+    }
+    if (consumer_ && (!continues() || random_.chance(1, 2) || run_->healed))
+      consumer_->close(world_->now() + plan_->request_timeout);
+    consumer_.reset();
+    instance_.reset();
+    pause(transaction_client_tick);
+  }
+
+  void start_consumer() {
+    const GroupPlan& group = own_->group;
+    client::GroupConsumerOptions options;
+    options.consumer.reset = client::OffsetReset::earliest;
+    options.consumer.isolation = client::IsolationLevel::read_committed;
+    options.consumer.request_timeout = std::max<Duration>(plan_->request_timeout, 2 * options.consumer.fetch_wait_max);
+    options.consumer.poll_records_max = static_cast<std::size_t>(group.poll_records);
+    options.consumer.on_error = [run = run_](const client::Error& error) { run->impact->error("consumer", error); };
+    options.group = group.name;
+    options.protocol = group.protocol == "consumer" ? client::GroupProtocol::consumer : client::GroupProtocol::classic;
+    if (group.protocol == "cooperative") options.assignors = {client::Assignor::cooperative_sticky};
+    options.session_timeout = group.session_timeout;
+    options.heartbeat_interval = group.heartbeat_interval;
+    options.max_poll_interval = group.max_poll_interval;
+    options.auto_commit = false;
+    consumer_.emplace(*world_, client_options(*run_, *node_), std::move(options), this);
+    consumer_->subscribe({own_->input});
+  }
+
+  // Returns nothing if the consumer must be replaced.
+  [[nodiscard]] std::optional<TransactionContent> poll_input(client::GroupConsumer& consumer) {
+    const auto polled = consumer.poll(world_->now() + transaction_client_tick);
+    // Without a generation, the coordinator would accept the offsets of a member that has lost its partitions.
+    if (!polled || (!polled->empty() && consumer.membership().generation <= 0)) return std::nullopt;
+    ReadPositions unknown;
+    report_committed(*run_, *polled, unknown, false);
+    TransactionContent content;
+    content.group = {.group = own_->group.name, .membership = consumer.membership()};
+    for (const client::ConsumedRecord& record : *polled) {
+      const Offset offset = record.record.offset;
+      if (content.offsets.empty() || content.offsets.back().partition != *record.partition) {
+        content.first_offsets.push_back({.partition = *record.partition, .offset = offset});
+        content.offsets.emplace_back();
+      }
+      content.offsets.back() = {.partition = *record.partition, .offset = offset + 1, .leader_epoch = record.leader_epoch};
+      if (!is_workload_record(record)) continue;
+      content.inputs.emplace_back(PipelineOffset{
+          .group = own_->group.name, .partition = history_id(*run_, *record.partition), .offset = offset.value()});
+    }
+    return content;
+  }
+
+  [[nodiscard]] std::optional<TransactionContent> next_content() {
+    // A pipeline catches up at full speed after the heal.
+    while (continues() && world_->now() < next_due_ && !(consumer_ && run_->healed)) {
+      pause(std::min(transaction_client_tick, next_due_ - world_->now()));
+    }
+    const Duration interval{plan_->interval_ns};
+    next_due_ = world_->now() + random_.between(interval / 2, interval + interval / 2);
+    if (consumer_) return poll_input(*consumer_);
+    TransactionContent content;
+    if (continues()) content.inputs.resize(static_cast<std::size_t>(std::max<std::int64_t>(1, own_->size.draw(random_))));
+    return content;
+  }
+
+  [[nodiscard]] Misbehaviour sample_misbehaviour() {
+    if (happens(own_->abandon)) return Misbehaviour::abandon;
+    if (happens(own_->zombie)) return random_.chance(1, consumer_ ? 3 : 2) ? Misbehaviour::successor : Misbehaviour::stall;
+    return happens(own_->abort) ? Misbehaviour::abort : Misbehaviour::none;
+  }
+
+  [[nodiscard]] StepResult misbehave(Misbehaviour how) {
+    if (how == Misbehaviour::none) return StepResult::done;
+    if (random_.chance(1, 2) && !instance_->flush()) return StepResult::must_abort;
+    if (how == Misbehaviour::abort) return StepResult::must_abort;
+    if (how == Misbehaviour::abandon) {
+      reached<"workload: a transaction is abandoned">();
+      if (random_.chance(1, 2)) ++renames_;  // only its timeout ends the transaction
+      return StepResult::must_restart;
+    }
+    if (how == Misbehaviour::stall) {
+      reached<"workload: a transactional client stalls">();
+      const Duration limit = consumer_ ? own_->group.max_poll_interval : own_->timeout;
+      pause_until_heal(random_.between(limit, 2 * limit));
+      return StepResult::done;
+    }
+    reached<"workload: a transactional producer continues as a zombie">();
+    successor_ = new_instance();
+    if (!successor_->init()) successor_.reset();
+    return StepResult::done;
+  }
+
+  [[nodiscard]] bool take_step(TransactionStep step, const TransactionContent& content) {
+    const std::span inputs{content.inputs};
+    const std::size_t half = (inputs.size() + 1) / 2;
+    if (step == TransactionStep::first_records) return instance_->send(inputs.first(half), random_);
+    if (step == TransactionStep::offsets) return instance_->send_offsets(content.group, content.offsets);
+    if (step == TransactionStep::end) return instance_->commit();
+    pause_until_heal(own_->work.draw_duration(random_));
+    return instance_->send(inputs.subspan(half), random_);
+  }
+
+  [[nodiscard]] StepResult write(const TransactionContent& content) {
+    using enum TransactionStep;
+    constexpr std::array steps{first_records, other_records, offsets, end};
+    const Misbehaviour how = sample_misbehaviour();
+    const TransactionStep when = steps.at(random_.below(steps.size()));
+    instance_->begin();
+    for (const TransactionStep step : steps) {
+      const StepResult result = step == when ? misbehave(how) : StepResult::done;
+      if (result != StepResult::done) return result;
+      if (!take_step(step, content)) return StepResult::must_abort;
+    }
+    return StepResult::done;
+  }
+
+  // Returns whether the instance can continue.
+  [[nodiscard]] bool run_transaction() {
+    const std::optional<TransactionContent> content = next_content();
+    if (!content) return false;
+    if (content->inputs.empty() && content->offsets.empty()) return true;
+    const bool after_heal = run_->healed;
+    const StepResult result = write(*content);
+    if (result == StepResult::done && after_heal) node_->goes_on = true;
+    if (result == StepResult::must_restart) return false;
+    if (result == StepResult::must_abort) {
+      if (!instance_->abort()) return false;
+      for (const client::GroupOffset& first : content->first_offsets) {
+        if (consumer_ && !consumer_->seek(first.partition, first.offset)) return false;
+      }
+      if (after_heal) pause(transaction_client_tick);
+    }
+    return successor_ == nullptr;
+  }
+
+  RunContext* run_;
+  ClientNode* node_;
+  runtime::World* world_;
+  const WorkloadPlan* plan_;
+  const TransactionPlan* own_;
+  Random random_;
+  Instant next_due_{};
+  std::uint32_t renames_ = 0;
+  std::int32_t generation_ = -1;
+  Instant given_at_{};
+  std::unique_ptr<TransactionInstance> instance_;
+  std::unique_ptr<TransactionInstance> successor_;
+  std::optional<client::GroupConsumer> consumer_;
+};
+
+}  // namespace
+
+void run_transactions(RunContext& run, ClientNode& client, runtime::World& world) {
+  TransactionClient transactions{run, client, world};
+  transactions.run();
+}
+
+}  // namespace squall::scenarios

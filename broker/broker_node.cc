@@ -5,6 +5,7 @@
 #include <mutex>
 #include <utility>
 
+#include "broker/config/cleaner_settings.h"
 #include "broker/config/stored_settings.h"
 #include "broker/control/kraft_plane.h"
 #include "broker/storage/format.h"
@@ -197,6 +198,8 @@ void BrokerNode::apply_settings(const MetadataImage& image, const ImageChange& c
   setting_warnings_.update(image, change);
   if (!change.brokers && !change.all) return;
   apply_connection_limits(image, config_);
+  storage_.logs().configure_cleaner(
+      resolve_cleaner_settings(config_, node_settings(image, config_), image.config_of(ConfigResource::broker, "")));
   const auto expiration = dynamic_value("producer.id.expiration.ms", node_settings(image, config_),
                                         image.config_of(ConfigResource::broker, ""), config_);
   if (const auto ms = parse_integer(expiration.value_or(""))) storage_.logs().set_producer_id_expiration(*ms);

@@ -36,6 +36,11 @@ inline constexpr std::string_view temporary_suffix = ".tmp";
 inline constexpr std::string_view epoch_checkpoint_name = "leader-epoch-checkpoint";
 inline constexpr std::string_view partition_metadata_name = "partition.metadata";
 
+// Whether it is that of a segment's records or indexes.
+[[nodiscard]] constexpr bool is_segment_suffix(std::string_view suffix) {
+  return suffix == log_suffix || suffix == index_suffix || suffix == time_index_suffix || suffix == transaction_index_suffix;
+}
+
 // `<20-digit offset><suffix>`.
 [[nodiscard]] std::string segment_file_name(Offset base, std::string_view suffix);
 struct SegmentFileName {

@@ -12,7 +12,7 @@
 // accepted in between (KAFKA-10778). One exception: LogConfig::survives_full_disk.
 //
 // Invariant: log start <= last stable offset <= high watermark <= log end; recovery point <= log end.
-// Invariant: bytes below the high watermark never change.
+// Invariant: bytes below the high watermark never change. Compaction writes new files (log/cleaner/swap.h).
 #pragma once
 
 #include <cstdint>
@@ -153,6 +153,8 @@ class Log : public std::enable_shared_from_this<Log> {
   [[nodiscard]] Offset policy_end_offset() const;
   [[nodiscard]] std::uint64_t size_bytes() const;  // of all segments
   [[nodiscard]] std::size_t segment_count() const;
+  // Rises when the cleaner replaces segments. Results from before and after that may not fit together.
+  [[nodiscard]] std::uint64_t swap_count() const;
   // Moves it up to min(offset, log end); never down. Returns where it is.
   Offset update_high_watermark(Offset offset);
 

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -43,7 +44,15 @@ SegmentResult<bool> should_roll(LogState& log, std::uint64_t bytes, std::int64_t
   const auto first_ms = active.first_timestamp();
   if (!first_ms) return std::unexpected(first_ms.error());
   const std::int64_t age_ms = *first_ms >= 0 ? newest_ms - *first_ms : now_ms - log.segment_created_ms;
+  if (log.config->cleanup_compact && age_ms > log.config->max_compaction_lag_ms) return true;
   return age_ms > log.config->segment_ms - log.segment_jitter_ms;
+}
+
+// A compacted leader's batches can begin after the log end. The new segment still begins at the log end where it can, so that
+// recovery may take a gap between unflushed segments for a lost write.
+Offset next_segment_base(const LogState& log, std::span<const BatchInfo> batches) {
+  const bool fits = batches.back().last_offset - log.log_end <= std::numeric_limits<std::int32_t>::max();
+  return fits ? log.log_end : std::max(log.log_end, batches.front().base_offset);
 }
 
 // The first time's offsets, if the (one) batch of a client was appended before.
@@ -197,7 +206,7 @@ std::expected<AppendInfo, AppendError> append_in_turn(Log& self, MutableBytes by
   const auto rolls = should_roll(log, bytes.size(), now_ms);
   if (!rolls) return refuse(log.failed(rolls.error(), "roll").error());
   if (*rolls) {
-    if (auto rolled = log.roll(self.shared_from_this(), std::max(log.log_end, batches.front().base_offset)); !rolled) {
+    if (auto rolled = log.roll(self.shared_from_this(), next_segment_base(log, batches)); !rolled) {
       return refuse(rolled.error());
     }
   }
@@ -224,6 +233,7 @@ std::expected<AppendInfo, AppendError> Log::append(MutableBytes batches, LeaderE
   LogState& log = *state_;
   auto appended = append_in_turn(*this, batches, epoch, origin, rules);
   if (!appended) return appended;
+  log.notify_cleaner();
   // Outside the turn, so that appends that come meanwhile share one sync.
   if (log.log_end - log.recovery_point >= log.config->flush_messages && log.recovery_point < appended->end_offset()) {
     if (auto flushed = log.flush_until(appended->end_offset()); !flushed) return refuse(flushed.error());
@@ -328,7 +338,8 @@ std::expected<void, LogError> LogState::roll(const std::shared_ptr<Log>& self, O
   if (!inside) return {};
   snapshots_dirty = snapshots_dirty || !producers.producers().empty();
   ++snapshots_pending;
-  world.spawn("log-flush-sealed", [log = self, in = std::move(*inside), sealed, at, bytes = std::move(snapshot)] {
+  world.spawn("log-flush-sealed", [log = self, in = std::move(*inside), sealed, at, bytes = std::move(snapshot),
+                                   closing = sealed->begin_closing()] {
     LogState& state = log->state();
     const bool has_snapshot = state.usable() && state.write_snapshot(at, bytes);
     --state.snapshots_pending;

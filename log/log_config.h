@@ -11,6 +11,7 @@ namespace squall::log {
 enum class TimestampType : std::uint8_t { create_time = 0, log_append_time = 1 };
 
 inline constexpr std::int64_t unlimited = std::numeric_limits<std::int64_t>::max();
+inline constexpr std::int64_t one_in_ppm = 1'000'000;  // ratios are in parts per million
 
 struct LogConfig {
   // cleanup.policy: either or both.
@@ -31,6 +32,10 @@ struct LogConfig {
   TimestampType timestamp_type = TimestampType::create_time;  // message.timestamp.type
   std::int64_t timestamp_before_max_ms = unlimited;           // message.timestamp.before.max.ms
   std::int64_t timestamp_after_max_ms = 3'600'000;            // message.timestamp.after.max.ms
+  std::int64_t delete_retention_ms = 86'400'000;              // delete.retention.ms
+  std::int64_t min_compaction_lag_ms = 0;                     // min.compaction.lag.ms
+  std::int64_t max_compaction_lag_ms = unlimited;             // max.compaction.lag.ms
+  std::int64_t min_cleanable_dirty_ratio_ppm = 500'000;       // min.cleanable.dirty.ratio
   // No topic configuration: an append whose write finds the disk full is refused and leaves no trace, and the directory stays
   // online. A roll or a sync that does still fails the directory, and so does any other log in it.
   bool survives_full_disk = false;

@@ -77,6 +77,7 @@ runtime::Result<void> LogDir::sync_names() {
 
 void LogDir::departed(const TopicPartition& partition) {
   for (Checkpoint* one : {&recovery_points_, &log_starts_, &high_watermarks_}) one->departed.insert(partition);
+  if (cleaned_ends_.erase(partition) > 0) departed_cleaned_.insert(partition);
 }
 
 std::expected<void, LogError> LogDir::forget_departed(const TopicPartition& partition) {
@@ -84,7 +85,40 @@ std::expected<void, LogError> LogDir::forget_departed(const TopicPartition& part
     if (!one->departed.contains(partition)) continue;
     if (auto written = write(*one, Shortage::fails); !written) return written;
   }
+  if (departed_cleaned_.contains(partition)) return write_cleaned_ends(Shortage::fails);
   return {};
+}
+
+std::optional<Offset> LogDir::cleaned_end(const TopicPartition& partition) const {
+  const auto found = cleaned_ends_.find(partition);
+  return found == cleaned_ends_.end() ? std::nullopt : std::optional{found->second};
+}
+
+std::expected<void, LogError> LogDir::raise_cleaned_end(const TopicPartition& partition, Offset end) {
+  cleaned_ends_[partition] = end;
+  return write_cleaned_ends(Shortage::keeps_old);
+}
+
+std::expected<void, LogError> LogDir::lower_cleaned_end(const TopicPartition& partition, Offset end) {
+  if (cleaned_end(partition) <= end) return {};
+  reached<"cleaner: a log is truncated below its cleaned section">();
+  cleaned_ends_[partition] = end;
+  return write_cleaned_ends(Shortage::fails);
+}
+
+std::expected<void, LogError> LogDir::write_cleaned_ends(Shortage shortage) {
+  const std::lock_guard turn{checkpointing_};
+  if (!online_) return std::unexpected(LogError::storage_error);
+  const std::set<TopicPartition> departed = departed_cleaned_;
+  const std::string path = path_ + "/" + std::string{cleaner_checkpoint_name};
+  const auto done = write_file_atomically(world_, path, as_bytes(to_text(cleaned_ends_)));
+  if (done) {
+    for (const TopicPartition& partition : departed) departed_cleaned_.erase(partition);
+    return {};
+  }
+  const bool is_shortage = done.error() == IoError::too_many_open || done.error() == IoError::no_space;
+  if (is_shortage && shortage == Shortage::keeps_old) return {};
+  return std::unexpected(fail(done.error(), cleaner_checkpoint_name));
 }
 
 std::expected<void, LogError> LogDir::write(Checkpoint& checkpoint, Shortage shortage) {

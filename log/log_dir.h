@@ -33,6 +33,7 @@ struct LogState;
 inline constexpr std::string_view recovery_point_checkpoint_name = "recovery-point-offset-checkpoint";
 inline constexpr std::string_view log_start_checkpoint_name = "log-start-offset-checkpoint";
 inline constexpr std::string_view high_watermark_checkpoint_name = "replication-offset-checkpoint";
+inline constexpr std::string_view cleaner_checkpoint_name = "cleaner-offset-checkpoint";
 inline constexpr std::string_view clean_shutdown_name = ".kafka_cleanshutdown";
 inline constexpr std::string_view lock_name = ".lock";
 
@@ -78,6 +79,15 @@ class LogDir {
   std::expected<void, LogError> checkpoint_log_starts(Shortage shortage = Shortage::fails);
   std::expected<void, LogError> checkpoint_high_watermarks(Shortage shortage = Shortage::fails);
 
+  // ---- the cleaner checkpoint ----
+  // Below this offset, the log has one record per key. Nothing if it was never cleaned here.
+  [[nodiscard]] std::optional<Offset> cleaned_end(const TopicPartition& partition) const;
+  void set_cleaned_ends(std::map<TopicPartition, Offset> stored) { cleaned_ends_ = std::move(stored); }
+  // These may wait. The stored offset may lag, but is never too high: the cleaner would then remove a tombstone and keep the
+  // value that it deletes.
+  std::expected<void, LogError> raise_cleaned_end(const TopicPartition& partition, Offset end);
+  std::expected<void, LogError> lower_cleaned_end(const TopicPartition& partition, Offset end);
+
   // ---- damaged logs ----
   [[nodiscard]] const DamageList& damage() const { return damage_; }
   [[nodiscard]] std::optional<Damage> damage_of(const TopicPartition& partition) const;
@@ -107,6 +117,7 @@ class LogDir {
   [[nodiscard]] runtime::World& world() const { return world_; }
 
   Uuid directory_id;
+  std::function<void()> on_cleanable;  // see Cleaner::activate; may be empty
   std::unique_ptr<runtime::FileLock> lock;
   // Of all logs here, whose appends may take turns: no call of it waits.
   protocol::Compressor compressor;
@@ -124,6 +135,7 @@ class LogDir {
     std::set<TopicPartition> departed{};  // logs that the file may tell of though they are not here
   };
   std::expected<void, LogError> write(Checkpoint& checkpoint, Shortage shortage);
+  std::expected<void, LogError> write_cleaned_ends(Shortage shortage);
   runtime::Result<void> write_damage_list();
   runtime::Result<void> delete_path(const std::string& path);
 
@@ -140,6 +152,8 @@ class LogDir {
   Checkpoint log_starts_;
   Checkpoint high_watermarks_;
   std::uint64_t stale_recovery_points_ = 0;
+  std::map<TopicPartition, Offset> cleaned_ends_;
+  std::set<TopicPartition> departed_cleaned_;  // the file may still list them
   DamageList damage_;
   bool has_damage_changed_ = false;
   runtime::Gate gate_;

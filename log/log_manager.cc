@@ -43,12 +43,14 @@ ManagerState::ManagerState(runtime::World& its_world, LogManagerOptions its_opti
   SQUALL_ASSERT(options.config_of != nullptr, "topics have a configuration");
   for (const std::string& path : options.log_dirs) {
     dirs.push_back(std::make_shared<LogDir>(world, path, options.on_dir_failed));
+    dirs.back()->on_cleanable = [this] { cleaner.activate(); };
   }
 }
 
 // Its logs need not leave their directories one by one.
 ManagerState::~ManagerState() {
   for (const auto& dir : dirs) dir->forget_logs();
+  for (const auto& dir : dirs) dir->on_cleanable = nullptr;
 }
 
 std::vector<std::shared_ptr<Log>> ManagerState::all() const {
@@ -96,11 +98,13 @@ void ManagerState::start() {
   });
   every("producer-expiry", options.producer_id_expiration_check_interval_ms,
         [](ManagerState& self) { self.expire_producers(); });
+  cleaner.start();
 }
 
 void ManagerState::stop() {
   stopping_ = true;
   stopped_.notify_all();
+  cleaner.stop();
   for (const auto& dir : dirs) dir->stop();
 }
 
@@ -150,6 +154,7 @@ std::vector<std::shared_ptr<LogDir>> ManagerState::close_logs() {
 void ManagerState::shutdown(std::int64_t broker_epoch) {
   if (stopping_) return;
   stop();
+  cleaner.join();
   gate_.close_and_wait();
   for (const auto& dir : dirs) dir->gate().close_and_wait();
   const std::vector<std::shared_ptr<LogDir>> unclean = close_logs();
@@ -373,6 +378,8 @@ std::string LogManager::cluster_id() const { return state_->cluster_id; }
 bool LogManager::was_clean_shutdown() const { return state_->was_clean; }
 std::int64_t LogManager::previous_broker_epoch() const { return state_->previous_broker_epoch; }
 void LogManager::set_producer_id_expiration(std::int64_t ms) { state_->options.producer_id_expiration_ms = ms; }
+void LogManager::configure_cleaner(const CleanerSettings& settings) { state_->cleaner.configure(settings); }
+bool LogManager::run_cleaner() { return state_->cleaner.clean_due_logs(); }
 void LogManager::run_retention() { state_->run_retention(); }
 void LogManager::checkpoint() { state_->checkpoint(); }
 

@@ -1,6 +1,7 @@
 // All logs of one node, over one or more log directories (log.dirs).
 //
-// Owns the directories' locks, meta.properties, checkpoints and the background work: retention, checkpoints, producer expiry.
+// Owns the directories' locks, meta.properties, checkpoints and the background work: retention, compaction, checkpoints,
+// producer expiry.
 // A directory in which an I/O error occurred goes offline: its logs refuse everything with storage_error, the other
 // directories go on, and `on_dir_failed` is told, once. Whether a node without directories goes on is its owner's decision.
 //
@@ -19,6 +20,7 @@
 
 #include "base/types.h"
 #include "base/uuid.h"
+#include "log/cleaner/settings.h"
 #include "log/log.h"
 #include "log/log_config.h"
 #include "log/log_error.h"
@@ -139,9 +141,13 @@ class LogManager {
   [[nodiscard]] bool was_clean_shutdown() const;
   [[nodiscard]] std::int64_t previous_broker_epoch() const;
 
+  // At any time. The defaults apply until then.
+  void configure_cleaner(const CleanerSettings& settings);
+
   // One pass of the background work each, at once.
   void set_producer_id_expiration(std::int64_t ms);
   void run_retention();
+  bool run_cleaner();  // returns whether it cleaned a log
   void checkpoint();
 
  private:

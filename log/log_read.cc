@@ -80,10 +80,7 @@ std::expected<std::optional<TimestampOffset>, LogError> find_record(LogState& lo
   return std::nullopt;
 }
 
-}  // namespace
-
-std::expected<ReadResult, LogError> Log::read(Offset from, const ReadLimits& limits) {
-  LogState& log = *state_;
+std::expected<ReadResult, LogError> read_range(LogState& log, Offset from, const ReadLimits& limits) {
   while (true) {
     if (const auto usable = log.usable(); !usable) return std::unexpected(usable.error());
     if (from < log.log_start || from > log.log_end) return std::unexpected(LogError::offset_out_of_range);
@@ -123,9 +120,8 @@ std::expected<ReadResult, LogError> Log::read(Offset from, const ReadLimits& lim
   }
 }
 
-std::expected<std::optional<TimestampOffset>, LogError> Log::offset_for_timestamp(std::int64_t timestamp_ms,
-                                                                                  Offset upper_bound) {
-  LogState& log = *state_;
+std::expected<std::optional<TimestampOffset>, LogError> find_timestamp_offset(LogState& log, std::int64_t timestamp_ms,
+                                                                              Offset upper_bound) {
   if (const auto usable = log.usable(); !usable) return std::unexpected(usable.error());
   const std::vector<std::shared_ptr<Segment>> segments = log.segments;
   for (const auto& segment : segments) {
@@ -156,8 +152,30 @@ std::expected<std::optional<TimestampOffset>, LogError> Log::offset_for_timestam
   return std::nullopt;
 }
 
-std::expected<std::optional<TimestampOffset>, LogError> Log::offset_of_max_timestamp() {
-  LogState& log = *state_;
+// Without the indexes, which count the timestamps of batches that compaction has emptied.
+std::expected<std::optional<TimestampOffset>, LogError> scan_for_max_timestamp(
+    LogState& log, std::span<const std::shared_ptr<Segment>> segments) {
+  Segment* best_segment = nullptr;
+  BatchInfo best;
+  for (const auto& segment : segments) {
+    BatchScanner scanner{*segment->file(), 0, segment->size()};
+    BatchInfo batch;
+    while (true) {
+      const auto more = scanner.next(batch);
+      if (!more) return log.failed(more.error(), "read");
+      if (!*more) break;
+      if (batch.bytes == protocol::batch_header_bytes || batch.max_timestamp_ms <= best.max_timestamp_ms) continue;
+      best = batch;
+      best_segment = segment.get();
+    }
+    log.world.yield();
+  }
+  if (best_segment == nullptr) return std::nullopt;
+  return find_record(log, *best_segment, best,
+                     [&](const protocol::RecordView& record) { return record.timestamp_ms >= best.max_timestamp_ms; });
+}
+
+std::expected<std::optional<TimestampOffset>, LogError> find_max_timestamp(LogState& log) {
   if (const auto usable = log.usable(); !usable) return std::unexpected(usable.error());
   std::shared_ptr<Segment> best;
   std::int64_t newest = -1;
@@ -174,11 +192,12 @@ std::expected<std::optional<TimestampOffset>, LogError> Log::offset_of_max_times
   const auto batch = best->find_timestamp(newest);
   if (!batch) return log.failed(batch.error(), "read");
   if (!*batch) return std::nullopt;
-  return find_record(log, *best, **batch, [&](const protocol::RecordView& record) { return record.timestamp_ms >= newest; });
+  const auto found =
+      find_record(log, *best, **batch, [&](const protocol::RecordView& record) { return record.timestamp_ms >= newest; });
+  return found && !*found ? scan_for_max_timestamp(log, segments) : found;
 }
 
-std::expected<std::vector<AbortedTransaction>, LogError> Log::aborted_transactions(Offset from, Offset upper_bound) {
-  LogState& log = *state_;
+std::expected<std::vector<AbortedTransaction>, LogError> collect_aborted(LogState& log, Offset from, Offset upper_bound) {
   if (const auto usable = log.usable(); !usable) return std::unexpected(usable.error());
   std::vector<AbortedTransaction> aborted;
   std::shared_ptr<Segment> segment = log.segment_of(from);
@@ -187,7 +206,7 @@ std::expected<std::vector<AbortedTransaction>, LogError> Log::aborted_transactio
     const std::uint64_t truncations = log.truncations;
     const auto index = segment->transactions();
     // After a move, the index file may have been looked for in the old directory.
-    if (truncations != log.truncations) return aborted_transactions(from, upper_bound);
+    if (truncations != log.truncations) return collect_aborted(log, from, upper_bound);
     if (!index) return log.failed(index.error(), "read");
     if ((*index)->entries().empty()) continue;
     log.used(segment);
@@ -202,6 +221,36 @@ std::expected<std::vector<AbortedTransaction>, LogError> Log::aborted_transactio
     }
   }
   return aborted;
+}
+
+// A search that overlaps a swap can skip segments or use the wrong index, so it starts again.
+template <class Search>
+auto between_swaps(const LogState& log, Search search) {
+  while (true) {
+    const std::uint64_t swaps = log.swaps;
+    auto result = search();
+    if (swaps == log.swaps) return result;
+    reached<"cleaner: segments are swapped during a read">();
+  }
+}
+
+}  // namespace
+
+std::expected<ReadResult, LogError> Log::read(Offset from, const ReadLimits& limits) {
+  return between_swaps(*state_, [&] { return read_range(*state_, from, limits); });
+}
+
+std::expected<std::optional<TimestampOffset>, LogError> Log::offset_for_timestamp(std::int64_t timestamp_ms,
+                                                                                  Offset upper_bound) {
+  return between_swaps(*state_, [&] { return find_timestamp_offset(*state_, timestamp_ms, upper_bound); });
+}
+
+std::expected<std::optional<TimestampOffset>, LogError> Log::offset_of_max_timestamp() {
+  return between_swaps(*state_, [&] { return find_max_timestamp(*state_); });
+}
+
+std::expected<std::vector<AbortedTransaction>, LogError> Log::aborted_transactions(Offset from, Offset upper_bound) {
+  return between_swaps(*state_, [&] { return collect_aborted(*state_, from, upper_bound); });
 }
 
 }  // namespace squall::log

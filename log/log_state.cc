@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "log/cleaner/cleaner.h"
 #include "runtime/events.h"
 
 namespace squall::log {
@@ -23,6 +24,7 @@ LogState::LogState(runtime::World& its_world, std::shared_ptr<LogDir> its_dir, T
       path{std::move(its_path)},
       config{std::move(its_config)},
       writing{its_world},
+      swapping{its_world},
       flushed{its_world},
       background{its_world} {}
 
@@ -76,7 +78,7 @@ std::unexpected<LogError> LogState::failed(const SegmentError& error, std::strin
 void LogState::on_failure() { flushed.notify_all(); }
 
 void LogState::used(const std::shared_ptr<Segment>& segment) {
-  if (!segment->sealed()) return;
+  if (!segment->sealed() || segment->is_replaced()) return;
   not_in_use(segment);
   auto& in_memory = indexes_in_memory.change();
   in_memory.push_back(segment);
@@ -88,6 +90,10 @@ void LogState::used(const std::shared_ptr<Segment>& segment) {
 
 void LogState::not_in_use(const std::shared_ptr<Segment>& segment) {
   if (!indexes_in_memory->empty()) std::erase(indexes_in_memory.change(), segment);
+}
+
+void LogState::notify_cleaner() const {
+  if (needs_cleaner(*this) && dir->on_cleanable) dir->on_cleanable();
 }
 
 void LogState::check_invariants() const {
@@ -108,7 +114,10 @@ Uuid Log::topic_id() const { return state_->topic_id; }
 const std::string& Log::path() const { return state_->path; }
 Uuid Log::directory_id() const { return state_->dir->directory_id; }
 const LogConfig& Log::config() const { return *state_->config; }
-void Log::set_config(LogConfigRef config) { state_->config = std::move(config); }
+void Log::set_config(LogConfigRef config) {
+  state_->config = std::move(config);
+  state_->notify_cleaner();
+}
 LogConfigRef Log::shared_config() const { return state_->config; }
 bool Log::lacks_files() const { return state_->lacks_files; }
 bool Log::quarantined() const { return state_->quarantined; }
@@ -121,6 +130,7 @@ Offset Log::last_stable_offset() const { return state_->last_stable(); }
 Offset Log::recovery_point() const { return state_->recovery_point; }
 Offset Log::policy_end_offset() const { return state_->policy_end; }
 std::size_t Log::segment_count() const { return state_->segments.size(); }
+std::uint64_t Log::swap_count() const { return state_->swaps; }
 LeaderEpoch Log::latest_epoch() const { return state_->epochs.latest(); }
 LeaderEpoch Log::epoch_at(Offset offset) const { return state_->epochs.at(offset); }
 std::vector<EpochStart> Log::leader_epochs() const {

@@ -50,6 +50,7 @@ struct LogState {
 
   // ---- taking turns ----
   runtime::Mutex writing;      // append, roll, truncate, retention: whoever changes what the log holds
+  runtime::Mutex swapping;     // the cleaner's swap, which does not take `writing`; truncation and retention take it second
   runtime::Condition flushed;  // a flush has ended, well or not
   runtime::Gate background;    // fibers that finish sealed segments are inside
   bool flushing = false;
@@ -67,6 +68,8 @@ struct LogState {
   int snapshots_pending = 0;          // rolls whose snapshot is not written yet; `flushed` is notified when one is
   std::uint64_t truncations = 0;      // a flush that was begun before one must not move the recovery point
   int moves_in_progress = 0;          // to another directory; see log/log_move.h
+  std::uint64_t swaps = 0;            // a read that was begun before one starts again
+  std::uint32_t cleaning_pauses = 0;  // see CleaningPause
   std::int64_t segment_created_ms = 0;
   std::int64_t segment_jitter_ms = 0;
   std::unique_ptr<Random> jitter;  // from the first draw on
@@ -102,6 +105,7 @@ struct LogState {
   // Remembers that `segment` was looked into, and frees the indexes of those that were not for long.
   void used(const std::shared_ptr<Segment>& segment);
   void not_in_use(const std::shared_ptr<Segment>& segment);  // it leaves the log, or is active again
+  void notify_cleaner() const;                               // if it has to watch this log
   void check_invariants() const;
 
   // ---- shared steps (the caller holds `writing` where it says so) ----

@@ -53,6 +53,7 @@ std::expected<void, LogError> lower_ends(LogState& log, Offset end) {
     log.recovery_point = end;
     if (auto written = log.dir->checkpoint_recovery_points(); !written) return written;
   }
+  if (auto lowered = log.dir->lower_cleaned_end(log.partition, end); !lowered) return lowered;
   if (log.epochs.truncate_from_end(end)) {
     if (auto written = log.write_epochs(); !written) return written;
   }
@@ -88,8 +89,11 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
     }
     return log.log_end;
   }
+  std::unique_lock no_swap{log.swapping};
+  if (const auto usable = log.usable(); !usable) return std::unexpected(usable.error());
   const std::shared_ptr<Segment> segment = log.segment_of(offset);
   if (segment == nullptr) {
+    no_swap.unlock();
     turn.unlock();
     if (auto done = truncate_fully_and_start_at(offset); !done) return std::unexpected(done.error());
     return offset;
@@ -97,7 +101,14 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
   const auto found = segment->find(offset);
   if (!found) return log.failed(found.error(), "truncate");
   const std::uint64_t position = *found ? (*found)->position : segment->size();
-  const Offset end = *found ? std::min(offset, (*found)->base_offset) : offset;
+  Offset end = *found ? std::min(offset, (*found)->base_offset) : offset;
+  // The log must not end in a gap: the next start would find less than its recovery point.
+  if (log.config->cleanup_compact || log.dir->cleaned_end(log.partition)) {
+    const auto kept_end = segment->end_offset_before(position);
+    if (!kept_end) return log.failed(kept_end.error(), "truncate");
+    if (*kept_end < end) reached<"cleaner: a log is truncated in a gap">();
+    end = *kept_end;
+  }
   const auto at = std::ranges::find(log.segments, segment);
   const auto index = static_cast<std::size_t>(at - log.segments.begin());
   const Bounds before{log};
@@ -122,6 +133,7 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
 std::expected<void, LogError> Log::truncate_fully_and_start_at(Offset offset) {
   LogState& log = *state_;
   std::lock_guard turn{log.writing};
+  const std::lock_guard no_swap{log.swapping};
   if (const auto usable = log.usable(); !usable) return usable;
   if (auto made = log.make_files(); !made) return made;
   const Bounds before{log};
@@ -133,6 +145,7 @@ std::expected<void, LogError> Log::truncate_fully_and_start_at(Offset offset) {
   // The recovery point must not pass unflushed records, which the first segment may have below the log start.
   log.recovery_point = std::min(std::max(log.recovery_point, log.segments.front()->base_offset()), log.log_start);
   if (auto written = log.dir->checkpoint_recovery_points(); !written) return written;
+  if (auto lowered = log.dir->lower_cleaned_end(log.partition, offset); !lowered) return lowered;
   log.epochs.clear();
   if (auto written = log.write_epochs(); !written) return written;
   // The new segment comes before the old ones go, so that the log is never without one.

@@ -38,6 +38,7 @@ std::expected<OffsetCheckpoint, LogError> read_checkpoint(LogDir& dir, std::stri
   const auto bytes = read_file(dir.world(), dir.path() + "/" + std::string{name});
   if (!bytes) return std::unexpected(dir.fail(bytes.error(), name));
   if (!*bytes) return OffsetCheckpoint{};
+  if ((*bytes)->empty() && name == cleaner_checkpoint_name) return OffsetCheckpoint{};  // Kafka creates it empty
   if (auto offsets = parse_offset_checkpoint(as_text(**bytes))) return std::move(*offsets);
   dir.world().emit(EventName::checkpoint_ignored, {{"dir", dir.path()}, {"file", name}});
   return OffsetCheckpoint{};
@@ -51,6 +52,15 @@ std::expected<Checkpoints, LogError> read_checkpoints(LogDir& dir) {
   auto high_watermarks = read_checkpoint(dir, high_watermark_checkpoint_name);
   if (!high_watermarks) return std::unexpected(high_watermarks.error());
   return Checkpoints{std::move(*recovery_points), std::move(*log_starts), std::move(*high_watermarks)};
+}
+
+// Also hands the offsets to `dir`.
+std::expected<OffsetCheckpoint, LogError> read_cleaner_checkpoint(LogDir& dir,
+                                                                  std::span<const runtime::DirectoryEntry> entries) {
+  if (std::ranges::count(entries, cleaner_checkpoint_name, &runtime::DirectoryEntry::name) == 0) return OffsetCheckpoint{};
+  auto offsets = read_checkpoint(dir, cleaner_checkpoint_name);
+  if (offsets) dir.set_cleaned_ends(*offsets);
+  return offsets;
 }
 
 std::optional<Offset> entry_of(const OffsetCheckpoint& offsets, const TopicPartition& partition) {
@@ -270,8 +280,10 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
       found.push_back(*partition);
     }
   }
+  const auto cleaned_ends = read_cleaner_checkpoint(*dir, *entries);
+  if (!cleaned_ends) return {};
   for (const OffsetCheckpoint* told :
-       {&checkpoints->recovery_points, &checkpoints->log_starts, &checkpoints->high_watermarks}) {
+       {&checkpoints->recovery_points, &checkpoints->log_starts, &checkpoints->high_watermarks, &*cleaned_ends}) {
     for (const auto& [partition, offset] : *told) {
       if (!here.contains(partition)) dir->departed(partition);
     }

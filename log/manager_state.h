@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/partition_map.h"
+#include "log/cleaner/cleaner.h"
 #include "log/log_dir.h"
 #include "log/log_manager.h"
 #include "log/log_move.h"
@@ -61,6 +62,7 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   std::string cluster_id;
   bool was_clean = false;
   std::int64_t previous_broker_epoch = -1;
+  Cleaner cleaner{*this};
 
  private:
   class CreationTurn;

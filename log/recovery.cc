@@ -213,6 +213,7 @@ std::expected<RecoveryReport, LogError> load_log(LogState& log, const LoadInput&
     return report;
   }
   if (auto placed = place_offsets(log, input, report); !placed) return std::unexpected(placed.error());
+  if (auto lowered = log.dir->lower_cleaned_end(log.partition, log.log_end); !lowered) return std::unexpected(lowered.error());
   if (auto settled = settle_epochs(log, *epochs_read, report); !settled) return std::unexpected(settled.error());
   auto transactions_from = bad_transaction_index(log, *checked_from, report);
   if (!transactions_from) return std::unexpected(transactions_from.error());

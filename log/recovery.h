@@ -19,7 +19,8 @@
 //                                                         those never flushed are written again, and synced. A segment that
 //                                                         ends at the recovery point is checked too
 //    8 a bad batch above the recovery point               cut off there, durably; later segments are removed
-//    9 a segment missing above the recovery point         the segments behind the gap are removed (not if compacted)
+//    9 a segment missing above the recovery point         the segments behind the gap are removed, unless the cleaner
+//                                                         checkpoint covers it
 //   10 a batch below the recovery point fails its CRC     kept: it is reported, and readers will find out
 //   11 no chain of batches below the recovery point       the log is quarantined: it refuses everything, nothing is
 //                                                         deleted, and `log-quarantined` tells where and why

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/reached.h"
+#include "log/cleaner/swap.h"
 #include "log/files.h"
 #include "log/log_state.h"
 #include "log/recovery.h"
@@ -22,50 +23,8 @@ bool ends_with_any(std::string_view name, std::initializer_list<std::string_view
   return std::ranges::any_of(suffixes, [&](std::string_view suffix) { return name.ends_with(suffix); });
 }
 
-// The offset behind the last batch of a file.
-std::expected<Offset, LogError> end_of_file(LogState& log, const std::string& path, Offset base) {
-  auto file = log.world.open(path, runtime::OpenMode::read);
-  if (!file) return log.failed(file.error(), "load");
-  const auto size = (*file)->size();
-  if (!size) return log.failed(size.error(), "load");
-  BatchScanner scanner{**file, 0, *size};
-  BatchInfo batch;
-  Offset end = base;
-  while (true) {
-    const auto more = scanner.next(batch);
-    if (!more && more.error().code == LogError::storage_error) return log.failed(more.error(), "load");
-    if (!more || !*more) return end;
-    end = batch.next_offset();
-  }
-}
-
 std::expected<void, LogError> remove(LogState& log, const std::string& name) {
   if (auto removed = remove_if_exists(log.world, log.path + "/" + name); !removed) return log.failed(removed.error(), "load");
-  return {};
-}
-
-// Row 3: `.log.swap` is whole, since it is renamed from `.cleaned` only then. Its indexes are made again.
-std::expected<void, LogError> finish_swap(LogState& log, Offset base, std::vector<Offset>& bases) {
-  const std::string swapped = segment_file_name(base, log_suffix) + std::string{swap_suffix};
-  const auto end = end_of_file(log, log.path + "/" + swapped, base);
-  if (!end) return std::unexpected(end.error());
-  for (const Offset covered : bases) {
-    if (covered < base || (covered >= *end && covered != base)) continue;
-    for (const std::string_view suffix : {index_suffix, time_index_suffix, transaction_index_suffix}) {
-      if (auto removed = remove(log, segment_file_name(covered, suffix)); !removed) return removed;
-    }
-    if (covered == base) continue;  // the rename below replaces it
-    if (auto removed = remove(log, segment_file_name(covered, log_suffix)); !removed) return removed;
-  }
-  std::erase_if(bases, [&](Offset other) { return other > base && other < *end; });
-  if (std::ranges::find(bases, base) == bases.end()) {
-    bases.push_back(base);
-    std::ranges::sort(bases);
-  }
-  // Indexes that outlive both their segment and the swap file would look like a lost segment.
-  if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "load");
-  const auto renamed = log.world.rename(log.path + "/" + swapped, log.path + "/" + segment_file_name(base, log_suffix));
-  if (!renamed) return log.failed(renamed.error(), "load");
   return {};
 }
 
@@ -209,12 +168,14 @@ std::optional<Damage> vanished_segment(std::span<const runtime::DirectoryEntry> 
 }  // namespace
 
 std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, RecoveryReport& report) {
-  const auto entries = log.world.list(log.path);
+  auto entries = log.world.list(log.path);
+  if (!entries) return log.failed(entries.error(), "load");
+  const auto has_changed = recover_swaps(log, *entries, report);
+  if (!has_changed) return std::unexpected(has_changed.error());
+  if (*has_changed) entries = log.world.list(log.path);
   if (!entries) return log.failed(entries.error(), "load");
   std::vector<Offset> bases;
-  std::vector<Offset> swaps;
   std::vector<std::pair<Offset, std::string>> indexes;
-  std::optional<Offset> first_cleaned;
   for (const auto& entry : *entries) {
     if (entry.is_directory) continue;
     const auto name = parse_segment_file_name(entry.name);
@@ -227,36 +188,18 @@ std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, Recov
       if (auto removed = remove(log, entry.name); !removed) return std::unexpected(removed.error());
     } else if (ends_with_any(entry.name, {cleaned_suffix, temporary_suffix})) {
       report.note(RecoveryCase::unfinished_file);
-      if (name && entry.name.ends_with(cleaned_suffix))
-        first_cleaned = std::min(first_cleaned.value_or(name->base), name->base);
       if (auto removed = remove(log, entry.name); !removed) return std::unexpected(removed.error());
-    } else if (name && entry.name.ends_with(swap_suffix)) {
-      if (name->suffix.starts_with(log_suffix)) {
-        swaps.push_back(name->base);
-      } else if (auto removed = remove(log, entry.name); !removed) {
-        return std::unexpected(removed.error());
-      }
     } else if (name && name->suffix == log_suffix) {
       bases.push_back(name->base);
     } else if (name && ends_with_any(entry.name, {index_suffix, time_index_suffix, transaction_index_suffix})) {
       indexes.emplace_back(name->base, entry.name);
     }
   }
-  for (const Offset swap : swaps) {
-    if (first_cleaned && swap >= *first_cleaned) {  // one cleaning made several; it had not got through
-      report.note(RecoveryCase::unfinished_file);
-      const std::string name = segment_file_name(swap, log_suffix) + std::string{swap_suffix};
-      if (auto removed = remove(log, name); !removed) return std::unexpected(removed.error());
-      continue;
-    }
-    report.note(RecoveryCase::finished_swap);
-    if (auto finished = finish_swap(log, swap, bases); !finished) return std::unexpected(finished.error());
-  }
   for (const auto& [base, name] : indexes) {
     if (std::ranges::find(bases, base) != bases.end()) continue;
     reached<"log: a start finds an index without its segment">();
     report.note(RecoveryCase::orphan_index);
-    if (const auto lost = swaps.empty() ? vanished_segment(*entries, bases, base) : std::nullopt) {
+    if (const auto lost = vanished_segment(*entries, bases, base)) {
       if (report.vanished.empty() || report.vanished.back() != *lost) report.vanished.push_back(*lost);
       log.dir->delete_later({log.path + "/" + name}, 0);  // after the damage has been stored
       continue;
@@ -273,7 +216,8 @@ std::expected<void, LogError> check_segments(LogState& log, std::size_t first, O
   for (std::size_t i = first; i < keep; ++i) {
     Segment& segment = *log.segments[i];
     const bool gap = i > first && segment.base_offset() != next;
-    const bool may_have_gaps = log.config->cleanup_compact && segment.base_offset() > next;
+    // Kafka's cleaner leaves gaps between segments. Above the cleaned section, a gap is a lost write.
+    const bool may_have_gaps = segment.base_offset() > next && segment.base_offset() <= log.dir->cleaned_end(log.partition);
     if (gap && !may_have_gaps && next >= recovery_point) {
       reached<"log: a start finds a segment missing">();
       report.note(RecoveryCase::missing_segment);

@@ -61,7 +61,11 @@ std::size_t below_log_start(const LogState& log) {
 
 std::expected<std::size_t, LogError> Log::delete_old_segments() {
   LogState& log = *state_;
+  // Waits for a swap first, so that appends do not.
+  log.swapping.lock();
+  log.swapping.unlock();
   std::lock_guard turn{log.writing};
+  const std::lock_guard no_swap{log.swapping};
   if (const auto usable = log.usable(); !usable) return std::unexpected(usable.error());
   const auto old = too_old(log, to_ms(log.world.wall_now()));
   if (!old) return log.failed(old.error(), "retention");

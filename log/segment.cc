@@ -265,6 +265,7 @@ SegmentResult<bool> Segment::load_indexes() {
   const auto transactions = read_file(world_, path(transaction_index_suffix));
   if (!transactions) return segment_error(transactions.error());
   if (loaded_) return false;  // another fiber was faster
+  if (is_replaced_) return std::unexpected(SegmentError{LogError::not_found, runtime::IoError::not_found});
   auto offset_index = *offsets ? OffsetIndex::decode(**offsets, size_) : std::nullopt;
   auto time_index = *times ? TimeIndex::decode(**times) : std::nullopt;
   auto transaction_index = *transactions ? TransactionIndex::decode(**transactions, base_) : TransactionIndex{};
@@ -300,6 +301,7 @@ SegmentResult<bool> Segment::load_indexes() {
 }
 
 void Segment::drop_indexes() {
+  if (is_staged_) return;
   if (!loaded_ || !sealed_ || rewrite_ || !indexes_durable_) return;
   none_aborted_ = known_->transactions.entries().empty();
   known_.reset();
@@ -396,6 +398,39 @@ std::shared_ptr<Segment> Segment::moved_to(std::shared_ptr<runtime::File> file) 
   moved->indexes_durable_ = indexes_durable_;
   deleted_ = true;
   return moved;
+}
+
+std::shared_ptr<const void> Segment::begin_closing() {
+  std::shared_ptr<const void> token = closing_.lock();
+  if (token == nullptr) closing_ = token = std::make_shared<const bool>();
+  return token;
+}
+
+void Segment::set_cleaned(IndexBuilder built, TransactionIndex transactions, std::int32_t interval_bytes) {
+  offsets_written_ = static_cast<std::uint32_t>(built.offsets.entries().size());
+  times_written_ = static_cast<std::uint32_t>(built.times.entries().size());
+  transactions_written_ = static_cast<std::uint32_t>(transactions.entries().size());
+  known_.change().built = std::move(built);
+  known_.change().transactions = std::move(transactions);
+  interval_bytes_ = interval_bytes;
+  loaded_ = sealed_ = indexes_durable_ = is_staged_ = true;
+}
+
+SegmentResult<Offset> Segment::end_offset_before(std::uint64_t position) {
+  if (auto loaded = load_indexes(); !loaded) return std::unexpected(loaded.error());
+  std::uint64_t from = 0;
+  for (const OffsetIndex::Entry& entry : known_->built.offsets.entries()) {
+    if (static_cast<std::uint64_t>(entry.position) < position) from = static_cast<std::uint64_t>(entry.position);
+  }
+  BatchScanner scanner{*file_, from, position};
+  BatchInfo info;
+  Offset end = base_;
+  while (true) {
+    const auto more = scanner.next(info);
+    if (!more) return std::unexpected(more.error());
+    if (!*more) return end;
+    end = info.next_offset();
+  }
 }
 
 Result<std::vector<std::string>> Segment::mark_deleted() {

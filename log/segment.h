@@ -120,6 +120,19 @@ class Segment {
   // The same segment on an identical copy of its files. This one stays readable, and writes no index any more.
   [[nodiscard]] std::shared_ptr<Segment> moved_to(std::shared_ptr<runtime::File> file);
 
+  // ---- compaction ----
+  // Held while the indexes and the producer snapshot of a rolled segment are written. The cleaner leaves it alone until then.
+  [[nodiscard]] std::shared_ptr<const void> begin_closing();
+  [[nodiscard]] bool is_closing() const { return !closing_.expired(); }
+  // It is the cleaner's output, with these indexes. They stay in memory until their files have their final names.
+  void set_cleaned(IndexBuilder built, TransactionIndex transactions, std::int32_t interval_bytes);
+  void set_installed() { is_staged_ = false; }
+  // A cleaned segment has taken its place and its file names. Its indexes can no longer be loaded.
+  void set_replaced() { is_replaced_ = deleted_ = true; }
+  [[nodiscard]] bool is_replaced() const { return is_replaced_; }
+  // The offset after the last batch below `position`, where a batch begins or the file ends. May wait.
+  SegmentResult<Offset> end_offset_before(std::uint64_t position);
+
  private:
   // Of its batches; most segments of a large cluster are empty.
   struct Known {
@@ -142,6 +155,7 @@ class Segment {
   std::shared_ptr<runtime::File> file_;
   std::uint64_t size_;
   Rare<Known> known_;
+  std::weak_ptr<const void> closing_;
   std::uint32_t offsets_written_ = 0;  // entries that the files hold
   std::uint32_t times_written_ = 0;
   std::uint32_t transactions_written_ = 0;
@@ -155,6 +169,8 @@ class Segment {
   bool sealed_ = false;
   bool rewrite_ = false;  // the index files hold more than, or other than, what was written here
   bool indexes_durable_ = false;
+  bool is_staged_ = false;
+  bool is_replaced_ = false;
   bool deleted_ = false;  // its names are gone: no index is written any more
 };
 

@@ -14,8 +14,6 @@
 namespace squall::log {
 namespace {
 
-constexpr std::string_view cleaner_checkpoint_name = "cleaner-offset-checkpoint";
-
 class DirectoryVerifier {
  public:
   DirectoryVerifier(runtime::World& world, VerifyReport& report) : world_{world}, report_{report} {}

@@ -69,6 +69,9 @@ namespace squall::runtime {
   X(coordinator_unavailable, 52, "coordinator-unavailable")     \
   X(replication_reduced, 53, "replication-reduced")             \
   X(setting_ignored, 54, "setting-ignored")                     \
+  X(log_cleaned, 95, "log-cleaned")                             \
+  X(log_uncleanable, 96, "log-uncleanable")                     \
+  X(segment_swap, 97, "segment-swap")                           \
   X(feature_not_implemented, 55, "feature-not-implemented")     \
   X(disk_full, 56, "disk-full")                                 \
   X(log_moved, 80, "log-moved")                                 \

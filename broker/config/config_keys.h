@@ -70,6 +70,9 @@ struct TopicConfigKey {
 [[nodiscard]] std::optional<std::string> check_value(const ConfigKey& key, std::string_view text);
 
 [[nodiscard]] std::optional<std::int64_t> parse_integer(std::string_view text);
+// A valid decimal that is not negative, times 10 to the power of `digits`. Rounds down, and saturates.
+[[nodiscard]] std::int64_t scaled_decimal(std::string_view text, std::size_t digits);
+inline constexpr std::size_t ppm_digits = 6;
 [[nodiscard]] std::optional<bool> parse_boolean(std::string_view text);
 // The parts of a comma-separated list, trimmed, without empty ones.
 [[nodiscard]] std::vector<std::string> parse_list(std::string_view text);

@@ -91,6 +91,7 @@ std::optional<std::string> BrokerConfigSchema::check_together(ConfigResource res
   }
   if (number(key) != 0) return std::nullopt;
   if (key == "compression.gzip.level") return invalid("must be from 1 to 9, or -1");
+  if (key == "log.cleaner.threads") return invalid("must be at least 1");
   if (key == "log.retention.ms") return invalid("must be at least 1, or -1 for no limit");
   // Kafka accepts this one, after which no client can connect to undo it.
   if (key == "max.connections") return invalid("0 would close every connection, including the one that could undo it");

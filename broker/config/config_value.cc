@@ -54,7 +54,7 @@ bool decimal_within(std::string_view text, std::int64_t min, std::int64_t max) {
   const std::string_view whole_text = text.substr(0, point);
   const std::string_view fraction = point == std::string_view::npos ? std::string_view{} : text.substr(point + 1);
   const auto whole = whole_text.empty() || whole_text == "-" ? std::optional<std::int64_t>{0} : parse_integer(whole_text);
-  if (!whole) return false;
+  if (!whole) return !negative && max == std::numeric_limits<std::int64_t>::max();  // that maximum means no limit
   const bool exact = fraction.find_first_not_of('0') == std::string_view::npos;
   if (negative) return (exact && *whole == 0) || (*whole >= min && (exact || *whole > min));
   return *whole >= min && (*whole < max || (*whole == max && exact));
@@ -135,6 +135,21 @@ std::string_view trim(std::string_view text) { return config_text::trim(text); }
 std::optional<std::int64_t> parse_integer(std::string_view text) { return config_text::parse_integer(text); }
 std::optional<bool> parse_boolean(std::string_view text) { return config_text::parse_boolean(text); }
 std::vector<std::string> parse_list(std::string_view text) { return config_text::parse_list(text); }
+
+std::int64_t scaled_decimal(std::string_view text, std::size_t digits) {
+  constexpr std::int64_t largest = std::numeric_limits<std::int64_t>::max();
+  std::string plain = plain_decimal(trim(text));
+  const std::size_t point = std::min(plain.find('.'), plain.size());
+  std::erase(plain, '.');
+  plain.resize(point + digits, '0');
+  std::int64_t value = 0;
+  for (const char digit : plain) {
+    if (digit < '0' || digit > '9') continue;  // the sign of -0
+    if (value > (largest - 9) / 10) return largest;
+    value = value * 10 + (digit - '0');
+  }
+  return value;
+}
 
 std::string lower_case(std::string_view text) {
   std::string lower{text};

@@ -1,4 +1,5 @@
 broker_sources += files(
+  'cleaner_settings.cc',
   'config.cc',
   'config_advice.cc',
   'config_keys.cc',

@@ -94,7 +94,6 @@ std::optional<std::string> unsafe_stored_setting(const raft::MetadataImage& imag
 }
 
 std::optional<std::string> stored_setting_warning(ConfigResource resource, std::string_view key, std::string_view value) {
-  if (key.ends_with("cleanup.policy")) return compaction_warning(value);
   if (resource == ConfigResource::topic) {
     if (find_topic_config_key(key) == nullptr) return "unknown key";
     return key == "remote.storage.enable" ? check_topic_config(key, value) : std::nullopt;

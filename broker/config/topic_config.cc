@@ -82,6 +82,10 @@ log::LogConfig resolve_log_config(const Resolver& from) {
   log.timestamp_type = append_time ? log::TimestampType::log_append_time : log::TimestampType::create_time;
   log.timestamp_before_max_ms = from.integer("message.timestamp.before.max.ms");
   log.timestamp_after_max_ms = from.integer("message.timestamp.after.max.ms");
+  log.delete_retention_ms = from.integer("delete.retention.ms");
+  log.min_compaction_lag_ms = from.integer("min.compaction.lag.ms");
+  log.max_compaction_lag_ms = from.integer("max.compaction.lag.ms");
+  log.min_cleanable_dirty_ratio_ppm = scaled_decimal(from.word("min.cleanable.dirty.ratio"), ppm_digits);
   return log;
 }
 
@@ -150,13 +154,6 @@ std::optional<std::string> check_topic_config(std::string_view name, std::string
         quote(value), quote(name));
   }
   return std::nullopt;
-}
-
-std::optional<std::string> compaction_warning(std::string_view policy) {
-  if (!policy.contains("compact")) return std::nullopt;
-  return fmt::format("compaction is not supported, so {}", policy.contains("delete")
-                                                               ? "only retention removes records"
-                                                               : "logs grow without limit; add 'delete' to apply retention");
 }
 
 }  // namespace squall::broker

@@ -53,7 +53,4 @@ struct EffectiveValue {
 // What is wrong with setting `name` to `value` on a topic, or nothing.
 [[nodiscard]] std::optional<std::string> check_topic_config(std::string_view name, std::string_view value);
 
-// The consequence of a cleanup policy that asks for compaction. Empty for any other policy.
-[[nodiscard]] std::optional<std::string> compaction_warning(std::string_view policy);
-
 }  // namespace squall::broker

@@ -85,10 +85,6 @@ constexpr std::string_view tiered_storage_key_names[] = {
     "remote.log.metadata.manager.listener.name", "remote.log.reader.max.pending.tasks", "remote.log.reader.threads",
     "remote.log.storage.manager.class.name", "remote.log.storage.manager.class.path", "remote.log.storage.manager.impl.prefix",
 };
-constexpr std::string_view compaction_key_names[] = {
-    "log.cleaner.backoff.ms", "log.cleaner.dedupe.buffer.size", "log.cleaner.enable", "log.cleaner.io.buffer.load.factor",
-    "log.cleaner.io.buffer.size", "log.cleaner.io.max.bytes.per.second", "log.cleaner.threads",
-};
 constexpr std::string_view quotas_key_names[] = {
     "alter.log.dirs.replication.quota.window.num", "alter.log.dirs.replication.quota.window.size.seconds",
     "client.quota.callback.class", "controller.quota.window.num", "controller.quota.window.size.seconds",
@@ -141,7 +137,6 @@ constexpr IgnoredKeys ignored_key_table[] = {
     {"share groups are not supported", share_groups_key_names},
     {"the streams group protocol is not supported", streams_groups_key_names},
     {no_tiered_storage, tiered_storage_key_names},
-    {"compaction is not supported", compaction_key_names},
     {"quotas are not supported", quotas_key_names},
     {"metrics are served at squall.metrics.port", java_metrics_key_names},
     {"the uniform and range assignors are always available, and uniform is the default", assignors_key_names},

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "broker/coordinator/coordinator_shard.h"
+#include "log/cleaner/pause.h"
 #include "log/validation.h"
 #include "runtime/io.h"
 
@@ -27,6 +28,7 @@ bool CoordinatorShard::load() {
 }
 
 bool CoordinatorShard::replay_log(Offset end) {
+  const log::CleaningPause pause{partition_->log()};
   Offset next = partition_->log().log_start_offset();
   ByteBuffer bytes;
   while (next < end) {

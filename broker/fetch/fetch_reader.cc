@@ -1,6 +1,7 @@
 #include "broker/fetch/fetch_reader.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "broker/partition/core/epoch_check.h"
 #include "broker/partition/core/read_replica.h"
@@ -45,6 +46,7 @@ void read_records(const FetchPartition& wanted, const FetchLimits& limits, std::
   const bool first = pass.bytes == 0;
   const std::int64_t room = std::min<std::int64_t>(left, std::max(wanted.max_bytes, 0));
   if (wanted.fetch_offset >= read.seen_end || (room <= 0 && !first)) return;
+  const std::uint64_t swaps = log.swap_count();
   auto result = log.read(wanted.fetch_offset, {.max_bytes = static_cast<std::uint64_t>(std::max<std::int64_t>(room, 0)),
                                                .upper_bound = read.seen_end,
                                                .min_one_message = first});
@@ -58,7 +60,12 @@ void read_records(const FetchPartition& wanted, const FetchLimits& limits, std::
   pass.answer_at_once = pass.answer_at_once || result->has_later_segment;
   if (!limits.read_committed || read.range.bytes == 0) return;
   auto aborted = log.aborted_transactions(wanted.fetch_offset, result->range_bound);
-  if (aborted) {
+  if (aborted && swaps != log.swap_count()) {
+    // The new transaction index may lack aborted records that the range still has.
+    pass.bytes -= static_cast<std::int64_t>(std::exchange(read.range, {}).bytes);
+    pass.readable_bytes -= static_cast<std::int64_t>(result->readable_bytes);
+    read_records(wanted, limits, left, pass, read);
+  } else if (aborted) {
     read.aborted = std::move(*aborted);
   } else {
     read.error = error_code_of(aborted.error());

@@ -85,6 +85,7 @@ EventLevel level_of(EventName name) {
     case EventName::records_acknowledged:
     case EventName::records_consumed:
     case EventName::log_flushed:
+    case EventName::segment_swap:
     case EventName::connection_opened:
     case EventName::connection_closed:
     case EventName::client_retried:
@@ -96,6 +97,7 @@ EventLevel level_of(EventName name) {
     case EventName::log_dir_failed:
     case EventName::checkpoint_ignored:
     case EventName::log_quarantined:
+    case EventName::log_uncleanable:
     case EventName::log_damaged:
     case EventName::log_move_failed:
     case EventName::request_rejected:

@@ -223,7 +223,8 @@ TEST(StoredSettings, InvalidValuesAndStaticKeysAreSkippedWithAWarning) {
   EXPECT_THAT(warning("log.retention.ms", "x"), testing::HasSubstr("whole number"));
   EXPECT_THAT(warning("num.replica.fetchers", "4"), testing::HasSubstr("server.properties"));
   EXPECT_EQ(warning("ssl.key.password", "secret"), "TLS, SASL and ACLs are not supported");
-  EXPECT_THAT(warning("log.cleanup.policy", "compact"), testing::HasSubstr("compaction is not supported"));
+  EXPECT_EQ(warning("log.cleanup.policy", "compact"), "none");
+  EXPECT_EQ(warning("log.cleaner.io.max.bytes.per.second", "1e6"), "none");
 }
 
 TEST(StoredSettings, LostProtectionsStopTheStart) {

@@ -8,7 +8,7 @@ from apache_kafka import Node, free_port
 from config_requests import BROKER, GROUP, TOPIC, alter, create_topic, describe
 from harness import consume, kcat, produce
 
-DEFAULTS = {"log.retention.ms": "-1", "unclean.leader.election.enable": "true", "log.cleaner.backoff.ms": "1000"}
+DEFAULTS = {"log.retention.ms": "-1", "unclean.leader.election.enable": "true", "max.connection.creation.rate": "1000"}
 
 
 class StoredSettingsTest(unittest.TestCase):
@@ -42,8 +42,8 @@ class StoredSettingsTest(unittest.TestCase):
         self.assertIn(b"too large", kcat(node, "-P", "-t", "kept", given=b"x" * 3000, check=False).stderr)
         self.assertEqual(describe(node, TOPIC, "kept")["unclean.leader.election.enable"].value, "true")
         self.assertEqual(describe(node, GROUP, "billing")["consumer.session.timeout.ms"].value, "50000")
-        self.assertRegex(node.output(), r"level=warn event=setting-ignored resource=broker .*key=log.cleaner.backoff.ms")
-        self.assertRegex(node.output(), r"level=warn event=setting-ignored resource=topic name=table key=cleanup.policy")
+        self.assertRegex(node.output(), r"level=warn event=setting-ignored resource=broker .*key=max.connection.creation.rate")
+        self.assertNotIn("key=cleanup.policy", node.output())
         self.assertEqual(node.stop(), 0)
 
         stored = node.properties["listeners"]

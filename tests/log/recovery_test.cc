@@ -189,12 +189,21 @@ TEST_F(RecoveryTest, Row9MissingSegment) {
   EXPECT_TRUE(report.has(RecoveryCase::missing_segment));
 }
 
-TEST_F(RecoveryTest, Row9ACompactedLogMayHaveGaps) {
+TEST_F(RecoveryTest, Row9TheCleanedSectionMayHaveGaps) {
+  make_log();
+  disk_.erase(path(second_log));
+  disk_.put("/d1/cleaner-offset-checkpoint", as_bytes("0\n1\norders 0 12\n"));
+  disk_.put("/d1/recovery-point-offset-checkpoint", as_bytes("0\n1\norders 0 0\n"));
+  disk_.erase("/d1/.kafka_cleanshutdown");
+  EXPECT_TRUE(with_log([&](Log& log) { EXPECT_EQ(log.log_end_offset(), Offset{18}); }));
+}
+
+TEST_F(RecoveryTest, Row9AGapInTheDirtySectionOfACompactedLogIsALostWrite) {
   make_log();
   disk_.erase(path(second_log));
   config_.cleanup_compact = true;
-  const auto report = load(unflushed_, [&](Log& log) { EXPECT_EQ(log.log_end_offset(), Offset{18}); });
-  EXPECT_FALSE(report.has(RecoveryCase::missing_segment));
+  const auto report = load(unflushed_, [&](Log& log) { EXPECT_EQ(log.log_end_offset(), Offset{6}); });
+  EXPECT_TRUE(report.has(RecoveryCase::missing_segment));
 }
 
 TEST_F(RecoveryTest, Row10FlushedBatchCorrupt) {

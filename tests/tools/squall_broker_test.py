@@ -104,11 +104,12 @@ class SquallBrokerTest(unittest.TestCase):
         self.assertIn("not 'many'", done.stderr)
         self.assertFalse(pathlib.Path(self.folder.name, "one").exists())
 
-    def test_compaction_gives_a_warning(self):
-        for policy, effect in (("compact", "logs grow without limit"), ("compact,delete", "only retention removes records")):
-            done = self.format("--ignore-formatted", "--override", f"log.cleanup.policy={policy}")
+    def test_a_disabled_log_cleaner_gives_a_warning(self):
+        for key, value in (("log.cleaner.enable", "false"), ("log.cleaner.threads", "0")):
+            done = self.format("--ignore-formatted", "--override", f"{key}={value}")
             self.assertEqual(done.returncode, 0, done.stderr)
-            self.assertIn(f"warning: override: log.cleanup.policy: compaction is not supported, so {effect}", done.stderr)
+            self.assertIn(f"warning: override: {key}: the log cleaner is off", done.stderr)
+        self.assertNotIn("warning", self.format("--ignore-formatted", "--override", "log.cleanup.policy=compact").stderr)
 
     def test_help_shows_keys_as_properties_and_format_names_its_config(self):
         keys = self.run_it("--help-config").stdout

@@ -1,0 +1,99 @@
+#include "log/cleaner/batch_filter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/reached.h"
+#include "log/log_config.h"
+
+namespace squall::log {
+
+void AbortedTransactions::add(std::span<const TransactionIndex::Entry> entries) {
+  for (const TransactionIndex::Entry& entry : entries) by_producer_[entry.producer_id].push_back(entry);
+}
+
+const TransactionIndex::Entry* AbortedTransactions::find(const protocol::RecordBatchView& batch) const {
+  if (!batch.is_transactional()) return nullptr;
+  const auto entries = by_producer_.find(batch.producer_id());
+  if (entries == by_producer_.end()) return nullptr;
+  const auto entry = std::ranges::lower_bound(entries->second, batch.base_offset(), {}, &TransactionIndex::Entry::last_offset);
+  return entry != entries->second.end() && entry->first_offset <= batch.last_offset() ? &*entry : nullptr;
+}
+
+bool BatchFilter::is_past_horizon(const protocol::RecordBatchView& batch) const {
+  const auto horizon_ms = delete_horizon_ms(batch);
+  return horizon_ms && *horizon_ms <= input_.now_ms;
+}
+
+// A replica that copies the cleaned log must detect the same duplicates and fence the same epochs.
+bool BatchFilter::holds_producer_state(const protocol::RecordBatchView& batch) const {
+  const ProducerEntry* const producer = input_.producers.find(batch.producer_id());
+  if (producer == nullptr) return false;
+  if (batch.is_control()) return producer->batches().empty() && batch.producer_epoch() == producer->producer_epoch;
+  return std::ranges::count(producer->batches(), batch.last_offset(), &KeptBatch::last_offset) > 0;
+}
+
+std::optional<BatchFilter::Kept> BatchFilter::filter_data(const protocol::RecordBatchView& batch, FilteredBatch& result) {
+  if (batch.is_transactional()) with_data_.insert(batch.producer_id());
+  if (input_.aborted.find(batch) != nullptr) {
+    reached<"cleaner: removes an aborted batch">();
+    return Kept{};
+  }
+  std::vector<StoredRecord>* const records = rewriter_.read(batch, input_.map);
+  if (records == nullptr) return std::nullopt;
+  result.decompressed_bytes = rewriter_.decompressed_bytes();
+  const bool removes_tombstones = is_past_horizon(batch);
+  std::erase_if(*records, [&](const StoredRecord& record) {
+    if (record.offset >= input_.mapped_end) return false;
+    if (!record.has_key || input_.map.find(record.key) > record.offset) return true;
+    if (record.has_value || !removes_tombstones) return false;
+    reached<"cleaner: removes an expired tombstone">();
+    return true;
+  });
+  const bool has_tombstone = !std::ranges::all_of(*records, &StoredRecord::has_value);
+  return Kept{.records = *records, .needs_horizon = has_tombstone};
+}
+
+std::optional<BatchFilter::Kept> BatchFilter::filter_marker(const protocol::RecordBatchView& batch, FilteredBatch& result) {
+  const std::vector<StoredRecord>* const records = rewriter_.read(batch, input_.map);
+  if (records == nullptr) return std::nullopt;
+  if (records->empty()) return Kept{};
+  const bool has_data = with_data_.erase(batch.producer_id()) > 0;
+  const bool is_open_in_snapshot = open_in_snapshot_.erase(batch.producer_id()) > 0;
+  if (has_data) {
+    result.index_entry = input_.aborted.find(batch);
+    return Kept{.records = *records};
+  }
+  if (is_past_horizon(batch) && !is_open_in_snapshot && !holds_producer_state(batch)) {
+    reached<"cleaner: removes an expired marker">();
+    return Kept{};
+  }
+  return Kept{.records = *records, .needs_horizon = true};
+}
+
+std::optional<FilteredBatch> BatchFilter::filter(const protocol::RecordBatchView& batch, bool ends_segment) {
+  FilteredBatch result{.bytes = batch.bytes()};
+  const bool starts_epoch = std::exchange(last_epoch_, batch.partition_leader_epoch()) != batch.partition_leader_epoch();
+  const auto kept = batch.is_control() ? filter_marker(batch, result) : filter_data(batch, result);
+  if (!kept) return std::nullopt;
+  result.records_removed = batch.record_count() - std::ssize(kept->records);
+  // The horizon starts in the pass that removes what the tombstones delete.
+  std::optional<std::int64_t> horizon_ms;
+  if (kept->needs_horizon && !delete_horizon_ms(batch) && batch.last_offset() < input_.mapped_end) {
+    reached<"cleaner: sets a delete horizon">();
+    horizon_ms = input_.now_ms + std::min(input_.delete_retention_ms, unlimited - std::max<std::int64_t>(input_.now_ms, 0));
+  }
+  if (kept->records.empty() && !holds_producer_state(batch)) {
+    result.bytes = ends_segment || starts_epoch ? rewriter_.placeholder(batch) : ByteView{};
+    result.is_changed = !std::ranges::equal(result.bytes, batch.bytes());
+  } else if (result.records_removed > 0 || horizon_ms) {
+    if (kept->records.empty()) reached<"cleaner: keeps an empty batch for its producer">();
+    result.bytes = rewriter_.with_records(batch, kept->records, horizon_ms);
+    result.is_changed = true;
+    if (batch.codec() == protocol::Codec::none) return result;
+    for (const StoredRecord& record : kept->records) result.compressed_bytes += record.bytes.size();
+  }
+  return result;
+}
+
+}  // namespace squall::log

@@ -1,0 +1,118 @@
+#include "log/cleaner/batch_rewrite.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/assert.h"
+#include "base/crc32c.h"
+#include "base/varint.h"
+#include "log/validation.h"
+
+namespace squall::log {
+namespace {
+
+// Positions and attribute bits in a batch header; see protocol/record_batch.h.
+namespace header {
+constexpr std::size_t length = 8;
+constexpr std::size_t crc = 17;
+constexpr std::size_t attributes = 21;
+constexpr std::size_t base_timestamp = 27;
+constexpr std::size_t max_timestamp = 35;
+constexpr std::size_t record_count = 57;
+constexpr unsigned codec_bits = 0x07;
+constexpr unsigned transaction_bits = 0x30;  // transactional, control
+constexpr unsigned horizon_bit = 0x40;
+}  // namespace header
+
+std::int64_t wrapping_add(std::int64_t left, std::int64_t right) {
+  return static_cast<std::int64_t>(static_cast<std::uint64_t>(left) + static_cast<std::uint64_t>(right));
+}
+
+}  // namespace
+
+std::optional<std::int64_t> delete_horizon_ms(const protocol::RecordBatchView& batch) {
+  if ((batch.attributes() & header::horizon_bit) == 0) return std::nullopt;
+  return batch.base_timestamp_ms();
+}
+
+std::vector<StoredRecord>* BatchRewriter::read(const protocol::RecordBatchView& batch, const OffsetMap& map) {
+  records_.clear();
+  decompressed_bytes_ = 0;
+  if (batch.record_count() == 0) return &records_;
+  auto reader = protocol::RecordReader::open(batch, compressor_, decompressed_, decompressed_bytes_max);
+  if (!reader) return nullptr;
+  const bool is_compressed = batch.codec() != protocol::Codec::none;
+  if (is_compressed) decompressed_bytes_ = decompressed_.size();
+  const std::uint8_t* begin = is_compressed ? decompressed_.data() : batch.payload().data();
+  for (protocol::RecordView record; reader->next(record);) {
+    const std::uint8_t* const end = record.header_bytes.data() + record.header_bytes.size();
+    const KeyHash key = record.key ? map.hash(*record.key) : KeyHash{};
+    map.prefetch(key);
+    records_.push_back({.bytes = ByteView{begin, end},
+                        .offset = record.offset,
+                        .timestamp_ms = record.timestamp_ms,
+                        .key = key,
+                        .has_key = record.key.has_value(),
+                        .has_value = record.value.has_value()});
+    begin = end;
+  }
+  return reader->failed() ? nullptr : &records_;
+}
+
+// A record is: length, attributes, timestamp delta, and a rest that does not depend on the base timestamp.
+void BatchRewriter::append_record(ByteView record, std::int64_t timestamp_shift, ByteBuffer& to) {
+  const std::uint8_t* rest = record.data();
+  const std::uint8_t* const end = rest + record.size();
+  if (timestamp_shift != 0) {
+    std::int32_t length = 0;
+    const std::uint8_t* const attributes = read_varint(rest, end, length);
+    SQUALL_ASSERT(attributes != nullptr, "the record has been parsed");
+    std::int64_t delta = 0;
+    rest = read_varlong(attributes + 1, end, delta);
+    SQUALL_ASSERT(rest != nullptr, "the record has been parsed");
+    delta = wrapping_add(delta, timestamp_shift);
+    std::array<std::uint8_t, varint_bytes_max + 1 + varlong_bytes_max> prefix{};
+    const std::size_t body_bytes = 1 + varlong_size(delta) + static_cast<std::size_t>(end - rest);
+    std::uint8_t* at = write_varint(prefix.data(), static_cast<std::int32_t>(body_bytes));
+    *at++ = *attributes;
+    to.insert(to.end(), prefix.data(), write_varlong(at, delta));
+  }
+  to.insert(to.end(), rest, end);
+}
+
+ByteView BatchRewriter::with_records(const protocol::RecordBatchView& batch, std::span<const StoredRecord> records,
+                                     std::optional<std::int64_t> new_horizon_ms) {
+  const ByteView old_header = batch.bytes().first(protocol::batch_header_bytes);
+  batch_.assign(old_header.begin(), old_header.end());
+  unsigned attributes = batch.attributes();
+  if (records.empty()) {
+    attributes &= ~(header::codec_bits | header::horizon_bit);
+    store_be(batch_.data() + header::base_timestamp, protocol::no_timestamp);
+  } else {
+    std::int64_t shift = 0;
+    if (new_horizon_ms) {
+      attributes |= header::horizon_bit;
+      store_be(batch_.data() + header::base_timestamp, *new_horizon_ms);
+      shift = wrapping_add(batch.base_timestamp_ms(), -*new_horizon_ms);
+    }
+    store_be(batch_.data() + header::max_timestamp, std::ranges::max(records, {}, &StoredRecord::timestamp_ms).timestamp_ms);
+    const bool is_compressed = batch.codec() != protocol::Codec::none;
+    payload_.clear();
+    for (const StoredRecord& record : records) append_record(record.bytes, shift, is_compressed ? payload_ : batch_);
+    if (is_compressed) compressor_.compress(batch.codec(), payload_, batch_);
+  }
+  store_be(batch_.data() + header::length, static_cast<std::int32_t>(batch_.size() - protocol::batch_overhead_bytes));
+  store_be(batch_.data() + header::attributes, static_cast<std::uint16_t>(attributes));
+  store_be(batch_.data() + header::record_count, static_cast<std::int32_t>(records.size()));
+  store_be(batch_.data() + header::crc, crc32c(ByteView{batch_}.subspan(header::attributes)));
+  return batch_;
+}
+
+ByteView BatchRewriter::placeholder(const protocol::RecordBatchView& batch) {
+  const unsigned attributes = protocol::RecordBatchView{with_records(batch, {}, std::nullopt)}.attributes();
+  store_be(batch_.data() + header::attributes, static_cast<std::uint16_t>(attributes & ~header::transaction_bits));
+  protocol::set_producer_state(batch_, no_producer, protocol::no_producer_epoch, protocol::no_sequence);
+  return batch_;
+}
+
+}  // namespace squall::log

@@ -1,0 +1,52 @@
+// Reads the records of a batch with their stored bytes, and builds a batch from some of them. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "base/bytes.h"
+#include "log/cleaner/offset_map.h"
+#include "protocol/record_batch.h"
+
+namespace squall::log {
+
+// The wall-clock time from which the batch's tombstones or its marker may be removed (KIP-534).
+[[nodiscard]] std::optional<std::int64_t> delete_horizon_ms(const protocol::RecordBatchView& batch);
+
+struct StoredRecord {
+  ByteView bytes;  // uncompressed, with the length prefix
+  Offset offset;
+  std::int64_t timestamp_ms = 0;
+  KeyHash key;  // valid if `has_key`
+  bool has_key = false;
+  bool has_value = false;
+};
+
+// Each result is valid until the next call of the same function.
+class BatchRewriter {
+ public:
+  // Null if the records are malformed or decompress to more than the limit. Hashes and prefetches each key in `map`.
+  [[nodiscard]] std::vector<StoredRecord>* read(const protocol::RecordBatchView& batch, const OffsetMap& map);
+  // The size of the records that `read` decompressed last; 0 if they had no codec.
+  [[nodiscard]] std::size_t decompressed_bytes() const { return decompressed_bytes_; }
+
+  // `batch` with only `records`. Offsets, leader epoch and producer fields stay, and so does the codec unless no record does.
+  [[nodiscard]] ByteView with_records(const protocol::RecordBatchView& batch, std::span<const StoredRecord> records,
+                                      std::optional<std::int64_t> new_horizon_ms);
+  // An empty batch without a producer, which preserves only the offsets and the leader epoch of `batch`.
+  [[nodiscard]] ByteView placeholder(const protocol::RecordBatchView& batch);
+
+ private:
+  void append_record(ByteView record, std::int64_t timestamp_shift, ByteBuffer& to);
+
+  protocol::Compressor compressor_;
+  ByteBuffer decompressed_;
+  std::size_t decompressed_bytes_ = 0;
+  std::vector<StoredRecord> records_;
+  ByteBuffer payload_;
+  ByteBuffer batch_;
+};
+
+}  // namespace squall::log

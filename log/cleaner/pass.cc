@@ -1,0 +1,285 @@
+#include "log/cleaner/pass.h"
+
+#include <algorithm>
+#include <mutex>
+
+#include "base/reached.h"
+#include "log/cleaner/swap.h"
+#include "log/files.h"
+#include "log/log_state.h"
+#include "log/producer_snapshot.h"
+#include "log/segment_check.h"
+#include "runtime/cost.h"
+
+namespace squall::log {
+namespace {
+
+// The work between two yields, in bytes of plain batches. It takes some tens of microseconds.
+constexpr std::uint64_t work_per_slice = std::uint64_t{64} << 10U;
+constexpr std::uint64_t work_per_record = 64;
+constexpr std::uint64_t work_per_decompressed_byte = 4;
+constexpr std::uint64_t work_per_compressed_byte = 16;
+
+class CleaningPass {
+ public:
+  CleaningPass(LogState& log, CleaningPlan plan, const PassOptions& options, Random& random)
+      : log_{log},
+        plan_{std::move(plan)},
+        options_{options},
+        map_{plan_.first_dirty, options.map_bytes_max, options.load_factor_ppm, random},
+        mapped_end_{plan_.sources.back().end},
+        result_{.error = std::nullopt, .end = plan_.first_dirty} {}
+  ~CleaningPass() { options_.map_bytes.add(-reported_map_bytes_); }
+  CleaningPass(const CleaningPass&) = delete;
+  CleaningPass& operator=(const CleaningPass&) = delete;
+  CleaningPass(CleaningPass&&) = delete;
+  CleaningPass& operator=(CleaningPass&&) = delete;
+
+  PassResult run() {
+    auto done = collect_aborted();
+    if (done) done = build_map();
+    if (done) done = clean_groups();
+    if (done) done = store_checkpoint();
+    // A truncation can look like corruption to a reader.
+    if (!done) result_.error = is_current(plan_, log_) ? done.error() : CleaningError::interrupted;
+    return result_;
+  }
+
+ private:
+  static std::unexpected<CleaningError> read_failed(const SegmentError& error) {
+    if (error.code != LogError::storage_error) return std::unexpected(CleaningError::corrupt_batch);
+    const bool lacks_descriptors = error.io == runtime::IoError::too_many_open;
+    return std::unexpected(lacks_descriptors ? CleaningError::too_many_open_files : CleaningError::read_error);
+  }
+
+  [[nodiscard]] CleaningResult<void> check_current() const {
+    if (is_current(plan_, log_)) return {};
+    return std::unexpected(CleaningError::interrupted);
+  }
+
+  [[nodiscard]] bool is_in_log(const SourceSegment& source) const {
+    return log_.segment_of(source.segment->base_offset()) == source.segment;
+  }
+
+  // Charges the CPU time, and lets requests run after each slice.
+  CleaningResult<void> account(const protocol::RecordBatchView& batch, std::size_t decompressed, std::size_t compressed) {
+    const auto records = static_cast<std::uint64_t>(batch.record_count());
+    log_.world.charge(runtime::Cost::checksummed_byte, batch.size_bytes());
+    log_.world.charge(runtime::Cost::record, records);
+    if (decompressed > 0) log_.world.charge(runtime::Cost::decompressed_byte, decompressed);
+    if (compressed > 0) log_.world.charge(runtime::Cost::compressed_byte, compressed);
+    work_ += batch.size_bytes() + (records * work_per_record) + (decompressed * work_per_decompressed_byte) +
+             (compressed * work_per_compressed_byte);
+    if (work_ < work_per_slice) return {};
+    work_ = 0;
+    log_.world.yield();
+    return check_current();
+  }
+
+  CleaningResult<protocol::RecordBatchView> next_batch(SourceReader& reader) {
+    auto batch = reader.next();
+    if (!batch) return batch;
+    if (!has_expected_epoch(*batch, log_.epochs)) return std::unexpected(CleaningError::corrupt_batch);
+    result_.end = batch->next_offset();
+    return batch;
+  }
+
+  // The marker of a transaction can be in any later segment.
+  CleaningResult<void> collect_aborted() {
+    const Offset end = plan_.sources.back().end;
+    const std::vector<std::shared_ptr<Segment>> segments = log_.segments;
+    for (const auto& segment : segments) {
+      const auto index = segment->transactions();
+      if (!index) return read_failed(index.error());
+      const auto& entries = (*index)->entries();
+      if (entries.empty()) continue;
+      aborted_.add(entries);
+      const bool is_complete = entries.back().last_stable_offset >= end;
+      log_.used(segment);
+      if (is_complete) break;
+    }
+    return check_current();
+  }
+
+  // Returns false when the map is full.
+  CleaningResult<bool> map_segment(const SourceSegment& source, BatchRewriter& rewriter) {
+    result_.end = std::max(plan_.first_dirty, source.segment->base_offset());
+    std::uint64_t position = 0;
+    if (plan_.first_dirty > source.segment->base_offset()) {
+      const auto first = source.segment->find(plan_.first_dirty);
+      if (!first) return read_failed(first.error());
+      log_.used(source.segment);
+      position = *first ? (*first)->position : source.segment->size();
+    }
+    for (SourceReader reader{source, position, options_.io, buffer_}; !reader.at_end();) {
+      const auto batch = next_batch(reader);
+      if (!batch) return std::unexpected(batch.error());
+      const bool has_updates = !batch->is_control() && aborted_.find(*batch) == nullptr;
+      if (has_updates) {
+        const std::vector<StoredRecord>* const records = rewriter.read(*batch, map_);
+        if (records == nullptr) return unreadable(*batch);
+        if (!map_records(*records)) return false;
+      }
+      if (auto done = account(*batch, has_updates ? rewriter.decompressed_bytes() : 0, 0); !done) {
+        return std::unexpected(done.error());
+      }
+    }
+    return true;
+  }
+
+  bool map_records(std::span<const StoredRecord> records) {
+    const auto unmapped = std::ranges::find_if(records, [this](const StoredRecord& record) {
+      return record.has_key && record.offset >= plan_.first_dirty && !map_.put(record.key, record.offset);
+    });
+    const auto map_bytes = static_cast<std::int64_t>(map_.allocated_bytes());
+    options_.map_bytes.add(map_bytes - std::exchange(reported_map_bytes_, map_bytes));
+    if (unmapped == records.end()) return true;
+    reached<"cleaner: the offset map is full">();
+    mapped_end_ = unmapped->offset;
+    return false;
+  }
+
+  std::unexpected<CleaningError> unreadable(const protocol::RecordBatchView& batch) {
+    result_.end = batch.base_offset();
+    return std::unexpected(CleaningError::unreadable_records);
+  }
+
+  CleaningResult<void> build_map() {
+    BatchRewriter rewriter;
+    for (const SourceSegment& source : plan_.sources) {
+      if (source.end <= plan_.first_dirty) continue;
+      const auto has_room = map_segment(source, rewriter);
+      if (!has_room) return std::unexpected(has_room.error());
+      if (!*has_room) break;
+    }
+    std::erase_if(plan_.sources, [this](const SourceSegment& source) { return source.segment->base_offset() >= mapped_end_; });
+    return {};
+  }
+
+  // Recovery and truncation may replay the producers from the snapshot at a segment's base.
+  CleaningResult<void> keep_markers_for_snapshot(const Segment& first, BatchFilter& filter) {
+    const auto bytes = read_file(log_.world, first.path(snapshot_suffix));
+    if (!bytes) return read_failed({.code = LogError::storage_error, .io = bytes.error()});
+    if (!*bytes) return {};
+    const auto producers = decode_producer_snapshot(**bytes);
+    if (!producers) return {};
+    for (const ProducerEntry& producer : *producers) {
+      if (producer.current_txn_first_offset != no_offset) filter.keep_next_marker(producer.producer_id);
+    }
+    return {};
+  }
+
+  // Returns the number of records that were left out.
+  CleaningResult<std::int64_t> copy_group(std::span<const SourceSegment> group, BatchFilter& filter, CleanedWriter& writer) {
+    std::int64_t removed = 0;
+    std::uint64_t bytes_left = bytes_of(group);
+    for (const SourceSegment& source : group) {
+      result_.end = source.segment->base_offset();
+      for (SourceReader reader{source, 0, options_.io, buffer_}; !reader.at_end();) {
+        const auto batch = next_batch(reader);
+        if (!batch) return std::unexpected(batch.error());
+        bytes_left -= batch->size_bytes();
+        const auto filtered = filter.filter(*batch, bytes_left == 0);
+        if (!filtered) return unreadable(*batch);
+        removed += filtered->records_removed;
+        auto done = writer.append(*filtered);
+        if (done) done = account(*batch, filtered->decompressed_bytes, filtered->compressed_bytes);
+        if (!done) return std::unexpected(done.error());
+      }
+    }
+    return removed;
+  }
+
+  static std::uint64_t bytes_of(std::span<const SourceSegment> group) {
+    std::uint64_t bytes = 0;
+    for (const SourceSegment& source : group) bytes += source.segment->size();
+    return bytes;
+  }
+
+  CleaningResult<void> swap(std::span<const SourceSegment> group, const std::shared_ptr<Segment>& cleaned,
+                            const CleanedWriter& writer) {
+    // Recovery then takes the cleaned segments as flushed, and a corrupt batch in one is not mistaken for a torn write.
+    if (!std::exchange(has_stored_recovery_point_, true) && !log_.dir->checkpoint_recovery_points(Shortage::keeps_old)) {
+      return std::unexpected(CleaningError::write_error);
+    }
+    const std::scoped_lock turn{log_.swapping};
+    if (!is_current(plan_, log_) || !is_in_log(group.front())) return std::unexpected(CleaningError::interrupted);
+    if (group.size() > 1) reached<"cleaner: merges segments">();
+    if (!swap_segments(log_, group, cleaned, writer.index_suffixes())) return std::unexpected(CleaningError::write_error);
+    return {};
+  }
+
+  CleaningResult<void> clean_group(std::span<const SourceSegment> group, BatchFilter& filter, CleanedWriter& writer) {
+    if (auto kept = keep_markers_for_snapshot(*group.front().segment, filter); !kept) return kept;
+    const auto removed = copy_group(group, filter, writer);
+    if (!removed) return std::unexpected(removed.error());
+    const auto cleaned = writer.finish();
+    if (!cleaned) return std::unexpected(cleaned.error());
+    if (*cleaned != nullptr) {
+      if (auto swapped = swap(group, *cleaned, writer); !swapped) return swapped;
+    }
+    result_.records_removed += *removed;
+    result_.bytes_before += bytes_of(group);
+    result_.bytes_after += *cleaned != nullptr ? (*cleaned)->size() : bytes_of(group);
+    return {};
+  }
+
+  // Each swap is durable before the next begins, so no power cut keeps a value and loses its tombstone or marker.
+  CleaningResult<void> clean_groups() {
+    BatchFilter filter{{.map = map_,
+                        .mapped_end = mapped_end_,
+                        .aborted = aborted_,
+                        .producers = log_.producers,
+                        .now_ms = to_ms(log_.world.wall_now()),
+                        .delete_retention_ms = plan_.config->delete_retention_ms}};
+    for (std::span<SourceSegment> rest = plan_.sources; !rest.empty();) {
+      if (auto current = check_current(); !current) return current;
+      const bool has_expired = !is_in_log(rest.front());
+      const std::span<SourceSegment> group = rest.first(has_expired ? 1 : group_size(rest, *plan_.config));
+      if (!has_expired) {
+        CleanedWriter writer{log_, group, options_.io};
+        if (auto done = clean_group(group, filter, writer); !done) {
+          writer.discard();
+          return done;
+        }
+      }
+      for (SourceSegment& source : group) source.segment.reset();  // closes the old file
+      rest = rest.subspan(group.size());
+    }
+    return {};
+  }
+
+  CleaningResult<void> store_checkpoint() {
+    if (auto current = check_current(); !current) return current;
+    result_.end = mapped_end_;
+    if (!log_.dir->raise_cleaned_end(log_.partition, mapped_end_)) return std::unexpected(CleaningError::write_error);
+    return {};
+  }
+
+  LogState& log_;
+  CleaningPlan plan_;
+  const PassOptions& options_;
+  OffsetMap map_;
+  Offset mapped_end_;
+  PassResult result_;
+  AbortedTransactions aborted_;
+  ByteBuffer buffer_;
+  std::uint64_t work_ = 0;
+  std::int64_t reported_map_bytes_ = 0;
+  bool has_stored_recovery_point_ = false;
+};
+
+}  // namespace
+
+bool is_current(const CleaningPlan& plan, const LogState& log) {
+  return is_cleanable(log) && log.truncations == plan.truncations;
+}
+
+PassResult run_pass(LogState& log, CleaningPlan plan, const PassOptions& options, Random& random) {
+  // Removal and shutdown wait for the pass, so its paths stay valid.
+  const auto inside = log.background.enter();
+  if (!inside) return {.error = CleaningError::interrupted, .end = plan.first_dirty};
+  return CleaningPass{log, std::move(plan), options, random}.run();
+}
+
+}  // namespace squall::log

@@ -1,0 +1,37 @@
+// Which part of a log may be cleaned, and whether that is due.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "log/log.h"
+#include "log/segment.h"
+
+namespace squall::log {
+
+struct SourceSegment {
+  std::shared_ptr<Segment> segment;
+  Offset end;  // the base offset of the next segment
+};
+
+struct CleaningPlan {
+  std::vector<SourceSegment> sources;  // from the log's first segment; not empty
+  Offset first_dirty;
+  std::int64_t dirty_ratio_ppm = 0;
+  std::uint64_t truncations = 0;  // of the log, when the sources were chosen
+  LogConfigRef config;
+};
+
+// Whether the log is compacted, intact, and neither paused nor being moved.
+[[nodiscard]] bool is_cleanable(const LogState& log);
+// Nothing unless the dirty ratio or the maximum lag calls for a pass. May wait.
+[[nodiscard]] std::optional<CleaningPlan> plan_cleaning(LogState& log);
+// Rolls the active segment if its first batch is older than the maximum lag. May wait.
+void roll_if_overdue(Log& log);
+// How many of the first `sources` are merged into one segment: at least one.
+[[nodiscard]] std::size_t group_size(std::span<const SourceSegment> sources, const LogConfig& config);
+
+}  // namespace squall::log

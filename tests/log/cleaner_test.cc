@@ -1,0 +1,436 @@
+#include <gtest/gtest.h>
+
+#include <sstream>
+
+#include "log/cleaner/pause.h"
+#include "runtime/events.h"
+#include "runtime/task.h"
+#include "tests/log/cleaner_fixture.h"
+
+namespace squall::log {
+namespace {
+
+using runtime::EventName;
+
+class CleanerTest : public CleanerFixture {
+ protected:
+  // One batch: "a=1 b" sets `a` and deletes `b`.
+  void put(Log& log, std::string_view text, const protocol::BatchOptions& options = {}) {
+    std::vector<KeyedRecord> records;
+    std::istringstream words{std::string{text}};
+    for (std::string word; words >> word;) {
+      const std::size_t equals = word.find('=');
+      records.push_back({.key = word.substr(0, equals),
+                         .value = equals == std::string::npos ? std::nullopt : std::optional{word.substr(equals + 1)},
+                         .timestamp_ms = to_ms(world_->wall_now())});
+    }
+    ByteBuffer bytes = make_keyed_batch(records, options);
+    ASSERT_TRUE(log.append(bytes, epoch_, AppendOrigin::client).has_value());
+  }
+  static protocol::BatchOptions by(std::int64_t producer, std::int32_t sequence, bool transactional = true) {
+    return {.transactional = transactional,
+            .producer_id = ProducerId{producer},
+            .producer_epoch = ProducerEpoch{0},
+            .base_sequence = sequence};
+  }
+  static void close_segment(Log& log) {
+    ASSERT_TRUE(log.roll().has_value());
+    log.update_high_watermark(log.log_end_offset());
+  }
+  // Gives the next pass something to do.
+  bool touch_and_clean(Log& log) {
+    put(log, "z=z");
+    close_segment(log);
+    return clean();
+  }
+  static std::string contents(Log& log) {
+    std::string text;
+    for (const auto& [offset, record] : read_committed(log)) {
+      if (record.key == "z") continue;
+      text += fmt::format("{}{}:{}{}", text.empty() ? "" : " ", offset, record.key, record.value ? "=" + *record.value : "");
+    }
+    return text;
+  }
+  static std::int64_t marker_count(Log& log) {
+    return std::ranges::count_if(all_batches(log, log.log_start_offset()), &BatchInfo::control);
+  }
+  std::string stored_checkpoint() { return std::string{as_text(disk_.file("/d1/cleaner-offset-checkpoint")->cached)}; }
+  std::uint64_t counter(const std::string& name) { return world_->metrics().counter("squall_broker_cleaner_" + name).value; }
+  void expire_producers(Log& log) { (void)log.state().producers.remove_expired(to_ms(world_->wall_now()), 0); }
+  // Two segments, of which the second replaces half of the first.
+  void put_two_versions(Log& log) {
+    put(log, "a=1 b=1");
+    close_segment(log);
+    put(log, "a=2");
+    close_segment(log);
+  }
+
+  LeaderEpoch epoch_{0};
+};
+
+TEST(OffsetMapTest, StaysWithinItsBufferAndFindsEveryKeyThatItTook) {
+  Random random{1};
+  for (const std::uint64_t bytes_max : {100U, 4'000U, 300'000U}) {
+    OffsetMap map{Offset{7}, bytes_max, 900'000, random};
+    EXPECT_EQ(map.allocated_bytes(), 0U);
+    const auto key = [&](std::int64_t number) { return map.hash(as_bytes(std::to_string(number))); };
+    std::int64_t count = 0;
+    while (map.put(key(count), Offset{7 + count})) ++count;
+    EXPECT_LE(map.allocated_bytes(), bytes_max);
+    EXPECT_GE(static_cast<std::uint64_t>(count), bytes_max / 60);
+    for (std::int64_t number = 0; number < count; ++number) ASSERT_EQ(map.find(key(number)), Offset{7 + number});
+    EXPECT_EQ(map.find(key(count)), std::nullopt);
+    EXPECT_TRUE(map.put(key(0), Offset{1'000'000})) << "a known key needs no room";
+    EXPECT_EQ(map.find(key(0)), Offset{1'000'000});
+    EXPECT_FALSE(map.put(key(0), Offset{std::int64_t{1} << 33}));
+  }
+}
+
+TEST_F(CleanerTest, KeepsTheLatestRecordOfEachKeyWithEveryCodec) {
+  for (std::uint8_t codec = 0; codec < protocol::codec_count; ++codec) {
+    disk_ = {};
+    const protocol::BatchOptions options{.codec = static_cast<protocol::Codec>(codec)};
+    with_table([&](Log& log) {
+      put(log, "a=1 b=1 c=1", options);
+      close_segment(log);
+      put(log, "a=2 c a=3", options);
+      close_segment(log);
+      put(log, "b=active");
+      log.update_high_watermark(log.log_end_offset());
+      const KeyedRecords before = read_committed(log);
+      EXPECT_TRUE(clean());
+      EXPECT_FALSE(clean());
+      EXPECT_EQ(log.segment_count(), 2U);
+      for (const auto& [offset, record] : read_committed(log)) EXPECT_EQ(record, before.at(offset));
+      const ByteBuffer first = bytes_of(log.read(Offset{0}, {.max_bytes = 999, .upper_bound = Offset{7}})->range);
+      EXPECT_EQ(protocol::RecordBatchView{first}.codec(), options.codec);
+      EXPECT_EQ(counter("records_removed_total"), 3U);
+    });
+    EXPECT_EQ(stored_checkpoint(), "0\n1\norders 0 6\n");
+    with_table([&](Log& log) {
+      EXPECT_EQ(contents(log), "1:b=1 4:c 5:a=3 6:b=active");
+      EXPECT_FALSE(clean()) << "the checkpoint has been read";
+    });
+  }
+}
+
+TEST_F(CleanerTest, TombstoneStaysUntilItsHorizon) {
+  with_table([&](Log& log) {
+    put(log, "a=1");
+    put(log, "a b=1");
+    wait_ms(5'000);
+    close_segment(log);
+    ASSERT_TRUE(clean());
+    const ByteBuffer bytes = bytes_of(log.read(Offset{1}, {.max_bytes = 999, .upper_bound = Offset{3}})->range);
+    EXPECT_EQ(delete_horizon_ms(protocol::RecordBatchView{bytes}), to_ms(world_->wall_now()) + 1'000);
+    wait_ms(998);
+    ASSERT_TRUE(touch_and_clean(log));
+    EXPECT_EQ(contents(log), "1:a 2:b=1");
+    ASSERT_TRUE(touch_and_clean(log));
+    EXPECT_EQ(contents(log), "2:b=1");
+  });
+}
+
+TEST_F(CleanerTest, LargestDeleteRetentionKeepsTombstonesForever) {
+  config_.delete_retention_ms = unlimited;
+  with_table([&](Log& log) {
+    put(log, "a");
+    for (int pass = 0; pass < 2; ++pass) ASSERT_TRUE(touch_and_clean(log));
+    EXPECT_EQ(read_committed(log).at(Offset{0}), (KeyedRecord{.key = "a", .value = std::nullopt}));
+  });
+}
+
+TEST_F(CleanerTest, RemovesKeylessRecordsFromBeforeThePolicyChanged) {
+  config_.cleanup_compact = false;
+  with_table([&](Log& log) {
+    put(log, "=keyless a=1");
+    EXPECT_FALSE(touch_and_clean(log));
+    config_.cleanup_compact = true;
+    manager_->config_changed(orders.topic);
+    EXPECT_TRUE(clean());
+    EXPECT_EQ(contents(log), "1:a=1");
+  });
+}
+
+TEST_F(CleanerTest, WaitsForTheDirtyRatioAndTheMinimumLag) {
+  config_.min_cleanable_dirty_ratio_ppm = 500'000;
+  config_.min_compaction_lag_ms = 100;
+  with_table([&](Log& log) {
+    put(log, "a=1 b=1 c=1");
+    close_segment(log);
+    EXPECT_FALSE(clean());
+    wait_ms(100);
+    EXPECT_TRUE(clean());
+    put(log, "a=2");
+    close_segment(log);
+    wait_ms(100);
+    EXPECT_FALSE(clean());
+    put(log, "b=2");
+    close_segment(log);
+    wait_ms(100);
+    put(log, "c=young");
+    close_segment(log);
+    EXPECT_TRUE(clean());
+    EXPECT_EQ(contents(log), "2:c=1 3:a=2 4:b=2 5:c=young");
+  });
+}
+
+TEST_F(CleanerTest, MaximumLagRollsAndCleansAnIdleLog) {
+  config_.min_cleanable_dirty_ratio_ppm = one_in_ppm;
+  config_.max_compaction_lag_ms = 500;
+  settings_ = {.backoff_ms = 50};
+  with_table([&](Log& log) {
+    put(log, "a=1 a=2");
+    log.update_high_watermark(Offset{2});
+    wait_ms(490);
+    EXPECT_EQ(contents(log), "0:a=1 1:a=2");
+    wait_ms(150);
+    EXPECT_EQ(contents(log), "1:a=2");
+  });
+}
+
+TEST_F(CleanerTest, StartsNoFiberWithoutWork) {
+  settings_ = {};
+  with_table([&](Log& log) {
+    const std::size_t fibers = world_->fibers();
+    put(log, "a=1 a=2");
+    wait_ms(20'000);
+    EXPECT_EQ(world_->fibers(), fibers);
+    EXPECT_TRUE(world_->metrics().counters().empty());
+  });
+}
+
+TEST_F(CleanerTest, StopsAtTheHighWatermarkAndAtAnOpenTransaction) {
+  with_table([&](Log& log) {
+    put(log, "a=1");
+    close_segment(log);
+    put(log, "a=2");
+    ASSERT_TRUE(log.roll().has_value());
+    EXPECT_TRUE(clean());
+    EXPECT_EQ(contents(log), "0:a=1");
+    put(log, "a=open", by(1, 0));
+    close_segment(log);
+    EXPECT_TRUE(clean());
+    EXPECT_EQ(contents(log), "1:a=2");
+  });
+}
+
+TEST_F(CleanerTest, RemovesAbortedRecordsAndLaterTheirMarker) {
+  with_table([&](Log& log) {
+    put(log, "a=1");
+    put(log, "a=aborted b=aborted", by(1, 0));
+    put(log, "c=1", by(2, 0));
+    close_segment(log);
+    ASSERT_TRUE(append_marker(log, ProducerId{1}, false).has_value());
+    ASSERT_TRUE(append_marker(log, ProducerId{2}, true).has_value());
+    expire_producers(log);
+    ASSERT_TRUE(touch_and_clean(log));
+    EXPECT_EQ(counter("records_removed_total"), 2U);
+    wait_ms(5'000);
+    ASSERT_TRUE(touch_and_clean(log));
+    EXPECT_EQ(marker_count(log), 2) << "the horizon starts in the first pass that finds no data";
+    EXPECT_TRUE(log.aborted_transactions(Offset{0}, log.log_end_offset())->empty());
+    wait_ms(1'000);
+    ASSERT_TRUE(touch_and_clean(log));
+    EXPECT_EQ(marker_count(log), 1) << "the committed transaction still has a record";
+    EXPECT_EQ(contents(log), "0:a=1 3:c=1");
+  });
+}
+
+TEST_F(CleanerTest, KeepsAMarkerThatAProducerSnapshotNeeds) {
+  with_table([&](Log& log) {
+    put(log, "a=aborted", by(1, 0));
+    close_segment(log);
+    ASSERT_TRUE(append_marker(log, ProducerId{1}, false).has_value());
+    expire_producers(log);
+    config_.segment_bytes = 100;  // no two segments are merged
+    manager_->config_changed(orders.topic);
+    for (int pass = 0; pass < 4; ++pass) {
+      ASSERT_TRUE(touch_and_clean(log));
+      wait_ms(1'000);
+    }
+    ASSERT_EQ(log.truncate_to(Offset{2}), Offset{2});
+    ASSERT_EQ(marker_count(log), 1);
+    EXPECT_EQ(log.last_stable_offset(), Offset{2});
+  });
+}
+
+TEST_F(CleanerTest, FollowerOfACleanedLogLearnsItsProducersEpochsAndEnd) {
+  with_table([&](Log& log) {
+    for (std::int32_t sequence = 0; sequence < 8; ++sequence) put(log, "a=old", by(1, sequence, false));
+    for (const int epoch : {1, 1, 3, 4}) {
+      epoch_ = LeaderEpoch{epoch};
+      put(log, "a=new");
+    }
+    put(log, "b");
+    close_segment(log);
+    ASSERT_TRUE(clean());
+    config_.segment_bytes = 200;
+    const auto follower = *manager_->create_log({"copy", PartitionIndex{0}}, Uuid{1, 1});
+    replicate_log(log, *follower);
+    EXPECT_EQ(contents(*follower), "11:a=new 12:b");
+    EXPECT_EQ(follower->leader_epochs(), log.leader_epochs());
+    for (std::int32_t sequence = 3; sequence < 8; ++sequence) {
+      const auto retry = append(*follower, {.producer = ProducerId{1}, .sequence = sequence});
+      EXPECT_TRUE(retry && retry->duplicate && retry->first_offset == Offset{sequence});
+    }
+  });
+}
+
+TEST_F(CleanerTest, SmallMapTakesSeveralPassesEvenWithinOneBatch) {
+  settings_.dedupe_buffer_bytes = 0;
+  config_.delete_retention_ms = 0;
+  with_table([&](Log& log) {
+    put(log, "a=1 b=1 c=1 d=1");
+    put(log, "a=2 b c=2 d");
+    close_segment(log);
+    int passes = 0;
+    while (clean()) ++passes;
+    EXPECT_EQ(passes, 8);
+    EXPECT_EQ(contents(log), "4:a=2 5:b 6:c=2 7:d");
+  });
+}
+
+TEST_F(CleanerTest, MergesUpToTheSegmentSizeAndRewritesNothingUnchanged) {
+  config_.segment_bytes = 160;  // two batches
+  with_table([&](Log& log) {
+    for (const char* record : {"a=1", "b=1", "c=1", "d=1"}) {
+      put(log, record);
+      close_segment(log);
+    }
+    ASSERT_TRUE(clean());
+    EXPECT_EQ(log.segment_count(), 3U);
+    const std::uint64_t written = counter("bytes_written_total");
+    ASSERT_TRUE(touch_and_clean(log));
+    EXPECT_EQ(counter("bytes_written_total"), written);
+    put(log, "d=2");
+    ASSERT_TRUE(touch_and_clean(log));
+    EXPECT_EQ(contents(log), "0:a=1 1:b=1 2:c=1 5:d=2");
+  });
+}
+
+TEST_F(CleanerTest, FileRangeOutlivesTheSwapAndAPauseDelaysIt) {
+  with_table([&](Log& log) {
+    put_two_versions(log);
+    const FileRange range = log.read(Offset{0}, {.max_bytes = 999, .upper_bound = Offset{3}})->range;
+    const ByteBuffer before = bytes_of(range);
+    {
+      const CleaningPause pause{log};
+      EXPECT_FALSE(clean());
+    }
+    EXPECT_TRUE(clean());
+    wait_ms(1);
+    EXPECT_EQ(bytes_of(range), before);
+  });
+}
+
+TEST_F(CleanerTest, RateLimitSlowsAPassButNotTheRemovalOfItsLog) {
+  settings_.io_bytes_per_second_max = 100;
+  with_table([&](Log& log) {
+    put_two_versions(log);
+    ASSERT_TRUE(clean());
+    const auto due_ms = static_cast<double>(counter("bytes_read_total") + counter("bytes_written_total")) * 10;
+    EXPECT_NEAR(static_cast<double>(counter("busy_ms_total")), due_ms, 150);
+    put_two_versions(log);
+    auto pass = runtime::start_task(*world_, "pass", [&] { return clean(); });
+    wait_ms(2'000);
+    const Instant asked = world_->now();
+    ASSERT_TRUE(manager_->remove_log(orders).has_value());
+    EXPECT_LE(world_->now() - asked, std::chrono::milliseconds{100});
+    EXPECT_EQ(pass.join(), false);
+    ASSERT_TRUE(manager_->create_log(orders, Uuid{9, 9}).has_value());
+    EXPECT_EQ(stored_checkpoint(), "0\n0\n") << "the new log must not inherit the entry";
+  });
+  EXPECT_TRUE(failed_dirs_.empty());
+}
+
+TEST_F(CleanerTest, TruncationInterruptsAPassAndLowersTheCheckpoint) {
+  settings_.io_bytes_per_second_max = 1'000;
+  with_table([&](Log& log) {
+    for (const char* record : {"a=1", "b=1", "b=2", "b=3"}) put(log, record);
+    close_segment(log);
+    ASSERT_TRUE(clean());
+    put_two_versions(log);
+    auto pass = runtime::start_task(*world_, "pass", [&] { return clean(); });
+    wait_ms(300);
+    EXPECT_EQ(log.truncate_to(Offset{2}), Offset{1}) << "a log does not end in a gap";
+    EXPECT_EQ(pass.join(), false);
+    EXPECT_EQ(stored_checkpoint(), "0\n1\norders 0 1\n");
+    put(log, "a");
+    ASSERT_TRUE(touch_and_clean(log));
+    EXPECT_EQ(contents(log), "1:a");
+    EXPECT_EQ(counter("failures_total"), 0U);
+  });
+}
+
+TEST_F(CleanerTest, RetentionAppliesToCleanedSegments) {
+  config_.cleanup_delete = true;
+  config_.retention_ms = 1'000;
+  with_table([&](Log& log) {
+    put_two_versions(log);
+    ASSERT_TRUE(clean());
+    EXPECT_EQ(log.delete_old_segments(), 0U);
+    wait_ms(1'000);
+    put(log, "c=1 c=2");
+    close_segment(log);
+    EXPECT_EQ(log.delete_old_segments(), 1U);
+    ASSERT_TRUE(clean());
+    EXPECT_EQ(contents(log), "4:c=2");
+  });
+}
+
+TEST_F(CleanerTest, CorruptLogIsLeftAloneAndStopsNoOther) {
+  with_table([&](Log& log) {
+    const auto other = *manager_->create_log({"other", PartitionIndex{0}}, Uuid{1, 1});
+    put_two_versions(log);
+    put_two_versions(*other);
+    wait_ms(1);
+    std::uint8_t& byte = disk_.file(path("00000000000000000002.log"))->cached.back();
+    byte ^= 1U;
+    EXPECT_TRUE(clean());
+    EXPECT_EQ(contents(*other), "1:b=1 2:a=2");
+    EXPECT_EQ(world_->count(EventName::log_uncleanable), 1U);
+    const runtime::Gauge& uncleanable = world_->metrics().gauge("squall_broker_cleaner_uncleanable_partitions");
+    EXPECT_EQ(uncleanable.value, 1);
+    byte ^= 1U;
+    EXPECT_EQ(contents(log), "0:a=1 1:b=1 2:a=2");
+    EXPECT_FALSE(clean());
+    wait_ms(settings_.backoff_ms);
+    EXPECT_TRUE(clean());
+    EXPECT_EQ(uncleanable.value, 0);
+  });
+}
+
+TEST_F(CleanerTest, FullDiskPostponesTheCleaningAndLeavesNoFile) {
+  with_table([&](Log& log) {
+    put_two_versions(log);
+    world_->fault = [](std::string_view call, const std::string& file) {
+      return call == "open" && file.ends_with("timeindex.cleaned") ? std::optional{runtime::IoError::no_space} : std::nullopt;
+    };
+    EXPECT_FALSE(clean());
+    EXPECT_EQ(disk_.file(path("00000000000000000000.log.cleaned")), nullptr);
+    world_->fault = {};
+    wait_ms(settings_.backoff_ms);
+    EXPECT_TRUE(clean());
+  });
+  EXPECT_TRUE(failed_dirs_.empty());
+}
+
+TEST_F(CleanerTest, TimestampSearchesSkipRemovedRecords) {
+  with_table([&](Log& log) {
+    const std::int64_t start_ms = to_ms(world_->wall_now());
+    world_->wall += std::chrono::milliseconds{900};
+    put(log, "a=1");
+    world_->wall -= std::chrono::milliseconds{900};
+    put(log, "a=2");
+    wait_ms(10);
+    put(log, "b=1");
+    close_segment(log);
+    ASSERT_TRUE(clean());
+    EXPECT_EQ(log.offset_for_timestamp(start_ms, Offset{3})->value_or(TimestampOffset{}).offset, Offset{1});
+    EXPECT_EQ(log.offset_of_max_timestamp()->value_or(TimestampOffset{}).offset, Offset{2});
+  });
+}
+
+}  // namespace
+}  // namespace squall::log

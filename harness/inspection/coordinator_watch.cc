@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 
 #include "broker/config/config.h"
 #include "broker/groups/group_observer.h"
@@ -25,6 +26,8 @@ struct CoordinatorWatch::Shared {
   MemberProgress progress;
   // By partition and leader epoch: the log offset up to which responses have acknowledged records.
   std::map<broker::ReplicaKey, std::map<LeaderEpoch, Acknowledged>> acknowledged{};
+  // Groups and client ids of the classic members that a consumer group has evicted.
+  std::set<std::pair<std::string, std::string>> evicted_classic_members{};
 };
 
 class CoordinatorWatch::Process final : public broker::GroupObserver {
@@ -223,6 +226,17 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
 
   void classic_member_evicted(const std::string& group, const std::string& client_id) override {
     run_.checks.groups().released->evicted(group, client_id);
+    process_.shared.evicted_classic_members.emplace(group, client_id);
+  }
+
+  void classic_member_committed_unowned(const std::string& group, const std::string& client_id, const CommitKey& key,
+                                        std::int32_t generation, std::int64_t offset) override {
+    if (!process_.shared.evicted_classic_members.contains({group, client_id})) return;
+    run_.checks.groups().commits->accepted_from_former_owner(
+        {.group = group,
+         .partition = run_.checks.history().partition_id(key.first, key.second),
+         .generation = generation,
+         .offset = offset});
   }
 
   void group_upgraded(const std::string& group, std::int32_t generation) override {

@@ -255,6 +255,21 @@ TEST_F(GroupChecksTest, CommitMayReachAResetPositionButNotExceedIt) {
   EXPECT_THAT(broken(), ElementsAre("commits_kept"));
 }
 
+TEST_F(GroupChecksTest, OnlyTheCommitOfAnEvictedFormerOwnerIsExemptFromTheOrderOfGenerations) {
+  write(30);
+  CommitsKept& commits = *checks.groups().commits;
+  const GroupCommit zombie{.group = billing, .partition = first, .generation = 3, .offset = 10};
+  commits.sent(zombie);
+  commits.accepted_from_former_owner(zombie);
+  commits.done(checks.history(), zombie);
+  commit(20, 5, 6, 2);
+  found(20, 7, 4);
+  EXPECT_THAT(broken(), IsEmpty());
+  commit(25, 8, 9, 3);
+  commit(20, 10, 11, 2);
+  EXPECT_THAT(broken(), ElementsAre("commits_kept"));
+}
+
 TEST_F(GroupChecksTest, ACommitOfAGenerationThatIsOverIsNoticed) {
   write(30);
   commit(10, 1, 2, 3);

@@ -32,6 +32,10 @@ class AuditHost {
   virtual void group_deleted(const std::string& group) = 0;
   // A consumer group evicted a member that uses the classic protocol.
   virtual void classic_member_evicted(const std::string& /*group*/, const std::string& /*client_id*/) {}
+  // A consumer group accepted a classic member's commit for a partition that the member neither has nor is revoking.
+  virtual void classic_member_committed_unowned(const std::string& /*group*/, const std::string& /*client_id*/,
+                                                const CommitKey& /*key*/, std::int32_t /*generation*/,
+                                                std::int64_t /*offset*/) {}
   // A classic group in this generation was converted to a consumer group.
   virtual void group_upgraded(const std::string& /*group*/, std::int32_t /*generation*/) {}
   // Not called for a member that this coordinator knows only from its log.

@@ -35,6 +35,21 @@ void check_committed_offsets(const AuditStep& step) {
   }
 }
 
+void report_unowned_commits(const AuditStep& step) {
+  const auto* const request = step.accepted<protocol::OffsetCommitRequest>();
+  const LoggedMember* const member = request == nullptr ? nullptr : step.log.find(request->member_id);
+  if (member == nullptr || !member->is_classic()) return;
+  for (const auto& topic : request->topics) {
+    const auto known = step.step.at.topics->find(topic.name);
+    for (const auto& partition : topic.partitions) {
+      if (!known || member->owned_since.contains({known->id, partition.partition_index})) continue;
+      step.host.classic_member_committed_unowned(step.group_id, member->metadata.client_id,
+                                                 {topic.name, partition.partition_index},
+                                                 request->generation_id_or_member_epoch, partition.committed_offset);
+    }
+  }
+}
+
 void check_pending_offsets(const AuditStep& step) {
   const auto* const request = step.accepted<broker::TransactionalCommit>();
   if (request == nullptr) {
@@ -136,6 +151,7 @@ void check_loaded_offsets(const AuditStep& step) {
 
 void audit_offsets(const AuditStep& step) {
   check_committed_offsets(step);
+  report_unowned_commits(step);
   check_pending_offsets(step);
   check_deleted_offsets(step);
   check_deleted_pending_offsets(step);

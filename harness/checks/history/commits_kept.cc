@@ -26,15 +26,21 @@ void CommitsKept::refused(const GroupCommit& commit) {
   if (const auto found = under_way(writes, commit); found != writes.end()) writes.erase(found);
 }
 
+void CommitsKept::accepted_from_former_owner(const GroupCommit& commit) {
+  for (Write& one : writes_of(commit)) {
+    if (one.done == end_of_time && one.offset == commit.offset && one.generation == commit.generation) one.is_ordered = false;
+  }
+}
+
 void CommitsKept::done(const History& history, const GroupCommit& commit) {
   Register& writes = writes_of(commit);
   const Instant intact_since = history.group_intact_since(commit.group);
   if (const auto found = under_way(writes, commit); found != writes.end()) {
     found->done = commit.at;
     const auto newer = std::ranges::find_if(writes, [&](const Write& one) {
-      return one.sent >= intact_since && one.generation > commit.generation && one.done < found->sent;
+      return one.is_ordered && one.sent >= intact_since && one.generation > commit.generation && one.done < found->sent;
     });
-    if (newer != writes.end()) {
+    if (newer != writes.end() && found->is_ordered) {
       violated(commit.at, fmt::format("a member of generation {} of group \"{}\" commits offset {} for {}, where generation {} "
                                       "had committed before",
                                       commit.generation, commit.group, commit.offset,
@@ -76,7 +82,7 @@ void CommitsKept::found(const History& history, const CommitFound& found) {
   // The latest generation that had committed: what one before it sent was done until then, or refused.
   std::int32_t latest = -1;
   for (const Write& one : writes) {
-    if (one.sent >= intact_since && one.done < found.asked && one.generation <= found.generation)
+    if (one.is_ordered && one.sent >= intact_since && one.done < found.asked && one.generation <= found.generation)
       latest = std::max(latest, one.generation);
   }
   // After a permitted loss any earlier commit may be the current one, until a new commit replaces it.
@@ -84,7 +90,7 @@ void CommitsKept::found(const History& history, const CommitFound& found) {
   const auto expiry = expired_.find({std::string{found.group}, found.partition});
   const bool none_done = latest < 0 || (expiry != expired_.end() && expiry->second >= over);
   const auto may_stand = [&](const Write& one) {
-    return one.done >= over && (one.generation >= latest || one.sent < intact_since);
+    return one.done >= over && (one.generation >= latest || !one.is_ordered || one.sent < intact_since);
   };
   if (found.offset < 0
           ? none_done

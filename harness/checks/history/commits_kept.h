@@ -51,6 +51,9 @@ class CommitsKept final : public Check {
   void expired(std::string_view group, PartitionId partition, Instant at) { expired_[{std::string{group}, partition}] = at; }
   // A member has reset its position. No client may have seen the records before it, for example with acks=1.
   void position_reset(PartitionId partition, std::int64_t offset);
+  // The coordinator has accepted this commit from an evicted classic member that does not own the partition. As in Kafka, such
+  // a member rejoins a consumer group under its old id and gets the latest epoch, so its epoch does not order the commit.
+  void accepted_from_former_owner(const GroupCommit& commit);
   void found(const History& history, const CommitFound& found);
 
  private:
@@ -59,6 +62,7 @@ class CommitsKept final : public Check {
     std::int64_t offset = -1;
     Instant sent{};
     Instant done{};
+    bool is_ordered = true;  // by its generation
   };
   using Register = std::vector<Write>;  // those that may still be read
 

@@ -103,7 +103,9 @@ void add_producers(Draft& draft, const Choices& choices) {
 }
 
 void add_consumers(Draft& draft, const Choices& choices) {
-  if (!draft.has_brokers() || !choices.percent("present", draft.focus == Focus::groups ? 10 : 80)) return;
+  const bool has_readers =
+      draft.focus == Focus::groups || draft.focus == Focus::compaction || draft.focus == Focus::transactions;
+  if (!draft.has_brokers() || !choices.percent("present", has_readers ? 10 : 80)) return;
   Table consumer;
   consumer.word("consume", "orders").time("max_wait", draft.timer(choices, "max wait", 20, 70));
   if (choices.percent("from the end", 10)) consumer.word("from", "latest");

@@ -14,7 +14,7 @@ namespace squall::generator {
 enum class Mode : std::uint8_t { single_node, kraft, zookeeper_mode, migration, ensemble };
 
 // The subsystem that a scenario concentrates its load and faults on. The others still get a share.
-enum class Focus : std::uint8_t { storage, replication, metadata, groups, znodes };
+enum class Focus : std::uint8_t { storage, replication, metadata, groups, znodes, compaction, transactions };
 
 struct Topic {
   std::string name;
@@ -56,6 +56,7 @@ struct Draft {
   bool followers_wait_for_bytes = false;  // replica.fetch.min.bytes is set
   bool creates_single_replicas = false;   // set by the admin clients
   bool removes_zookeeper_broker = false;  // set by the operator
+  bool has_transactions = false;          // set by the table and the transactions
   bool offsets_age = false;               // the coordinator's clock jumps; set by the groups
   bool limits_group_records = false;      // to a few KB; set by the groups
   // If not 0, every batch has one record of this size, and limits are multiples of the batch size, so they are met exactly.

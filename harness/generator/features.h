@@ -29,6 +29,12 @@ void add_znode_clients(Draft& draft, const Choices& choices);
 // group_feature.cc
 void add_groups(Draft& draft, const Choices& choices);
 
+// compaction_feature.cc
+void add_compaction(Draft& draft, const Choices& choices);
+
+// transaction_feature.cc
+void add_transactions(Draft& draft, const Choices& choices);
+
 // stale_replica_feature.cc
 void add_stale_replica(Draft& draft, const Choices& choices);
 

@@ -28,6 +28,8 @@ constexpr auto features = std::to_array<Feature>({
     {"groups", add_groups},
     {"admin", add_admin_clients},
     {"znodes", add_znode_clients},
+    {"compaction", add_compaction},
+    {"transactions", add_transactions},
     {"stale replica", add_stale_replica},
     {"patterns", add_fault_patterns},
     {"disk patterns", add_disk_patterns},
@@ -41,8 +43,8 @@ constexpr auto features = std::to_array<Feature>({
 constexpr auto mode_names = std::to_array<std::string_view>(
     {"fuzz:single_node", "fuzz:kraft", "fuzz:zookeeper_mode", "fuzz:migration", "fuzz:ensemble"});
 // By the value of Focus.
-constexpr auto focus_names =
-    std::to_array<std::string_view>({"storage", "replication", "metadata", "consumer groups", "znodes"});
+constexpr auto focus_names = std::to_array<std::string_view>(
+    {"storage", "replication", "metadata", "consumer groups", "znodes", "compaction", "transactions"});
 
 std::string scenario_text(const Draft& draft) {
   std::string text =

@@ -9,8 +9,14 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-Focus sample_focus(Mode mode, const Choices& choices) {
+Focus sample_focus(Mode mode, RequiredFeature required, const Choices& choices) {
   using enum Focus;
+  if (required == RequiredFeature::compaction) return compaction;
+  if (required == RequiredFeature::transactions) return transactions;
+  if (mode != Mode::migration && mode != Mode::ensemble) {
+    if (choices.percent("on transactions", 12)) return transactions;
+    if (choices.percent("on compaction", 10)) return compaction;
+  }
   switch (mode) {
     case Mode::single_node: return choices.weighted<Focus>("focus", {{storage, 3}, {groups, 2}, {metadata, 1}});
     case Mode::kraft: return choices.weighted<Focus>("focus", {{replication, 6}, {metadata, 6}, {groups, 5}, {storage, 1}});
@@ -32,8 +38,9 @@ void sample_nodes(Draft& draft, const Choices& choices) {
   }
   // A node costs CPU time whether or not anything happens to it, so the subsystems out of focus are mostly small.
   const bool on_metadata = draft.focus == Focus::metadata;
-  draft.brokers = on_metadata || draft.focus == Focus::groups ? choices.one_of("brokers", {1, 2, 2, 2, 3, 3, 3, 3, 4})
-                                                              : choices.one_of("brokers", {2, 2, 3, 3, 3, 3, 3, 4, 4, 5});
+  draft.brokers = on_metadata || draft.focus == Focus::groups || draft.focus == Focus::transactions
+                      ? choices.one_of("brokers", {1, 2, 2, 2, 3, 3, 3, 3, 4})
+                      : choices.one_of("brokers", {2, 2, 3, 3, 3, 3, 3, 4, 4, 5});
   if (draft.mode != Mode::kraft) {
     draft.brokers = std::max<std::int64_t>(draft.brokers, 2);
     draft.ensemble = choices.one_of("ensemble", {1, 1, 1, 3, 3});
@@ -49,7 +56,7 @@ void sample_nodes(Draft& draft, const Choices& choices) {
 void sample_time_scale(Draft& draft, const Choices& choices) {
   // Long runs reach the timers that cannot be shortened, such as the retention of offsets.
   const bool slow = choices.percent("slow", draft.focus == Focus::groups ? 20 : 4);
-  const std::int64_t shortest = draft.focus == Focus::groups ? 600 : 200;
+  const std::int64_t shortest = draft.focus == Focus::groups || draft.focus == Focus::transactions ? 600 : 200;
   draft.unit =
       slow ? milliseconds{choices.between("unit", 5000, 15'000)} : milliseconds{choices.scaled("unit", shortest, 2000)};
   draft.calm = draft.mode != Mode::migration && !draft.damages_storage && choices.percent("calm", 12);
@@ -91,7 +98,10 @@ void add_topology(Draft& draft, const Choices& choices) {
       choices.weighted<Mode>("mode", {{kraft, 54}, {single_node, 13}, {zookeeper_mode, 16}, {ensemble, 11}, {migration, 6}});
   const bool must_damage = draft.required == RequiredFeature::storage;
   if (must_damage) draft.mode = choices.weighted<Mode>("mode", {{kraft, 4}, {zookeeper_mode, 1}});
-  draft.focus = sample_focus(draft.mode, choices);
+  if (draft.required == RequiredFeature::compaction || draft.required == RequiredFeature::transactions) {
+    draft.mode = choices.weighted<Mode>("mode", {{kraft, 13}, {single_node, 3}, {zookeeper_mode, 4}});
+  }
+  draft.focus = sample_focus(draft.mode, draft.required, choices);
   sample_nodes(draft, choices);
   draft.damages_storage =
       must_damage || ((draft.mode == kraft || draft.mode == zookeeper_mode) && choices.percent("damage", 12));

@@ -13,6 +13,7 @@
 #include "harness/targets/node_inspector.h"
 #include "harness/workloads/table_restorer.h"
 #include "harness/workloads/workloads.h"
+#include "protocol/internal_topics.h"
 
 namespace squall::scenarios {
 namespace {
@@ -81,6 +82,11 @@ void TableWatch::start() {
 void TableWatch::sample() {
   if (partitions_.empty()) return;
   const History& history = run_.checks.history();
+  for (PartitionId id = 0; id < history.size(); ++id) {
+    const PartitionHistory& partition = history.partition(id);
+    if (partition.topic() != protocol::transaction_state_topic_name || partition.excused_until() == Instant{}) continue;
+    run_.checks.tables().transactions_lost();
+  }
   for (Watched& table : partitions_) {
     const auto state = run_.view().partition(history.partition(table.id).topic(), history.partition(table.id).partition());
     if (state && state->replicas.size() == 1 && run_.plan.replication_of(table.workload->topic) == 1) continue;

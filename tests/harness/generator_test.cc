@@ -83,6 +83,8 @@ TEST(Generator, SamplesEveryNumericSetting) {
       // Bounds of group settings, which no workload changes.
       "group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms",
       "group.consumer.min.heartbeat.interval.ms", "group.consumer.max.heartbeat.interval.ms",
+      // Without the cleaner, a run would test less.
+      "log.cleaner.enable",
       // Preallocation reserves nothing on a simulated disk.
       "squall.log.reserve.bytes",
       // A low value makes the broker reject correct clients.

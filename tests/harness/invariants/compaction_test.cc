@@ -143,6 +143,21 @@ TEST_F(CompactionRules, MarkerOutlivesItsDataAndTheLastBatchOfAProducerStays) {
   EXPECT_EQ(clean({data, abort}, {abort}), std::nullopt);
 }
 
+TEST_F(CompactionRules, CompleteCleaningLeavesNoObsoleteRecord) {
+  const auto uncleaned = [](const Batches& log, bool horizons_pass) {
+    return find_uncleaned(log, Offset{0}, Offset{10}, horizons_pass).value_or("nothing");
+  };
+  const LoggedBatch data = transactional_at(1, "k");
+  const LoggedBatch abort = transactional_at(2, "abort");
+  const LoggedBatch commit = transactional_at(3, "commit");
+  EXPECT_EQ(uncleaned({old_value, new_value}, false), "the superseded record at offset 0");
+  EXPECT_EQ(uncleaned({data, abort}, false), "the aborted record at offset 1");
+  EXPECT_EQ(uncleaned({tombstone}, true), "the expired tombstone at offset 1");
+  EXPECT_EQ(uncleaned({abort, commit}, true), "the expired marker at offset 2");
+  EXPECT_EQ(uncleaned({tombstone, abort, commit}, false), "nothing");
+  EXPECT_EQ(uncleaned({old_value, emptied(data), abort, commit}, true), "nothing");
+}
+
 TEST_F(CompactionRules, ReplicasMayDifferOnlyInWhatACleanerRemoves) {
   EXPECT_EQ(compare({old_value, new_value, last}, {new_value, last}), std::nullopt);
   EXPECT_THAT(compare({old_value, new_value, last}, {old_value, last}, true), Optional(HasSubstr("b lacks offset 1")));

@@ -39,6 +39,7 @@ TableExample table_example(std::string_view name) {
       {"pipeline",
        {"workload[2]",
         "[[topic]]\nname = 'i'\n" + workload + "produce = 'i'\n[[workload]]\ntransactions = 't'\ninput = 'i'\n"}},
+      {"table client", {"workload[1]", workload + "table = 't'\n"}},
       {"fault", {"fault[1]", "[[fault]]\nat = '1s'\ncrash = {}\n"}},
       {"swarm", {"swarm", "[swarm]\ncount = 1\nbetween = '1s'\nfaults = ['crash']\n"}},
       {"migration", {"migration", "[cluster]\nensemble = 3\nbrokers = 3\ncontrollers = 3\n[migration]\n"}},
@@ -137,6 +138,8 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
       {"producer.rate_changes", {"rate = '1/s'\n", "[{ at = '1s', to = '7/s' }]"}},
       {"group member.partition_work", {"", "{ 0 = '7ms' }"}},
       {"znode client.operations", {"", "['set']"}},
+      {"table client.record_size", {"", "70"}},
+      {"table client.in_flight", {"", "2"}},
       {"znode client.data_size", {"", "70"}},
       {"recovery bounds.events", {"", "{ isr-shrunk = 0 }"}},
   };
@@ -145,7 +148,7 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
       "cluster.properties", "topic.name",    "workload.produce",        "workload.consume", "workload.admin",
       "workload.znodes",    "consumer.mode", "admin client.operations", "fault.at",         "fault.on",
       "fault.after",        "swarm.faults",  "workload.transactions",   "pipeline.input",   "swarm.count",
-      "swarm.between"};
+      "swarm.between",      "workload.table"};
   // For the keys that need more servers or clients than their table's example has.
   const std::string cluster = "[cluster]\nensemble = 3\nbrokers = 3\ncontrollers = 3\nracks = 2\n[migration]\n";
   const std::string clients =

@@ -1,0 +1,163 @@
+#include "harness/checks/history/table_checks.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "harness/language/parse.h"
+
+namespace squall::scenarios {
+namespace {
+
+class TableChecksTest : public testing::Test {
+ protected:
+  using Outcome = TableWrite::Outcome;
+
+  TableChecksTest() { tables.add_partition(id, rules); }
+
+  static Instant at_second(std::int64_t second) { return Instant{} + std::chrono::seconds{second}; }
+
+  // Writes the key "k" at second 1. Returns the record as a restore would read it.
+  RestoredRecord put(std::int64_t offset, Outcome outcome = Outcome::committed, bool is_delete = false) {
+    const WriteId write = tables.add(
+        {.partition = id, .key = "k", .is_delete = is_delete, .sent = at_second(1), .outcome = outcome, .offset = offset});
+    return {.offset = offset, .key = "k", .write = write, .is_tombstone = is_delete};
+  }
+  RestoredRecord erase(std::int64_t offset, Outcome outcome = Outcome::committed) { return put(offset, outcome, true); }
+
+  // Returns the names of the violated checks.
+  std::vector<std::string> restore(std::vector<RestoredRecord> records, std::int64_t second = 2, std::int64_t end = 10) {
+    tables.restored({.partition = id,
+                     .start = log_start,
+                     .end = end,
+                     .begun = at_second(second),
+                     .at = at_second(second),
+                     .is_final = is_final,
+                     .records = std::move(records)});
+    return std::exchange(violations, {});
+  }
+  static std::vector<std::string> only(const char* check) { return {check}; }
+
+  const std::vector<std::string> none{};
+  std::vector<std::string> violations;
+  CheckList list{[this](const Finding& finding) { violations.emplace_back(finding.check); }};
+  History history;
+  PartitionId id = history.partition_id("users", 0);
+  TableRules rules{.delete_retention = std::chrono::seconds{10}};
+  TableChecks tables{list, history};
+  std::int64_t log_start = 0;
+  bool is_final = false;
+};
+
+TEST_F(TableChecksTest, LatestValueMustSurvive) {
+  const RestoredRecord first = put(0);
+  const RestoredRecord second = put(1);
+  EXPECT_EQ(restore({first, second}), none);
+  EXPECT_EQ(restore({second}), none);
+  EXPECT_EQ(restore({first}), only("table_latest_survives"));
+  EXPECT_EQ(restore({}), only("table_latest_survives"));
+}
+
+TEST_F(TableChecksTest, WriteAfterTheEndHidesAValueExceptInTheFinalRestore) {
+  put(0);
+  put(12);
+  EXPECT_EQ(restore({}), none);
+  is_final = true;
+  EXPECT_EQ(restore({}), only("table_latest_survives"));
+}
+
+TEST_F(TableChecksTest, DeleteWithUnknownOutcomeHidesAValueOnlyAfterItsHorizon) {
+  put(0);
+  erase(-1, Outcome::unknown);
+  is_final = true;
+  EXPECT_EQ(restore({}, 10), only("table_latest_survives"));
+  EXPECT_EQ(restore({}, 11), none);
+}
+
+TEST_F(TableChecksTest, OnlyAPermittedLossOrRetentionWaivesAKey) {
+  put(0);
+  log_start = 1;
+  EXPECT_EQ(restore({}), only("table_latest_survives"));
+  rules.has_retention = true;
+  tables.add_partition(id, rules);
+  EXPECT_EQ(restore({}), none);
+  put(5);
+  history.partition(id).excuse(6, at_second(2));
+  EXPECT_EQ(restore({}, 3), only("table_latest_survives"));
+  history.partition(id).excuse(5, at_second(2));
+  EXPECT_EQ(restore({}, 3), none);
+}
+
+TEST_F(TableChecksTest, DeletedKeyMustNotReturnBeforeTheHorizon) {
+  const RestoredRecord value = put(0);
+  const RestoredRecord tombstone = erase(1);
+  tables.replica_lags(id, at_second(2));
+  EXPECT_EQ(restore({value, tombstone}), none);
+  EXPECT_EQ(restore({}), none);
+  EXPECT_EQ(restore({value}), only("table_deletes_kept"));
+}
+
+TEST_F(TableChecksTest, AfterTheHorizonASecondRestoreConfirmsAReturnedKey) {
+  const RestoredRecord value = put(0);
+  erase(1);
+  tables.replica_lags(id, at_second(10));
+  EXPECT_EQ(restore({value}, 20), none);
+  EXPECT_EQ(restore({value}, 21), only("table_deletes_kept"));
+  EXPECT_THAT(tables.returned_keys(), testing::IsEmpty());
+}
+
+TEST_F(TableChecksTest, KeyThatALaggingReplicaBringsBackIsReportedAndWaived) {
+  const RestoredRecord value = put(0);
+  erase(1);
+  tables.replica_lags(id, at_second(11));
+  EXPECT_EQ(restore({value}, 20), none);
+  EXPECT_EQ(restore({value}, 21), none);
+  EXPECT_THAT(tables.returned_keys().at(id), testing::ElementsAre("k"));
+}
+
+TEST_F(TableChecksTest, AbortedAndOpenWritesAreHiddenWhileMarkersAreReliable) {
+  rules.is_transactional = true;
+  tables.add_partition(id, rules);
+  const RestoredRecord aborted = put(0, Outcome::aborted);
+  EXPECT_EQ(restore({put(1, Outcome::unknown)}), none);
+  EXPECT_EQ(restore({put(2, Outcome::open)}), only("table_aborts_hidden"));
+  tables.replica_lags(id, at_second(10));
+  EXPECT_EQ(restore({aborted}), only("table_aborts_hidden"));
+  tables.replica_lags(id, at_second(11));
+  EXPECT_EQ(restore({aborted}), none);
+}
+
+TEST_F(TableChecksTest, YoungRecordsMustAllBeRead) {
+  rules.min_lag = std::chrono::seconds{5};
+  tables.add_partition(id, rules);
+  put(0);
+  const RestoredRecord second = put(1);
+  EXPECT_EQ(restore({second}, 5), only("table_lag_respected"));
+  EXPECT_EQ(restore({second}, 6), none);
+}
+
+TEST_F(TableChecksTest, RecordsKeepTheirContentOffsetAndOrder) {
+  const RestoredRecord first = put(0);
+  const RestoredRecord second = put(1);
+  RestoredRecord changed = second;
+  changed.timestamp_ms = 7;
+  EXPECT_EQ(restore({changed}), only("table_records_intact"));
+  RestoredRecord copy = second;
+  copy.offset = 2;
+  EXPECT_EQ(restore({second, copy}), only("table_records_intact"));
+  EXPECT_THAT(restore({second, first}), testing::Contains("table_records_intact"));
+}
+
+TEST(TableWorkload, OtherWorkloadsMayNotUseItsTopic) {
+  const std::string table = "title = 't'\n[[topic]]\nname = 't'\n[[workload]]\ntable = 't'\n";
+  EXPECT_TRUE(parse_scenario(table + "[[workload]]\ntable = 't'\n", "x.toml", "x"));
+  const auto shared = parse_scenario(table + "[[workload]]\nconsume = 't'\n", "x.toml", "x");
+  ASSERT_FALSE(shared);
+  EXPECT_THAT(shared.error().to_string(), testing::HasSubstr("\"t\" is the topic of a table workload; use another topic"));
+}
+
+}  // namespace
+}  // namespace squall::scenarios

@@ -68,9 +68,8 @@ const ServerNode* ClusterWatch::server(const runtime::ProductEvent& event) const
 void ClusterWatch::event(const runtime::ProductEvent& event) {
   const ServerNode* from = server(event);
   if (from == nullptr) return;
-  static const std::optional<EventName> segment_swap = runtime::event_named("segment-swap");
-  if (event.name == segment_swap) cleaned_.emplace(event.text("partition").value_or(""));
   switch (event.name) {
+    case EventName::segment_swap: cleaned_.emplace(event.text("partition").value_or("")); return;
     case EventName::high_watermark_moved: return high_watermark_moved(event);
     case EventName::log_removed: return high_watermarks(event).removed(event.node, event.text("partition").value_or(""));
     case EventName::log_truncated: return log_truncated(event);

@@ -32,6 +32,15 @@ class Segment;
 
 inline constexpr std::string_view move_marker_kind = "moving";
 
+// The marker repeats the log's checkpoints, because a start that cannot use the copy yet drops their entries.
+struct MoveMarker {
+  TopicPartition partition;
+  Offset log_start;
+  Offset high_watermark;
+  Offset recovery_point;
+};
+
+[[nodiscard]] std::string to_text(const MoveMarker& marker);
 [[nodiscard]] bool is_move_marker(const runtime::DirectoryEntry& entry);
 // May wait. Durable when it returns; an I/O error fails `dir`.
 void remove_move_marker(LogDir& dir, const std::string& name);

@@ -95,9 +95,12 @@ bool LogMove::publish_copy() {
   }
   if (!check_usable()) return false;
   is_marked_ = true;
-  const std::string name = directory_name(log_->partition());
-  auto done = write_file_atomically(world, path_in(*target_, move_marker_kind), as_bytes(name));
-  if (done) done = world.rename(future_path_, target() + "/" + name);
+  const MoveMarker marker{.partition = log_->partition(),
+                          .log_start = log_->log_start_offset(),
+                          .high_watermark = log_->high_watermark(),
+                          .recovery_point = log_->state().durable_point()};
+  auto done = write_file_atomically(world, path_in(*target_, move_marker_kind), as_bytes(to_text(marker)));
+  if (done) done = world.rename(future_path_, target() + "/" + directory_name(marker.partition));
   if (done) done = target_->sync_names();
   if (!done) (void)target_->fail(done.error(), "move log");
   return target_->online() || check_usable();

@@ -1,8 +1,12 @@
 // Starts moves between log directories, and resolves those that a stop or a crash has interrupted (log/log_move.h).
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/reached.h"
+#include "log/checkpoint_text.h"
 #include "log/files.h"
 #include "log/log_move.h"
 #include "log/log_state.h"
@@ -30,7 +34,46 @@ std::string with_kind(const std::string& name, std::string_view kind) {
   return name.substr(0, name.rfind('-') + 1).append(kind);
 }
 
+std::optional<MoveMarker> parse_move_marker(std::string_view text) {
+  CheckpointReader reader{text};
+  const auto fields = reader.header() ? reader.line(5) : std::nullopt;
+  if (!fields) return std::nullopt;
+  const auto partition = parse_directory_name(fmt::format("{}-{}", (*fields)[0], (*fields)[1]));
+  const auto start = parse_number<std::int64_t>((*fields)[2]);
+  const auto high_watermark = parse_number<std::int64_t>((*fields)[3]);
+  const auto recovery_point = parse_number<std::int64_t>((*fields)[4]);
+  if (!partition || partition->topic.contains('/') || !start || !high_watermark || !recovery_point) return std::nullopt;
+  if (*start < 0 || *high_watermark < *start || *recovery_point < 0) return std::nullopt;
+  return MoveMarker{*partition, Offset{*start}, Offset{*high_watermark}, Offset{*recovery_point}};
+}
+
+bool restore_checkpoint_entry(LogDir& dir, std::string_view name, const TopicPartition& partition, Offset offset) {
+  const std::string path = fmt::format("{}/{}", dir.path(), name);
+  const auto bytes = read_file(dir.world(), path);
+  const auto stored = bytes && *bytes ? parse_offset_checkpoint(as_text(**bytes)) : std::nullopt;
+  OffsetCheckpoint offsets = stored.value_or(OffsetCheckpoint{});
+  offsets[partition] = offset;
+  const auto done =
+      bytes ? write_file_atomically(dir.world(), path, as_bytes(to_text(offsets))) : std::unexpected(bytes.error());
+  if (!done) (void)dir.fail(done.error(), name);
+  return done.has_value();
+}
+
+bool complete_switch(LogDir& dir, const std::string& future, const MoveMarker& marker) {
+  reached<"log: a start completes the switch of a moved log">();
+  dir.was_clean = false;  // the copy's last segment has no final indexes
+  return restore_checkpoint_entry(dir, log_start_checkpoint_name, marker.partition, marker.log_start) &&
+         restore_checkpoint_entry(dir, high_watermark_checkpoint_name, marker.partition, marker.high_watermark) &&
+         restore_checkpoint_entry(dir, recovery_point_checkpoint_name, marker.partition, marker.recovery_point) &&
+         rename_entry(dir, future, directory_name(marker.partition));
+}
+
 }  // namespace
+
+std::string to_text(const MoveMarker& marker) {
+  return fmt::format("{}{} {} {} {} {}\n", offset_checkpoint_header(1), marker.partition.topic, marker.partition.partition,
+                     marker.log_start, marker.high_watermark, marker.recovery_point);
+}
 
 bool is_move_marker(const runtime::DirectoryEntry& entry) {
   return !entry.is_directory && entry.name == with_kind(entry.name, move_marker_kind);
@@ -51,18 +94,17 @@ void ManagerState::resolve_switch(LogDir& dir, const std::string& marker) {
   const auto content = read_file(world, dir.path() + "/" + marker);
   if (!content) (void)dir.fail(content.error(), "resolve move");
   if (!dir.online() || !*content) return;
-  // The marker holds the log's name, because its own name may be shortened.
-  const std::string name{as_text(**content)};
+  // Without a readable marker, the copy counts as unfinished or as a second log.
+  const auto moved = parse_move_marker(as_text(**content));
+  if (!moved) return remove_move_marker(dir, marker);
+  const std::string name = directory_name(moved->partition);
   const std::string future = with_kind(marker, "future");
-  bool has_copy = has_entry(dir, future);
-  if (!has_copy && parse_directory_name(name) && has_entry(dir, name)) has_copy = rename_entry(dir, name, future);
+  const bool has_copy = has_entry(dir, future) || (has_entry(dir, name) && rename_entry(dir, name, future));
   const bool has_original = std::ranges::any_of(dirs, [&](const auto& other) { return has_entry(*other, name); });
   if (!dir.online()) return;
-  if (has_copy && !has_original && parse_directory_name(name)) {
+  if (has_copy && !has_original) {
     if (!std::ranges::all_of(dirs, [](const auto& other) { return other->online(); })) return;
-    reached<"log: a start completes the switch of a moved log">();
-    if (!rename_entry(dir, future, name)) return;
-    dir.was_clean = false;  // the copy's last segment has no final indexes
+    if (!complete_switch(dir, future, *moved)) return;
   }
   remove_move_marker(dir, marker);
 }

@@ -139,6 +139,12 @@ void add_admin_clients(Draft& draft, const Choices& choices) {
     add_admin_workload(draft, "partition admins", operations, 1, data);
     draft.transitions.push_back({{"partitions-added"}, 1});
   }
+  // The atlas follows corrupt bytes by their file, and so not through a copy.
+  const Choices moves = choices.in("moves");
+  if (draft.disks > 1 && !draft.damages_storage && moves.percent("present", 50)) {
+    add_admin_workload(draft, "directory admins", {"move-replica"}, moves.scaled("rate", 1, 4), moves);
+    draft.transitions.push_back({{"log-moved"}, 3});
+  }
   if (const Choices rare = choices.in("rare"); rare.percent("present", draft.limits_group_records ? 100 : 15)) {
     std::vector<std::string> operations{"repeat-fetch"};
     if (draft.mode == Mode::kraft) operations.insert(operations.end(), 2, "wrong-epoch");

@@ -63,18 +63,20 @@ class MoveTest : public LogFixture {
   }
 
   void expect_recovery(Offset flushed) {
-    boot([&](LogManager& manager) {
-      expect_intact(manager, flushed);
-      for (const auto& move : manager.take_interrupted_moves()) EXPECT_EQ(finish(*move), LogMove::State::moved);
-      expect_intact(manager, flushed);
-      settle();
-    });
+    boot(
+        [&](LogManager& manager) {
+          expect_intact(manager, flushed);
+          for (const auto& move : manager.take_interrupted_moves()) EXPECT_EQ(finish(*move), LogMove::State::moved);
+          expect_intact(manager, flushed);
+          settle();
+        },
+        End::clean, ++seed_);
     EXPECT_EQ(open_error_.value_or(OpenError{}).reason, "");
     EXPECT_EQ(copies().size(), 1U) << testing::PrintToString(copies());
   }
 
   void boot_without(const std::string& dir, const std::function<void(LogManager&)>& work) {
-    boot(work, End::clean, 1, [&](tests::MemoryWorld& world) {
+    boot(work, End::clean, ++seed_, [&](tests::MemoryWorld& world) {
       world.fault = [&](std::string_view, const std::string& file) {
         return file.starts_with(dir) ? std::optional{runtime::IoError::io_failure} : std::nullopt;
       };
@@ -89,7 +91,7 @@ class MoveTest : public LogFixture {
           world_->cut_after = world_->disk_calls + call;
           move_and_append(manager, flushed);
         },
-        End::crash, call);
+        End::crash, ++seed_);
     Random random{call};
     disk_.cut_power(random);
     return !ended;
@@ -104,6 +106,8 @@ class MoveTest : public LogFixture {
     }
     return paths;
   }
+
+  std::uint64_t seed_ = 1;  // each process draws other ids for its directories
 };
 
 TEST_F(MoveTest, ALogMovesWhileItIsWrittenAndRead) {

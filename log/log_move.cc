@@ -193,7 +193,8 @@ bool LogMove::extend_copy(const Segment& segment, CopiedSegment& copy, std::uint
 
 // The switch copies whatever this leaves out, but it blocks writers meanwhile.
 bool LogMove::copy_side_files(const Segment& segment, CopiedSegment& copy) {
-  const bool is_final = segment.sealed() && segment.indexes_durable() && log_->state().snapshots_pending == 0;
+  // A roll may still be writing a snapshot, or the cleaner renaming indexes.
+  const bool is_final = segment.sealed() && segment.indexes_durable() && log_->state().background.inside() == 0;
   // A swap that began before the move may still be renaming the indexes.
   if (!is_final || copy.bytes != segment.size() || log_->state().swapping.locked()) return true;
   for (const std::string_view suffix : {index_suffix, time_index_suffix, transaction_index_suffix, snapshot_suffix}) {

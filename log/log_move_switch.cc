@@ -41,23 +41,27 @@ LogMove::State LogMove::try_switch() {
   if (remaining_bytes() > blocking_bytes_max) return State::copying;
   (void)log.flush_until(log.log_end);
   if (!wait_until_idle() || damage_of(*log_)) return State::blocked;
+  (void)target_->forget_departed(log.partition);  // the cleaner checkpoint of an earlier stay there
   if (!check_usable() || !complete_copy()) return State::failed;
   const Listing listing{*target_, log};
   if (!publish_copy()) return State::failed;
   const std::string source = log.dir->path();
   const std::string original = log.path;
+  const std::optional<Offset> cleaned_end = log.dir->cleaned_end(log.partition);
   adopt_copy();
   if (!retire_original(original)) return State::failed;
 
   auto unmarked = log.world.remove(path_in(*target_, move_marker_kind));
   if (unmarked) unmarked = target_->sync_names();
   if (!unmarked) (void)target_->fail(unmarked.error(), "move log");
+  if (cleaned_end) (void)target_->raise_cleaned_end(log.partition, *cleaned_end);
   reached<"log: a log has moved to another directory">();
   log.world.emit(runtime::EventName::log_moved, {{"partition", log.name()}, {"source", source}, {"dir", target()}});
   return State::moved;
 }
 
-// Flushes and the fibers that finish sealed segments write files without `writing`. None starts on a locked, flushed log.
+// Flushes, the cleaner and the fibers that finish sealed segments write files without `writing`. None starts on a locked,
+// flushed log.
 bool LogMove::wait_until_idle() const {
   LogState& log = log_->state();
   const Instant deadline = log.world.now() + std::chrono::seconds{1};
@@ -106,7 +110,7 @@ bool LogMove::publish_copy() {
   return target_->online() || check_usable();
 }
 
-// Does not wait. A reader that holds an old segment finishes on the old file, or starts again as after a truncation.
+// Does not wait. A reader that holds an old segment finishes on the old file, or starts again as after a swap.
 void LogMove::adopt_copy() {
   LogState& log = log_->state();
   log.path = target() + "/" + directory_name(log.partition);
@@ -118,6 +122,7 @@ void LogMove::adopt_copy() {
   }
   copies_.clear();
   ++log.truncations;
+  ++log.swaps;
   log.tail_dirty = false;
   log.check_invariants();
 }

@@ -203,10 +203,7 @@ std::expected<std::vector<AbortedTransaction>, LogError> collect_aborted(LogStat
   std::shared_ptr<Segment> segment = log.segment_of(from);
   if (segment == nullptr && !log.segments.empty()) segment = log.segments.front();
   for (; segment != nullptr; segment = segment_after(log, *segment)) {
-    const std::uint64_t truncations = log.truncations;
     const auto index = segment->transactions();
-    // After a move, the index file may have been looked for in the old directory.
-    if (truncations != log.truncations) return collect_aborted(log, from, upper_bound);
     if (!index) return log.failed(index.error(), "read");
     if ((*index)->entries().empty()) continue;
     log.used(segment);

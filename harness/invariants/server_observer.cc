@@ -206,6 +206,7 @@ void ServerObserver::log_moved(const runtime::ProductEvent& event) {
   const log::Log& log = replica.partition.log();
   const std::string original = replica.files.path();
   replica.files = StoredLog{machine_.disk(log.path()), log.path()};
+  note_cleanup_policy(replica);
   const LogShape copy = replica.files.load(log.log_start_offset(), log.log_end_offset());
   if (!is_checked()) return;
   cluster_.checks.durability->require(copy.end == log.log_end_offset(),

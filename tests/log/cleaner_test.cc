@@ -3,6 +3,7 @@
 #include <sstream>
 
 #include "log/cleaner/pause.h"
+#include "log/log_move.h"
 #include "runtime/events.h"
 #include "runtime/task.h"
 #include "tests/log/cleaner_fixture.h"
@@ -84,6 +85,24 @@ TEST(OffsetMapTest, StaysWithinItsBufferAndFindsEveryKeyThatItTook) {
     EXPECT_EQ(map.find(key(0)), Offset{1'000'000});
     EXPECT_FALSE(map.put(key(0), Offset{std::int64_t{1} << 33}));
   }
+}
+
+TEST_F(CleanerTest, PausesDuringAMoveAndContinuesInTheNewDirectory) {
+  dirs_ = {"/d1", "/d2"};
+  with_table([&](Log& log) {
+    put(log, "a=1 a=2");
+    EXPECT_TRUE(touch_and_clean(log));
+    put(log, "a=3");
+    auto move = manager_->move_log(log.shared_from_this(), "/d2");
+    ASSERT_TRUE(move->begin());
+    EXPECT_FALSE(touch_and_clean(log));
+    ASSERT_EQ(move->step(1 << 20), LogMove::State::moved);
+    move.reset();
+    EXPECT_EQ(as_text(disk_.file("/d2/cleaner-offset-checkpoint")->durable), "0\n1\norders 0 3\n");
+    EXPECT_EQ(contents(log), "1:a=2 3:a=3");
+    EXPECT_TRUE(clean());
+  });
+  with_table([&](Log& log) { EXPECT_EQ(contents(log), "3:a=3"); });
 }
 
 TEST_F(CleanerTest, KeepsTheLatestRecordOfEachKeyWithEveryCodec) {

@@ -8,6 +8,7 @@
 #include "harness/invariants/committed_znodes.h"
 #include "harness/invariants/partition_monitor.h"
 #include "harness/invariants/quorum_monitor.h"
+#include "harness/invariants/transaction_monitor.h"
 
 namespace squall::scenarios {
 
@@ -38,6 +39,7 @@ class ClusterState {
   const InvariantScope scope;
   UncleanElections unclean;
   ElectionMonitor elections{checks};
+  TransactionMonitor transactions{checks};
   CommittedMetadata metadata;
   CommittedZnodes znodes;
   std::uint64_t unanswered_forwards = 0;

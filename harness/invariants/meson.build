@@ -17,6 +17,7 @@ harness_sources += files(
   'server_observer.cc',
   'storage_claims.cc',
   'stored_log.cc',
+  'transaction_monitor.cc',
   'zab_observer.cc',
   'znode_controller_observer.cc',
 )

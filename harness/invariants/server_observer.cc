@@ -10,6 +10,7 @@
 #include "log/checkpoint_text.h"
 #include "log/files.h"
 #include "log/log_dir.h"
+#include "protocol/internal_topics.h"
 #include "raft/metadata/metadata_topic.h"
 #include "runtime/events.h"
 #include "sim/simulation.h"
@@ -164,6 +165,7 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
       failed_directories_.emplace_back(event.text("dir").value_or(""));
       if (is_checked()) lifecycle_->directory_failed(failed_directories_.back() == broker_->config().metadata_log_dir);
       return;
+    case EventName::topic_deleted: return cluster_.transactions.topic_deleted(event.text("topic").value_or(""));
     case EventName::log_moved: return log_moved(event);
     case EventName::log_recovered: return log_recovered(event);
     case EventName::log_damaged:
@@ -272,6 +274,10 @@ void ServerObserver::appended(Replica& replica, Offset end) {
     if (monitor.is_compacted()) records = record_digests_of(replica.files.batch_at(batch.base));
     if (partition.core().leader() != nullptr) {
       monitor.leader_appended(id_, partition.leader_epoch(), batch, std::move(records));
+      if (std::ranges::binary_search(replica.files.control_batches(), batch.base)) {
+        cluster_.transactions.control_batch_appended(id_, {partition.name().topic, partition.name().partition.value()},
+                                                     replica.files.batch_at(batch.base));
+      }
     } else {
       monitor.follower_appended(id_, batch, records);
     }
@@ -283,6 +289,18 @@ void ServerObserver::appended(Replica& replica, Offset end) {
   if (log.runs.size() == runs) return;
   claims_.epoch_written(replica.files, log.runs.back().epoch);
   check_epoch_cache(replica);
+}
+
+// The replica leads, and its log is committed up to `end`.
+void ServerObserver::note_committed(Replica& replica, Offset end) {
+  const log::TopicPartition& name = replica.partition.name();
+  cluster_.transactions.partition_committed(id_, name.topic, name.partition.value(), end);
+  if (name.topic != protocol::transaction_state_topic_name) return;
+  cluster_.transactions.read_state({.partition = name.partition.value(),
+                                    .epoch = replica.partition.leader_epoch(),
+                                    .high_watermark = end,
+                                    .log = replica.monitor.log(id_),
+                                    .batch_at = [&](Offset offset) { return replica.files.batch_at(offset); }});
 }
 
 void ServerObserver::check_epoch_cache(Replica& replica) {
@@ -395,6 +413,7 @@ void ServerObserver::role_applied(const broker::Partition& partition) {
   check_metadata(*replica);
   if (partition.core().leader() != nullptr) {
     replica->monitor.leads(leader_view_of(id_, partition), log.high_watermark());
+    note_committed(*replica, log.high_watermark());
   } else {
     replica->monitor.follows(id_, partition.leader_epoch(), log.high_watermark());
   }
@@ -419,6 +438,7 @@ void ServerObserver::high_watermark_advanced(const broker::Partition& partition)
     if (static_cast<std::size_t>(partition.min_in_sync()) < wanted) replica->monitor.stop_tracking_commits();
   }
   replica->monitor.high_watermark_advanced(leader, partition.high_watermark());
+  note_committed(*replica, partition.high_watermark());
   check_flush_policy(*replica, partition.high_watermark());
 }
 
@@ -442,6 +462,7 @@ void ServerObserver::acknowledging(const broker::Partition& partition, LeaderEpo
                                    "{} acknowledges an append to {}, which it does not lead", machine_.name(),
                                    replica->files.path())) {
     replica->monitor.acknowledging(leader_view_of(id_, partition), partition.high_watermark(), epoch, end);
+    note_committed(*replica, end);
   }
 }
 

@@ -81,6 +81,7 @@ class ServerObserver final : public broker::NodeObserver {
   void log_moved(const runtime::ProductEvent& event);
   void log_event(const runtime::ProductEvent& event);
   void appended(Replica& replica, Offset end);
+  void note_committed(Replica& replica, Offset end);
   static void note_cleanup_policy(Replica& replica);
   [[nodiscard]] bool producers_may_expire() const;
   void check_epoch_cache(Replica& replica);

@@ -91,6 +91,7 @@ TEST(Runner, AQuietRunHoldsAndComparesWithEveryRecordCheck) {
                                         "producer_state_matches_log",
                                         "api_conforms",
                                         "compaction_valid",
+                                        "transaction_decisions_valid",
                                         "compaction_progresses",
                                         "leaders_handed_over",
                                         "ensemble_recovers"};

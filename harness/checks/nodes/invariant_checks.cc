@@ -33,12 +33,15 @@ InvariantChecks::InvariantChecks(CheckList& list)
       server_messages{list.add<Invariant>(
           "server_messages_valid", "Messages between servers carry the sender's epochs, and succeed only in those epochs.")},
       compaction{list.add<Invariant>(
-          "compaction_valid", "The log cleaner changes no record, and removes only what the rules of compaction allow.")} {}
+          "compaction_valid", "The log cleaner changes no record, and removes only what the rules of compaction allow.")},
+      transactions{
+          list.add<Invariant>("transaction_decisions_valid",
+                              "Markers follow a committed decision, and a transaction completes only after all of them.")} {}
 
 void InvariantChecks::set_clock(const std::function<Instant()>& clock) const {
   for (Invariant* check :
        {quorum_commit, votes, quorum_leader, metadata_state, controller_decisions, partition_changes, ids, isr, divergence,
-        durability, stale_controller, zab_commit, producer_state, server_messages, compaction}) {
+        durability, stale_controller, zab_commit, producer_state, server_messages, compaction, transactions}) {
     check->set_clock(clock);
   }
 }

@@ -56,6 +56,7 @@ struct InvariantChecks {
   Invariant* producer_state;
   Invariant* server_messages;
   Invariant* compaction;
+  Invariant* transactions;
 };
 
 struct CompactionTimes {

@@ -1,0 +1,86 @@
+// The invariants of two-phase commit (KIP-98, KIP-890). The monitor sees only the committed records of `__transaction_state`
+// and the markers in the partitions' logs, and shares no code with the coordinator.
+//
+// Kafka permits the loss of committed records in some cases (see PartitionMonitor). If `__transaction_state` loses any, the
+// monitor checks nothing more.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "harness/checks/nodes/invariant_checks.h"
+#include "harness/invariants/log_shape.h"
+#include "protocol/messages/transaction_records.h"
+
+namespace squall::scenarios {
+
+class TransactionMonitor {
+ public:
+  using Partition = std::pair<std::string, std::int32_t>;
+  struct Marker {
+    std::int64_t producer_id = 0;
+    std::int16_t epoch = 0;
+    bool commit = false;
+
+    auto operator<=>(const Marker&) const = default;
+  };
+  // A leader of `__transaction_state`.
+  struct StateLeader {
+    std::int32_t partition = 0;
+    LeaderEpoch epoch;
+    Offset high_watermark;
+    const LogShape& log;
+    std::function<ByteBuffer(Offset)> batch_at;
+  };
+
+  explicit TransactionMonitor(const InvariantChecks& checks) : check_{*checks.transactions} {}
+
+  // Reads the records that are newly committed.
+  void read_state(const StateLeader& leader);
+  // A null `value` is a tombstone.
+  void state_committed(const std::string& id, const protocol::TransactionLogValue* value);
+  // A leader has appended a control batch.
+  void control_batch_appended(NodeId leader, const Partition& partition, ByteView bytes);
+  void marker_appended(NodeId leader, const Partition& partition, const Marker& marker, Offset end);
+  // The leader's log is committed up to `end`.
+  void partition_committed(NodeId leader, std::string_view topic, std::int32_t index, Offset end);
+  void topic_deleted(std::string_view topic);
+
+ private:
+  struct StateLog {
+    LogShape committed;
+    LeaderEpoch committed_in = no_epoch;
+  };
+  struct Transaction {
+    protocol::TransactionLogValue value;
+    std::set<Partition> partitions;
+  };
+  struct UncommittedMarker {
+    NodeId leader;
+    Partition partition;
+    Marker marker;
+    Offset end;
+  };
+
+  void read_batch(ByteView bytes, StateLog& log);
+  void check_transition(const std::string& id, const Transaction& before, const Transaction& after);
+  void check_epoch(const std::string& id, const protocol::TransactionLogValue& before,
+                   const protocol::TransactionLogValue& after);
+  void check_markers(const std::string& id, const Marker& marker);
+
+  Invariant& check_;
+  bool has_lost_state_ = false;
+  std::map<std::int32_t, StateLog> logs_;
+  std::map<std::string, Transaction> transactions_;
+  std::map<Marker, std::set<Partition>> decided_;  // the partitions that still lack the marker
+  std::vector<UncommittedMarker> uncommitted_;
+  std::set<std::string, std::less<>> deleted_topics_;
+};
+
+}  // namespace squall::scenarios

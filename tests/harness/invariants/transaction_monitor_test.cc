@@ -1,0 +1,97 @@
+// Each rule of two-phase commit has a history that passes and one that fails.
+#include "harness/invariants/transaction_monitor.h"
+
+#include "tests/harness/invariants/fixture.h"
+
+namespace squall::scenarios {
+namespace {
+
+struct TwoPhaseCommit : InvariantTest {
+  enum State : std::int8_t { empty, ongoing, prepare_commit, prepare_abort, complete_commit, complete_abort };
+
+  TwoPhaseCommit() {
+    store(empty, 0, {});
+    store(ongoing, 0, {0});
+  }
+  void store(State state, std::int16_t epoch, const std::vector<std::int32_t>& partitions, std::int16_t version = 2) {
+    value.producer_epoch = epoch;
+    value.transaction_status = state;
+    value.transaction_partitions.emplace().push_back({"orders", partitions});
+    value.client_transaction_version = version;
+    monitor.state_committed("payments", &value);
+  }
+  void append_commit_marker() { monitor.marker_appended(one, {"orders", 0}, {0, 1, true}, Offset{5}); }
+  void expect(const std::string& text) { expect_violation("transaction_decisions_valid", text); }
+
+  TransactionMonitor monitor{checks};
+  protocol::TransactionLogValue value;
+};
+
+TEST_F(TwoPhaseCommit, ACommitWithItsMarkerPasses) {
+  store(prepare_commit, 1, {0});
+  append_commit_marker();
+  monitor.partition_committed(one, "orders", 0, Offset{5});
+  store(complete_commit, 1, {});
+  append_commit_marker();
+  monitor.state_committed("payments", nullptr);
+  expect_none();
+}
+
+TEST_F(TwoPhaseCommit, AMarkerNeedsACommittedDecisionWithTheSameOutcome) {
+  append_commit_marker();
+  expect("no such decision");
+  store(prepare_abort, 1, {0});
+  append_commit_marker();
+  expect("no such decision");
+}
+
+TEST_F(TwoPhaseCommit, CompletionNeedsCommittedMarkersUnlessTheTopicIsDeleted) {
+  store(prepare_commit, 1, {0});
+  append_commit_marker();
+  monitor.partition_committed(one, "orders", 0, Offset{4});
+  store(complete_commit, 1, {});
+  expect("without a committed marker in orders/0");
+  store(ongoing, 1, {0});
+  store(prepare_abort, 2, {0});
+  monitor.topic_deleted("orders");
+  store(complete_abort, 2, {});
+  expect_none();
+}
+
+TEST_F(TwoPhaseCommit, AnOpenTransactionKeepsItsPartitionsStartAndId) {
+  store(ongoing, 0, {1});
+  expect("loses a partition");
+  ++value.transaction_start_timestamp_ms;
+  store(ongoing, 0, {1});
+  expect("changes its start time");
+  monitor.state_committed("payments", nullptr);
+  expect("expires in Ongoing");
+  store(ongoing, 0, {1});
+  expect("begins in Ongoing");
+  store(empty, 1, {});
+  expect("from Ongoing to Empty");
+}
+
+TEST_F(TwoPhaseCommit, EpochsRiseByOneAndOnlyAnExhaustedIdIsReplaced) {
+  store(prepare_abort, 2, {0});
+  expect("with epoch 2 in PrepareAbort");
+  monitor.topic_deleted("orders");
+  store(complete_abort, 2, {});
+  ++value.producer_id;
+  store(empty, 0, {});
+  expect("to producer 1 with epoch 0");
+  store(ongoing, 0, {0}, 0);
+  store(prepare_commit, 0, {0}, 0);
+  expect_none();
+}
+
+TEST_F(TwoPhaseCommit, NothingIsCheckedAfterTheStateLogLosesRecords) {
+  LogShape log;
+  log.append({.base = Offset{0}, .end = Offset{1}, .epoch = LeaderEpoch{0}});
+  monitor.read_state({0, LeaderEpoch{0}, Offset{1}, log, [](Offset) { return ByteBuffer{}; }});
+  append_commit_marker();
+  expect_none();
+}
+
+}  // namespace
+}  // namespace squall::scenarios

@@ -52,7 +52,9 @@ void Disk::wait_for(NodeWorld& world, const std::string& path, Instant done) {
   while (node_.simulation().now() < done) {
     const bool stalled = device_.stalled_until() > node_.simulation().now();
     if (stalled) hit(stall_fault_, path);
-    if (!stalled && slow_fault_ == 0 && limit_fault_ == 0) {
+    // A fault that has ended may have left a long queue, which the heal must end too.
+    const bool is_backlogged = done - node_.simulation().now() > std::chrono::seconds{5};
+    if (!stalled && !is_backlogged && slow_fault_ == 0 && limit_fault_ == 0) {
       world.wait_uncancelled(done);
     } else if (!waiters_.wait(world, done)) {
       return;

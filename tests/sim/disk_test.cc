@@ -487,6 +487,30 @@ TEST_F(DiskTest, AMisdirectedWriteDamagesAnotherPlaceAndIsHealedByOverwriting) {
   EXPECT_EQ(std::ranges::count(damaged, 'a'), static_cast<std::ptrdiff_t>(3 * sector_bytes));
 }
 
+TEST_F(DiskTest, HealEndsTheQueueThatAnEndedFaultHasLeft) {
+  on_node([this](runtime::World& world) {
+    node->disk().limit(0, 1);
+    (void)node->disk().device().write(world.now(), 1000);
+    node->disk().limit(0, 0);
+    world.spawn("heal", [this, &world] {
+      world.sleep_until(world.now() + 1s);
+      node->disk().heal();
+    });
+    write_file(world, "/x", as_bytes("1"), true);
+  });
+}
+
+TEST_F(DiskTest, ALostDirectoryStaysLostAfterAPowerCut) {
+  on_node([](runtime::World& world) {
+    EXPECT_TRUE(world.create_dir("/data1/a"));
+    for (const char* path : {"/data1/a/x", "/data1/ab"}) write_file(world, path, as_bytes("1"), true);
+  });
+  EXPECT_EQ(effects(node->disk("/data1").lose("/data1/a")), 1U);
+  node->power_cut({.keep = 0, .drop = 1, .tear = 0});
+  EXPECT_EQ(node->disk("/data1").names().find("/data1/a"), nullptr);
+  EXPECT_EQ(text_of(*node, "/data1/ab"), "1");
+}
+
 TEST_F(DiskTest, AWipedDiskIsEmptyAndTheOthersAreNot) {
   on_node([](runtime::World& world) {
     write_file(world, "/data1/x", as_bytes("1"), true);

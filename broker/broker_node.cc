@@ -39,7 +39,7 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config, NodeObserver*
                applied_,
                {.on_dir_failed = [this](const std::string& dir) { on_dir_failed(dir); },
                 .on_log_start_moved = [this](const log::TopicPartition& name) { partitions_.log_start_moved(name); },
-                .on_tick = [this] { replication_.scrub_if_due(); }}},
+                .on_tick = [this] { scrub_and_repair(); }}},
       member_{control_setup(), migration_factory()},
       control_{make_control_plane()},
       lookup_{partitions_, *control_},
@@ -189,6 +189,17 @@ void BrokerNode::on_log_moved(const log::Log& log) {
   member_.directories().replica_moved(log.partition().topic);
   // The directory failed during the switch, before it had this replica.
   if (log.is_offline()) on_dir_failed(log::parent_of(log.path()));
+}
+
+void BrokerNode::scrub_and_repair() {
+  replication_.scrub_if_due();
+  if (!partitions_.is_loaded()) return;
+  replication_.repair_leaders(partitions_.table(), [this](const log::TopicPartition& name) {
+    const std::lock_guard turn{metadata_turn_};
+    partitions_.table().reopen(name);
+    groups_.follow(applied_.image(), partitions_.table());
+    transactions_.follow(applied_.image(), partitions_.table());
+  });
 }
 
 // ---- for the control plane ----

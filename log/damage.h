@@ -62,6 +62,9 @@ class RetiredLogs {
 };
 
 [[nodiscard]] std::optional<Damage> damage_of(const Log& log);
+// Call once the log has its topic's configuration. Lists a gap before its last batch as damage, unless compaction explains it.
+// May wait if it does.
+void check_tail_gap(Log& log);
 // Emits `log-damaged` for a log that has damage.
 void report_damage(const Log& log, std::string_view remedy);
 // The log is repaired, or its loss is accepted. May wait.

@@ -97,6 +97,12 @@ class LogDir {
   std::expected<void, LogError> store_damage(Shortage shortage);
   // Reads the stored list. May wait.
   std::expected<void, LogError> load_damage();
+  // RecoveryReport::tail_gap, until the topic's cleanup policy is known.
+  void note_tail_gap(const TopicPartition& partition, Damage gap) { tail_gaps_[partition] = gap; }
+  [[nodiscard]] std::optional<Damage> take_tail_gap(const TopicPartition& partition) {
+    auto entry = tail_gaps_.extract(partition);
+    return entry ? std::optional{entry.mapped()} : std::nullopt;
+  }
   void report_damage(const TopicPartition& partition, std::string_view remedy) const;
 
   // ---- deletion after file.delete.delay.ms: files already marked `.deleted`, directories already marked `-delete` ----
@@ -155,6 +161,7 @@ class LogDir {
   std::map<TopicPartition, Offset> cleaned_ends_;
   std::set<TopicPartition> departed_cleaned_;  // the file may still list them
   DamageList damage_;
+  DamageList tail_gaps_;
   bool has_damage_changed_ = false;
   runtime::Gate gate_;
   runtime::Condition deletions_changed_;

@@ -37,6 +37,10 @@ void note_load_damage(LogState& log, const LoadInput& input, const RecoveryRepor
   };
   if (log.quarantined) return add(DamageKind::unreadable, log.log_start, std::max(flushed, log.log_end));
   if (report.corrupt) add_damage(dir, log.partition, *report.corrupt);
+  if (report.tail_gap) {
+    const bool exceeds_clean_end = input.clean && input.recovery_point && flushed < log.log_end;
+    exceeds_clean_end ? add_damage(dir, log.partition, *report.tail_gap) : dir.note_tail_gap(log.partition, *report.tail_gap);
+  }
   for (const Damage& segment : report.vanished) {
     // A power cut can lose an unflushed segment, and recovery has then truncated the log there.
     const bool is_a_hole = segment.kind == DamageKind::start_missing || segment.from < flushed;

@@ -185,7 +185,8 @@ std::expected<std::size_t, LogError> load_segments(LogState& log, const LoadInpu
   if (input.clean) {
     const auto trusted = trust_active(log, report);
     if (!trusted) return std::unexpected(trusted.error());
-    if (*trusted) return log.segments.size();
+    // Another end than the checkpoint's may come from a corrupt base offset.
+    if (*trusted && input.recovery_point.value_or(log.log_end) == log.log_end) return log.segments.size();
   }
   report.note(RecoveryCase::unclean);
   if (!input.recovery_point) report.note(RecoveryCase::recovery_point_missing);

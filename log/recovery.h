@@ -21,7 +21,9 @@
 //    8 a bad batch above the recovery point               cut off there, durably; later segments are removed
 //    9 a segment missing above the recovery point         the segments behind the gap are removed, unless the cleaner
 //                                                         checkpoint covers it
-//   10 a batch below the recovery point fails its CRC     kept: it is reported, and readers will find out
+//   10 a batch below the recovery point fails its CRC     kept: it is reported, and readers will find out. Here and in row 8,
+//   an
+//                                                         epoch that the checkpoint lacks counts as a failed CRC
 //   11 no chain of batches below the recovery point       the log is quarantined: it refuses everything, nothing is
 //                                                         deleted, and `log-quarantined` tells where and why
 //   12 offset or time index missing, short, implausible   rebuilt from the records (of a sealed segment: when first used)
@@ -98,7 +100,9 @@ struct RecoveryReport {
   std::vector<RecoveryCase> cases;  // the rows that applied, each once, in the order they were found
   std::uint64_t bytes_cut = 0;
   std::optional<Damage> corrupt;  // spans the batches of row 10
-  std::vector<Damage> vanished;   // segments of row 4 that no deletion explains, and that a later one follows
+  // The log's last batch, if it alone follows a gap. Unless the topic is compacted, its base offset is corrupt.
+  std::optional<Damage> tail_gap;
+  std::vector<Damage> vanished;  // segments of row 4 that no deletion explains, and that a later one follows
 
   void note(RecoveryCase found);
   [[nodiscard]] bool has(RecoveryCase found) const;

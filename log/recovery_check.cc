@@ -92,9 +92,37 @@ class BatchReader {
 
 enum class Found : std::uint8_t { whole, cut, broken };
 
+// Checks the base offset and the leader epoch, which the CRC does not cover.
+class HeaderCheck {
+ public:
+  explicit HeaderCheck(const LeaderEpochs& epochs) : has_checkpoint_{!epochs.entries().empty()}, latest_{epochs.latest()} {}
+
+  // An epoch is checkpointed before its first batch, and is removed only if its batches are about to be truncated.
+  [[nodiscard]] bool has_unknown_epoch(const protocol::RecordBatchView& batch) const {
+    return has_checkpoint_ && batch.partition_leader_epoch() > latest_;
+  }
+  // Whether the batch lies in the gap before the previous one, whose base offset must then be too high.
+  [[nodiscard]] bool refutes_gap(const protocol::RecordBatchView& batch) const {
+    return last_gap_ && batch.base_offset() > last_gap_->from && batch.base_offset() < last_gap_->to;
+  }
+  void accept(const BatchInfo& batch, Offset expected) {
+    last_gap_.reset();
+    if (batch.base_offset == expected) return;
+    last_gap_ = Damage{.kind = DamageKind::corrupt_batch, .from = expected, .to = batch.next_offset()};
+    ++gaps_;
+  }
+  [[nodiscard]] std::optional<Damage> tail_gap() const { return gaps_ == 1 ? last_gap_ : std::nullopt; }
+
+ private:
+  bool has_checkpoint_;
+  LeaderEpoch latest_;
+  std::optional<Damage> last_gap_;  // from the expected offset to the end of the previous batch
+  std::uint64_t gaps_ = 0;
+};
+
 // Rows 7, 8, 10 and 11 for one segment. `next`: the first offset that the segment may hold; afterwards, its end.
 std::expected<Found, LogError> check_segment(LogState& log, Segment& segment, Offset recovery_point, Offset& next,
-                                             RecoveryReport& report) {
+                                             HeaderCheck& headers, RecoveryReport& report) {
   const std::uint64_t end = segment.size();
   BatchReader reader{*segment.file(), end};
   segment.restart();
@@ -109,7 +137,9 @@ std::expected<Found, LogError> check_segment(LogState& log, Segment& segment, Of
       const auto valid = batch.validate();
       const bool flushed = batch.last_offset() < recovery_point;
       good = batch.base_offset() >= next && batch.last_offset_delta() >= 0 && segment.fits(batch.last_offset());
-      if (good && !valid) {
+      if (valid && headers.refutes_gap(batch)) return Found::broken;
+      const bool has_bad_epoch = headers.has_unknown_epoch(batch);
+      if (good && (!valid || has_bad_epoch)) {
         good = flushed;
         if (flushed) {
           report.note(RecoveryCase::flushed_batch_corrupt);
@@ -125,7 +155,8 @@ std::expected<Found, LogError> check_segment(LogState& log, Segment& segment, Of
       if (good) {
         if (!flushed) reader.write_again_from(segment.size());
         const BatchInfo info = describe(batch, segment.size());
-        if (info.leader_epoch > log.epochs.latest()) {
+        headers.accept(info, next);
+        if (!has_bad_epoch && info.leader_epoch > log.epochs.latest()) {
           log.epochs_dirty = log.epochs.assign(info.leader_epoch, info.base_offset) || log.epochs_dirty;
         }
         segment.note(info, log.config->index_interval_bytes);
@@ -212,6 +243,7 @@ std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, Recov
 std::expected<void, LogError> check_segments(LogState& log, std::size_t first, Offset recovery_point, RecoveryReport& report) {
   const bool epochs_known = !log.epochs.entries().empty();
   Offset next = log.segments[first]->base_offset();
+  HeaderCheck headers{log.epochs};
   std::size_t keep = log.segments.size();
   for (std::size_t i = first; i < keep; ++i) {
     Segment& segment = *log.segments[i];
@@ -226,7 +258,7 @@ std::expected<void, LogError> check_segments(LogState& log, std::size_t first, O
     }
     next = std::max(next, segment.base_offset());
     const std::uint64_t end = segment.size();
-    const auto found = check_segment(log, segment, recovery_point, next, report);
+    const auto found = check_segment(log, segment, recovery_point, next, headers, report);
     if (!found) return std::unexpected(found.error());
     if (*found == Found::broken) {
       report.note(RecoveryCase::flushed_chain_broken);
@@ -242,6 +274,7 @@ std::expected<void, LogError> check_segments(LogState& log, std::size_t first, O
     if (i + 1 < keep) segment.seal();
   }
   log.log_end = next;
+  report.tail_gap = headers.tail_gap();
   if (!epochs_known && log.epochs.entries().empty()) log.epochs_dirty = false;
   if (keep == log.segments.size()) return {};
   for (std::size_t i = keep; i < log.segments.size(); ++i) report.bytes_cut += log.segments[i]->size();

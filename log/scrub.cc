@@ -8,6 +8,7 @@
 #include "base/reached.h"
 #include "log/files.h"
 #include "log/log_state.h"
+#include "log/recovery.h"
 
 namespace squall::log {
 namespace {
@@ -83,9 +84,8 @@ bool install_segment_copy(LogState& log, const ScrubFinding& finding, const std:
   return true;
 }
 
-}  // namespace
-
-void scrub_log(Log& log, const ScrubHooks& hooks) {
+// The segments that overlap [from, to).
+void scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
   LogState& state = log.state();
   const std::vector<std::shared_ptr<Segment>> segments = state.segments;
   const std::uint64_t truncations = state.truncations;
@@ -101,7 +101,8 @@ void scrub_log(Log& log, const ScrubHooks& hooks) {
     if (is_active && state.segments.back() != segment) break;
     const Offset end = is_active ? state.log_end : segments[i + 1]->base_offset();
     if (!state.usable() || state.truncating || state.truncations != truncations) break;
-    if (end <= state.log_start || (is_active && segment->size() == 0)) continue;
+    if (segment->base_offset() >= to) break;
+    if (end <= std::max(from, state.log_start) || (is_active && segment->size() == 0)) continue;
     const SegmentBounds bounds{.size = segment->size(), .base = segment->base_offset(), .next_base = end};
     const LeaderEpochs epochs = state.epochs;
     const auto check = check_segment_file(state.world, *segment->file(), bounds, epochs, {.on_read = hooks.on_read});
@@ -119,6 +120,37 @@ void scrub_log(Log& log, const ScrubHooks& hooks) {
   }
   if (is_compacted) return;
   for (const ScrubFinding& gap : gaps) report(gap);
+}
+
+}  // namespace
+
+void scrub_log(Log& log, const ScrubHooks& hooks) {
+  scrub_segments(log, Offset{0}, Offset{std::numeric_limits<std::int64_t>::max()}, hooks);
+}
+
+bool repair_listed_damage(Log& log, const std::function<bool(const ScrubFinding&)>& repair) {
+  LogState& state = log.state();
+  const std::optional<Damage> damage = damage_of(log);
+  if (!damage || (damage->kind != DamageKind::corrupt_batch && damage->kind != DamageKind::segment_missing)) return false;
+  // An entry also spans any records that are missing at either end.
+  if (!state.usable() || damage->from < state.log_start || damage->to > state.log_end) return false;
+  bool has_repaired = false;
+  bool has_failed = false;
+  const auto on_finding = [&](const ScrubFinding& finding) { (repair(finding) ? has_repaired : has_failed) = true; };
+  scrub_segments(log, damage->from, damage->to, {.on_read = {}, .on_finding = on_finding});
+  if (has_failed || !has_repaired) return false;
+  const std::lock_guard turn{state.writing};
+  const std::shared_ptr<Segment> first = state.segment_of(damage->from);
+  if (!state.usable() || first == nullptr || damage_of(log) != damage) return false;
+  // Recovery has replayed the producers from the corrupt batches.
+  if (auto replayed = replay_producers(state, to_ms(state.world.wall_now()), first->base_offset()); !replayed) {
+    (void)state.failed(replayed.error(), "replay producers");
+    return false;
+  }
+  state.producers.on_high_watermark(state.high_watermark);
+  reached<"log: an elected replica is repaired from its followers">();
+  forget_damage(log);
+  return true;
 }
 
 // A crash during the write can damage only bytes that were corrupt already.

@@ -30,6 +30,10 @@ struct ScrubHooks {
 // finding. May wait.
 void scrub_log(Log& log, const ScrubHooks& hooks);
 
+// Repairs the damage that a start has listed, if it is a hole in an otherwise whole log, and then drops it from the list.
+// `repair` returns whether it has repaired a finding. Nobody else may use the log. May wait.
+[[nodiscard]] bool repair_listed_damage(Log& log, const std::function<bool(const ScrubFinding&)>& repair);
+
 // Overwrites the flaw durably, if `batches` are intact and have exactly its size, offsets and leader epochs. May wait.
 [[nodiscard]] bool overwrite_flaw(Log& log, const ScrubFinding& finding, ByteView batches);
 

@@ -21,9 +21,12 @@ DamageAction decide_on_damage(log::Log& log, const DamagedReplicaRole& role) {
             ? fmt::format("remove {} and then its line in {}/{}", log.path(), log::parent_of(log.path()), log::damage_list_name)
             : fmt::format("delete its line in {}/{}", log::parent_of(log.path()), log::damage_list_name);
     const std::string_view elect = role.has_peers ? "elect another replica with an unclean leader election, " : "";
-    log::report_damage(log, fmt::format("the partition is offline, because no other replica is known to be complete; stop this "
-                                        "broker, then {}restore the log directory from a backup, or {} to accept the loss",
-                                        elect, accept));
+    log::report_damage(
+        log,
+        fmt::format("the partition is offline, because no other replica is known to be complete; corrupt batches and segments "
+                    "in the middle of the log are copied from replicas that have them; if no log-repaired follows, stop this "
+                    "broker, then {}restore the log directory from a backup, or {} to accept the loss",
+                    elect, accept));
     return DamageAction::go_offline;
   }
   log::report_damage(log, fmt::format("{}, so the partition continues without these records and may reuse their offsets; to "

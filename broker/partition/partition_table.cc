@@ -214,6 +214,7 @@ void PartitionTable::put(Topic& held, const TopicImage& topic, std::size_t index
   if (partition == nullptr && ours) {
     partition = opened(topic, index, age);
     partition->configure(held.config);
+    if (partition->online()) log::check_tail_gap(partition->log());
   }
   if (ours && !partition->directory().is_zero() && log::damage_of(partition->log())) {
     partition = handle_damage(held, topic, index, std::move(partition));
@@ -243,12 +244,33 @@ PartitionRef PartitionTable::handle_damage(const Topic& held, const TopicImage& 
   // A replica that went offline follows again as soon as another broker leads.
   const bool reopens = !partition->online() && !partition->log().is_offline() && role.has_leader;
   if (action == DamageAction::go_offline) partition->fail();
+  if (action == DamageAction::go_offline && role.has_peers) damaged_leaders_.insert(partition->name());
   if (action == DamageAction::go_offline || (action == DamageAction::none && !reopens)) return partition;
   partition->remove();
   if (action == DamageAction::replace && !logs_.set_aside_for_repair(partition->name())) return partition;
   partition = opened(topic, index, log::PartitionAge::made_now);
   partition->configure(held.config);
   return partition;
+}
+
+std::vector<log::TopicPartition> PartitionTable::damaged_leaders() {
+  std::erase_if(damaged_leaders_, [this](const log::TopicPartition& name) {
+    const PartitionRef& partition = find(name.topic, name.partition.value());
+    return partition == nullptr || partition->online();
+  });
+  return {damaged_leaders_.begin(), damaged_leaders_.end()};
+}
+
+void PartitionTable::reopen(const log::TopicPartition& name) {
+  const PartitionRef partition = find(name.topic, name.partition.value());
+  if (partition == nullptr || partition->online()) return;
+  const TopicRef held = ordered_.at(name.topic);
+  const auto index = static_cast<std::size_t>(name.partition.value());
+  partition->remove();
+  PartitionRef reopened = opened(*held->applied, index, log::PartitionAge::known);
+  reopened->configure(held->config);
+  reopened->apply(registration_of(held->applied->partitions[index]), brokers_);
+  held->partitions[index] = std::move(reopened);
 }
 
 PartitionRef PartitionTable::opened(const TopicImage& topic, std::size_t index, log::PartitionAge age) {

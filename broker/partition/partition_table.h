@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -60,6 +61,11 @@ class PartitionTable {
   // Logs that others have now, of topics that were loaded, are removed: this broker was away when they moved. May wait.
   void remove_moved();
 
+  // The replicas that were elected, and are offline because their logs are damaged. They have peers.
+  [[nodiscard]] std::vector<log::TopicPartition> damaged_leaders();
+  // Gives such a replica its role, after its log has been repaired. May wait; takes turns with `apply`.
+  void reopen(const log::TopicPartition& name);
+
   // All partitions, by topic name and number.
   [[nodiscard]] std::vector<PartitionRef> all() const;
 
@@ -111,6 +117,7 @@ class PartitionTable {
   std::unordered_map<std::string, TopicRef, NameHash, std::equal_to<>> by_name_;  // looked up only, never walked
   std::unordered_map<Uuid, TopicRef, IdHash> by_id_;
   std::map<std::string, TopicRef, std::less<>> ordered_;
+  std::set<log::TopicPartition> damaged_leaders_;
   std::vector<TopicRef> deferred_;  // their partitions get the new settings once they have their new roles
 };
 

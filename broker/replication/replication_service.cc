@@ -125,6 +125,10 @@ void ReplicationService::scrub_if_due() {
   if (scrubber_) scrubber_->start_if_due();
 }
 
+void ReplicationService::repair_leaders(PartitionTable& table, std::function<void(const log::TopicPartition&)> on_repaired) {
+  if (scrubber_) scrubber_->repair_leaders(table.damaged_leaders(), std::move(on_repaired));
+}
+
 void ReplicationService::stop() {
   if (scrubber_) scrubber_->stop();
   mover_.stop();

@@ -1,6 +1,7 @@
 // How a broker's partitions follow the metadata, wherever that comes from.
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "broker/config/config.h"
@@ -33,6 +34,8 @@ class ReplicationService final : private AlterPartitionSender {
   void stop();
   // Call it periodically. Does nothing before `load` or after `stop`.
   void scrub_if_due();
+  // Likewise; see Scrubber::repair_leaders.
+  void repair_leaders(PartitionTable& table, std::function<void(const log::TopicPartition&)> on_repaired);
   [[nodiscard]] ReplicaMover& mover() { return mover_; }
 
  private:

@@ -6,6 +6,7 @@
 
 #include "broker/partition/topic_lookup.h"
 #include "client/connection.h"
+#include "log/damage.h"
 #include "protocol/messages/fetch.h"
 #include "runtime/deadline.h"
 #include "runtime/events.h"
@@ -64,6 +65,24 @@ void Scrubber::start_if_due() {
 void Scrubber::stop() {
   is_stopped_ = true;
   task_ = {};
+  leader_task_ = {};
+}
+
+void Scrubber::repair_leaders(std::vector<log::TopicPartition> partitions, OnRepaired on_repaired) {
+  if (partitions.empty() || is_stopped_ || world_.now() < next_leader_repair_) return;
+  next_leader_repair_ = end_of_time;
+  leader_task_ =
+      runtime::start_task(world_, "leader-repair", [this, names = std::move(partitions), done = std::move(on_repaired)] {
+        for (const log::TopicPartition& name : names) {
+          const std::shared_ptr<log::Log> log = logs_.find(name);
+          if (log == nullptr) continue;
+          if (log::repair_listed_damage(*log, [&](const log::ScrubFinding& finding) { return repair(*log, finding); }))
+            done(name);
+        }
+        leader_repair_backoff_ =
+            std::clamp<Duration>(2 * leader_repair_backoff_, std::chrono::seconds{1}, std::chrono::minutes{1});
+        next_leader_repair_ = runtime::deadline_in(world_, leader_repair_backoff_);
+      });
 }
 
 void Scrubber::run() {
@@ -88,7 +107,8 @@ void Scrubber::scrub_all() {
   std::ranges::rotate(queue, queue.begin() + static_cast<std::ptrdiff_t>(first));
   for (const auto& entry : queue) {
     const std::shared_ptr<log::Log> log = entry.lock();
-    if (log == nullptr) continue;
+    // A listed log is replaced, or repaired by `repair_leaders`.
+    if (log == nullptr || log::damage_of(*log)) continue;
     log::scrub_log(*log, {.on_read = [this](std::uint64_t bytes) { pace(bytes); },
                           .on_finding = [&](const log::ScrubFinding& finding) { repair(*log, finding); }});
   }
@@ -100,7 +120,7 @@ void Scrubber::pace(std::uint64_t bytes) {
   world_.sleep_until(runtime::deadline_in(world_, pause));
 }
 
-void Scrubber::repair(log::Log& log, const log::ScrubFinding& finding) {
+bool Scrubber::repair(log::Log& log, const log::ScrubFinding& finding) {
   const log::SegmentFlaw& flaw = finding.flaw;
   const std::string name = log::directory_name(log.partition());
   const raft::PartitionImage* state =
@@ -124,8 +144,9 @@ void Scrubber::repair(log::Log& log, const log::ScrubFinding& finding) {
     if (!repair_from(peer, log, finding)) continue;
     repairs_.add();
     world_.emit(runtime::EventName::log_repaired, {{"partition", name}, {"end", log.log_end_offset().value()}});
-    return;
+    return true;
   }
+  return false;
 }
 
 bool Scrubber::repair_from(NodeId peer, log::Log& log, const log::ScrubFinding& finding) {

@@ -3,8 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "broker/config/config.h"
 #include "broker/node/metadata_source.h"
@@ -24,6 +26,10 @@ class Scrubber {
 
   // Called periodically, so that there is no fiber before the first scrub. Does not wait.
   void start_if_due();
+  // Starts to repair these logs at full speed, unless that is in progress or has just failed. Their replicas were elected and
+  // are offline, so ordinary replication cannot repair them. `on_repaired` may wait. Does not wait.
+  using OnRepaired = std::function<void(const log::TopicPartition&)>;
+  void repair_leaders(std::vector<log::TopicPartition> partitions, OnRepaired on_repaired);
   // May wait.
   void stop();
 
@@ -31,7 +37,7 @@ class Scrubber {
   void run();
   void scrub_all();
   void pace(std::uint64_t bytes);
-  void repair(log::Log& log, const log::ScrubFinding& finding);
+  bool repair(log::Log& log, const log::ScrubFinding& finding);
   [[nodiscard]] bool repair_from(NodeId peer, log::Log& log, const log::ScrubFinding& finding);
   [[nodiscard]] std::shared_ptr<client::Connection> connect(NodeId peer);
   // The peer's batches from the flaw's first offset, cut to its size. Nothing if it has too few.
@@ -51,7 +57,10 @@ class Scrubber {
   runtime::Counter& repairs_;
   runtime::Gauge& unrepaired_;  // in the last complete pass
   bool is_stopped_ = false;
+  Instant next_leader_repair_{};  // end_of_time while one is in progress
+  Duration leader_repair_backoff_{};
   runtime::Task<void> task_;
+  runtime::Task<void> leader_task_;
 };
 
 }  // namespace squall::broker

@@ -5,6 +5,7 @@
 
 #include "broker/zk_mode/znode_plane.h"
 #include "client/connection.h"
+#include "log/damage.h"
 #include "log/log_manager.h"
 #include "protocol/internal_topics.h"
 #include "runtime/cost.h"
@@ -138,7 +139,11 @@ protocol::LeaderAndIsrResponse ZnodePlane::take(const protocol::LeaderAndIsrRequ
     for (const auto& told : topic.partition_states) {
       const PartitionRef partition =
           setup_.partitions.is_loaded() ? setup_.partitions.table().find(topic.topic_id, told.partition_index) : nullptr;
-      const bool broken = partition != nullptr && !partition->online();
+      // The controller has nobody else to elect, and would not elect this replica again after its repair.
+      const bool awaits_repair = partition != nullptr && !partition->directory().is_zero() && !partition->log().is_offline() &&
+                                 told.leader == setup_.config.node_id.value() && told.isr.size() == 1 &&
+                                 log::damage_of(partition->log());
+      const bool broken = partition != nullptr && !partition->online() && !awaits_repair;
       const ErrorCode result = broken ? ErrorCode::kafka_storage_error : ErrorCode::none;
       results.partition_errors.push_back({{}, told.partition_index, protocol::to_wire(result)});
     }

@@ -204,10 +204,16 @@ MetadataLogResult<std::vector<CommittedBatch>> MetadataLog::read_records(Offset 
                     "repair-metadata --help`",
                     state.options.dir, batch.base_offset(), why));
   };
-  while (cursor.next(batch)) {
-    if (batch.last_offset() < from) continue;
+  for (Offset next = from; cursor.next(batch); next = batch.next_offset()) {
     if (const auto valid = batch.validate(); !valid) return broken(to_string(valid.error()));
-    SQUALL_ASSERT(batch.next_offset() <= end, "only committed batches are replayed");
+    // The CRC covers neither the base offset nor the epoch.
+    const bool continues =
+        next == from ? batch.base_offset() <= from && batch.last_offset() >= from : batch.base_offset() == next;
+    if (!continues || batch.next_offset() > end)
+      return broken(fmt::format("it should hold offset {}, and end by {}", next, end));
+    if (const LeaderEpoch epoch = state.log->epoch_at(next); epoch != no_epoch && epoch != batch.partition_leader_epoch()) {
+      return broken(fmt::format("its leader epoch should be {}", epoch));
+    }
     CommittedBatch& out = batches.emplace_back(CommittedBatch{.base = std::max(batch.base_offset(), from),
                                                               .end = batch.next_offset(),
                                                               .epoch = batch.partition_leader_epoch(),

@@ -153,6 +153,12 @@ class ThreeReplicas(BrokerTest):
     def wait_for(self, node, words, times=1):
         self.assertTrue(until(lambda: node.output().count(words) >= times, 30, 0.05), self.cluster.last_words())
 
+    def wait_for_watermarks(self):
+        def is_stored(node):
+            path = node.data / "replication-offset-checkpoint"
+            return path.exists() and "orders 0 5000" in path.read_text()
+        self.assertTrue(until(lambda: all(is_stored(node) for node in self.cluster.brokers), 20, 0.05))
+
     def stop_all(self):
         for node in self.cluster.brokers:
             self.assertEqual(node.stop(), 0)
@@ -211,6 +217,19 @@ class ThreeReplicas(BrokerTest):
         self.wait_for(first, "event=log-repaired partition=orders-0")
         self.assertIn("reason=offsets-missing", first.output())
         self.assert_repaired()
+
+    def test_the_only_eligible_replica_is_repaired_from_its_followers(self):
+        first, _, last = self.filled(min_insync_replicas=1, replica_high_watermark_checkpoint_interval_ms=100)
+        self.wait_for_watermarks()
+        self.stop_all()
+        segments(last)[1].unlink()
+        last.start()
+        self.wait_for(last, "the partition is offline")
+        for node in self.cluster.brokers[:2]:
+            node.start()
+        self.wait_for(last, "event=log-repaired partition=orders-0")
+        self.assert_repaired()
+        self.assertNotIn("log-truncated", first.output())
 
     def test_the_only_eligible_replica_stays_offline_until_the_loss_is_accepted(self):
         first, _, last = self.filled(min_insync_replicas=1)

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "log/damage.h"
+#include "log/log_dir.h"
 #include "log/verify.h"
 #include "tests/log/log_fixture.h"
 
@@ -152,6 +153,21 @@ TEST_F(ScrubTest, StartFindsAVanishedSegmentByItsIndexes) {
   with_log([&](Log& log) {
     EXPECT_EQ(damage_of(log), (Damage{.kind = DamageKind::segment_missing, .from = Offset{6}, .to = Offset{12}}));
   });
+}
+
+TEST_F(ScrubTest, StartDoesNotAdoptACorruptEpochOrBaseOffset) {
+  with_log(fill);
+  const auto flip_last_batch = [&](std::size_t byte) { disk_.file(segment(12))->cached[(2 * batch_bytes_) + byte] ^= 1U; };
+  flip_last_batch(14);
+  disk_.erase(dirs_.front() + "/" + std::string{clean_shutdown_name});
+  with_log([&](Log& log) {
+    EXPECT_EQ(log.latest_epoch(), LeaderEpoch{3});
+    EXPECT_EQ(damage_of(log), (Damage{.kind = DamageKind::corrupt_batch, .from = Offset{16}, .to = Offset{18}}));
+    forget_damage(log);
+  });
+  flip_last_batch(14);
+  flip_last_batch(6);
+  with_log([&](Log& log) { EXPECT_EQ(damage_of(log).value_or(Damage{}).from, Offset{16}); });
 }
 
 TEST_F(ScrubTest, IndexesOfADeletedSegmentAreNoDamage) {

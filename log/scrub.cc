@@ -6,12 +6,21 @@
 #include <mutex>
 
 #include "base/reached.h"
+#include "log/cleaner/batch_rewrite.h"
 #include "log/files.h"
 #include "log/log_state.h"
 #include "log/recovery.h"
 
 namespace squall::log {
 namespace {
+
+// The policy may have changed since the log was cleaned.
+bool may_be_compacted(const LogState& log) { return log.config->cleanup_compact || log.dir->cleaned_end(log.partition); }
+
+// Whether a cleaner has rewritten it, so that other replicas may store it differently.
+bool is_rewritten(const protocol::RecordBatchView& batch) {
+  return batch.record_count() <= batch.last_offset_delta() || delete_horizon_ms(batch);
+}
 
 bool is_still_stored(const LogState& log, const ScrubFinding& finding) {
   const bool is_unchanged = log.usable() && !log.truncating && log.truncations == finding.truncations;
@@ -25,6 +34,8 @@ bool fills_flaw(ByteView batches, const SegmentFlaw& flaw, const LeaderEpochs& e
   Offset next = flaw.from;
   while (cursor.next(batch)) {
     if (!batch.validate() || batch.base_offset() != next || !has_expected_epoch(batch, epochs)) return false;
+    // This replica may have an empty batch without a producer there, and no longer the transaction's marker.
+    if (batch.record_count() == 0 && batch.is_transactional()) return false;
     next = batch.next_offset();
   }
   return !batches.empty() && cursor.rest().empty() && next == flaw.to;
@@ -50,6 +61,7 @@ std::optional<std::uint64_t> write_segment_copy(LogState& log, const std::string
     for (protocol::RecordBatchView batch; next < copy.end && cursor.next(batch); taken += batch.size_bytes()) {
       if (!batch.validate() || batch.base_offset() != next || batch.next_offset() > copy.end) return std::nullopt;
       if (!has_expected_epoch(batch, log.epochs) || (batch.is_control() && !copy.has_transaction_index)) return std::nullopt;
+      if (is_rewritten(batch)) return std::nullopt;
       next = batch.next_offset();
     }
     if (taken == 0 || size + taken > std::uint64_t{std::numeric_limits<std::int32_t>::max()}) return std::nullopt;
@@ -62,7 +74,7 @@ std::optional<std::uint64_t> write_segment_copy(LogState& log, const std::string
 // A crash leaves the old file or the whole new one.
 bool install_segment_copy(LogState& log, const ScrubFinding& finding, const std::string& temporary, Offset base) {
   const std::lock_guard turn{log.writing};
-  if (!is_still_stored(log, finding) || log.config->cleanup_compact) return false;
+  if (!is_still_stored(log, finding) || may_be_compacted(log)) return false;
   const bool replaces = base == finding.segment->base_offset();
   // The new segment reads its indexes from their files.
   auto done = replaces && !finding.segment->indexes_durable() ? finding.segment->write_indexes(true) : runtime::Result<void>{};
@@ -92,7 +104,7 @@ void scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
   const auto report = [&](const ScrubFinding& finding) {
     if (is_still_stored(state, finding)) hooks.on_finding(finding);
   };
-  bool is_compacted = state.config->cleanup_compact;
+  bool is_compacted = may_be_compacted(state);
   std::vector<ScrubFinding> gaps;
   for (std::size_t i = 0; i < segments.size(); ++i) {
     const std::shared_ptr<Segment>& segment = segments[i];
@@ -170,7 +182,7 @@ bool overwrite_flaw(Log& log, const ScrubFinding& finding, ByteView batches) {
 bool restore_segment(Log& log, const ScrubFinding& finding, const BatchSource& source) {
   LogState& state = log.state();
   // Another replica may still have records whose tombstones this one has dropped.
-  if (!is_still_stored(state, finding) || is_in_active_segment(log, finding) || state.config->cleanup_compact) return false;
+  if (!is_still_stored(state, finding) || is_in_active_segment(log, finding) || may_be_compacted(state)) return false;
   const bool is_missing = !finding.is_read_error && finding.flaw.kind == FlawKind::offsets_missing;
   const SegmentCopy copy{.base = is_missing ? finding.flaw.from : finding.segment->base_offset(),
                          .end = segment_end(log, finding),

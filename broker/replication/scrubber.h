@@ -1,5 +1,5 @@
 // Reads the segments of this broker's partitions at a limited rate, and repairs corrupt batches and segments with copies
-// from other replicas. Replicas store identical batches, so a repair changes no role and removes no record.
+// from other replicas. A repair changes no role and removes no record; compaction can leave no replica with a fitting copy.
 #pragma once
 
 #include <cstdint>

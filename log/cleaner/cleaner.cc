@@ -163,7 +163,8 @@ bool Cleaner::clean(const std::shared_ptr<Log>& log) {
   const CleaningClaim claim{in_progress_, log->partition()};
   LogState& state = log->state();
   auto plan = plan_cleaning(state);
-  if (!plan) return false;
+  // While a metadata image is applied, a log can still have the broker's defaults or its topic's previous settings.
+  if (!plan || *plan->config != manager_.options.config_of(log->partition().topic)) return false;
   const CleaningPlan bounds{.sources = {}, .first_dirty = plan->first_dirty, .truncations = plan->truncations, .config = {}};
   runtime::Metrics& metrics = world_.metrics();
   const auto metered = [&](std::string_view name) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "broker/config/cleaner_settings.h"
 #include "broker/config/config_schema.h"
 #include "broker/config/stored_settings.h"
 #include "broker/config/topic_config.h"
@@ -225,6 +226,20 @@ TEST(StoredSettings, InvalidValuesAndStaticKeysAreSkippedWithAWarning) {
   EXPECT_EQ(warning("ssl.key.password", "secret"), "TLS, SASL and ACLs are not supported");
   EXPECT_EQ(warning("log.cleanup.policy", "compact"), "none");
   EXPECT_EQ(warning("log.cleaner.io.max.bytes.per.second", "1e6"), "none");
+}
+
+TEST(StoredSettings, CleanerSettingsAreDynamicAndAcceptJavaDecimals) {
+  const BrokerConfig config = broker_config_from({{"log.cleaner.threads", "3"}, {"log.cleaner.backoff.ms", "5"}})->config;
+  const log::CleanerSettings defaults = resolve_cleaner_settings(config, {}, {});
+  EXPECT_EQ(defaults.workers, 3);
+  EXPECT_EQ(defaults.load_factor_ppm, 900'000);
+  EXPECT_EQ(defaults.io_bytes_per_second_max, log::unlimited);
+  const log::CleanerSettings changed =
+      resolve_cleaner_settings(config, {{"log.cleaner.io.max.bytes.per.second", "1.5e6"}}, {{"log.cleaner.backoff.ms", "7"}});
+  EXPECT_EQ(changed.io_bytes_per_second_max, 1'500'000);
+  EXPECT_EQ(changed.backoff_ms, 7);
+  EXPECT_EQ(resolve_cleaner_settings(broker_config_from({{"log.cleaner.enable", "false"}})->config, {}, {}).workers, 0);
+  EXPECT_EQ(resolve_topic_config({{"min.cleanable.dirty.ratio", "1E-2"}}, config).log.min_cleanable_dirty_ratio_ppm, 10'000);
 }
 
 TEST(StoredSettings, LostProtectionsStopTheStart) {

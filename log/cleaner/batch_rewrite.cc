@@ -12,7 +12,7 @@ namespace squall::log {
 namespace {
 
 // Positions and attribute bits in a batch header; see protocol/record_batch.h.
-namespace header {
+namespace batch_field {
 constexpr std::size_t length = 8;
 constexpr std::size_t crc = 17;
 constexpr std::size_t attributes = 21;
@@ -22,7 +22,7 @@ constexpr std::size_t record_count = 57;
 constexpr unsigned codec_bits = 0x07;
 constexpr unsigned transaction_bits = 0x30;  // transactional, control
 constexpr unsigned horizon_bit = 0x40;
-}  // namespace header
+}  // namespace batch_field
 
 std::int64_t wrapping_add(std::int64_t left, std::int64_t right) {
   return static_cast<std::int64_t>(static_cast<std::uint64_t>(left) + static_cast<std::uint64_t>(right));
@@ -31,7 +31,7 @@ std::int64_t wrapping_add(std::int64_t left, std::int64_t right) {
 }  // namespace
 
 std::optional<std::int64_t> delete_horizon_ms(const protocol::RecordBatchView& batch) {
-  if ((batch.attributes() & header::horizon_bit) == 0) return std::nullopt;
+  if ((batch.attributes() & batch_field::horizon_bit) == 0) return std::nullopt;
   return batch.base_timestamp_ms();
 }
 
@@ -86,31 +86,32 @@ ByteView BatchRewriter::with_records(const protocol::RecordBatchView& batch, std
   batch_.assign(old_header.begin(), old_header.end());
   unsigned attributes = batch.attributes();
   if (records.empty()) {
-    attributes &= ~(header::codec_bits | header::horizon_bit);
-    store_be(batch_.data() + header::base_timestamp, protocol::no_timestamp);
+    attributes &= ~(batch_field::codec_bits | batch_field::horizon_bit);
+    store_be(batch_.data() + batch_field::base_timestamp, protocol::no_timestamp);
   } else {
     std::int64_t shift = 0;
     if (new_horizon_ms) {
-      attributes |= header::horizon_bit;
-      store_be(batch_.data() + header::base_timestamp, *new_horizon_ms);
+      attributes |= batch_field::horizon_bit;
+      store_be(batch_.data() + batch_field::base_timestamp, *new_horizon_ms);
       shift = wrapping_add(batch.base_timestamp_ms(), -*new_horizon_ms);
     }
-    store_be(batch_.data() + header::max_timestamp, std::ranges::max(records, {}, &StoredRecord::timestamp_ms).timestamp_ms);
+    store_be(batch_.data() + batch_field::max_timestamp,
+             std::ranges::max(records, {}, &StoredRecord::timestamp_ms).timestamp_ms);
     const bool is_compressed = batch.codec() != protocol::Codec::none;
     payload_.clear();
     for (const StoredRecord& record : records) append_record(record.bytes, shift, is_compressed ? payload_ : batch_);
     if (is_compressed) compressor_.compress(batch.codec(), payload_, batch_);
   }
-  store_be(batch_.data() + header::length, static_cast<std::int32_t>(batch_.size() - protocol::batch_overhead_bytes));
-  store_be(batch_.data() + header::attributes, static_cast<std::uint16_t>(attributes));
-  store_be(batch_.data() + header::record_count, static_cast<std::int32_t>(records.size()));
-  store_be(batch_.data() + header::crc, crc32c(ByteView{batch_}.subspan(header::attributes)));
+  store_be(batch_.data() + batch_field::length, static_cast<std::int32_t>(batch_.size() - protocol::batch_overhead_bytes));
+  store_be(batch_.data() + batch_field::attributes, static_cast<std::uint16_t>(attributes));
+  store_be(batch_.data() + batch_field::record_count, static_cast<std::int32_t>(records.size()));
+  store_be(batch_.data() + batch_field::crc, crc32c(ByteView{batch_}.subspan(batch_field::attributes)));
   return batch_;
 }
 
 ByteView BatchRewriter::placeholder(const protocol::RecordBatchView& batch) {
   const unsigned attributes = protocol::RecordBatchView{with_records(batch, {}, std::nullopt)}.attributes();
-  store_be(batch_.data() + header::attributes, static_cast<std::uint16_t>(attributes & ~header::transaction_bits));
+  store_be(batch_.data() + batch_field::attributes, static_cast<std::uint16_t>(attributes & ~batch_field::transaction_bits));
   protocol::set_producer_state(batch_, no_producer, protocol::no_producer_epoch, protocol::no_sequence);
   return batch_;
 }

@@ -136,7 +136,7 @@ std::vector<std::weak_ptr<Log>> Cleaner::due_logs() {
   constexpr std::size_t logs_per_slice = 256;
   std::multimap<std::int64_t, std::weak_ptr<Log>, std::greater<>> by_ratio;
   for (std::size_t i = 0; i < compacted.size(); ++i) {
-    if ((i + 1) % logs_per_slice == 0) world_.yield();
+    if ((i + 1) % logs_per_slice == 0) yield_to_requests(world_);
     const std::shared_ptr<Log> log = compacted[i].lock();
     if (!is_available(log)) continue;
     const CleaningClaim claim{in_progress_, log->partition()};
@@ -208,7 +208,7 @@ bool Cleaner::throttle(std::uint64_t bytes, const LogState& log, const CleaningP
   constexpr Duration credit_max = 1s;
   if (unpaid_bytes_ == 0) paid_at_ = std::max(paid_at_, world_.now() - wait_max);
   unpaid_bytes_ += bytes;
-  world_.yield();
+  yield_to_requests(world_);
   while (!is_stopping_ && is_current(plan, log)) {
     const auto rate = static_cast<std::uint64_t>(std::max<std::int64_t>(settings_.io_bytes_per_second_max, 1));
     const auto elapsed_ns = static_cast<std::uint64_t>(std::min(world_.now() - paid_at_, credit_max).count());

@@ -72,7 +72,7 @@ class CleaningPass {
              (compressed * work_per_compressed_byte);
     if (work_ < work_per_slice) return {};
     work_ = 0;
-    log_.world.yield();
+    yield_to_requests(log_.world);
     return check_current();
   }
 
@@ -270,6 +270,8 @@ class CleaningPass {
 };
 
 }  // namespace
+
+void yield_to_requests(runtime::World& world) { world.sleep_until(world.now() + Duration{1}); }
 
 bool is_current(const CleaningPlan& plan, const LogState& log) {
   return is_cleanable(log) && log.truncations == plan.truncations;

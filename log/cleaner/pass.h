@@ -26,6 +26,10 @@ struct PassResult {
   std::int64_t records_removed = 0;
 };
 
+// Lets requests run. A plain yield is not enough: the Linux runtime runs many rounds of ready fibers before it polls its
+// sockets.
+void yield_to_requests(runtime::World& world);
+
 // Whether a pass with this plan may continue. Does not wait.
 [[nodiscard]] bool is_current(const CleaningPlan& plan, const LogState& log);
 

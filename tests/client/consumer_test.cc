@@ -497,6 +497,19 @@ TEST_F(ConsumerTest, MovesOnWhenTheLastRecordsAreAborted) {
   });
 }
 
+TEST_F(ConsumerTest, APositionAfterAMarkerHasTheMarkersLeaderEpoch) {
+  write_in_transaction(ProducerId{1}, "committed");
+  cluster.partition("orders", 0).epoch = LeaderEpoch{1};
+  end_transaction(ProducerId{1}, true, Offset{0});
+  run([&](runtime::World& world) {
+    Consumer consumer{world, options(), earliest()};
+    consumer.assign(only_first);
+    EXPECT_EQ(take(world, consumer, 1), std::vector<std::string>{"committed"});
+    EXPECT_EQ(consumer.position(first), Offset{2});
+    EXPECT_EQ(consumer.position_epoch(first), LeaderEpoch{1});
+  });
+}
+
 TEST_F(ConsumerTest, TakesUpAndDropsPartitionsByAssignment) {
   append(0, 0, 2);
   append(1, 10, 2);

@@ -2,16 +2,21 @@
 
 #include <algorithm>
 
+#include "protocol/api.h"
+#include "protocol/messages/add_offsets_to_txn.h"
+#include "protocol/messages/add_partitions_to_txn.h"
 #include "protocol/messages/alter_partition_reassignments.h"
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/elect_leaders.h"
+#include "protocol/messages/end_txn.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/init_producer_id.h"
 #include "protocol/messages/list_offsets.h"
 #include "protocol/messages/metadata.h"
 #include "protocol/messages/offset_for_leader_epoch.h"
 #include "protocol/messages/produce.h"
+#include "protocol/messages/txn_offset_commit.h"
 #include "protocol/record_batch.h"
 #include "runtime/deadline.h"
 #include "tests/support/frame.h"
@@ -118,7 +123,37 @@ class Session {
     if (is<protocol::OffsetForLeaderEpochRequest>()) {
       return with<protocol::OffsetForLeaderEpochRequest>(reader, &Session::end_of_epoch);
     }
+    if (is<protocol::AddPartitionsToTxnRequest>()) return in_transaction(protocol::AddPartitionsToTxnResponse{});
+    if (is<protocol::AddOffsetsToTxnRequest>()) return in_transaction(protocol::AddOffsetsToTxnResponse{});
+    if (is<protocol::TxnOffsetCommitRequest>()) return in_transaction(protocol::TxnOffsetCommitResponse{});
+    if (is<protocol::EndTxnRequest>()) return in_transaction(protocol::EndTxnResponse{});
     return handle_group(reader);
+  }
+
+  void note_transaction_request() {
+    const auto api = static_cast<protocol::ApiKey>(header_.request_api_key);
+    cluster_.transaction_requests.push_back(std::string{protocol::to_string(api)} + " v" + std::to_string(version()));
+  }
+  template <class Response>
+  bool in_transaction(Response response) {
+    note_transaction_request();
+    const Step step = next_step(cluster_.transaction_script);
+    if (step.kind == Step::drop_before) return false;
+    if constexpr (std::is_same_v<Response, protocol::AddPartitionsToTxnResponse>) {
+      auto& topic = response.results_by_topic_v3_and_below.emplace_back();
+      topic.results_by_partition.emplace_back().partition_error_code = to_wire(step.code);
+    } else if constexpr (std::is_same_v<Response, protocol::TxnOffsetCommitResponse>) {
+      response.topics.emplace_back().partitions.emplace_back().error_code = to_wire(step.code);
+    } else {
+      response.error_code = to_wire(step.code);
+    }
+    if constexpr (requires { response.producer_epoch; }) {
+      if (step.kind == Step::answer && (is<protocol::InitProducerIdRequest>() || version() >= 5)) {
+        response.producer_id = cluster_.producer_ids;
+        response.producer_epoch = ++cluster_.transaction_epoch;
+      }
+    }
+    return answer(response);
   }
 
   bool handle_group(protocol::Reader& reader) {
@@ -188,8 +223,17 @@ class Session {
       add(19, 2, 7);
       add(22, 0, 5);
       add(23, 2, 4);
+      add(24, 0, 5);
+      add(25, 0, 4);
+      add(26, 0, 5);
+      add(28, 0, 5);
       add(43, 0, 2);
       add(45, 0, 1);
+    }
+    if (cluster_.transaction_version > 0) {
+      auto& feature = response.finalized_features.emplace_back();
+      feature.name = "transaction.version";
+      feature.max_version_level = cluster_.transaction_version;
     }
     return answer(response, false, too_new ? std::int16_t{0} : version());
   }
@@ -224,7 +268,8 @@ class Session {
     return answer(response);
   }
 
-  bool init_producer_id(const protocol::InitProducerIdRequest&) {
+  bool init_producer_id(const protocol::InitProducerIdRequest& request) {
+    if (request.transactional_id) return in_transaction(protocol::InitProducerIdResponse{});
     protocol::InitProducerIdResponse response;
     response.producer_id = ++cluster_.producer_ids;
     response.producer_epoch = 0;
@@ -239,6 +284,7 @@ class Session {
   }
 
   bool produce(const protocol::ProduceRequest& request) {
+    if (request.transactional_id) note_transaction_request();
     const Step step = next_step(cluster_.produce_script);
     if (step.kind == Step::drop_before) return false;
     if (step.kind == Step::hold) runtime::sleep_for(world_, step.pause);

@@ -79,6 +79,10 @@ struct FakeCluster {
   Duration metadata_delay{};  // before each Metadata response
   std::map<std::pair<std::string, std::int32_t>, std::optional<std::vector<std::int32_t>>> reassigned;  // as it was asked for
   FakeGroup group;
+  std::int16_t transaction_version = 0;
+  std::deque<Step> transaction_script;  // one for each request to a coordinator that names a transactional id
+  std::int16_t transaction_epoch = -1;
+  std::vector<std::string> transaction_requests;  // those and transactional Produce requests, such as "EndTxn v5"
   // What was seen
   std::map<std::int16_t, int> requests;         // by API key
   std::vector<std::size_t> fetched_partitions;  // that each fetch request named

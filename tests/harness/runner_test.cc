@@ -94,7 +94,14 @@ TEST(Runner, AQuietRunHoldsAndComparesWithEveryRecordCheck) {
                                         "transaction_decisions_valid",
                                         "compaction_progresses",
                                         "leaders_handed_over",
-                                        "ensemble_recovers"};
+                                        "ensemble_recovers",
+                                        "transactions_atomic",
+                                        "reads_committed",
+                                        "exactly_once",
+                                        "zombies_fenced",
+                                        "producer_epochs_valid",
+                                        "no_hanging_transaction",
+                                        "transactions_progress"};
   for (const CheckResult& check : result.checks) {
     if (check.name.starts_with("table_")) continue;  // see table_checks_test.cc
     if (check.name.starts_with("group_")) continue;  // see group_run_test.cc

@@ -1,0 +1,330 @@
+// Each transaction check gets a violation, and a similar history that Kafka permits.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <initializer_list>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "harness/checks/check_set.h"
+#include "harness/checks/history/transaction_checks.h"
+
+namespace squall::scenarios {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+
+class TransactionHistory : public testing::Test {
+ public:
+  struct Written {
+    RecordTag tag;
+    std::int64_t offset = 0;
+  };
+
+  Instant tick() { return now += std::chrono::milliseconds{1}; }
+  InstanceId start() {
+    return checks.start_instance({.transactional_id = "t", .state_partition = state, .safe_duration = std::chrono::seconds{9}});
+  }
+  InstanceId init(std::int32_t epoch = 0) {
+    const InstanceId id = start();
+    checks.granted(id, {.producer_id = 7, .epoch = epoch}, tick());
+    return id;
+  }
+  TransactionId begin(InstanceId id, bool version_2 = true) { return checks.begin(id, version_2, tick()); }
+  Written write(TransactionId transaction, PartitionId partition, std::int64_t offset, std::optional<std::int64_t> input = {}) {
+    const RecordTag tag{.partition = partition, .sequence = set.history().partition(partition).next_sequence(0)};
+    std::optional<PipelineOffset> from;
+    if (input) from = input_at(*input);
+    checks.acknowledged(checks.sent(transaction, tag, from), offset, tick());
+    return {.tag = tag, .offset = offset};
+  }
+  void commit(TransactionId transaction) {
+    checks.commit_requested(transaction);
+    checks.committed(transaction, tick());
+  }
+  void read(PartitionId partition, std::initializer_list<Written> records, bool is_final = false) {
+    std::vector<ObservedRecord> observed;
+    for (const Written& one : records) observed.push_back({.offset = one.offset, .tag = one.tag});
+    checks.read({.partition = partition, .from = 0, .records = observed, .at = tick(), .is_final = is_final});
+    if (is_final) checks.fully_read(partition, 0);
+  }
+  void final_read(std::initializer_list<Written> of_left, std::initializer_list<Written> of_right = {}) {
+    read(left, of_left, true);
+    read(right, of_right, true);
+    checks.judge_transactions(tick());
+  }
+  static Written probe(std::int64_t offset) { return {.tag = {.workload = probe_workload}, .offset = offset}; }
+  static Written plain(std::int64_t offset) { return {.tag = {.client = 9}, .offset = offset}; }
+  [[nodiscard]] PipelineOffset input_at(std::int64_t offset) const {
+    return {.group = "g", .partition = source, .offset = offset};
+  }
+  [[nodiscard]] std::vector<std::string_view> violated() const {
+    std::vector<std::string_view> names;
+    for (const Finding& finding : set.findings()) {
+      if (names.empty() || names.back() != finding.check) names.push_back(finding.check);
+    }
+    return names;
+  }
+  // The producer's EndTxn times out and is repeated. Only half of its next transaction becomes visible, although it aborts.
+  void tear_after_lost_response(bool version_2, std::optional<std::int32_t> bump = {}) {
+    const InstanceId id = init();
+    const TransactionId first = begin(id, version_2);
+    checks.attempt_failed(id, TransactionRequest::end, false);
+    commit(first);
+    if (bump) checks.granted(id, {.producer_id = 7, .epoch = *bump}, tick());
+    const TransactionId second = begin(id, version_2);
+    const Written visible = write(second, left, 0);
+    write(second, right, 0);
+    checks.aborted(second, tick());
+    final_read({visible});
+  }
+
+  CheckSet set{AvailabilityBounds{}};
+  TransactionChecks& checks = set.transactions();
+  PartitionId left = set.history().partition_id("out", 0);
+  PartitionId right = set.history().partition_id("out", 1);
+  PartitionId source = set.history().partition_id("in", 0);
+  PartitionId state = set.history().partition_id("__transaction_state", 0);
+  Instant now{};
+};
+
+TEST_F(TransactionHistory, CommittedAbortedAndUnknownTransactionsPassAndAreCounted) {
+  const InstanceId id = init();
+  const TransactionId kept = begin(id);
+  const Written a = write(kept, left, 0);
+  const Written b = write(kept, right, 0);
+  commit(kept);
+  const TransactionId dropped = begin(id);
+  write(dropped, left, 2);
+  checks.aborted(dropped, tick());
+  const TransactionId unknown = begin(id);
+  write(unknown, right, 2);
+  checks.commit_requested(unknown);
+  final_read({a}, {b});
+  EXPECT_THAT(violated(), IsEmpty());
+  const TransactionCounts counts = checks.counts();
+  EXPECT_THAT((std::vector{counts.committed, counts.aborted, counts.unknown, counts.torn, counts.lost}),
+              ElementsAre(1, 1, 1, 0, 0));
+}
+
+TEST_F(TransactionHistory, ATransactionWithUnknownOutcomeMustNotBeTorn) {
+  const TransactionId transaction = begin(init());
+  const Written visible = write(transaction, left, 0);
+  write(transaction, right, 0);
+  checks.commit_requested(transaction);
+  final_read({visible});
+  EXPECT_THAT(violated(), ElementsAre("transactions_atomic"));
+  EXPECT_EQ(checks.counts().torn, 1);
+}
+
+TEST_F(TransactionHistory, ACommittedTransactionMustBeVisible) {
+  const TransactionId transaction = begin(init());
+  write(transaction, left, 0);
+  commit(transaction);
+  final_read({});
+  EXPECT_THAT(violated(), ElementsAre("transactions_atomic"));
+  EXPECT_EQ(checks.counts().lost, 1);
+}
+
+TEST_F(TransactionHistory, RetentionMayRemoveACommittedTransaction) {
+  const TransactionId transaction = begin(init());
+  write(transaction, left, 0);
+  commit(transaction);
+  checks.fully_read(left, 1);
+  checks.judge_transactions(tick());
+  EXPECT_THAT(violated(), IsEmpty());
+}
+
+TEST_F(TransactionHistory, NoConsumerMaySkipACommittedRecord) {
+  const TransactionId transaction = begin(init());
+  const Written record = write(transaction, left, 0);
+  commit(transaction);
+  read(left, {probe(2)});
+  final_read({record, probe(2)});
+  EXPECT_THAT(violated(), ElementsAre("transactions_atomic"));
+}
+
+TEST_F(TransactionHistory, ARecordOfAnOpenTransactionMustNotBeRead) {
+  read(left, {write(begin(init()), left, 0)});
+  EXPECT_THAT(violated(), ElementsAre("reads_committed"));
+}
+
+TEST_F(TransactionHistory, ARecordMustNotBeReadBetweenAFailedCommitAndTheAbort) {
+  const TransactionId transaction = begin(init());
+  const Written record = write(transaction, left, 0);
+  checks.commit_requested(transaction);
+  read(left, {record});
+  EXPECT_THAT(violated(), IsEmpty());
+  checks.aborted(transaction, tick());
+  final_read({record});
+  EXPECT_THAT(violated(), ElementsAre("reads_committed"));
+  EXPECT_EQ(checks.counts().aborted_reads, 1);
+}
+
+TEST_F(TransactionHistory, AConsumerMayPassOnlyATransactionThatTheCoordinatorHasAborted) {
+  const TransactionId transaction = begin(init());
+  write(transaction, left, 0);
+  read(left, {probe(2)});
+  EXPECT_THAT(violated(), IsEmpty());
+  commit(transaction);
+  EXPECT_THAT(violated(), ElementsAre("reads_committed"));
+}
+
+TEST_F(TransactionHistory, ALateEndTxnIsImpactUnderTheOldProtocol) {
+  tear_after_lost_response(false);
+  EXPECT_THAT(violated(), IsEmpty());
+  EXPECT_EQ(checks.counts().torn, 1);
+  EXPECT_EQ(checks.counts().aborted_reads, 1);
+}
+
+TEST_F(TransactionHistory, ALateEndTxnIsAViolationUnderVersion2) {
+  tear_after_lost_response(true);
+  EXPECT_THAT(violated(), testing::IsSupersetOf({"reads_committed", "transactions_atomic"}));
+}
+
+TEST_F(TransactionHistory, ALateEndTxnExplainsNothingAfterAnEpochBump) {
+  tear_after_lost_response(false, 1);
+  EXPECT_THAT(violated(), testing::Contains("transactions_atomic"));
+}
+
+TEST_F(TransactionHistory, OnlyALossInAPartitionThatTransactionsUseWaivesTheChecks) {
+  const TransactionId transaction = begin(init());
+  set.history().partition(source).excuse(0, tick());
+  EXPECT_FALSE(checks.may_hang());
+  set.history().partition(state).excuse(0, tick());
+  EXPECT_TRUE(checks.may_hang());
+  read(left, {write(transaction, left, 0)});
+  EXPECT_THAT(violated(), IsEmpty());
+}
+
+TEST_F(TransactionHistory, TransactionsMayHangWithoutVerificationOnlyUnderTheOldProtocol) {
+  checks.verification_is_off();
+  const InstanceId id = init();
+  begin(id, true);
+  EXPECT_FALSE(checks.may_hang());
+  begin(id, false);
+  EXPECT_TRUE(checks.may_hang());
+}
+
+TEST_F(TransactionHistory, AnInputMustNotHaveTwoVisibleOutputs) {
+  const InstanceId id = init();
+  const TransactionId dropped = begin(id);
+  write(dropped, left, 0, 5);
+  checks.aborted(dropped, tick());
+  for (const PartitionId partition : {left, right}) {
+    EXPECT_THAT(violated(), IsEmpty());
+    const TransactionId transaction = begin(id);
+    const Written output = write(transaction, partition, 2, 5);
+    commit(transaction);
+    read(partition, {output});
+  }
+  EXPECT_THAT(violated(), ElementsAre("exactly_once"));
+  EXPECT_EQ(checks.counts().inputs_duplicated, 1);
+}
+
+TEST_F(TransactionHistory, AnInputBelowTheCommittedOffsetNeedsAnOutput) {
+  const TransactionId transaction = begin(init());
+  const Written output = write(transaction, left, 0, 1);
+  checks.offset_sent(transaction, input_at(2), 1);
+  commit(transaction);
+  read(source, {plain(0), plain(1), plain(2)}, true);
+  final_read({output});
+  checks.judge_pipeline(input_at(2), tick());
+  EXPECT_THAT(violated(), ElementsAre("exactly_once"));
+  EXPECT_EQ(checks.counts().inputs_skipped, 1);
+}
+
+TEST_F(TransactionHistory, AVisibleOutputNeedsItsOffsetCommitted) {
+  const TransactionId transaction = begin(init());
+  const Written output = write(transaction, left, 0, 0);
+  checks.offset_sent(transaction, input_at(1), 1);
+  checks.commit_requested(transaction);
+  read(source, {plain(0)}, true);
+  final_read({output});
+  checks.judge_pipeline(input_at(1), tick());
+  EXPECT_THAT(violated(), IsEmpty());
+  checks.judge_pipeline(input_at(-1), tick());
+  EXPECT_THAT(violated(), ElementsAre("exactly_once"));
+}
+
+TEST_F(TransactionHistory, APendingOffsetMustNotBeFound) {
+  checks.offset_sent(begin(init()), input_at(4), 1);
+  checks.offset_found(input_at(4), 2, now, now);
+  EXPECT_THAT(violated(), ElementsAre("reads_committed"));
+}
+
+TEST_F(TransactionHistory, ALaterGenerationMustFindACommittedOffset) {
+  const TransactionId transaction = begin(init());
+  checks.offset_sent(transaction, input_at(4), 3);
+  commit(transaction);
+  tick();
+  checks.offset_found(input_at(-1), 2, now, now);
+  EXPECT_THAT(violated(), IsEmpty());
+  checks.offset_found(input_at(-1), 4, now, now);
+  EXPECT_THAT(violated(), ElementsAre("transactions_atomic"));
+}
+
+TEST_F(TransactionHistory, AZombieMustNotCommit) {
+  const TransactionId transaction = begin(init());
+  init(2);
+  commit(transaction);
+  EXPECT_THAT(violated(), ElementsAre("zombies_fenced"));
+}
+
+TEST_F(TransactionHistory, AZombieMustNotWrite) {
+  const TransactionId transaction = begin(init());
+  const InstanceId successor = start();
+  write(transaction, left, 0);
+  EXPECT_THAT(violated(), IsEmpty());
+  checks.granted(successor, {.producer_id = 7, .epoch = 2}, tick());
+  write(transaction, right, 0);
+  EXPECT_THAT(violated(), ElementsAre("zombies_fenced"));
+}
+
+TEST_F(TransactionHistory, ACommitThatWasRequestedBeforeTheSuccessorMaySucceed) {
+  const TransactionId transaction = begin(init());
+  checks.commit_requested(transaction);
+  init(2);
+  checks.committed(transaction, tick());
+  EXPECT_THAT(violated(), IsEmpty());
+}
+
+TEST_F(TransactionHistory, TwoProducersMustNotShareAnEpoch) {
+  init(3);
+  init(3);
+  EXPECT_THAT(violated(), ElementsAre("producer_epochs_valid"));
+}
+
+TEST_F(TransactionHistory, AnExhaustedEpochNeedsANewProducerId) {
+  const InstanceId id = init(32'765);
+  checks.granted(id, {.producer_id = 7, .epoch = 32'766, .by_end_txn = true}, tick());
+  checks.granted(id, {.producer_id = 8, .epoch = 0, .by_end_txn = true}, tick());
+  EXPECT_THAT(violated(), IsEmpty());
+  init(32'767);
+  EXPECT_THAT(violated(), ElementsAre("producer_epochs_valid"));
+}
+
+TEST_F(TransactionHistory, EndTxnBumpsTheEpochByOne) {
+  checks.granted(init(), {.producer_id = 7, .epoch = 2, .by_end_txn = true}, tick());
+  EXPECT_THAT(violated(), ElementsAre("producer_epochs_valid"));
+}
+
+TEST_F(TransactionHistory, AFatalErrorNeedsACause) {
+  const InstanceId slow = init();
+  begin(slow);
+  now += std::chrono::seconds{10};
+  checks.failed_fatally(slow, "fenced", now);
+  const InstanceId replaced = init(2);
+  const InstanceId last = init(3);
+  checks.failed_fatally(replaced, "fenced", tick());
+  EXPECT_THAT(violated(), IsEmpty());
+  begin(last);
+  checks.failed_fatally(last, "fenced", tick());
+  EXPECT_THAT(violated(), ElementsAre("producer_epochs_valid"));
+}
+
+}  // namespace
+}  // namespace squall::scenarios

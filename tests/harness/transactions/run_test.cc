@@ -1,0 +1,115 @@
+// Whole runs with transactions.
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+
+#include "harness/targets/sim/run_scenario.h"
+#include "reports/run/impact_report.h"
+
+namespace squall::scenarios {
+namespace {
+
+using testing::HasSubstr;
+
+// `cluster` and `rest` are the lines after [cluster] and after the first workload.
+RunResult run_orders(std::string_view cluster, std::string_view rest) {
+  const std::string text = fmt::format(R"(title = "t"
+[run]
+duration = "8s"
+[[topic]]
+name = "orders"
+partitions = 2
+[[topic]]
+name = "invoices"
+[cluster]
+config."transaction.state.log.num.partitions" = 1
+config."offsets.topic.num.partitions" = 1
+config."group.initial.rebalance.delay.ms" = 0
+{}
+[[workload]]
+transactions = "orders"
+{}
+)",
+                                       cluster, rest);
+  const auto scenario = parse_scenario(text, "x.toml", "x");
+  EXPECT_TRUE(scenario.has_value()) << scenario.error().to_string();
+  if (!scenario) return {};
+  const auto result = run_scenario(*scenario, {});
+  EXPECT_TRUE(result.has_value()) << result.error().to_string();
+  return result.value_or(RunResult{});
+}
+
+std::string first_violation(const RunResult& result) {
+  return result.findings.empty() ? "" : fmt::format("{}: {}", result.findings[0].check, result.findings[0].what);
+}
+
+TransactionCounts counts_of(const RunResult& result) { return result.impact.transactions.value_or(TransactionCounts{}); }
+
+TEST(TransactionRun, EveryCheckComparesSomethingUnderBothProtocols) {
+  for (const int version : {1, 2}) {
+    const RunResult result = run_orders(fmt::format("transaction_version = {}", version), R"(abort = "20%"
+zombie = "20%"
+transaction_timeout = "500ms"
+[[workload]]
+transactions = "invoices"
+input = "orders"
+abort = "20%")");
+    EXPECT_EQ(result.verdict, Verdict::held) << first_violation(result);
+    for (const std::string_view name : {"transactions_atomic", "reads_committed", "exactly_once", "zombies_fenced",
+                                        "producer_epochs_valid", "no_hanging_transaction", "transactions_progress"}) {
+      EXPECT_GT(std::ranges::find(result.checks, name, &CheckResult::name)->compared, 0U) << name;
+    }
+    EXPECT_GT(counts_of(result).aborted, 0);
+    EXPECT_GT(counts_of(result).producers_fenced, 0);
+    EXPECT_GT(counts_of(result).records_read, 0);
+    EXPECT_THAT(impact_text(result.impact, Detail::normal), HasSubstr("0 torn, 0 lost, 0 aborted reads"));
+  }
+}
+
+constexpr std::string_view late_end_txn = R"(transaction_size = 6
+work = "100ms"
+abort = "50%"
+request_timeout = "200ms"
+[[fault]]
+at = "500ms"
+request_delay = { node = "client.1", api = "EndTxn", rate = "50%", by = "450ms", for = "7s" }
+)";
+
+TEST(TransactionRun, ALateEndTxnTearsTransactionsOnlyUnderTheOldProtocol) {
+  const RunResult old = run_orders("transaction_version = 1", late_end_txn);
+  EXPECT_EQ(old.verdict, Verdict::held) << first_violation(old);
+  EXPECT_GT(counts_of(old).torn + counts_of(old).aborted_reads, 0);
+  const RunResult fixed = run_orders("transaction_version = 2", late_end_txn);
+  EXPECT_EQ(fixed.verdict, Verdict::held) << first_violation(fixed);
+  EXPECT_EQ(counts_of(fixed).torn + counts_of(fixed).aborted_reads + counts_of(fixed).lost, 0);
+  EXPECT_THAT(fixed.impact.waived, testing::IsEmpty());
+}
+
+TEST(TransactionRun, AScenarioCanBoundPermittedAnomalies) {
+  const RunResult result =
+      run_orders("transaction_version = 1", fmt::format("{}[expect]\ntorn_max = 0\naborted_reads_max = 0", late_end_txn));
+  EXPECT_THAT(first_violation(result), HasSubstr("_max is 0"));
+}
+
+TEST(TransactionRun, ExhaustedEpochsAreReplaced) {
+  const RunResult result = run_orders("config.\"squall.transaction.initial.epoch\" = 32764", "");
+  EXPECT_EQ(result.verdict, Verdict::held) << first_violation(result);
+  EXPECT_THAT(result.reached, testing::Contains(testing::Pair("client: EndTxn returns a new producer id", testing::Gt(0U))));
+}
+
+TEST(TransactionRun, ARunWithTooFewCommitsIsInconclusive) {
+  const RunResult result = run_orders("", "abort = 1\n[expect]\ncommitted_min = 20");
+  EXPECT_EQ(result.verdict, Verdict::did_nothing) << first_violation(result);
+  EXPECT_THAT(result.gates, testing::Contains(HasSubstr("of at least 20 transactions were committed")));
+}
+
+TEST(TransactionRun, AProducerThatCannotCommitAfterTheHealFails) {
+  const RunResult result = run_orders("config.\"message.max.bytes\" = 2000", "record_size = 4000\nrate = '1/s'");
+  EXPECT_THAT(first_violation(result), HasSubstr("transactions_progress: client-1 commits no transaction"));
+}
+
+}  // namespace
+}  // namespace squall::scenarios

@@ -21,6 +21,7 @@
 #include "client/coordinator_link.h"
 #include "client/group_channel.h"
 #include "client/producer.h"
+#include "protocol/record_batch.h"
 
 namespace squall::client {
 

@@ -11,6 +11,7 @@
 #include "harness/workloads/workloads.h"
 
 namespace squall::scenarios {
+namespace {
 
 using protocol::Codec;
 
@@ -21,8 +22,6 @@ Codec codec_named(std::string_view name) {
   if (name == "zstd") return Codec::zstd;
   return Codec::none;
 }
-
-namespace {
 
 // To which partition the next record goes.
 enum class Choice : std::uint8_t { in_turn, sticky, random, by_key };

@@ -18,7 +18,7 @@ Duration safe_duration(const Plan& plan, Duration timeout) {
   const bool moves_clocks = std::ranges::any_of(plan.faults, [](const FaultSpec& fault) {
     return fault.kind == FaultKind::clock_jump || fault.kind == FaultKind::clock_drift;
   });
-  if (moves_clocks || plan.broker_value("transactional.id.expiration.ms")) return {};
+  if (moves_clocks) return {};
   return timeout - timeout / 10 - 2 * std::chrono::abs(plan.clock_skew);
 }
 
@@ -44,7 +44,8 @@ TransactionInstance::TransactionInstance(RunContext& run, const ClientNode& node
           {.transactional_id = transactional_id,
            .state_partition = run.checks.history().partition_id(protocol::transaction_state_topic_name,
                                                                 run.plan.transaction_state_partition_of(transactional_id)),
-           .safe_duration = safe_duration(run.plan, plan_->transactions.timeout)})},
+           .safe_duration = safe_duration(run.plan, plan_->transactions.timeout),
+           .may_expire = run.plan.broker_value("transactional.id.expiration.ms").has_value()})},
       producer_{world, client_options(run, node), producer_options(), transaction_options(transactional_id)} {
   for (const client::TopicPartition& one : partitions_)
     run.checks.history().partition(history_id(run, one)).set_idempotent(client_);
@@ -52,7 +53,7 @@ TransactionInstance::TransactionInstance(RunContext& run, const ClientNode& node
 
 client::ProducerOptions TransactionInstance::producer_options() const {
   client::ProducerOptions options;
-  options.compression = codec_named(plan_->compression);
+  options.compression = protocol::codec_named(plan_->compression).value_or(protocol::Codec::none);
   options.batch_bytes = static_cast<std::size_t>(plan_->batch_size);
   options.linger = plan_->linger;
   options.request_timeout = plan_->request_timeout;

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "harness/context/context.h"
-#include "protocol/compression.h"
 #include "runtime/world.h"
 
 namespace squall::scenarios {
@@ -23,8 +22,6 @@ void run_table_client(RunContext& run, ClientNode& client, runtime::World& world
 // The partitions of a table workload's topic, by index.
 [[nodiscard]] std::vector<PartitionId> table_partitions(RunContext& run, const WorkloadPlan& workload);
 void run_transactions(RunContext& run, ClientNode& client, runtime::World& world);
-// The codec for a value of the key `compression`.
-[[nodiscard]] protocol::Codec codec_named(std::string_view name);
 // Where the clients of the workload make their ephemeral znodes.
 [[nodiscard]] std::string ephemerals_path(const WorkloadPlan& workload);
 

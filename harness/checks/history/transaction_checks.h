@@ -30,6 +30,7 @@ struct InstanceStart {
   std::string transactional_id;
   PartitionId state_partition = 0;  // of __transaction_state
   Duration safe_duration{};         // a shorter transaction cannot time out
+  bool may_expire = false;          // the coordinator may forget the transactional id
 };
 
 struct EpochGrant {

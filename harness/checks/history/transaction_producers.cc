@@ -34,6 +34,8 @@ void TransactionChecks::granted(InstanceId instance, const EpochGrant& grant, In
   for (const InstanceId id : std::exchange(owner.predecessors, {})) {
     if (!std::exchange(instances_[id].fenced, true)) ++counts_.producers_fenced;
   }
+  // After the transactional id has expired, a zombie's bump makes it the new owner.
+  if (owner.start.may_expire && before && !grant.by_end_txn && before->producer_id != grant.producer_id) owner.fenced = false;
   owner.late_end = false;
   owner.late_offsets = false;
   if (may_have_lost_data()) return;
@@ -85,8 +87,8 @@ void TransactionChecks::failed_fatally(InstanceId instance, std::string_view err
   note_duration(failed, at);
   // A deposed coordinator rejects an epoch that it does not know.
   const bool coordinator_moved = history_->partition(failed.start.state_partition).superseded_at(0) != end_of_time;
-  const bool has_cause =
-      failed.may_be_fenced || coordinator_moved || late_inits_.contains(failed.start.transactional_id) || may_hang();
+  const bool has_cause = failed.may_be_fenced || failed.start.may_expire || coordinator_moved ||
+                         late_inits_.contains(failed.start.transactional_id) || may_hang();
   epochs_->expect(has_cause, at, [&] {
     return fmt::format("producer \"{}\" failed fatally without a successor, a timeout or a failover: {}",
                        failed.start.transactional_id, error);

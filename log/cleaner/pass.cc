@@ -271,7 +271,7 @@ class CleaningPass {
 
 }  // namespace
 
-void yield_to_requests(runtime::World& world) { world.sleep_until(world.now() + Duration{1}); }
+void yield_to_requests(runtime::World& world) { (void)world.park_until(world.now() + Duration{1}); }
 
 bool is_current(const CleaningPlan& plan, const LogState& log) {
   return is_cleanable(log) && log.truncations == plan.truncations;

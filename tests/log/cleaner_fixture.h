@@ -68,6 +68,13 @@ inline Offset consume_fetched(ByteView bytes, std::vector<AbortedTransaction> ab
   return from;
 }
 
+// If another fiber's disk call has cut the power, calls fail until this fiber yields. It is cancelled then.
+template <class Result>
+bool succeeded(Log& log, const Result& result) {
+  if (!result) log.state().world.yield();
+  return result.has_value();
+}
+
 // The committed records below the last stable offset.
 inline KeyedRecords read_committed(Log& log, std::uint64_t fetch_bytes = 1 << 20) {
   KeyedRecords records;
@@ -76,11 +83,13 @@ inline KeyedRecords read_committed(Log& log, std::uint64_t fetch_bytes = 1 << 20
     const std::uint64_t swaps = log.swap_count();
     const auto read = log.read(from, {.max_bytes = fetch_bytes, .upper_bound = end, .min_one_message = true});
     const auto aborted = log.aborted_transactions(from, end);
-    EXPECT_TRUE(read && aborted) << "at " << from.value();
+    EXPECT_TRUE(succeeded(log, read) && succeeded(log, aborted)) << "at " << from.value();
     if (!read || !aborted) break;
     if (swaps != log.swap_count()) continue;
     if (read->range.bytes == 0) break;
-    from = consume_fetched(bytes_of(read->range), *aborted, from, records);
+    ByteBuffer bytes(read->range.bytes);
+    EXPECT_TRUE(succeeded(log, runtime::pread_full(*read->range.file, bytes, read->range.position)));
+    from = consume_fetched(bytes, *aborted, from, records);
   }
   return records;
 }

@@ -77,7 +77,7 @@ class CleanerModelTest : public CleanerFixture {
     if (batch.producer != no_producer && random.chance(1, 2)) {
       batch.commits = random.chance(1, 2);
       ByteBuffer marker = make_marker(batch.producer, 0, *batch.commits);
-      ASSERT_TRUE(log.append(marker, epoch_, AppendOrigin::coordinator).has_value());
+      ASSERT_TRUE(succeeded(log, log.append(marker, epoch_, AppendOrigin::coordinator)));
       return;
     }
     protocol::BatchOptions options{.codec = random.chance(1, 4) ? protocol::Codec::snappy : protocol::Codec::none};
@@ -99,7 +99,7 @@ class CleanerModelTest : public CleanerFixture {
     }
     ByteBuffer bytes = make_keyed_batch(records, options);
     const auto appended = log.append(bytes, epoch_, AppendOrigin::client);
-    ASSERT_TRUE(appended && !appended->duplicate);
+    ASSERT_TRUE(succeeded(log, appended) && !appended->duplicate);
   }
 
   void expect_subset(const KeyedRecords& read, const KeyedRecords& committed) {
@@ -138,7 +138,7 @@ class CleanerModelTest : public CleanerFixture {
       if (random.chance(1, 8)) expect_subset(read_committed(log, 200), model_.committed(log.log_end_offset()).first);
       if (random.chance(1, 20)) {
         flushed_ = std::min(flushed_, log.high_watermark());
-        ASSERT_TRUE(log.truncate_to(log.high_watermark()).has_value());
+        ASSERT_TRUE(succeeded(log, log.truncate_to(log.high_watermark())));
         model_.truncate(log.log_end_offset());
       }
       if (random.chance(1, 10)) (void)log.delete_old_segments();

@@ -82,8 +82,7 @@ class TableClient final : public client::DeliveryListener {
 
   [[nodiscard]] client::ProducerOptions options() {
     client::ProducerOptions options;
-    constexpr std::array<std::string_view, 5> codecs{"none", "gzip", "snappy", "lz4", "zstd"};
-    options.compression = static_cast<protocol::Codec>(std::ranges::find(codecs, plan_.compression) - codecs.begin());
+    options.compression = protocol::codec_named(plan_.compression).value_or(protocol::Codec::none);
     options.batch_bytes = static_cast<std::size_t>(plan_.batch_size);
     options.linger = plan_.linger;
     options.in_flight_max = static_cast<std::size_t>(plan_.in_flight);

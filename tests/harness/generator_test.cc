@@ -119,6 +119,18 @@ TEST(Generator, StorageFocusDamagesDataInEveryScenario) {
   }
 }
 
+TEST(Generator, CompactionAndTransactionFocusHaveTheirWorkloadInEveryScenario) {
+  for (const auto& [required, workload] :
+       {std::pair{RequiredFeature::compaction, "\ntable = "}, {RequiredFeature::transactions, "\ntransactions = "}}) {
+    for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+      const GeneratedScenario generated = generate({.seed = seed, .run_seed = seed, .required = required});
+      const auto scenario = scenarios::parse_scenario(generated.text, "generated", generated.name);
+      ASSERT_TRUE(scenario) << scenario.error().to_string() << "\n" << generated.text;
+      EXPECT_THAT(generated.text, HasSubstr(workload));
+    }
+  }
+}
+
 TEST(Generator, ResamplingTheFaultsKeepsTheClusterAndWorkloads) {
   const std::string parent = generate({7, 7}).text;
   const std::string child = generate({7, 7, {{"fault/", 99}}}).text;

@@ -168,7 +168,7 @@ TEST_F(Transactions, AnUnknownIdOrProducerIsRejected) {
     EXPECT_EQ(rejection(VerifyInTransaction{producer(9, 0), orders({0})}), ErrorCode::invalid_producer_id_mapping);
     EXPECT_EQ(rejection(EndTransaction{producer(9, 0), false, old_protocol}), ErrorCode::invalid_producer_id_mapping);
     EXPECT_EQ(rejection(EndTransaction{producer(9, 0), false, new_protocol}), ErrorCode::invalid_producer_id_mapping);
-    begin(old_protocol);
+    if (coordinator.size() == 0) begin(old_protocol);
   }
 }
 

@@ -131,6 +131,20 @@ TEST_F(TransactionalWrites, AWriteOutsideItsTransactionIsRejected) {
   });
 }
 
+TEST(UnverifiedWrites, OnlyVersion2StillAsksTheCoordinator) {
+  ReplicaCluster cluster{
+      1, {{"transaction.state.log.num.partitions", "3"}, {"transaction.partition.verification.enable", "false"}}};
+  cluster.create("t");
+  cluster.talk([&](runtime::World& world) {
+    ManualProducer added{world, "new", "b1"};
+    EXPECT_EQ(added.produce(12, 0), ErrorCode::none);
+    added.end(true, 5);
+    ManualProducer unverified{world, "old", "b1"};
+    EXPECT_EQ(unverified.produce(11, 0), ErrorCode::none);
+    EXPECT_GE(added.fetch_committed(0).last_stable_offset, 1);
+  });
+}
+
 TEST_F(TransactionalWrites, AMarkerDuringTheVerificationRejectsTheWrite) {
   cluster_.talk([&](runtime::World& world) {
     ManualProducer producer{world, "old", "b1"};

@@ -201,6 +201,54 @@ TEST_F(Audited, ALoadMustReplayEveryRecord) {
   expect_violation("group_state_matches_log", "the log ends at");
 }
 
+class AuditedTransaction : public Audited {
+ protected:
+  static broker::TransactionalCommit pending_commit(const std::string& member, std::int32_t generation) {
+    return {commit_request(member, generation), ProducerId{7}, ProducerEpoch{0}};
+  }
+  void end(bool commit) {
+    const broker::OffsetsMarker marker{.producer_id = ProducerId{7}, .producer_epoch = ProducerEpoch{0}, .commit = commit};
+    ++last_request;
+    observe(GroupStep::Marker{last_request, &marker}, coordinator->end_transaction(last_request, marker));
+  }
+  void fetch_stable() {
+    broker::FetchGroupOffsets request;
+    request.group_id = "billing";
+    request.require_stable = true;
+    request.topics.emplace().push_back({"orders", {}, {0, 1, 2, 3}});
+    const broker::GroupCall call{.at = at, .request = ++last_request, .version = 8, .client_id = "c", .client_host = "h"};
+    observe(GroupStep::Request{&call, &request}, coordinator->step(call, request));
+  }
+};
+
+TEST_F(AuditedTransaction, APendingOffsetMustBeReportedAsUnstable) {
+  const std::string member = stable_member();
+  for (const bool commit : {false, true}) {
+    send(pending_commit(member, 1));
+    fetch_stable();
+    end(commit);
+    fetch_stable();
+  }
+  EXPECT_THAT(violations, IsEmpty());
+  send(pending_commit(member, 1));
+  tamper = [](GroupEffects& effects) {
+    auto& response = std::get<protocol::OffsetFetchResponse::OffsetFetchResponseGroup>(effects.replies.front().answer);
+    for (auto& partition : response.topics.front().partitions) partition.error_code = 0;
+  };
+  fetch_stable();
+  expect_violation("group_state_matches_log", "as stable");
+}
+
+TEST_F(AuditedTransaction, ACommitMustBeFencedAndWrittenInItsTransaction) {
+  const std::string member = stable_member();
+  const broker::TransactionalCommit old = pending_commit(member, 0);
+  send(pending_commit(member, 1), &old);
+  expect_violation("group_errors_correct", "instead of ILLEGAL_GENERATION");
+  tamper = [](GroupEffects& effects) { effects.transaction->is_marker = false; };
+  end(true);
+  expect_violation("group_offsets_retained", "does not write a transaction marker");
+}
+
 TEST_F(Audited, AnEpochMustBeLogged) {
   send(consumer_heartbeat("a", 0));
   tamper = [](GroupEffects& effects) {

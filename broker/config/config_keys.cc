@@ -320,7 +320,7 @@ constexpr ConfigKey broker_table[] = {
            "Accepted; no effect. Share groups are not supported."),
     // ---- Squall's own ----
     number("squall.log.scrub.bytes.per.second", int64, "4194304", 0, long_max,
-           "Rate at which the scrubber reads closed segments to find corruption, for the whole broker; 0: disabled."),
+           "Rate at which the scrubber reads segments to find corruption, for all partitions together; 0: disabled."),
     number("squall.log.scrub.interval.ms", int64, "3600000", 1, 31'536'000'000,
            "Time from the start of the broker, or from the end of a scrub, to the next scrub, in ms."),
     number("squall.metrics.port", int32, "0", 0, 65535, "Port of the Prometheus metrics endpoint; 0: disabled."),

@@ -85,7 +85,8 @@ std::optional<protocol::MetadataResponse> send_metadata(ApiClient& api, const Me
   check_broker_list(api, response->brokers, &protocol::MetadataResponse::MetadataResponseBroker::node_id, version >= 1);
   constexpr std::int16_t first_with_epochs = 7;
   for (const TopicMetadata& topic : response->topics) {
-    api.expect(version < 1 || topic.is_internal == (topic.error_code == 0 && topic.name == "__consumer_offsets"),
+    api.expect(version < 1 || topic.is_internal == (topic.error_code == 0 && (topic.name == "__consumer_offsets" ||
+                                                                              topic.name == "__transaction_state")),
                "returned a wrong is_internal for {}", topic.name.value_or(""));
     for (const auto& partition : topic.partitions) {
       check_partition_state(api, partition, version >= first_with_epochs);

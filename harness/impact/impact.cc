@@ -40,7 +40,7 @@ std::string summary_of(const TransactionCounts& counts) {
   };
   add(counts.torn, "torn");
   add(counts.lost, "lost");
-  add(counts.aborted_reads, "aborted reads");
+  add(counts.aborted_reads, counts.aborted_reads == 1 ? "aborted read" : "aborted reads");
   add(counts.inputs_duplicated, "inputs duplicated");
   add(counts.inputs_skipped, "inputs skipped");
   return text;

@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "base/plural.h"
 #include "harness/checks/history/transaction_checks.h"
 #include "harness/context/context.h"
 #include "protocol/internal_topics.h"
@@ -104,10 +105,10 @@ void waive_for_transactions(const RunContext& run, std::vector<Waiver>& into) {
   if (checks.may_hang()) {
     names.insert(names.end(), {"zombies_fenced", "producer_epochs_valid", "no_hanging_transaction", "transactions_progress"});
     into.push_back({names, "all transactions",
-                    checks.may_have_lost_data() ? "a partition that they use may have lost records or producer state"
+                    checks.may_have_lost_data() ? "a partition that they use may have lost records, markers or producer state"
                                                 : "partition verification is off under the old protocol"});
   } else if (const std::int64_t exposed = checks.exposed_to_late_requests(); exposed > 0) {
-    into.push_back({names, fmt::format("{} transactions", exposed),
+    into.push_back({names, counted(exposed, "transaction"),
                     "under the old protocol, a late EndTxn or TxnOffsetCommit may act on a later transaction"});
   }
 }

@@ -77,10 +77,12 @@ void check_workload_totals(const Scenario& scenario, ErrorSink& errors) {
   LimitedTotal buffers{errors, "workload", limits::buffer_bytes, "bytes of record buffers; lower `clients` or `record_size`"};
   for (std::size_t at = 0; at < scenario.workloads.size(); ++at) {
     const WorkloadSpec& workload = scenario.workloads[at];
-    const uint128 count = expected_records(workload, scenario.run.duration.count());
+    const bool is_transactional = workload.kind == WorkloadKind::transactions;
+    const uint128 count = expected_records(workload, scenario.run.duration.count()) *
+                          (is_transactional ? estimated_mean(workload.transaction_size) : 1);
     clients.add(widened(workload.clients.greatest()), at, workload.place);
     records.add(count, at, workload.place);
-    if (workload.kind != WorkloadKind::produce && workload.kind != WorkloadKind::table) continue;
+    if (workload.kind != WorkloadKind::produce && workload.kind != WorkloadKind::table && !is_transactional) continue;
     bytes.add(count * estimated_mean(workload.record_size), at, workload.place);
     buffers.add(widened(workload.clients.greatest()) * widened(workload.record_size.greatest()), at, workload.place);
   }

@@ -32,6 +32,16 @@ Duration transaction_limit(const RunContext& context) {
          config.milliseconds("transaction.abort.timed.out.transaction.cleanup.interval.ms");
 }
 
+// A fault can make a replica lag for longer than the cleaner keeps markers.
+bool may_miss_markers(const RunContext& context, const std::string& topic) {
+  const Plan& plan = context.plan;
+  if (plan.faults.empty() || plan.replication_of(topic) < 2) return false;
+  if (!plan.topic_value(topic, "cleanup.policy", "log.cleanup.policy").value_or("").contains("compact")) return false;
+  const auto retention_ms = parse_quantity(
+      plan.topic_value(topic, "delete.retention.ms", "log.cleaner.delete.retention.ms").value_or(""), Unit::count);
+  return retention_ms && *retention_ms < to_ms(context.scenario.run.duration + context.scenario.run.heal);
+}
+
 bool is_transactional_producer(const RunContext& context, const ClientNode& client) {
   const WorkloadPlan& workload = context.plan.workloads[client.workload];
   return workload.kind == WorkloadKind::transactions && !workload.transactions.is_pipeline();
@@ -56,6 +66,7 @@ void track_transactions(ActiveRun& run) {
   for (const WorkloadPlan& workload : context.plan.workloads) {
     if (workload.kind != WorkloadKind::transactions) continue;
     const TransactionPlan& own = workload.transactions;
+    if (may_miss_markers(context, workload.topic)) checks.markers_may_be_missed();
     if (own.is_pipeline()) checks.uses(track(offsets_topic, context.plan.offsets_partition_of(own.group.name)));
     for (const PartitionId id : context.partitions) {
       PartitionHistory& partition = history.partition(id);

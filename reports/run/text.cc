@@ -23,7 +23,7 @@ constexpr std::uint64_t event_lines_min = 3;  // after each phase and fault, how
 
 std::string headline(const RunResult& result) {
   const Impact& impact = result.impact;
-  const std::string cost = impact.partitions.empty() ? "" : "; " + summary_of(impact);
+  const std::string cost = impact.partitions.empty() && !impact.transactions ? "" : "; " + summary_of(impact);
   switch (result.verdict) {
     case Verdict::held:
       return impact.records_lost > 0 ? "passed, with permitted loss: " + summary_of(impact) : "passed: no violation" + cost;

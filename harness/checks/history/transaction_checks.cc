@@ -34,10 +34,10 @@ TransactionChecks::TransactionChecks(CheckList& list, const History& history)
 // ---- waivers ----
 
 bool TransactionChecks::may_have_lost_data() const {
-  return std::ranges::any_of(used_, [this](PartitionId id) {
-    const PartitionHistory& partition = history_->partition(id);
-    return partition.excused_until() > Instant{} || partition.producers_unknown_below() > 0;
-  });
+  return may_miss_markers_ || std::ranges::any_of(used_, [this](PartitionId id) {
+           const PartitionHistory& partition = history_->partition(id);
+           return partition.excused_until() > Instant{} || partition.producers_unknown_below() > 0;
+         });
 }
 
 bool TransactionChecks::is_waived(const Transaction& transaction) const { return transaction.late_end || may_hang(); }

@@ -65,6 +65,8 @@ class TransactionChecks {
   // ---- waivers ----
   void uses(PartitionId partition) { used_.insert(partition); }
   void verification_is_off() { verifies_ = false; }
+  // The cleaner may remove a marker before a lagging replica has fetched it.
+  void markers_may_be_missed() { may_miss_markers_ = true; }
   void offsets_expired(std::string_view group) { expired_groups_.emplace(group); }
   // Whether a fault may have lost records or producer state that transactions depend on.
   [[nodiscard]] bool may_have_lost_data() const;
@@ -189,6 +191,7 @@ class TransactionChecks {
   std::set<std::string, std::less<>> expired_groups_;
   TransactionCounts counts_;
   bool verifies_ = true;
+  bool may_miss_markers_ = false;
   bool used_old_protocol_ = false;
 };
 

@@ -100,6 +100,17 @@ TEST(TransactionRun, ExhaustedEpochsAreReplaced) {
   EXPECT_THAT(result.reached, testing::Contains(testing::Pair("client: EndTxn returns a new producer id", testing::Gt(0U))));
 }
 
+TEST(TransactionRun, CompactionKeepsEveryCommittedRecord) {
+  const RunResult result = run_orders(R"(config."log.cleanup.policy" = "compact"
+config."log.segment.bytes" = 2048
+config."log.cleaner.backoff.ms" = 200
+config."log.cleaner.delete.retention.ms" = 500)",
+                                      "abort = '40%'");
+  EXPECT_EQ(result.verdict, Verdict::held) << first_violation(result);
+  EXPECT_THAT(result.event_counts, testing::Contains(testing::Key("log-cleaned")));
+  EXPECT_THAT(result.impact.waived, testing::IsEmpty());
+}
+
 TEST(TransactionRun, ARunWithTooFewCommitsIsInconclusive) {
   const RunResult result = run_orders("", "abort = 1\n[expect]\ncommitted_min = 20");
   EXPECT_EQ(result.verdict, Verdict::did_nothing) << first_violation(result);

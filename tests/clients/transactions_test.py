@@ -20,10 +20,7 @@ PARTITIONS = (0, 1)
 PROPERTIES = {**SINGLE_NODE, "transaction.abort.timed.out.transaction.cleanup.interval.ms": 100}
 
 
-class KRaft(BrokerTest):
-    def create_node(self):
-        return self.make(**PROPERTIES)
-
+class BothModes:
     def setUp(self):
         super().setUp()
         self.node = self.create_node().start()
@@ -74,6 +71,22 @@ class KRaft(BrokerTest):
         everything = clients.read_partition(self.address, "output", 0, {"isolation.level": "read_uncommitted"})
         self.assertEqual([(one.offset(), one.value()) for one in everything], [(0, b"first"), (2, b"aborted"), (4, b"fenced"), (6, b"last")])
 
+    def test_an_open_transaction_can_be_committed_after_the_broker_is_killed(self):
+        producer = self.producer()
+        self.begin(producer, b"first", 1)
+        producer.commit_transaction(TIMEOUT)
+        self.begin(producer, b"open", 2)
+        self.node.kill()
+        self.node.start()
+        self.assert_committed([b"first"], 1)
+        producer.commit_transaction(TIMEOUT)
+        self.assert_committed([b"first", b"open"], 2)
+
+
+class KRaft(BothModes, BrokerTest):
+    def create_node(self):
+        return self.make(**PROPERTIES)
+
     def test_a_transaction_that_times_out_stops_blocking_readers(self):
         slow = self.producer({"transaction.timeout.ms": 2000})
         slow.begin_transaction()
@@ -91,19 +104,8 @@ class KRaft(BrokerTest):
             self.producer({"transaction.timeout.ms": 900_001})
         self.assertEqual(raised.exception.args[0].code(), Error.INVALID_TRANSACTION_TIMEOUT)
 
-    def test_an_open_transaction_can_be_committed_after_the_broker_is_killed(self):
-        producer = self.producer()
-        self.begin(producer, b"first", 1)
-        producer.commit_transaction(TIMEOUT)
-        self.begin(producer, b"open", 2)
-        self.node.kill()
-        self.node.start()
-        self.assert_committed([b"first"], 1)
-        producer.commit_transaction(TIMEOUT)
-        self.assert_committed([b"first", b"open"], 2)
 
-
-class ZooKeeperMode(KRaft):
+class ZooKeeperMode(BothModes, BrokerTest):
     def create_node(self):
         server = OurServer(self.directory / "zookeeper")
         self.addCleanup(server.kill)

@@ -1,6 +1,7 @@
 """copier.py BOOTSTRAP SOURCE TARGET: Copier.java on librdkafka, which uses the transaction protocol from before transaction.version 2."""
 
 import random
+import signal
 import sys
 
 import clients
@@ -26,6 +27,9 @@ def main(bootstrap, source, target):
     with clients.consumer(bootstrap, target, {"group.instance.id": "copier"}) as consumer:
         consumer.subscribe([source])
         while True:
+            # If the group's coordinator dies, send_offsets_to_transaction can wait for that node to return, even past its timeout.
+            # The alarm then ends the process, and the test starts it again.
+            signal.alarm(15)
             messages = [message for message in consumer.consume(500, 0.05) if not message.error()]
             if not messages:
                 continue

@@ -28,6 +28,8 @@ KNOWN_DIFFERENCES = {
     "sizes of internal logs": [("^DescribeQuorum", "high_watermark|log_end_offset"), ("^DescribeLogDirs.*is null", "partition_size")],
 }
 KNOWN_TRANSACTION_DIFFERENCES = {
+    "stale producers": [(r"^InitProducerId v[35], \w+ open, producer_epoch='", "")],
+    "empty markers": [("^WriteTxnMarkers.*(topics|partition_indexes) is empty$", "^response.markers$")],
 }
 UNKNOWN_SERVER_ERROR = -1
 # These change the quorum, which a single node cannot do.

@@ -44,6 +44,7 @@ class Compaction(BrokerTest):
         expected = {}
         for codec in CODECS:
             producer = clients.producer(self.node.address, {"compression.type": codec})
+            producer.list_topics(codec, TIMEOUT)
             # Each batch overwrites half of the previous one, so the cleaner must compress it again.
             for batch in range(4):
                 for key in range(10 * batch, 10 * batch + 20):

@@ -87,6 +87,7 @@ def read_partition(bootstrap, topic, partition, more=None):
 def read_after_roll(bootstrap, topic, more=None):
     """Reads partition 0 after writing a filler record, which closes an old active segment so that it can be cleaned. Leaves out the fillers."""
     client = producer(bootstrap, {"enable.idempotence": False})
+    client.list_topics(topic, TIMEOUT)  # otherwise librdkafka may take a second to look the topic up
     client.produce(topic, b"filler", b"filler", partition=0)
     assert client.flush(TIMEOUT) == 0
     return [message for message in read_partition(bootstrap, topic, 0, more) if message.key() != b"filler"]

@@ -56,10 +56,10 @@ class Session(differential.Session):
     def __init__(self, node, messages):
         super().__init__(node, messages)
         self.runs = 0
-        wait_for(lambda: self.call("InitProducerId", 0, transactional_id=None)["producer_id"] > 77)  # create_topic writes as producer 77
         self.wait_for_coordinators()
 
     def wait_for_coordinators(self):
+        wait_for(lambda: self.call("InitProducerId", 0, transactional_id=None)["producer_id"] > 77)  # create_topic writes as producer 77
         wait_for(lambda: self.call("FindCoordinator", 1, key="any", key_type=1)["error_code"] == 0)
         wait_for(lambda: self.describe_transaction("any")["error_code"] not in COORDINATOR_NOT_READY)
         wait_for(lambda: self.call("DescribeGroups", 0, groups=["any"])["groups"][0]["error_code"] == 0)

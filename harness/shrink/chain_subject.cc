@@ -101,7 +101,7 @@ Relevance relevance_to_group(const ChainEvent& event, const ChainSubject& subjec
     const bool moves = event.name == coordinator_loaded || event.name == coordinator_unloaded;
     return moves || loses_data ? Relevance::important : std::max(Relevance::context, relevance_to_partition(event));
   }
-  const bool changes_data = loses_data || event.name == log_start_moved;
+  const bool changes_data = loses_data || event.name == log_start_moved || event.name == log_cleaned;
   return changes_data && event.partition == subject.partition ? Relevance::context : Relevance::none;
 }
 

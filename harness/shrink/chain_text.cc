@@ -37,6 +37,8 @@ constexpr auto event_wordings = std::to_array<EventWording>({
     {EventName::log_moved, "node", "has moved its log{:of} from {source} to {dir}"},
     {EventName::log_move_failed, "node", "cannot move its log{:of} to {dir}: {reason}"},
     {EventName::log_start_moved, "retention", "deletes the records{:of} below offset {offset}"},
+    {EventName::log_cleaned, "retention", "compacts its log{:of} up to offset {to}"},
+    {EventName::log_uncleanable, "retention", "cannot compact its log{:of} at offset {at}: {reason}"},
     {EventName::high_watermark_moved, "write", "advances the high watermark{:of} to {offset}"},
     {EventName::records_appended, "write", "appends {records}{:to}"},
     {EventName::records_acknowledged, "acknowledgement", "gets the acknowledgement for {records}{:of}"},

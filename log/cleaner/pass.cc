@@ -28,6 +28,7 @@ class CleaningPass {
         options_{options},
         map_{plan_.first_dirty, options.map_bytes_max, options.load_factor_ppm, random},
         mapped_end_{plan_.sources.back().end},
+        decided_end_{log.high_watermark},
         result_{.error = std::nullopt, .end = plan_.first_dirty} {}
   ~CleaningPass() { options_.map_bytes.add(-reported_map_bytes_); }
   CleaningPass(const CleaningPass&) = delete;
@@ -81,6 +82,7 @@ class CleaningPass {
     if (!batch) return batch;
     if (!has_expected_epoch(*batch, log_.epochs)) return std::unexpected(CleaningError::corrupt_batch);
     result_.end = batch->next_offset();
+    has_transactions_ = has_transactions_ || batch->is_transactional();
     return batch;
   }
 
@@ -198,6 +200,8 @@ class CleaningPass {
 
   CleaningResult<void> swap(std::span<const SourceSegment> group, const std::shared_ptr<Segment>& cleaned,
                             const CleanedWriter& writer) {
+    // The markers that decided the transactions may be in the active segment. A power cut must not reopen one.
+    if (has_transactions_ && !log_.flush_until(decided_end_)) return std::unexpected(CleaningError::write_error);
     // Recovery then takes the cleaned segments as flushed, and a corrupt batch in one is not mistaken for a torn write.
     if (!std::exchange(has_stored_recovery_point_, true) && !log_.dir->checkpoint_recovery_points(Shortage::keeps_old)) {
       return std::unexpected(CleaningError::write_error);
@@ -261,11 +265,13 @@ class CleaningPass {
   const PassOptions& options_;
   OffsetMap map_;
   Offset mapped_end_;
+  Offset decided_end_;
   PassResult result_;
   AbortedTransactions aborted_;
   ByteBuffer buffer_;
   std::uint64_t work_ = 0;
   std::int64_t reported_map_bytes_ = 0;
+  bool has_transactions_ = false;
   bool has_stored_recovery_point_ = false;
 };
 

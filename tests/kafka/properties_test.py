@@ -81,6 +81,7 @@ UNCHECKED_BY_KAFKA = {
     "initial.broker.registration.timeout.ms", "log.flush.scheduler.interval.ms", "metadata.log.segment.ms", "offset.metadata.max.bytes",
     "offsets.topic.segment.bytes", "replica.fetch.min.bytes", "replica.fetch.wait.max.ms",
     "replica.high.watermark.checkpoint.interval.ms", "request.timeout.ms", "socket.receive.buffer.bytes", "socket.send.buffer.bytes",
+    "log.cleaner.dedupe.buffer.size", "log.cleaner.io.buffer.load.factor", "log.cleaner.io.max.bytes.per.second",
 }
 # Kafka rejects, with this message, what Squall accepts without a warning.
 MORE_LENIENT = re.compile(r"configuration segment.bytes: Value must be at least 1048576")
@@ -182,7 +183,7 @@ class PropertiesTest(unittest.TestCase):
             kafka = self.verdicts[path]
             squall, message = self.squall_verdict(path)
             if kafka == "accepted" and squall == "rejected":
-                out_of_range = re.search(r" (\S+): must be a whole number from ", message)
+                out_of_range = re.search(r" (\S+): must be a (?:whole )?number from ", message)
                 allowed = STRICTER.search(message) or (out_of_range and out_of_range[1] in UNCHECKED_BY_KAFKA)
             else:
                 allowed = kafka == "accepted" or squall != "accepted" or MORE_LENIENT.search(kafka) or case == "broker.id=-1"

@@ -256,6 +256,20 @@ TEST_F(CleanerTest, RemovesAbortedRecordsAndLaterTheirMarker) {
   });
 }
 
+TEST_F(CleanerTest, CommitMarkerIsDurableBeforeItsRecordsReplaceOthers) {
+  with_table([&](Log& log) {
+    put(log, "a=1");
+    put(log, "a=2", by(1, 0));
+    close_segment(log);
+    wait_ms(1);
+    ASSERT_TRUE(append_marker(log, ProducerId{1}, true).has_value());
+    log.update_high_watermark(Offset{3});
+    ASSERT_TRUE(clean());
+    EXPECT_EQ(contents(log), "1:a=2");
+    EXPECT_EQ(log.recovery_point(), Offset{3});
+  });
+}
+
 TEST_F(CleanerTest, KeepsAMarkerThatAProducerSnapshotNeeds) {
   with_table([&](Log& log) {
     put(log, "a=aborted", by(1, 0));

@@ -43,8 +43,7 @@ class ConfigAdviser {
   void on_logs() {
     for (const std::string_view key : {"log.cleaner.enable", "log.cleaner.threads"}) {
       if (key.ends_with("enable") ? config_.boolean(key) : config_.integer(key) > 0) continue;
-      advice_.push_back(
-          {std::string{key}, "the log cleaner is off, so __consumer_offsets and compacted topics grow without limit"});
+      advice_.push_back({key, "the log cleaner is off, so __consumer_offsets and compacted topics grow without limit"});
     }
     const EffectiveValue retention = effective_value(*find_topic_config_key("retention.ms"), {}, config_);
     rejected_by_kafka(parse_integer(retention.value.value_or("")) == 0, retention.broker_key,

@@ -28,6 +28,7 @@ constexpr bool is_frequent(EventName name) {
     case EventName::segment_rolled:
     case EventName::request_rejected:
     case EventName::segment_deleted:
+    case EventName::segment_swap:
     case EventName::log_start_moved:
     case EventName::metadata_replayed:
     case EventName::transaction_applied:

@@ -111,6 +111,23 @@ config."log.cleaner.delete.retention.ms" = 500)",
   EXPECT_THAT(result.impact.waived, testing::IsEmpty());
 }
 
+// The waiver looks only at the brokers' settings, so `controller_config` turns verification off on the single node without it.
+TEST(TransactionRun, ALateProduceHangsOnlyWithoutVerification) {
+  constexpr std::string_view late_produce = R"(stop = "2s"
+request_timeout = "200ms"
+delivery_timeout = "200ms"
+[[fault]]
+at = "1s"
+request_delay = { node = "client.1", api = "Produce", rate = 1, by = "3s", for = "5s" })";
+  const auto run_with = [&](std::string_view verifies) {
+    return run_orders(
+        fmt::format("transaction_version = 1\ncontroller_config.'transaction.partition.verification.enable' = {}", verifies),
+        late_produce);
+  };
+  EXPECT_EQ(first_violation(run_with("true")), "");
+  EXPECT_THAT(first_violation(run_with("false")), HasSubstr("no_hanging_transaction: the last stable offset of orders/"));
+}
+
 TEST(TransactionRun, ARunWithTooFewCommitsIsInconclusive) {
   const RunResult result = run_orders("", "abort = 1\n[expect]\ncommitted_min = 20");
   EXPECT_EQ(result.verdict, Verdict::did_nothing) << first_violation(result);

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "broker/config/config.h"
 #include "client/producer.h"
 #include "harness/checks/nodes/compaction_rules.h"
 #include "harness/inspection/invariant_scope.h"
@@ -22,6 +21,7 @@ constexpr Duration table_request_time = std::chrono::seconds{5};
 constexpr Duration awaited_setting_max = std::chrono::seconds{60};  // a longer lag or retention is not waited for
 constexpr std::int64_t filled_segment_bytes_max = 256 << 10;
 constexpr std::int64_t filler_record_bytes = 512;
+constexpr std::int64_t filler_rounds = 16;
 
 // Overwrites one key with about `bytes` bytes that do not compress.
 void write_filler(RunContext& run, runtime::World& world, const PartitionHistory& partition, std::int64_t bytes,
@@ -47,12 +47,21 @@ void write_filler(RunContext& run, runtime::World& world, const PartitionHistory
 }  // namespace
 
 struct TableWatch::Goal {
-  Duration round{};  // between two writes of filler
-  Duration limit{};
+  Duration wait{};            // for the backoff and a part of the lag and the retention
+  std::int64_t throttle = 0;  // bytes per second; 0: none
+  bool needs_dirty_share = true;
   std::int64_t segment_bytes = 0;
   bool horizons_pass = false;
-  Offset end = no_offset;  // the high watermark at the first look
-  std::int64_t log_bytes = 0;
+  Offset end = no_offset;      // the high watermark at the first look
+  std::int64_t log_bytes = 0;  // then
+
+  [[nodiscard]] std::int64_t filler_bytes() const {
+    return segment_bytes + filler_record_bytes + (needs_dirty_share ? std::min(log_bytes, filled_segment_bytes_max) : 0);
+  }
+  // The time between two writes of filler. A pass reads the log up to twice, and writes it once.
+  [[nodiscard]] Duration round() const {
+    return wait + (throttle > 0 ? std::chrono::milliseconds{4000 * (log_bytes + filler_bytes()) / throttle} : Duration{});
+  }
 };
 
 void TableWatch::start() {
@@ -103,7 +112,6 @@ std::optional<TableWatch::Goal> TableWatch::goal_of(const WorkloadPlan& workload
     return plan.topic_value(workload.topic, key, broker_key).value_or("");
   };
   const auto times = compaction_times(plan, workload.topic);
-  const broker::BrokerConfig& config = *run_.servers.front().config;
   const std::int64_t segment_bytes =
       parse_quantity(setting("segment.bytes", "log.segment.bytes"), Unit::count).value_or(INT32_MAX);
   const std::string ratio = setting("min.cleanable.dirty.ratio", "log.cleaner.min.cleanable.ratio");
@@ -117,9 +125,10 @@ std::optional<TableWatch::Goal> TableWatch::goal_of(const WorkloadPlan& workload
   const Duration backoff = std::chrono::milliseconds{
       parse_quantity(plan.broker_value("log.cleaner.backoff.ms").value_or(""), Unit::count).value_or(15'000)};
   const Duration delays = std::chrono::milliseconds{times->min_lag_ms + (horizons_pass ? times->delete_retention_ms : 0)};
-  const Duration round = std::max<Duration>(backoff + delays / 2, 2 * RunDriver::step);
-  return Goal{.round = round,
-              .limit = 12 * round + settle_limit + 4 * config.milliseconds("replica.lag.time.max.ms"),
+  const std::string throttle = plan.broker_value("log.cleaner.io.max.bytes.per.second").value_or("");
+  return Goal{.wait = std::max<Duration>(backoff + delays / 2, 2 * RunDriver::step),
+              .throttle = parse_quantity(throttle, Unit::count).value_or(0),
+              .needs_dirty_share = ratio.empty() || std::strtod(ratio.c_str(), nullptr) > 0.01,
               .segment_bytes = segment_bytes,
               .horizons_pass = horizons_pass};
 }
@@ -146,24 +155,26 @@ std::optional<std::string> TableWatch::find_garbage(PartitionId id, Goal& goal) 
 }
 
 // A cleaner works only when enough of a log is dirty, and never on the active segment. Each round of filler provides for both.
+// The rounds get longer, so that a slow cleaner does not fall behind.
 void TableWatch::await_compaction(RunDriver& driver, const Watched& table) {
   constexpr std::string_view phase = "compaction catches up";
   std::optional<Goal> goal = goal_of(*table.workload);
   if (!goal || run_.inspector == nullptr || !run_.checks.tables().are_transactions_reliable(table.id)) return;
   const PartitionHistory& history = run_.checks.history().partition(table.id);
-  const Instant limit = run_.now() + goal->limit;
+  const Instant begun = run_.now();
   std::optional<std::string> garbage = find_garbage(table.id, *goal);
-  while (garbage && run_.now() < limit && !driver.stopped()) {
-    const std::int64_t bytes = 2 * goal->segment_bytes + std::min(goal->log_bytes, filled_segment_bytes_max);
+  for (std::int64_t round = 0; garbage && round < filler_rounds && !driver.stopped(); ++round) {
+    const std::int64_t bytes = goal->filler_bytes();
     driver.run_control_task(phase, stop_limit, [&run = run_, &history, bytes](runtime::World& world, Instant deadline) {
       write_filler(run, world, history, bytes, deadline);
     });
-    driver.run_until(phase, run_.now() + goal->round, nullptr);
+    driver.run_until(phase, run_.now() + goal->round() * (1 + round), nullptr);
     garbage = find_garbage(table.id, *goal);
   }
   if (driver.stopped() || !run_.checks.tables().are_transactions_reliable(table.id)) return;
   run_.checks.tables().progress().expect(!garbage, run_.now(), [&] {
-    return fmt::format("{}, although the log has been dirty for {} without a fault", *garbage, show_rounded(goal->limit));
+    return fmt::format("{}, although the log has been dirty for {} without a fault", *garbage,
+                       show_rounded(run_.now() - begun));
   });
 }
 

@@ -15,7 +15,8 @@ namespace {
 bool is_routine_event(runtime::EventName name) {
   using enum runtime::EventName;
   return name == connection_opened || name == connection_closed || name == listener_opened || name == log_flushed ||
-         name == segment_rolled || name == segment_deleted || name == metadata_replayed || name == transaction_applied;
+         name == segment_rolled || name == segment_swap || name == segment_deleted || name == metadata_replayed ||
+         name == transaction_applied;
 }
 
 // Servers name a partition's directory, and clients give the topic and the index.

@@ -60,10 +60,10 @@ class TableClient final : public client::DeliveryListener {
     ++run_.checks.tally().records_acked;
     run_.checks.availability().acknowledged(plan_.index, run_.now());
     if (run_.healed) node_.goes_on = true;
-    // The fault atlas guarantees only offsets that the history knows.
+    // The fault atlas guarantees only offsets that the history knows. The final read does not look for these.
     PartitionHistory& history = run_.checks.history().partition(write.partition);
     if (write.offset < 0 || history.excused(write.sent, write.offset)) return;
-    history.note(write.offset, id_, history.next_sequence(id_), Slot::read);
+    history.note(write.offset, id_, history.next_sequence(id_), Slot::swept);
     history.note_acknowledged_until(run_.now(), write.offset + 1);
   }
 

@@ -63,12 +63,15 @@ class Producer:
         for start in self.batches:
             UINT32.pack_into(self.produce, start + CRC_AT, self.crc ^ CRC_CHANGES[self.epoch])
             INT16.pack_into(self.produce, start + EPOCH_AT, self.epoch)
-        stream.sendall(self.produce)
-        yield
-        response = receive(stream)
-        first = response.index(TOPIC.encode()) + len(TOPIC) + 5  # the error code of the first of two results of 33 bytes
-        if response[first:first + 2] != b"\0\0" or response[first + 33:first + 35] != b"\0\0":
-            raise SystemExit(f"Produce failed: {response.hex()}")
+        error = CONCURRENT_TRANSACTIONS
+        while error == CONCURRENT_TRANSACTIONS:
+            stream.sendall(self.produce)
+            yield
+            response = receive(stream)
+            first = response.index(TOPIC.encode()) + len(TOPIC) + 5  # the first error code; a result without an error has 33 bytes
+            error = INT16.unpack_from(response, first)[0] or INT16.unpack_from(response, first + 33)[0]
+        if error:
+            raise SystemExit(f"Produce failed with error {error}")
         INT16.pack_into(self.commit, len(self.commit) - 4, self.epoch)
         error = CONCURRENT_TRANSACTIONS
         while error == CONCURRENT_TRANSACTIONS:

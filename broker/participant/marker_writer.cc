@@ -16,7 +16,8 @@ using protocol::ErrorCode;
 namespace {
 
 constexpr Duration marker_replication_timeout = std::chrono::seconds{30};
-constexpr std::size_t concurrent_group_markers_max = 64;
+constexpr std::size_t concurrent_markers_max = 64;
+constexpr std::size_t log_markers_per_fiber = 4;
 
 bool bumps_producer_epoch(const protocol::WriteTxnMarkersRequest::WritableTxnMarker& marker) {
   return marker.transaction_version >= 2;
@@ -61,10 +62,17 @@ protocol::WriteTxnMarkersResponse MarkerWriter::write(const protocol::WriteTxnMa
   world_.charge(runtime::Cost::partition, to_logs.size() + to_groups.size());
   const Instant deadline = runtime::deadline_in(world_, marker_replication_timeout);
   const std::int64_t now_ms = to_ms(world_.wall_now());
-  protocol::RecordBatchBuilder builder;
-  for (Write& one : to_logs) *one.error_code = to_wire(append(one, now_ms, builder));
+  // Each append queues for its log behind the producers' appends. With one fiber, markers would fall behind many producers.
   std::size_t next = 0;
-  runtime::together(world_, "group-marker", std::min(to_groups.size(), concurrent_group_markers_max), [&] {
+  runtime::together(world_, "log-marker", std::min(to_logs.size() / log_markers_per_fiber, concurrent_markers_max), [&] {
+    protocol::RecordBatchBuilder builder;
+    while (next < to_logs.size()) {
+      Write& one = to_logs[next++];
+      *one.error_code = to_wire(append(one, now_ms, builder));
+    }
+  });
+  next = 0;
+  runtime::together(world_, "group-marker", std::min(to_groups.size(), concurrent_markers_max), [&] {
     while (next < to_groups.size()) {
       const Write& one = to_groups[next++];
       *one.error_code = to_wire(write_to_group_coordinator(one));

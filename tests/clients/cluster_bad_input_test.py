@@ -87,11 +87,6 @@ CASES = [
     ("the quorum-state of a voter is garbage", spoil("quorum-state"), CONTROLLER, CORRUPT_METADATA, ["quorum-state", "restore"]),
     ("the quorum-state of a broker is garbage", spoil("quorum-state"), BROKER, CORRUPT_METADATA, ["quorum-state", "restore"]),
     ("the bootstrap.checkpoint is garbage", spoil("bootstrap.checkpoint"), CONTROLLER, CORRUPT_METADATA, ["bootstrap.checkpoint"]),
-    ("a snapshot of a voter is cut short", cut_checkpoint, CONTROLLER, CORRUPT_METADATA, [".checkpoint"]),
-    ("a snapshot of a broker is cut short", cut_checkpoint, BROKER, CORRUPT_METADATA, [".checkpoint"]),
-    ("the metadata directory of a voter is gone", lose_metadata_log, CONTROLLER, CORRUPT_METADATA, ["__cluster_metadata-0", "restore"]),
-    ("the records of a voter are gone", lose_records_and_snapshots, CONTROLLER, CORRUPT_METADATA,
-     ["__cluster_metadata-0", "ends at offset 0", "restore"]),
     ("a controller is no voter", say(controller_quorum_voters=without_itself), CONTROLLER, BAD_USAGE, ["controller.quorum.voters", "103"]),
     ("the voters are not those of before", say(controller_quorum_voters=fewer_voters), CONTROLLER, CORRUPT_METADATA,
      ["quorum-state", "101,102,103", "controller.quorum.voters", "102,103"]),
@@ -100,6 +95,13 @@ CASES = [
      ["cannot listen", "choose another port"]),
     ("a voter's port is another's", say(listeners=lambda cluster, node: f"CONTROLLER://{HOST}:{cluster.node(101).controller_port}"), CONTROLLER,
      BAD_USAGE, ["cannot listen", "choose another port"]),
+]
+# Likewise, for damage that the quorum repairs.
+REPAIRED = [
+    ("a snapshot of a voter is cut short", cut_checkpoint, CONTROLLER, ".checkpoint"),
+    ("a snapshot of a broker is cut short", cut_checkpoint, BROKER, ".checkpoint"),
+    ("the metadata directory of a voter is gone", lose_metadata_log, CONTROLLER, "ends at offset 0"),
+    ("the records of a voter are gone", lose_records_and_snapshots, CONTROLLER, "ends at offset 0"),
 ]
 
 
@@ -145,6 +147,19 @@ class BadNodes(unittest.TestCase):
         self.assertEqual(node.format(cluster_id).returncode, 0)
         self.addCleanup(node.kill)
         return node
+
+    def test_a_node_with_a_damaged_metadata_log_fetches_it_again(self):
+        for title, act, node_id, words in REPAIRED:
+            with self.subTest(title):
+                node = self.cluster.node(node_id)
+                self.assertEqual(node.stop(), 0)
+                node.log.unlink()
+                act(self.cluster, node)
+                node.start()
+                done = "event=log-repaired partition=__cluster_metadata-0" if node_id == CONTROLLER else "event=node-started"
+                self.assertTrue(until(lambda node=node, done=done: done in node.output(), 30, 0.05), node.output()[-2000:])
+                self.assertRegex(node.output(), f"event=log-damaged partition=__cluster_metadata-0 .*replaced-.*{words}")
+                self.cluster.wait_whole()
 
     def test_a_node_that_is_not_what_it_was_does_not_start(self):
         for title, act, node_id, code, words in CASES:

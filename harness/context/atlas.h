@@ -90,6 +90,8 @@ class Atlas {
   void damaged(NodeId server);
   // One batch or file of the server is damaged. `committed` is the high watermark of its log.
   void damaged_at(NodeId server, StoredDamage damage, Offset committed, Instant now);
+  // A replica of the log has been compacted below `end`, so its batches there may differ from the other replicas'.
+  void compacted(std::string_view log, Offset end);
   // A new process of the server starts.
   void launched(NodeId server);
   // The server has found its replica damaged. If it is the elected leader, it may take the partition offline without `leads`.
@@ -155,6 +157,8 @@ class Atlas {
   static constexpr Duration stale_for = std::chrono::seconds{5};
 
   [[nodiscard]] bool is_damaged(PartitionId id, NodeId server) const;
+  [[nodiscard]] bool is_compacted_elsewhere(const DamagedLog& log) const;
+  [[nodiscard]] std::string_view harm_if_served(const DamagedLog& log) const;
   [[nodiscard]] bool is_repaired(const DamagedLog& log, Instant now);
   void review_damage(Instant now);
   void damaged_replica_leads(PartitionId id, NodeId leader, bool unclean, Instant now);
@@ -201,6 +205,7 @@ class Atlas {
   std::set<NodeId> unlocated_damage_;
   std::set<NodeId> metadata_damaged_;
   std::vector<DamagedLog> damaged_logs_;  // until they are repaired
+  std::map<std::string, Offset> compacted_ends_;
   std::set<PartitionId> was_damaged_;
   std::set<PartitionId> lost_partitions_;
   std::set<std::string, std::less<>> beyond_repair_;

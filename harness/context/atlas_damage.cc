@@ -53,6 +53,22 @@ void Atlas::damaged_at(NodeId server, StoredDamage damage, Offset committed, Ins
   review_damage(now);
 }
 
+void Atlas::compacted(std::string_view log, Offset end) {
+  Offset& known = compacted_ends_.try_emplace(std::string{log}, end).first->second;
+  known = std::max(known, end);
+}
+
+bool Atlas::is_compacted_elsewhere(const DamagedLog& log) const {
+  const auto compacted = compacted_ends_.find(log.damage.log);
+  return compacted != compacted_ends_.end() && log.damage.batch_end != no_offset && log.damage.batch_start < compacted->second;
+}
+
+std::string_view Atlas::harm_if_served(const DamagedLog& log) const {
+  if (!log.is_on_disk()) return {};
+  if (!log.harm_if_served.empty() || !is_compacted_elsewhere(log)) return log.harm_if_served;
+  return "a replica served a corrupt batch, and compaction may have changed the other replicas' copies";
+}
+
 void Atlas::launched(NodeId server) {
   for (DamagedLog& log : damaged_logs_) {
     if (log.server != server) continue;
@@ -76,7 +92,7 @@ bool Atlas::has_damage(std::string_view log, NodeId server) const {
 std::vector<std::pair<NodeId, StoredDamage>> Atlas::repairable_corruption() const {
   std::vector<std::pair<NodeId, StoredDamage>> found;
   for (const DamagedLog& log : damaged_logs_) {
-    const bool is_corrupt = log.damage.kind != StoredDamage::Kind::removed && log.is_on_disk();
+    const bool is_corrupt = log.damage.kind != StoredDamage::Kind::removed && log.is_on_disk() && !is_compacted_elsewhere(log);
     if (is_corrupt && log.partition && !damaged_.contains(*log.partition)) found.emplace_back(log.server, log.damage);
   }
   return found;
@@ -94,8 +110,8 @@ void Atlas::damaged_replica_leads(PartitionId id, NodeId leader, bool unclean, I
     if (log.partition != id || log.server != leader) continue;
     if (unclean || partition == nullptr || !another_is_clean(id, *partition, leader, now)) {
       give_up_repair(log, no_intact_replica);
-    } else if (!log.harm_if_served.empty() && log.is_on_disk()) {
-      give_up_repair(log, log.harm_if_served);
+    } else if (!harm_if_served(log).empty()) {
+      give_up_repair(log, harm_if_served(log));
     }
   }
 }
@@ -126,8 +142,8 @@ void Atlas::review_damage(Instant now) {
     const bool may_serve = partition->leader == log.server || has_deposed_leader(id) || plan_.may_read_from_followers();
     if (is_electable && !another_is_clean(id, *partition, log.server, now)) {
       give_up_repair(log, no_intact_replica);
-    } else if (may_serve && !log.harm_if_served.empty() && log.is_on_disk()) {
-      give_up_repair(log, log.harm_if_served);
+    } else if (may_serve && !harm_if_served(log).empty()) {
+      give_up_repair(log, harm_if_served(log));
     }
   }
 }

@@ -23,6 +23,7 @@ void StorageClaims::relies_on(sim::Disk& disk, const std::string& path, std::str
 void StorageClaims::renaming(sim::Disk& disk, const std::string& from, const std::string& to) const {
   const sim::InodeRef file = disk.names().find(from);
   if (file == nullptr || file->is_directory || to.ends_with(log::deleted_suffix)) return;
+  if (to.contains(fmt::format("/{}/replaced-", raft::metadata_log_name))) return;  // nothing reads these files again
   check_.require(file->image.durable_size() == file->image.size(), "{} renamed {} to {} before its content was durable", node_,
                  from, to);
   if (!to.ends_with(raft::bootstrap_file_name)) return;

@@ -44,6 +44,9 @@ void ActiveRun::on_event(const runtime::ProductEvent& event) {
     if (ServerNode* server = context.server_at(event.node)) server->dir_failed = true;
   }
   if (event.name == runtime::EventName::leader_elected) on_leader_elected(event);
+  if (event.name == runtime::EventName::log_cleaned) {
+    context.atlas.compacted(event.text("partition").value_or(""), Offset{event.number("to").value_or(0)});
+  }
   if (event.name == runtime::EventName::log_damaged) on_log_damaged(event);
   if (options.on_state && under_faults) {
     if (const auto state = states_.at(event)) options.on_state(*state, context.now() - context.begun);

@@ -20,6 +20,7 @@ struct StoredDamage {
   Kind kind = Kind::detectable;
   Offset batch_end = no_offset;        // if a batch is corrupt
   std::function<bool()> is_on_disk{};  // whether the corrupt bytes still are; not set for `removed`
+  Offset batch_start = no_offset;
 };
 
 }  // namespace squall::scenarios

@@ -146,7 +146,8 @@ struct ScrubbedAtlasTest : AtlasTest {
   ScrubbedAtlasTest() : AtlasTest{"", "config = { \"squall.log.scrub.interval.ms\" = 1000 }\n"} {}
   // The batch ends at offset 5, and 10 records are committed unless `committed` says otherwise.
   void corrupt(std::int32_t broker, StoredDamage::Kind kind = StoredDamage::Kind::detectable, Offset committed = Offset{10}) {
-    atlas.damaged_at(NodeId{broker}, {"orders-0", kind, Offset{5}, [this] { return is_on_disk; }}, committed, at_second(2));
+    atlas.damaged_at(NodeId{broker}, {"orders-0", kind, Offset{5}, [this] { return is_on_disk; }, Offset{3}}, committed,
+                     at_second(2));
   }
   bool is_on_disk = true;
 };
@@ -187,6 +188,16 @@ TEST_F(ScrubbedAtlasTest, CorruptBaseOffsetIsWaivedOnlyOnceItCanBeServed) {
   corrupt(2, StoredDamage::Kind::offset_or_epoch);
   EXPECT_TRUE(demanded());
   atlas.leads(id, NodeId{2}, at_second(3));
+  EXPECT_FALSE(demanded());
+}
+
+TEST_F(ScrubbedAtlasTest, CorruptBatchIsWaivedOnlyOnceCompactionHasReachedIt) {
+  corrupt(1);
+  atlas.compacted("orders-0", Offset{3});
+  atlas.look(at_second(3));
+  EXPECT_TRUE(demanded());
+  atlas.compacted("orders-0", Offset{5});
+  atlas.look(at_second(4));
   EXPECT_FALSE(demanded());
 }
 

@@ -27,6 +27,7 @@ struct ByteSpan {
 
 struct LocatedBatch {
   ByteSpan bytes;
+  Offset start = no_offset;
   Offset end = no_offset;
 };
 
@@ -66,7 +67,8 @@ std::vector<LocatedBatch> locate_batches(ByteView bytes) {
   for (protocol::RecordBatchView batch; cursor.next(batch); position += batch.size_bytes()) {
     // An earlier fault may have raised the base offset.
     const bool is_plausible = batch.base_offset() >= Offset{0} && batch.base_offset() < Offset{std::int64_t{1} << 62U};
-    if (batch.validate() && is_plausible) batches.push_back({{position, position + batch.size_bytes()}, batch.next_offset()});
+    if (batch.validate() && is_plausible)
+      batches.push_back({{position, position + batch.size_bytes()}, batch.base_offset(), batch.next_offset()});
   }
   return batches;
 }
@@ -92,7 +94,8 @@ StoredDamage describe_flip(const StoredFile& file, const LocatedBatch& batch, st
   return {.log = std::string{log_name_of(file.path)},
           .kind = misleads ? StoredDamage::Kind::offset_or_epoch : StoredDamage::Kind::detectable,
           .batch_end = is_snapshot ? no_offset : batch.end,
-          .is_on_disk = [stored, corrupt = stored()] { return stored() == corrupt; }};
+          .is_on_disk = [stored, corrupt = stored()] { return stored() == corrupt; },
+          .batch_start = batch.start};
 }
 
 }  // namespace

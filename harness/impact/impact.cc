@@ -47,7 +47,13 @@ std::string summary_of(const TransactionCounts& counts) {
 }
 
 std::string summary_of(const Impact& impact) {
-  if (impact.transactions && impact.partitions.empty()) return summary_of(*impact.transactions);
+  std::string others = impact.transactions ? "; " + summary_of(*impact.transactions) : "";
+  if (impact.tables) {
+    others += fmt::format("; {} of {} table keys lost their last write", impact.tables->keys_lost, impact.tables->keys);
+    if (impact.tables->keys_returned > 0)
+      others += fmt::format(", {} returned after their deletion", impact.tables->keys_returned);
+  }
+  if (!others.empty() && impact.partitions.empty()) return others.substr(2);
   std::string text = impact.complete ? "no acknowledged record lost" : "no loss detected (logs not fully read)";
   if (impact.records_lost > 0) {
     text = fmt::format("{}{} of {} acknowledged records lost", impact.complete ? "" : "at least ", impact.records_lost,
@@ -60,8 +66,7 @@ std::string summary_of(const Impact& impact) {
   // Reads stop with most write outages, so a shorter read outage adds little.
   if (impact.read_outage >= impact.write_outage + listed_outage_min)
     text += "; longest read outage " + show_rounded(impact.read_outage);
-  if (impact.transactions) text += "; " + summary_of(*impact.transactions);
-  return text;
+  return text + others;
 }
 
 std::string show_rounded(Duration time) {

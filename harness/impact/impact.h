@@ -136,6 +136,13 @@ struct RebalanceCount {
   Instant first{};
 };
 
+// Of all table workloads.
+struct TableImpact {
+  std::int64_t keys = 0;
+  std::int64_t keys_lost = 0;      // the final restore lacks their last acknowledged write
+  std::int64_t keys_returned = 0;  // a restore returned them after their deletion
+};
+
 struct Waiver {
   std::vector<std::string_view> checks;
   std::string subject;
@@ -156,6 +163,7 @@ struct Impact {
   LatencySummary produce_latency;
   LatencySummary end_to_end_latency;
   std::optional<TransactionCounts> transactions;  // if a workload has any
+  std::optional<TableImpact> tables;              // likewise
   std::vector<AcksLatency> latency_by_acks;
   std::vector<Loss> losses;
   std::vector<Expiry> expired;

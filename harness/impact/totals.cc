@@ -47,6 +47,19 @@ void add_scenario_notes(const Plan& plan, std::vector<std::string>& notes) {
   }
 }
 
+std::optional<TableImpact> table_impact_of(RunContext& run) {
+  const TableChecks& tables = run.checks.tables();
+  std::optional<TableImpact> impact;
+  for (const PartitionId id : run.partitions) {
+    if (!tables.has_partition(id)) continue;
+    if (!impact) impact.emplace();
+    impact->keys += static_cast<std::int64_t>(tables.keys(id));
+    impact->keys_lost += static_cast<std::int64_t>(tables.lost_keys(id));
+    if (tables.returned_keys().contains(id)) impact->keys_returned += std::ssize(tables.returned_keys().at(id));
+  }
+  return impact;
+}
+
 }  // namespace
 
 ImpactMeter::LatencySamples ImpactMeter::produce_latencies() const {
@@ -122,6 +135,7 @@ Impact ImpactMeter::finish() {
   impact.complete = true;
   impact.records_failed = failed_;
   if (run_.plan.has_transactions()) impact.transactions = run_.checks.transactions().counts();
+  impact.tables = table_impact_of(run_);
   for (ConsumerMeter& one : consumers_) one.finish(impact);
   std::int64_t undecided = 0;
   for (MeteredPartition& one : partitions_) {

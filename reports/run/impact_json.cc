@@ -99,6 +99,11 @@ Json transactions_json(const std::optional<TransactionCounts>& counts) {
                        {"records_read", counts->records_read}});
 }
 
+Json keyed_tables_json(const std::optional<TableImpact>& tables) {
+  if (!tables) return {};
+  return Json::object({{"keys", tables->keys}, {"keys_lost", tables->keys_lost}, {"keys_returned", tables->keys_returned}});
+}
+
 Json waiver_json(const Waiver& one) {
   return Json::object({{"checks", Json::array(one.checks)}, {"subject", one.subject}, {"reason", one.reason}});
 }
@@ -135,6 +140,7 @@ Json impact_json(const Impact& impact) {
                        {"consumers", Json::array(impact.consumers, consumer_json)},
                        {"members", Json::array(impact.members, member_json)},
                        {"transactions", transactions_json(impact.transactions)},
+                       {"tables", keyed_tables_json(impact.tables)},
                        {"waived", Json::array(impact.waived, waiver_json)},
                        {"notes", Json::array(impact.notes)}});
 }

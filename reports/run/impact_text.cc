@@ -52,6 +52,7 @@ class ImpactPrinter {
     if (!impact_.partitions.empty()) {
       text_ += "impact\n";
       print_transactions();
+      print_keyed_tables();
       print_records();
       print_outages("write outage", OutageKind::write, impact_.write_outage);
       if (!impact_.consumers.empty()) print_outages("read outage", OutageKind::read, impact_.read_outage);
@@ -61,9 +62,10 @@ class ImpactPrinter {
       row("note", impact_.notes);
       if (detail_ != Detail::brief) print_tables();
       text_ += "\n";
-    } else if (impact_.transactions) {
+    } else if (impact_.transactions || impact_.tables) {
       text_ += "impact\n";
       print_transactions();
+      print_keyed_tables();
       print_errors();
       text_ += "\n";
     }
@@ -91,6 +93,12 @@ class ImpactPrinter {
     if (counts.inputs_duplicated + counts.inputs_skipped == 0) return;
     row("pipelines",
         {fmt::format("{} duplicated, {} skipped", counted(counts.inputs_duplicated, "input"), counts.inputs_skipped)});
+  }
+
+  void print_keyed_tables() {
+    if (!impact_.tables) return;
+    row("table keys", {fmt::format("{} written; {} lost their last write, {} returned after their deletion",
+                                   impact_.tables->keys, impact_.tables->keys_lost, impact_.tables->keys_returned)});
   }
 
   void print_records() {

@@ -23,10 +23,12 @@ constexpr std::uint64_t event_lines_min = 3;  // after each phase and fault, how
 
 std::string headline(const RunResult& result) {
   const Impact& impact = result.impact;
-  const std::string cost = impact.partitions.empty() && !impact.transactions ? "" : "; " + summary_of(impact);
+  const std::string cost = impact.partitions.empty() && !impact.transactions && !impact.tables ? "" : "; " + summary_of(impact);
   switch (result.verdict) {
     case Verdict::held:
-      return impact.records_lost > 0 ? "passed, with permitted loss: " + summary_of(impact) : "passed: no violation" + cost;
+      return impact.records_lost > 0 || (impact.tables && impact.tables->keys_lost > 0)
+                 ? "passed, with permitted loss: " + summary_of(impact)
+                 : "passed: no violation" + cost;
     case Verdict::failed:
       return fmt::format("FAILED: {}{}", result.findings.front().check, impact.records_lost > 0 ? cost : "");
     case Verdict::did_nothing: return "INCONCLUSIVE: a minimum-activity requirement is not met" + cost;

@@ -91,6 +91,17 @@ TEST_F(TableChecksTest, OnlyAPermittedLossOrRetentionWaivesAKey) {
   EXPECT_EQ(restore({}, 3), none);
 }
 
+TEST_F(TableChecksTest, PermittedLossIsStillCounted) {
+  const RestoredRecord first = put(0);
+  const RestoredRecord second = put(1);
+  history.partition(id).excuse(0, at_second(2));
+  is_final = true;
+  EXPECT_EQ(restore({second}, 3), none);
+  EXPECT_EQ(tables.lost_keys(id), 0U);
+  EXPECT_EQ(restore({first}, 3), none);
+  EXPECT_EQ(tables.lost_keys(id), 1U);
+}
+
 TEST_F(TableChecksTest, DeletedKeyMustNotReturnBeforeTheHorizon) {
   const RestoredRecord value = put(0);
   const RestoredRecord tombstone = erase(1);

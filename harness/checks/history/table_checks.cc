@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace squall::scenarios {
@@ -69,6 +70,20 @@ bool TableChecks::check_record(const TableRestore& restore, const RestoredRecord
                        is_open ? "is not committed yet" : "was aborted or rejected");
   });
   return true;
+}
+
+// Offsets are reused after a loss, so this compares the writes that were sent last.
+bool TableChecks::is_lost(const TableRestore& restore, const Key& key, const RestoredRecord* found) const {
+  const bool has_retention = partitions_.at(restore.partition).rules.has_retention;
+  for (const WriteId id : std::views::reverse(key.writes)) {
+    const TableWrite& write = writes_[id];
+    if (found != nullptr && found->write == id) return false;
+    if (write.outcome == TableWrite::Outcome::unknown && write.is_delete && found == nullptr) return false;
+    if (write.outcome != TableWrite::Outcome::committed) continue;
+    if (found != nullptr) return found->offset <= write.offset && !(write.is_delete && found->is_tombstone);
+    return !write.is_delete && !(has_retention && write.offset < restore.start);
+  }
+  return false;
 }
 
 void TableChecks::check_lag(const TableRestore& restore, const TableWrite& write) {
@@ -145,10 +160,12 @@ void TableChecks::restored(const TableRestore& restore) {
     if (!check_record(restore, record)) return;
     table[record.key] = &record;
   }
-  if (!are_transactions_reliable(restore.partition)) return;
-  for (auto& [name, key] : partitions_.at(restore.partition).keys) {
-    const auto found = table.find(name);
-    check_key(restore, key, found == table.end() ? nullptr : found->second);
+  Partition& partition = partitions_.at(restore.partition);
+  partition.lost_keys = 0;
+  for (auto& [name, key] : partition.keys) {
+    const RestoredRecord* const found = table.contains(name) ? table.at(name) : nullptr;
+    if (restore.is_final && is_lost(restore, key, found)) ++partition.lost_keys;
+    if (are_transactions_reliable(restore.partition)) check_key(restore, key, found);
   }
 }
 

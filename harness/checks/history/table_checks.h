@@ -83,6 +83,9 @@ class TableChecks {
 
   // The keys that came back because a replica lagged for longer than delete.retention.ms, by partition.
   [[nodiscard]] const std::map<PartitionId, std::set<std::string>>& returned_keys() const { return returned_keys_; }
+  [[nodiscard]] std::size_t keys(PartitionId id) const { return partitions_.at(id).keys.size(); }
+  // The keys whose last acknowledged write the final restore has not found, whether or not that is permitted.
+  [[nodiscard]] std::size_t lost_keys(PartitionId id) const { return partitions_.at(id).lost_keys; }
   [[nodiscard]] ServiceCheck& progress() const { return *progress_; }
 
  private:
@@ -96,12 +99,14 @@ class TableChecks {
     std::map<std::string, Key> keys;
     std::optional<Instant> first_write;
     std::optional<Instant> lagged_at;
+    std::size_t lost_keys = 0;
   };
 
   [[nodiscard]] bool may_be_lost(const TableWrite& write) const;
   [[nodiscard]] std::string show(const TableWrite& write) const;
   // False after a violation.
   bool check_record(const TableRestore& restore, const RestoredRecord& record);
+  [[nodiscard]] bool is_lost(const TableRestore& restore, const Key& key, const RestoredRecord* found) const;
   void check_lag(const TableRestore& restore, const TableWrite& write);
   void check_key(const TableRestore& restore, Key& key, const RestoredRecord* found);
   void check_deleted_key(const TableRestore& restore, Key& key, const TableWrite& tombstone, const RestoredRecord* found);

@@ -1,0 +1,60 @@
+// Whole runs with keyed tables.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+#include "harness/language/parse.h"
+#include "harness/targets/sim/run_scenario.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr std::string_view small_table = R"toml(
+title = "x"
+[run]
+duration = "3s"
+[cluster.config]
+"log.cleaner.backoff.ms" = 200
+"transaction.state.log.num.partitions" = 1
+[[topic]]
+name = "users"
+[topic.config]
+"cleanup.policy" = "compact"
+"segment.bytes" = 1024
+"min.compaction.lag.ms" = 300
+"delete.retention.ms" = 300
+[[workload]]
+table = "users"
+keys = "uniform(1, 5)"
+batch_size = 256
+restore_interval = "300ms"
+)toml";
+
+RunResult run_small_table(std::string_view lines) {
+  const auto scenario = parse_scenario(std::string{small_table} + std::string{lines}, "x.toml", "x");
+  EXPECT_TRUE(scenario.has_value()) << scenario.error().to_string();
+  return scenario ? run_scenario(*scenario, {}).value_or(RunResult{}) : RunResult{};
+}
+
+TEST(TableRun, EveryCheckComparesSomething) {
+  for (const std::string_view lines : {"", "transaction_size = 3\n"}) {
+    const RunResult result = run_small_table(lines);
+    EXPECT_EQ(result.verdict, Verdict::held) << (result.findings.empty() ? "" : result.findings.front().what);
+    for (const CheckResult& check : result.checks) {
+      const bool is_its_check = check.name.starts_with("table_") || check.name.starts_with("compaction_");
+      EXPECT_TRUE(!is_its_check || check.compared > 0) << check.name << " " << lines;
+    }
+    EXPECT_EQ(summary_of(result.impact), "0 of 5 table keys lost their last write");
+  }
+}
+
+TEST(TableRun, KeysThatAWipeDestroysAreImpactAndNoViolation) {
+  const RunResult result = run_small_table("deletes = '0%'\nstop = '1s'\n[[fault]]\nat = '2s'\nwipe = { for = '100ms' }\n");
+  EXPECT_EQ(result.verdict, Verdict::held) << (result.findings.empty() ? "" : result.findings.front().what);
+  EXPECT_EQ(summary_of(result.impact), "5 of 5 table keys lost their last write");
+}
+
+}  // namespace
+}  // namespace squall::scenarios

@@ -156,6 +156,13 @@ MetadataLogResult<void> settle_log(log::Log& log, const std::string& dir, std::o
                       dir, snapshot_file_name(*newest), newest->epoch, last));
     }
   }
+  // Apache Kafka checkpoints no start of this log. It drops the epochs below that start, which may be inside a segment.
+  const auto epochs = log.leader_epochs();
+  if (newest && !epochs.empty() && epochs.front().start <= std::min(newest->offset, log.log_end_offset())) {
+    if (const auto moved = log.advance_log_start(epochs.front().start); !moved) {
+      return std::unexpected(log_failure(dir, "free", moved.error()));
+    }
+  }
   const Offset start = log.log_start_offset();
   if (start > Offset{0} && (!newest || newest->offset < start)) {
     return std::unexpected(fmt::format("{}: the log starts at offset {}, and no snapshot covers the earlier records; {}", dir,

@@ -124,6 +124,12 @@ void add_compaction(Draft& draft, const Choices& choices) {
   draft.servers.push_back({"leader(users/0)", draft.weight(Focus::compaction, 4)});
   if (topic.replication > 1) draft.servers.push_back({"follower(users/0)", draft.weight(Focus::compaction, 3)});
   add_swap_faults(draft, choices.in("swap faults"));
+  if (draft.disks > 1 && !draft.damages_storage && choices.percent("moves", 50)) {
+    Table mover;
+    mover.word("admin", "users").words("operations", {"move-replica"}).word("rate", "1/" + time_text(draft.unit));
+    mover.word("name", "table movers").time("request_timeout", draft.timer(choices, "move timeout", 100, 500));
+    draft.workloads.push_back(mover.time("stop", draft.duration));
+  }
 }
 
 }  // namespace squall::generator

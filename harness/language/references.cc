@@ -41,6 +41,8 @@ void check_table_topics(const Scenario& scenario, ErrorSink& errors) {
     const auto is_its_table = [&](const WorkloadSpec& one) {
       return one.kind == WorkloadKind::table && one.topic == workload.topic;
     };
+    const auto is_move = [](AdminOperation operation) { return operation == AdminOperation::move_replica; };
+    if (workload.kind == WorkloadKind::admin && std::ranges::all_of(workload.operations, is_move)) continue;
     if (workload.kind == WorkloadKind::table || std::ranges::none_of(scenario.workloads, is_its_table)) continue;
     errors.report(workload.place, "workload",
                   fmt::format("\"{}\" is the topic of a table workload; use another topic", workload.topic));

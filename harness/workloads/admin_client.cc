@@ -83,7 +83,7 @@ class AdminClient {
       case AdminOperation::replace_topic: return replace();
       case AdminOperation::repeat_fetch: return send_rare(&RareRequests::fetch_out_of_order);
       case AdminOperation::wrong_epoch: return send_rare(&RareRequests::send_wrong_epoch);
-      case AdminOperation::move_replica: return send_rare(&RareRequests::move_replica);
+      case AdminOperation::move_replica: return move_replica();
       case AdminOperation::large_assignment: return rare_.sync_large_assignment(prefix_) ? succeeded() : failed();
     }
   }
@@ -190,6 +190,14 @@ class AdminClient {
 
   void send_rare(bool (RareRequests::*send)(const client::TopicPartition&)) {
     if (const auto chosen = declared_partition()) (rare_.*send)(named(*chosen)) ? succeeded() : failed();
+  }
+
+  // It needs no history of the partition, so it also works on the topic of a table workload.
+  void move_replica() {
+    const auto topic = std::ranges::find(run_.plan.topics, plan_.topic, &TopicPlan::name);
+    if (topic == run_.plan.topics.end()) return;
+    const auto index = static_cast<std::int32_t>(random_.below(static_cast<std::uint64_t>(topic->partitions)));
+    rare_.move_replica({plan_.topic, PartitionIndex{index}}) ? succeeded() : failed();
   }
 
   void remove() {

@@ -92,7 +92,8 @@ class Node:
 
     def start_kafka(self, wait=True, options=QUICK_START):
         command = java_command("kafka.Kafka", self.write_properties(), version=self.version, log_level="info", options=options)
-        return self._start(command, "Kafka Server started", wait)
+        in_zookeeper_mode = self.properties["process.roles"] is None
+        return self._start(command, f"[KafkaServer id={self.id}] started" if in_zookeeper_mode else "Kafka Server started", wait)
 
     def start_squall(self, wait=True, program=PROGRAM):
         return self._start([str(program), "--config", str(self.write_properties())], "node-started", wait)

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Kafka's reassignment tool against Squall, and ZooKeeper-mode directories and unfinished moves that pass between the two servers."""
 
+import contextlib
 import json
 import pathlib
 import re
@@ -92,25 +93,27 @@ class Reassignment(unittest.TestCase):
         self.start_zookeeper()
         self.move_with_the_tool(self.create_node(1).start_squall(), self.create_node(2).start_squall())
 
-    def pass_moves_between_servers(self, node):
-        """Each server begins a move, and the other one finishes it."""
-        messages = squall_messages()
-        node.start_kafka()
-        here, there = self.write_topic(node)
-        for start_next in (node.start_squall, node.start_kafka):
-            clients.set_config(clients.admin_client(node.address), "broker", "1", RATE, "1000")
-            client = Client(node.port, messages)
-            self.addCleanup(client.close)
-            client.call("AlterReplicaLogDirs", 2, dirs=[{"path": str(node.directory / there), "topics": [{"name": "orders", "partitions": [0]}]}])
-            node.stop()
-            self.assertIn(f"{there}/orders-0-future", replica_directories(node))
-            start_next()
-            clients.set_config(clients.admin_client(node.address), "broker", "1", RATE, "100000000")
-            until("the move", lambda there=there: replica_directories(node) == [f"{there}/orders-0"])
-            self.assert_intact(node)
-            here, there = there, here
+    def begin_move_and_stop(self, node, directory):
+        clients.set_config(clients.admin_client(node.address), "broker", "1", RATE, "1000")
+        with contextlib.closing(Client(node.port, squall_messages())) as client:
+            client.call("AlterReplicaLogDirs", 2, dirs=[{"path": str(node.directory / directory), "topics": [{"name": "orders", "partitions": [0]}]}])
+        node.stop()
+        self.assertIn(f"{directory}/orders-0-future", replica_directories(node))
 
-    def test_kafka_4_4_and_squall_finish_each_others_moves(self):
+    def assert_ends_with(self, node, directories):
+        clients.set_config(clients.admin_client(node.address), "broker", "1", RATE, "100000000")
+        clients.assert_eventually(sorted(directories), lambda: replica_directories(node))
+        self.assert_intact(node)
+
+    def pass_moves_between_servers(self, node):
+        """Squall finishes Kafka's move. Kafka finishes Squall's in ZooKeeper mode, and otherwise sets the empty copy aside."""
+        here, there = self.write_topic(node.start_kafka())
+        self.begin_move_and_stop(node, there)
+        self.assert_ends_with(node.start_squall(), [f"{there}/orders-0"])
+        self.begin_move_and_stop(node, here)
+        self.assert_ends_with(node.start_kafka(), [f"{here}/orders-0"] if self.zookeeper else [f"{here}/orders-0-stray", f"{there}/orders-0"])
+
+    def test_kafka_4_4_and_squall_alternate_during_moves(self):
         node = self.create_node(1)
         node.format()
         self.pass_moves_between_servers(node)

@@ -191,9 +191,16 @@ void BrokerNode::on_log_moved(const log::Log& log) {
   if (log.is_offline()) on_dir_failed(log::parent_of(log.path()));
 }
 
+void BrokerNode::replace_replica(const log::Log& log, const log::Damage& flaw) {
+  const std::lock_guard turn{metadata_turn_};
+  partitions_.table().request_replacement(log, flaw);
+  member_.directories().replica_moved(log.partition().topic);
+}
+
 void BrokerNode::scrub_and_repair() {
   replication_.scrub_if_due();
   if (!partitions_.is_loaded()) return;
+  for (const std::string& topic : partitions_.table().end_replacements()) member_.directories().replica_moved(topic);
   replication_.repair_leaders(partitions_.table(), [this](const log::TopicPartition& name) {
     const std::lock_guard turn{metadata_turn_};
     partitions_.table().reopen(name);
@@ -222,7 +229,9 @@ void BrokerNode::load_partitions(UnassignedLogs unassigned) {
     return status_.fail(*std::move(unsafe), ExitCode::bad_usage);
   applied_.set_image(control_->image());
   apply_settings(applied_.image(), {.topics = {}, .brokers = true, .all = true});
-  partitions_.set_loaded(replication_.load(storage_.logs(), unassigned, observer_));
+  partitions_.set_loaded(
+      replication_.load(storage_.logs(), unassigned, observer_,
+                        [this](const log::Log& log, const log::Damage& flaw) { replace_replica(log, flaw); }));
   groups_.follow(applied_.image(), partitions_.table());
   transactions_.follow(applied_.image(), partitions_.table());
   verifier_.follow();

@@ -72,13 +72,16 @@ bool RetiredLogs::contains(const TopicPartition& partition) const {
 
 std::optional<Damage> damage_of(const Log& log) { return log.state().dir->damage_of(log.partition()); }
 
-void check_tail_gap(Log& log) {
+void list_damage(Log& log, const Damage& damage) {
   LogDir& dir = *log.state().dir;
-  const auto gap = dir.take_tail_gap(log.partition());
-  if (!gap || log.config().cleanup_compact || gap->to != log.log_end_offset()) return;
-  dir.set_damage(log.partition(), gap);
+  dir.set_damage(log.partition(), damage);
   dir.report_damage(log.partition(), "a broker copies a partition's log from its leader, if another replica leads");
   (void)dir.store_damage(Shortage::keeps_old);
+}
+
+void check_tail_gap(Log& log) {
+  const auto gap = log.state().dir->take_tail_gap(log.partition());
+  if (gap && !log.config().cleanup_compact && gap->to == log.log_end_offset()) list_damage(log, *gap);
 }
 
 void report_damage(const Log& log, std::string_view remedy) { log.state().dir->report_damage(log.partition(), remedy); }

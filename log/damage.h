@@ -62,6 +62,8 @@ class RetiredLogs {
 };
 
 [[nodiscard]] std::optional<Damage> damage_of(const Log& log);
+// Lists the log as damaged, and reports it. May wait.
+void list_damage(Log& log, const Damage& damage);
 // Call once the log has its topic's configuration. Lists a gap before its last batch as damage, unless compaction explains it.
 // May wait if it does.
 void check_tail_gap(Log& log);

@@ -199,6 +199,12 @@ bool restore_segment(Log& log, const ScrubFinding& finding, const BatchSource& s
   return false;
 }
 
+bool needs_whole_log(const Log& log, const ScrubFinding& finding) {
+  // A read error may pass.
+  return is_still_stored(log.state(), finding) && !finding.is_read_error &&
+         (may_be_compacted(log.state()) || finding.flaw.kind == FlawKind::offsets_missing);
+}
+
 bool is_in_active_segment(const Log& log, const ScrubFinding& finding) {
   return log.state().segments.back() == finding.segment;
 }

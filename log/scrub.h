@@ -44,6 +44,10 @@ using BatchSource = std::function<std::optional<ByteBuffer>(Offset from)>;
 // intact, consecutive and of the expected leader epochs. False if they are not, or if the log is compacted. May wait.
 [[nodiscard]] bool restore_segment(Log& log, const ScrubFinding& finding, const BatchSource& source);
 
+// Whether the finding still applies, and only a copy of the whole log can repair it: replicas store a compacted range
+// differently, and a missing segment has lost its transaction index.
+[[nodiscard]] bool needs_whole_log(const Log& log, const ScrubFinding& finding);
+
 [[nodiscard]] bool is_in_active_segment(const Log& log, const ScrubFinding& finding);
 // The base offset of the next segment, or else the log end.
 [[nodiscard]] Offset segment_end(const Log& log, const ScrubFinding& finding);

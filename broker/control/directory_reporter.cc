@@ -20,7 +20,6 @@ using Request = protocol::AssignReplicasToDirsRequest;
 constexpr Duration report_patience = std::chrono::seconds{30};
 constexpr Duration back_off = std::chrono::milliseconds{500};
 constexpr std::size_t replicas_per_request_max = 2'250;  // as Kafka's
-constexpr Uuid lost_directory{0, 1};                     // Kafka's DirectoryId.LOST
 
 using Places = std::map<Uuid, std::map<Uuid, std::vector<std::int32_t>>>;  // directory, topic, partitions
 
@@ -111,7 +110,8 @@ Request DirectoryReporter::next_request(std::set<std::string>& topics) {
       const auto known = topic->partitions[i].directory_of(self_);
       if (partition == nullptr || !known) continue;
       // A replica without a log may have moved to an offline directory before the controller was told.
-      const bool is_lost = partition->directory().is_zero() && several_ && storage_.is_online(*known);
+      const bool is_lost = (partition->directory().is_zero() && several_ && storage_.is_online(*known)) ||
+                           partitions_.table().is_being_replaced(partition->name());
       const Uuid directory = is_lost ? lost_directory : partition->directory();
       if (directory.is_zero() || directory == *known || (known->is_zero() && !several_)) continue;
       places[directory][topic->id].push_back(index);

@@ -31,6 +31,11 @@ bool holds(const PartitionImage& partition, NodeId node) {
   return std::ranges::find(partition.replicas, node) != partition.replicas.end();
 }
 
+bool has_other_in_sync(const PartitionImage& partition, NodeId self) {
+  return partition.leader != no_node &&
+         std::ranges::any_of(partition.in_sync_replicas, [self](NodeId one) { return one != self; });
+}
+
 std::vector<NodeId> nodes_of(const raft::NodeList& list) { return {list.begin(), list.end()}; }
 
 PartitionRegistration registration_of(const PartitionImage& image) {
@@ -216,6 +221,7 @@ void PartitionTable::put(Topic& held, const TopicImage& topic, std::size_t index
     partition->configure(held.config);
     if (partition->online()) log::check_tail_gap(partition->log());
   }
+  if (ours && !replacements_.empty()) begin_replacement(*partition, topic, index);
   if (ours && !partition->directory().is_zero() && log::damage_of(partition->log())) {
     partition = handle_damage(held, topic, index, std::move(partition));
   }
@@ -251,6 +257,45 @@ PartitionRef PartitionTable::handle_damage(const Topic& held, const TopicImage& 
   partition = opened(topic, index, log::PartitionAge::made_now);
   partition->configure(held.config);
   return partition;
+}
+
+void PartitionTable::request_replacement(const log::Log& log, const log::Damage& flaw) {
+  const log::TopicPartition& name = log.partition();
+  const PartitionRef partition = find(name.topic, name.partition.value());
+  if (partition == nullptr || !partition->online() || &partition->log() != &log) return;
+  const TopicRef held = ordered_.at(name.topic);
+  const auto index = static_cast<std::size_t>(name.partition.value());
+  if (!has_other_in_sync(held->applied->partitions[index], setup_.self)) return;
+  replacements_.insert_or_assign(name, Replacement{.topic_id = held->id, .flaw = flaw});
+  put(*held, *held->applied, index, log::PartitionAge::known);
+}
+
+// The log stays until another broker leads and the controller no longer counts on this replica.
+void PartitionTable::begin_replacement(Partition& partition, const TopicImage& topic, std::size_t index) {
+  const auto found = replacements_.find(partition.name());
+  if (found == replacements_.end() || found->second.has_begun || found->second.topic_id != topic.id || !partition.online())
+    return;
+  const PartitionImage& state = topic.partitions[index];
+  if (state.leader == no_node || state.leader == setup_.self) return;
+  if (state.in_sync_replicas.contains(setup_.self) && state.directory_of(setup_.self) != lost_directory) return;
+  reached<"broker: a replica that cannot be repaired in place is replaced">();
+  found->second.has_begun = true;
+  log::list_damage(partition.log(), log::Damage{found->second.flaw});
+}
+
+std::vector<std::string> PartitionTable::end_replacements() {
+  std::vector<std::string> topics;
+  std::erase_if(replacements_, [&](const auto& entry) {
+    const auto& [name, replacement] = entry;
+    const PartitionRef& partition = find(replacement.topic_id, name.partition.value());
+    const bool continues =
+        partition != nullptr && !partition->directory().is_zero() &&
+        has_other_in_sync(*by_id_.at(replacement.topic_id)->applied->partition(name.partition.value()), setup_.self) &&
+        (!replacement.has_begun || log::damage_of(partition->log()));
+    if (!continues) topics.push_back(name.topic);
+    return !continues;
+  });
+  return topics;
 }
 
 std::vector<log::TopicPartition> PartitionTable::damaged_leaders() {

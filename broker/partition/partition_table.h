@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/partition/partition.h"
+#include "log/damage.h"
 #include "runtime/world.h"
 
 namespace squall::log {
@@ -31,6 +32,9 @@ namespace squall::broker {
 
 using ImageChange = raft::MetadataDelta;
 using TopicImageRef = std::shared_ptr<const raft::TopicImage>;
+
+// Kafka's DirectoryId.LOST. The controller treats a replica in it as offline.
+inline constexpr Uuid lost_directory{0, 2};
 
 // no_broker_epoch in ZooKeeper mode, where brokers do not hear each other's.
 [[nodiscard]] BrokerEpoch known_epoch(const raft::BrokerImage& broker);
@@ -66,6 +70,14 @@ class PartitionTable {
   // Gives such a replica its role, after its log has been repaired. May wait; takes turns with `apply`.
   void reopen(const log::TopicPartition& name);
 
+  // The replica has a flaw that cannot be repaired in place. It gives up its place in the ISR, and is then replicated again.
+  // Nothing happens to the last ISR member. May wait; takes turns with `apply`.
+  void request_replacement(const log::Log& log, const log::Damage& flaw);
+  // Whether the controller should treat the replica as offline for that reason (KIP-858).
+  [[nodiscard]] bool is_being_replaced(const log::TopicPartition& name) const { return replacements_.contains(name); }
+  // Ends the replacements that are complete or have become impossible, and returns their topics.
+  [[nodiscard]] std::vector<std::string> end_replacements();
+
   // All partitions, by topic name and number.
   [[nodiscard]] std::vector<PartitionRef> all() const;
 
@@ -79,6 +91,11 @@ class PartitionTable {
     TopicConfig config{};
   };
   using TopicRef = std::shared_ptr<Topic>;
+  struct Replacement {
+    Uuid topic_id;
+    log::Damage flaw;
+    bool has_begun = false;  // the log is listed as damaged
+  };
   struct NameHash {
     using is_transparent = void;
     std::size_t operator()(std::string_view name) const {
@@ -105,6 +122,7 @@ class PartitionTable {
   void configure_deferred();
   // The replica that takes the role: `partition`, whose log is damaged, or its replacement.
   PartitionRef handle_damage(const Topic& held, const raft::TopicImage& topic, std::size_t index, PartitionRef partition);
+  void begin_replacement(Partition& partition, const raft::TopicImage& topic, std::size_t index);
   PartitionRef opened(const raft::TopicImage& topic, std::size_t index, log::PartitionAge age);
 
   runtime::World& world_;
@@ -118,6 +136,7 @@ class PartitionTable {
   std::unordered_map<Uuid, TopicRef, IdHash> by_id_;
   std::map<std::string, TopicRef, std::less<>> ordered_;
   std::set<log::TopicPartition> damaged_leaders_;
+  std::map<log::TopicPartition, Replacement> replacements_;
   std::vector<TopicRef> deferred_;  // their partitions get the new settings once they have their new roles
 };
 

@@ -91,8 +91,9 @@ client::Result<protocol::AlterPartitionResponse> ReplicationService::send(const 
   return std::move(*answer);
 }
 
-std::unique_ptr<PartitionTable> ReplicationService::load(log::LogManager& logs, UnassignedLogs unassigned,
-                                                         NodeObserver* observer) {
+std::unique_ptr<PartitionTable> ReplicationService::load(
+    log::LogManager& logs, UnassignedLogs unassigned, NodeObserver* observer,
+    std::function<void(const log::Log&, const log::Damage&)> on_unrepairable) {
   manager_ = std::make_shared<ReplicaManager>(world_, manager_options());
   const PartitionSetup setup{
       .self = config_.node_id, .replication = replication_of(config_), .host = manager_.get(), .observer = observer};
@@ -105,7 +106,7 @@ std::unique_ptr<PartitionTable> ReplicationService::load(log::LogManager& logs, 
   } else {
     partitions->set_strays_aside();
   }
-  scrubber_ = std::make_unique<Scrubber>(world_, config_, metadata_, logs);
+  scrubber_ = std::make_unique<Scrubber>(world_, config_, metadata_, logs, std::move(on_unrepairable));
   mover_.start(logs);
   return partitions;
 }

@@ -25,8 +25,9 @@ class ReplicationService final : private AlterPartitionSender {
   ReplicationService(const ReplicationService&) = delete;
   ReplicationService& operator=(const ReplicationService&) = delete;
 
-  // May wait. Opens the replicas of the applied image, and gives them their roles.
-  [[nodiscard]] std::unique_ptr<PartitionTable> load(log::LogManager& logs, UnassignedLogs unassigned, NodeObserver* observer);
+  // May wait. Opens the replicas of the applied image, and gives them their roles. The callback is the scrubber's.
+  [[nodiscard]] std::unique_ptr<PartitionTable> load(log::LogManager& logs, UnassignedLogs unassigned, NodeObserver* observer,
+                                                     std::function<void(const log::Log&, const log::Damage&)> on_unrepairable);
   // Takes the throttle rates from the applied image.
   void update_throttles();
   // Both do nothing before `load`. `stop` may wait.

@@ -16,6 +16,7 @@ namespace {
 
 // A copy is held in memory.
 constexpr std::uint64_t repair_bytes_max = std::uint64_t{64} << 20U;
+constexpr std::size_t copy_piece_bytes = std::size_t{1} << 20U;
 
 // A consumer's request, which followers serve too (KIP-392).
 protocol::FetchRequest scrub_fetch_request(const log::Log& log, Offset from, std::size_t bytes) {
@@ -43,11 +44,13 @@ std::optional<ByteBuffer> fetch_from_peer(client::Connection& peer, const log::L
 
 }  // namespace
 
-Scrubber::Scrubber(runtime::World& world, const BrokerConfig& config, const AppliedMetadata& metadata, log::LogManager& logs)
+Scrubber::Scrubber(runtime::World& world, const BrokerConfig& config, const AppliedMetadata& metadata, log::LogManager& logs,
+                   OnUnrepairable on_unrepairable)
     : world_{world},
       config_{config},
       metadata_{metadata},
       logs_{logs},
+      on_unrepairable_{std::move(on_unrepairable)},
       bytes_per_second_{config.integer("squall.log.scrub.bytes.per.second")},
       interval_{config.milliseconds("squall.log.scrub.interval.ms")},
       first_due_{runtime::deadline_in(world, interval_)},
@@ -146,7 +149,29 @@ bool Scrubber::repair(log::Log& log, const log::ScrubFinding& finding) {
     world_.emit(runtime::EventName::log_repaired, {{"partition", name}, {"end", log.log_end_offset().value()}});
     return true;
   }
+  const auto has_records = [&](NodeId peer) { return has_intact_range(peer, log, flaw); };
+  if (log::needs_whole_log(log, finding) && std::ranges::any_of(peers, has_records) && log::needs_whole_log(log, finding)) {
+    on_unrepairable_(log, {.kind = log::DamageKind::corrupt_batch, .from = flaw.from, .to = flaw.to.value_or(flaw.from)});
+  }
   return false;
+}
+
+bool Scrubber::has_intact_range(NodeId peer, const log::Log& log, const log::SegmentFlaw& flaw) {
+  const std::shared_ptr<client::Connection> connection = connect(peer);
+  if (connection == nullptr) return false;
+  for (Offset next = flaw.from; next < flaw.to;) {
+    const auto records = fetch_from_peer(*connection, log, next, copy_piece_bytes);
+    if (!records) return false;
+    const Offset before = next;
+    protocol::BatchCursor cursor{*records};
+    for (protocol::RecordBatchView batch; next < flaw.to && cursor.next(batch); next = batch.next_offset()) {
+      // A gap that the peer has too is no loss.
+      const bool shares_gap = flaw.kind == log::FlawKind::offsets_missing && batch.base_offset() >= flaw.to;
+      if (shares_gap || !batch.validate() || batch.next_offset() <= next) return false;
+    }
+    if (next == before) return false;
+  }
+  return true;
 }
 
 bool Scrubber::repair_from(NodeId peer, log::Log& log, const log::ScrubFinding& finding) {
@@ -158,8 +183,8 @@ bool Scrubber::repair_from(NodeId peer, log::Log& log, const log::ScrubFinding& 
     if (!copy) return false;
     if (log::overwrite_flaw(log, finding, *copy)) return true;
   }
-  constexpr std::size_t piece_bytes = std::size_t{1} << 20U;
-  return log::restore_segment(log, finding, [&](Offset from) { return fetch_from_peer(*connection, log, from, piece_bytes); });
+  return log::restore_segment(log, finding,
+                              [&](Offset from) { return fetch_from_peer(*connection, log, from, copy_piece_bytes); });
 }
 
 std::shared_ptr<client::Connection> Scrubber::connect(NodeId peer) {

@@ -10,6 +10,7 @@
 
 #include "broker/config/config.h"
 #include "broker/node/metadata_source.h"
+#include "log/damage.h"
 #include "log/log_manager.h"
 #include "log/scrub.h"
 #include "runtime/task.h"
@@ -22,7 +23,10 @@ namespace squall::broker {
 
 class Scrubber {
  public:
-  Scrubber(runtime::World& world, const BrokerConfig& config, const AppliedMetadata& metadata, log::LogManager& logs);
+  // Called for a flaw that cannot be repaired in place, although a peer has the records. May wait.
+  using OnUnrepairable = std::function<void(const log::Log&, const log::Damage&)>;
+  Scrubber(runtime::World& world, const BrokerConfig& config, const AppliedMetadata& metadata, log::LogManager& logs,
+           OnUnrepairable on_unrepairable);
 
   // Called periodically, so that there is no fiber before the first scrub. Does not wait.
   void start_if_due();
@@ -39,6 +43,7 @@ class Scrubber {
   void pace(std::uint64_t bytes);
   bool repair(log::Log& log, const log::ScrubFinding& finding);
   [[nodiscard]] bool repair_from(NodeId peer, log::Log& log, const log::ScrubFinding& finding);
+  [[nodiscard]] bool has_intact_range(NodeId peer, const log::Log& log, const log::SegmentFlaw& flaw);
   [[nodiscard]] std::shared_ptr<client::Connection> connect(NodeId peer);
   // The peer's batches from the flaw's first offset, cut to its size. Nothing if it has too few.
   [[nodiscard]] static std::optional<ByteBuffer> fetch_copy(client::Connection& peer, const log::Log& log,
@@ -48,6 +53,7 @@ class Scrubber {
   const BrokerConfig& config_;
   const AppliedMetadata& metadata_;
   log::LogManager& logs_;
+  OnUnrepairable on_unrepairable_;
   std::int64_t bytes_per_second_;
   Duration interval_;
   Instant first_due_;

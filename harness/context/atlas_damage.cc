@@ -58,7 +58,9 @@ void Atlas::compacted(std::string_view log, Offset end) {
   known = std::max(known, end);
 }
 
+// In KRaft mode, the broker then replaces the whole replica.
 bool Atlas::is_compacted_elsewhere(const DamagedLog& log) const {
+  if (plan_.ensemble == 0) return false;
   const auto compacted = compacted_ends_.find(log.damage.log);
   return compacted != compacted_ends_.end() && log.damage.batch_end != no_offset && log.damage.batch_start < compacted->second;
 }
@@ -66,7 +68,7 @@ bool Atlas::is_compacted_elsewhere(const DamagedLog& log) const {
 std::string_view Atlas::harm_if_served(const DamagedLog& log) const {
   if (!log.is_on_disk()) return {};
   if (!log.harm_if_served.empty() || !is_compacted_elsewhere(log)) return log.harm_if_served;
-  return "a replica served a corrupt batch, and compaction may have changed the other replicas' copies";
+  return "in ZooKeeper mode, a replica served a corrupt batch, and compaction may have changed the other replicas' copies";
 }
 
 void Atlas::launched(NodeId server) {

@@ -2,6 +2,7 @@
 """A broker that has less than it made durable says so, and its peers repair it."""
 
 import json
+import re
 import shutil
 import subprocess
 import unittest
@@ -207,6 +208,34 @@ class ThreeReplicas(BrokerTest):
             self.wait_for(node, "event=log-repaired partition=orders-0")
             self.assertNotIn("isr-shrunk", node.output())
         self.assert_repaired()
+
+    def test_a_leader_whose_followers_have_compacted_the_corrupt_batch_is_replaced(self):
+        cluster = Cluster(self.directory, controllers=1, log_cleanup_policy="compact", log_cleaner_backoff_ms=20, log_roll_ms=1000,
+                          log_cleaner_min_cleanable_ratio=0.01, **{**SCRUB_SOON, "squall_log_scrub_interval_ms": 6000})
+        self.addCleanup(cluster.kill)
+        self.cluster = cluster.start()
+
+        def write(version):
+            self.kcat("-P", "-K:", "-X", "acks=all", given=b"".join(b"%d:%d\n" % (key, version) for key in range(10)))
+
+        def followers_have_compacted():
+            write(2)
+            return sum(bool(re.search("event=log-cleaned partition=orders-0 .*records_removed=[1-9]", node.output())) for node in cluster.brokers) >= 2
+        write(1)
+        cluster.wait_whole(topic="orders", partitions=1)
+        leader = cluster.node(cluster.metadata().partitions[0].leader)
+        flip(segments(leader)[0], 70)
+        self.assertTrue(until(followers_have_compacted, 30, 0.3), cluster.last_words())
+        self.wait_for(leader, "event=log-repaired partition=orders-0")
+        cluster.wait_whole(topic="orders", partitions=1)
+        self.assertEqual(len(list(leader.data.glob("orders-0.*-stray"))), 1)
+        self.assertTrue(until(lambda: not (leader.data / "damaged-logs").exists(), 10, 0.05))
+        for node in cluster.brokers:
+            if node is not leader:
+                self.assertEqual(node.stop(), 0)
+        self.assertTrue(until(lambda: cluster.metadata().partitions[0].leader == leader.id, 20, 0.1), cluster.last_words())
+        records = self.kcat("-C", "-q", "-e", "-o", "beginning", "-K:", "-X", "check.crcs=true").splitlines()
+        self.assertEqual(dict(record.split(b":") for record in records), {b"%d" % key: b"2" for key in range(10)})
 
     def test_the_scrubber_restores_a_missing_segment(self):
         first, _, _ = self.filled(**SCRUB_SOON)

@@ -191,13 +191,18 @@ TEST_F(ScrubbedAtlasTest, CorruptBaseOffsetIsWaivedOnlyOnceItCanBeServed) {
   EXPECT_FALSE(demanded());
 }
 
-TEST_F(ScrubbedAtlasTest, CorruptBatchIsWaivedOnlyOnceCompactionHasReachedIt) {
+TEST_F(ScrubbedAtlasTest, CorruptBatchIsWaivedInZooKeeperModeOnceCompactionHasReachedIt) {
+  plan.ensemble = 1;
   corrupt(1);
   atlas.compacted("orders-0", Offset{3});
   atlas.look(at_second(3));
   EXPECT_TRUE(demanded());
   atlas.compacted("orders-0", Offset{5});
+  plan.ensemble = 0;
   atlas.look(at_second(4));
+  EXPECT_TRUE(demanded());
+  plan.ensemble = 1;
+  atlas.look(at_second(5));
   EXPECT_FALSE(demanded());
 }
 

@@ -62,9 +62,12 @@ Table sample_transactional_clients(Draft& draft, const std::string& topic, const
   clients.word("transactions", topic).word("name", name).number("clients", choices.one_of("clients", {1, 2, 2, 3}));
   clients.word("rate", std::to_string(choices.scaled("rate", 2, 6)) + "/" + time_text(draft.unit));
   clients.time("transaction_timeout", draft.timeout(choices, "transaction timeout", 100, 600));
-  clients.time("request_timeout", draft.timeout(choices, "request timeout", 80, 300));
-  clients.time("delivery_timeout",
-               draft.producer_ids_expire ? draft.share(300) : draft.timer(choices, "delivery timeout", 300, 1500));
+  const Duration request_timeout = draft.timeout(choices, "request timeout", 80, 300);
+  const Duration delivery_timeout =
+      draft.producer_ids_expire ? draft.share(300) : draft.timer(choices, "delivery timeout", 300, 1500);
+  // Without a retry, a delayed Produce is no duplicate, and arrives after its transaction was aborted (KAFKA-14402).
+  clients.time("request_timeout", request_timeout)
+      .time("delivery_timeout", choices.percent("no retry", 30) ? request_timeout : delivery_timeout);
   clients.word("record_size", "uniform(40, 200)").number("batch_size", choices.scaled("batch size", 64, 1024));
   if (choices.percent("old client", 20)) clients.word("transaction_protocol", "old");
   if (choices.percent("works", 45)) clients.word("work", "exponential(" + time_text(draft.timer(choices, "work", 5, 80)) + ")");

@@ -14,8 +14,8 @@ constexpr auto cluster_key_help = std::to_array<KeyInfo>({
     {"combined", "false", "the first brokers are also the controllers"},
     {"voters", R"("static")", R"("dynamic" allows voter changes (KIP-853))"},
     {"initial_voters", "", "with dynamic voters, the number of controllers that start as voters (default: all)"},
-    {"transaction_version", "2",
-     "the level of `transaction.version` (KIP-890), 0 to 2. It is always 0 in ZooKeeper mode and in a migration"},
+    {"transaction_version", "",
+     "the level of `transaction.version` (KIP-890), 0 to 2 (default: 2). It is always 0 in ZooKeeper mode and in a migration"},
     {"ensemble", "0",
      "up to 9 ZooKeeper servers, named zookeeper-1 and so on, with port 2181. Brokers without `controllers` then run in "
      "ZooKeeper mode"},
@@ -130,7 +130,7 @@ constexpr auto member_key_help = std::to_array<KeyInfo>({
 });
 
 constexpr auto table_key_help = std::to_array<KeyInfo>({
-    {"rate", R"("50/s")", "writes and deletes, at random intervals"},
+    {"rate", "", "writes and deletes, at random intervals (default: 50/s)"},
     {"keys", R"x("uniform(1, 30)")x", "the key, sampled per write; it selects the partition"},
     {"deletes", R"("20%")", "probability that a write is a tombstone"},
     {"record_size", "128", "value bytes, at least 40; sampled per write"},

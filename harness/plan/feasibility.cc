@@ -18,7 +18,7 @@ struct Obstacle {
 
 // Other workloads write records without a key, and their checks expect that every record stays.
 constexpr auto no_compaction =
-    R"(only a `table` workload can check a compacted topic; add one, or use the cleanup policy "delete")";
+    R"(only a `table` or `transactions` workload can check a compacted topic; add one, or use the cleanup policy "delete")";
 bool lists_compaction(const std::string& policy) { return std::ranges::count(broker::parse_list(policy), "compact") > 0; }
 
 std::optional<Obstacle> group_obstacle(const Plan& plan, const GroupPlan& group, const broker::BrokerConfig& config) {
@@ -139,6 +139,10 @@ std::optional<LanguageError> find_impossible_setting(const Scenario& scenario, c
   if (configs.empty()) return {};
   for (const TopicSpec& topic : scenario.topics) {
     if (plan.is_table(topic.name)) continue;
+    const auto writes_unique_keys = [&](const WorkloadPlan& one) {
+      return one.kind == WorkloadKind::transactions && one.topic == topic.name;
+    };
+    if (std::ranges::any_of(plan.workloads, writes_unique_keys)) continue;
     if (!lists_compaction(plan.topic_value(topic.name, "cleanup.policy", "log.cleanup.policy").value_or(""))) continue;
     return LanguageError{scenario.file, find_place(topic.config_places, "cleanup.policy", topic.place),
                          fmt::format("topic \"{}\".config.cleanup.policy", topic.name), no_compaction};

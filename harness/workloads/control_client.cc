@@ -75,10 +75,11 @@ bool works(RunContext& run, runtime::World& world, client::Producer& producer, c
   const Instant sent = run.now();
   // A table has its own history, and needs keys. Each probe has another, so that the cleaner keeps it.
   const bool is_table = run.checks.tables().has_partition(id);
+  const bool needs_key = is_table || history.has_gaps();  // a transactional topic may be compacted too
   const auto offset = producer.send_and_wait({.topic = partition.topic,
                                               .partition = partition.partition,
                                               .timestamp_ms = tag.timestamp_ms,
-                                              .key = is_table ? protocol::NullableBytes{ByteView{payload}} : std::nullopt,
+                                              .key = needs_key ? protocol::NullableBytes{ByteView{payload}} : std::nullopt,
                                               .value = ByteView{payload},
                                               .headers = {}});
   if (!offset) return false;

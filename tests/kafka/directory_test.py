@@ -79,14 +79,14 @@ class RoundTrip(unittest.TestCase):
 
     def write_transactions(self):
         """Commits the previous server's open transaction. Then commits one, aborts one and leaves one open, each with a record and an offset."""
-        producer = self.open_transaction
-        if producer is None:
+        if self.open_transaction is None:
             results(self.admin.create_topics([admin.NewTopic("payments", 1, 1)]))
             self.topics["payments"] = (1, "1048588")
-            producer = clients.transactional_producer(self.address, "payments", {"transaction.timeout.ms": 900_000})
         else:
-            producer.commit_transaction(TIMEOUT)
+            self.open_transaction.commit_transaction(TIMEOUT)
             self.payments.append(self.payments[-1] + 2)
+        # A new client, because librdkafka may never reconnect to the group coordinator for send_offsets_to_transaction.
+        producer = clients.transactional_producer(self.address, "payments", {"transaction.timeout.ms": 900_000})
         first = len(self.records)
         with clients.consumer(self.address, "transactional") as consumer:
             for offset, end in enumerate((producer.commit_transaction, producer.abort_transaction, producer.flush), first):

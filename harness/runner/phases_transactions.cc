@@ -103,8 +103,10 @@ void drain_pipelines(ActiveRun& run) {
   });
   for (const WorkloadPlan& workload : context.plan.workloads) {
     if (run.stopped() || !workload.transactions.is_pipeline() || workload.stop) continue;
-    run.driver.run_control_task("pipelines catch up", transaction_limit(context), [&](runtime::World& world, Instant deadline) {
-      drain_pipeline(context, world, workload.transactions, deadline);
+    // The task has its own limit, which starts again whenever the pipeline advances.
+    const Duration limit = transaction_limit(context);
+    run.driver.run_control_task("pipelines catch up", std::chrono::hours{24}, [&, limit](runtime::World& world, Instant) {
+      drain_pipeline(context, world, workload.transactions, world.now() + limit);
     });
   }
 }

@@ -93,7 +93,7 @@ class TransactionClient final : public client::RebalanceListener {
   }
   [[nodiscard]] std::unique_ptr<TransactionInstance> new_instance() {
     const std::string suffix = renames_ == 0 ? "" : fmt::format("-{}.{}", node_->incarnations, renames_);
-    return std::make_unique<TransactionInstance>(*run_, *node_, *world_, node_->name + suffix);
+    return std::make_unique<TransactionInstance>(*run_, *node_, *world_, node_->name + suffix, timeout_factor_);
   }
 
   // Runs one producer, and its consumer, until it must be replaced.
@@ -118,7 +118,7 @@ class TransactionClient final : public client::RebalanceListener {
     options.consumer.reset = client::OffsetReset::earliest;
     options.consumer.isolation = client::IsolationLevel::read_committed;
     options.consumer.request_timeout = std::max<Duration>(plan_->request_timeout, 2 * options.consumer.fetch_wait_max);
-    options.consumer.poll_records_max = static_cast<std::size_t>(group.poll_records);
+    options.consumer.poll_records_max = std::min(poll_records_, static_cast<std::size_t>(group.poll_records));
     options.consumer.on_error = [run = run_](const client::Error& error) { run->impact->error("consumer", error); };
     options.group = group.name;
     options.protocol = group.protocol == "consumer" ? client::GroupProtocol::consumer : client::GroupProtocol::classic;
@@ -218,17 +218,29 @@ class TransactionClient final : public client::RebalanceListener {
     return StepResult::done;
   }
 
+  // A transaction that is too large for its timeouts fails again and again, also on a healthy cluster. An operator would
+  // restart the application with longer timeouts and smaller polls.
+  void relax_settings(std::size_t records) {
+    constexpr int timeout_factor_max = 8;
+    constexpr std::size_t poll_records_min = 8;
+    timeout_factor_ = std::min(2 * timeout_factor_, timeout_factor_max);
+    poll_records_ = std::max(records / 4, poll_records_min);
+  }
+
   // Returns whether the instance can continue.
   [[nodiscard]] bool run_transaction() {
     const std::optional<TransactionContent> content = next_content();
     if (!content) return false;
     if (content->inputs.empty() && content->offsets.empty()) return true;
     const bool after_heal = run_->healed;
+    const Instant began = world_->now();
     const StepResult result = write(*content);
     if (result == StepResult::done && after_heal) node_->goes_on = true;
     if (result == StepResult::must_restart) return false;
     if (result == StepResult::must_abort) {
-      if (!instance_->abort()) return false;
+      const bool was_too_slow = after_heal && world_->now() - began >= std::min(own_->timeout, plan_->delivery_timeout);
+      if (was_too_slow) relax_settings(content->inputs.size());
+      if (!instance_->abort() || was_too_slow) return false;
       for (const client::GroupOffset& first : content->first_offsets) {
         if (consumer_ && !consumer_->seek(first.partition, first.offset)) return false;
       }
@@ -244,6 +256,8 @@ class TransactionClient final : public client::RebalanceListener {
   const TransactionPlan* own_;
   Random random_;
   Instant next_due_{};
+  int timeout_factor_ = 1;
+  std::size_t poll_records_ = SIZE_MAX;
   std::uint32_t renames_ = 0;
   std::int32_t generation_ = -1;
   Instant given_at_{};

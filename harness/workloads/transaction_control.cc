@@ -27,12 +27,17 @@ class TransactionAudit {
         consumer_{world, run.cluster_options("transactions", timeout), consumer_options()} {}
 
   void drain(const TransactionPlan& pipeline) {
+    const Duration limit = deadline_ - world_->now();
     client::CoordinatorLink coordinator{consumer_.cluster(), client::CoordinatorType::group, pipeline.group.name};
     for (const client::TopicPartition& partition : partitions_of_topic(run_->plan, pipeline.input)) {
       const std::optional<std::int64_t> end = read_all(partition, false);
       if (!end) return;
       std::optional<std::int64_t> committed = stable_offset(coordinator, partition);
-      while (committed && *committed < *end && wait()) committed = stable_offset(coordinator, partition);
+      while (committed && *committed < *end && wait()) {
+        const std::int64_t before = *committed;
+        committed = stable_offset(coordinator, partition);
+        if (committed > before) deadline_ = world_->now() + limit;  // a backlog may take longer
+      }
       if (!committed) return;
       checks_->progress().expect(*committed >= *end || checks_->may_hang(), run_->now(), [&] {
         return fmt::format("pipeline \"{}\" stays at offset {} of {}/{} after the heal, but its input ends at {}",

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "broker/config/config.h"
 #include "harness/impact/meter.h"
 #include "harness/workloads/client_versions.h"
 #include "harness/workloads/committed_reader.h"
@@ -31,21 +32,25 @@ TransactionRequest transaction_request(protocol::ApiKey api) {
 }  // namespace
 
 TransactionInstance::TransactionInstance(RunContext& run, const ClientNode& node, runtime::World& world,
-                                         const std::string& transactional_id)
+                                         const std::string& transactional_id, int timeout_factor)
     : run_{&run},
       world_{&world},
       plan_{&run.plan.workloads[node.workload]},
       checks_{&run.checks.transactions()},
       partitions_{partitions_of_topic(run.plan, plan_->topic)},
+      timeout_{std::min(
+          timeout_factor * plan_->transactions.timeout,
+          std::max(plan_->transactions.timeout, run.servers.front().config->milliseconds("transaction.max.timeout.ms")))},
+      delivery_timeout_{timeout_factor * plan_->delivery_timeout},
       is_compacted_{
           run.plan.topic_value(plan_->topic, "cleanup.policy", "log.cleanup.policy").value_or("").contains("compact")},
       client_{run.next_client++},
-      instance_{checks_->start_instance(
-          {.transactional_id = transactional_id,
-           .state_partition = run.checks.history().partition_id(protocol::transaction_state_topic_name,
-                                                                run.plan.transaction_state_partition_of(transactional_id)),
-           .safe_duration = safe_duration(run.plan, plan_->transactions.timeout),
-           .may_expire = run.plan.broker_value("transactional.id.expiration.ms").has_value()})},
+      state_partition_{run.checks.history().partition_id(protocol::transaction_state_topic_name,
+                                                         run.plan.transaction_state_partition_of(transactional_id))},
+      instance_{checks_->start_instance({.transactional_id = transactional_id,
+                                         .state_partition = state_partition_,
+                                         .safe_duration = safe_duration(run.plan, timeout_),
+                                         .may_expire = run.plan.broker_value("transactional.id.expiration.ms").has_value()})},
       producer_{world, client_options(run, node), producer_options(), transaction_options(transactional_id)} {
   for (const client::TopicPartition& one : partitions_)
     run.checks.history().partition(history_id(run, one)).set_idempotent(client_);
@@ -57,8 +62,8 @@ client::ProducerOptions TransactionInstance::producer_options() const {
   options.batch_bytes = static_cast<std::size_t>(plan_->batch_size);
   options.linger = plan_->linger;
   options.request_timeout = plan_->request_timeout;
-  options.delivery_timeout = plan_->delivery_timeout;
-  options.block_max = plan_->delivery_timeout;
+  options.delivery_timeout = delivery_timeout_;
+  options.block_max = delivery_timeout_;
   options.request_bytes_max = std::max(options.request_bytes_max, static_cast<std::size_t>(plan_->record_size_max) * 2);
   options.on_error = [run = run_](const client::Error& error) { run->impact->error("producer", error); };
   return options;
@@ -66,7 +71,7 @@ client::ProducerOptions TransactionInstance::producer_options() const {
 
 client::TransactionOptions TransactionInstance::transaction_options(const std::string& transactional_id) {
   return {.transactional_id = transactional_id,
-          .timeout = plan_->transactions.timeout,
+          .timeout = timeout_,
           .old_protocol = plan_->transactions.old_protocol,
           .on_failed_attempt = [this](protocol::ApiKey api, const client::Error& error) {
             run_->impact->error("producer", error);
@@ -147,11 +152,13 @@ void TransactionInstance::on_delivery(std::uint64_t tag, const client::Delivery&
   }
   const Sent& sent = sent_[tag];
   checks_->acknowledged(sent.number, delivery.offset.value(), run_->now());
+  // A coordinator that lost its state gives out an epoch again, and a leader then takes a new batch for a duplicate.
+  const bool may_share_epoch = run_->checks.history().partition(state_partition_).excused_until() > Instant{};
   run_->checks.acked({.partition = sent.tag.partition,
                       .client = client_,
                       .first_sequence = sent.tag.sequence,
                       .count = 1,
-                      .base_offset = is_compacted_ ? -1 : delivery.offset.value(),
+                      .base_offset = is_compacted_ || may_share_epoch ? -1 : delivery.offset.value(),
                       .sent = sent.at,
                       .at = run_->now()});
 }

@@ -15,7 +15,9 @@ namespace squall::scenarios {
 // After a call that returns false, `abort` says whether the instance can continue.
 class TransactionInstance final : private client::DeliveryListener {
  public:
-  TransactionInstance(RunContext& run, const ClientNode& node, runtime::World& world, const std::string& transactional_id);
+  // The workload's transaction and delivery timeouts are multiplied by `timeout_factor`.
+  TransactionInstance(RunContext& run, const ClientNode& node, runtime::World& world, const std::string& transactional_id,
+                      int timeout_factor);
   TransactionInstance(const TransactionInstance&) = delete;
   TransactionInstance& operator=(const TransactionInstance&) = delete;
   TransactionInstance(TransactionInstance&&) = delete;
@@ -45,15 +47,18 @@ class TransactionInstance final : private client::DeliveryListener {
                               Random& random);
   [[nodiscard]] bool succeeded(const client::Result<void>& result);
   void report_epoch(bool by_end_txn);
-  [[nodiscard]] Instant deadline() const { return world_->now() + plan_->delivery_timeout + plan_->request_timeout; }
+  [[nodiscard]] Instant deadline() const { return world_->now() + delivery_timeout_ + plan_->request_timeout; }
 
   RunContext* run_;
   runtime::World* world_;
   const WorkloadPlan* plan_;
   TransactionChecks* checks_;
   std::vector<client::TopicPartition> partitions_;
+  Duration timeout_;
+  Duration delivery_timeout_;
   bool is_compacted_;
   ClientId client_;
+  PartitionId state_partition_;
   InstanceId instance_;
   TransactionId transaction_ = 0;
   std::pair<std::int64_t, std::int32_t> reported_epoch_{-1, -1};

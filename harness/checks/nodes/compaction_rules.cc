@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 namespace squall::scenarios {
 namespace {
@@ -180,21 +181,23 @@ std::optional<std::string> find_invalid_cleaning(std::span<const LoggedBatch> be
 
 std::optional<std::string> find_uncleaned(std::span<const LoggedBatch> log, Offset start, Offset end, bool horizons_pass) {
   const LoggedTable table{log, end};
-  // Even an empty batch keeps its transaction's marker, and a producer's last marker holds its epoch.
-  std::set<ProducerId> has_batch;
-  std::map<ProducerId, Offset> expired_marker;
+  // Even an empty batch keeps its transaction's marker. So does the producer snapshot at the start of a segment, if the
+  // transaction is open there, and the markers of a producer's last epoch hold that epoch.
+  std::map<ProducerId, bool> follows_marker;  // in this segment
+  std::map<ProducerId, const LoggedBatch*> expired_marker;
   for (const LoggedBatch& batch : log) {
     if (batch.end > table.stable_end()) break;
+    if (batch.starts_segment) follows_marker.clear();
+    const auto earlier = expired_marker.find(batch.producer);
+    if (earlier != expired_marker.end() && (!batch.is_control() || batch.producer_epoch > earlier->second->producer_epoch)) {
+      return fmt::format("the expired marker at offset {}", earlier->second->base);
+    }
+    const bool is_unused = std::exchange(follows_marker[batch.producer], batch.is_control());
     if (batch.is_control()) {
-      if (const auto earlier = expired_marker.find(batch.producer); earlier != expired_marker.end()) {
-        return fmt::format("the expired marker at offset {}", earlier->second);
-      }
-      const bool is_needed = has_batch.erase(batch.producer) > 0;
-      if (horizons_pass && !is_needed && !batch.records.empty() && batch.base >= start)
-        expired_marker[batch.producer] = batch.base;
+      if (horizons_pass && is_unused && !batch.records.empty() && batch.base >= start)
+        expired_marker.emplace(batch.producer, &batch);
       continue;
     }
-    has_batch.insert(batch.producer);
     for (const LoggedRecord& record : batch.records) {
       if (record.offset < start) continue;
       if (table.is_aborted(batch)) return fmt::format("the aborted record at offset {}", record.offset);

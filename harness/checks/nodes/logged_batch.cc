@@ -80,6 +80,7 @@ std::vector<LoggedBatch> parse_logged_batches(ByteView bytes) {
   ByteBuffer scratch;
   protocol::BatchCursor cursor{bytes};
   for (protocol::RecordBatchView view; cursor.next(view);) batches.push_back(logged_batch_of(view, compressor, scratch));
+  if (!batches.empty()) batches.front().starts_segment = true;
   return batches;
 }
 

@@ -36,6 +36,7 @@ struct LoggedBatch {
   std::optional<std::int64_t> delete_horizon_ms{};
   std::int64_t bytes = 0;
   bool is_intact = true;  // its checksum is correct, and its records can be decoded
+  bool starts_segment = false;
   std::vector<LoggedRecord> records{};
 
   [[nodiscard]] bool is_control() const { return kind != Kind::plain && kind != Kind::transactional; }
@@ -44,7 +45,7 @@ struct LoggedBatch {
   [[nodiscard]] bool has_same_origin(const LoggedBatch& other) const;
 };
 
-// The whole batches at the start of `bytes`.
+// The whole batches at the start of `bytes`, which count as one segment.
 [[nodiscard]] std::vector<LoggedBatch> parse_logged_batches(ByteView bytes);
 // The batch of an ascending `log` that starts at `base`, or null.
 [[nodiscard]] const LoggedBatch* find_logged_batch(std::span<const LoggedBatch> log, Offset base);

@@ -153,9 +153,14 @@ TEST_F(CompactionRules, CompleteCleaningLeavesNoObsoleteRecord) {
   EXPECT_EQ(uncleaned({old_value, new_value}, false), "the superseded record at offset 0");
   EXPECT_EQ(uncleaned({data, abort}, false), "the aborted record at offset 1");
   EXPECT_EQ(uncleaned({tombstone}, true), "the expired tombstone at offset 1");
-  EXPECT_EQ(uncleaned({abort, commit}, true), "the expired marker at offset 2");
-  EXPECT_EQ(uncleaned({tombstone, abort, commit}, false), "nothing");
-  EXPECT_EQ(uncleaned({old_value, emptied(data), abort, commit}, true), "nothing");
+  EXPECT_EQ(uncleaned({tombstone}, false), "nothing");
+  Batches markers{abort, commit, transactional_at(4, "k"), transactional_at(5, "commit")};
+  EXPECT_EQ(uncleaned(markers, true), "nothing") << "a snapshot may need the first marker of each segment";
+  for (LoggedBatch& batch : markers) batch.starts_segment = false;
+  EXPECT_EQ(uncleaned(markers, true), "the expired marker at offset 3");
+  EXPECT_EQ(uncleaned(markers, false), "nothing");
+  markers.resize(2);
+  EXPECT_EQ(uncleaned(markers, true), "nothing") << "the last marker holds the producer's epoch";
 }
 
 TEST_F(CompactionRules, ReplicasMayDifferOnlyInWhatACleanerRemoves) {

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Apache Kafka, then Squall, then Kafka again run on one directory, and Kafka's tools decode what Squall wrote."""
 
+import contextlib
 import re
 import struct
 import subprocess
@@ -10,8 +11,9 @@ import unittest
 
 import clients
 from apache_kafka import CLUSTER_ID, COMPACT_SOON, LAST_WITH_ZOOKEEPER, LATEST, PROGRAM, Node, run_tool
-from clients import TIMEOUT, admin, confluent_kafka, results, until
+from clients import TIMEOUT, admin, confluent_kafka, results
 from harness import connect, frame, read_frame, request, text
+from wire_codec import Client, squall_messages
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 # Older than the default retention, so the records survive only under the cluster's dynamic default.
@@ -136,10 +138,10 @@ class RoundTrip(unittest.TestCase):
         self.assertEqual(read, self.records)
         self.assertEqual(self.read_table("read_committed"), sorted(self.table.items()))
         self.assertEqual([int(message.value()) for message in clients.read_partition(self.address, "payments", 0)], self.payments)
-        latest = {confluent_kafka.TopicPartition("payments", 0): admin.OffsetSpec.latest()}
-        committed = confluent_kafka.IsolationLevel.READ_COMMITTED
-        (stable,) = until("ListOffsets", lambda: results(self.admin.list_offsets(latest, isolation_level=committed)), 20)
-        self.assertEqual(stable.offset, 3 * len(self.payments) + 1)  # each server adds six offsets and two payments
+        with contextlib.closing(Client(self.node.port, squall_messages())) as client:
+            latest = [{"name": "payments", "partitions": [{"timestamp": -1}]}]
+            (stable,) = client.call("ListOffsets", 2, replica_id=-1, isolation_level=1, topics=latest)["topics"][0]["partitions"]
+        self.assertEqual(stable["offset"], 3 * len(self.payments) + 1)  # each server adds six offsets and two payments
 
     def dump_log(self, option, *patterns):
         files = [path for pattern in patterns for path in sorted(self.node.data.glob(pattern))]

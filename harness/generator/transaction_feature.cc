@@ -76,7 +76,8 @@ Table sample_transactional_clients(Draft& draft, const std::string& topic, const
   };
   maybe("abort", 85, 10, 50);
   maybe("abandon", 45, 3, 15);
-  maybe("zombie", 45, 3, 15);
+  maybe("zombie", 55, 3, 20);
+  maybe("hold", 70, 50, 100);
   if (choices.percent("lingers", 25)) clients.time("linger", draft.timer(choices, "linger", 1, 20));
   if (choices.percent("compresses", 15))
     clients.word("compression", choices.one_of("codec", {"gzip", "snappy", "lz4", "zstd"}));
@@ -121,10 +122,10 @@ void add_pipeline(Draft& draft, const Choices& choices) {
 void add_delayed_requests(Draft& draft, bool has_version_2, const Choices& choices) {
   if (draft.calm || !choices.percent("present", 55)) return;
   // Under the old protocol, a late marker ends the producer's next transaction, in Kafka too.
-  const bool from_brokers = has_version_2 && draft.brokers > 1 && choices.percent("from brokers", 25);
+  const bool from_brokers = has_version_2 && draft.brokers > 1 && choices.percent("from brokers", 35);
   Table delay;
   delay.word("node", from_brokers ? "all.brokers" : "all.clients");
-  delay.word("api", from_brokers ? choices.one_of("broker API", {"WriteTxnMarkers", "AddPartitionsToTxn"})
+  delay.word("api", from_brokers ? choices.one_of("broker API", {"WriteTxnMarkers", "WriteTxnMarkers", "AddPartitionsToTxn"})
                                  : choices.one_of("API", {"any", "EndTxn", "EndTxn", "Produce", "Produce", "InitProducerId",
                                                           "AddPartitionsToTxn", "TxnOffsetCommit"}));
   delay.word("rate", std::to_string(choices.scaled("rate", 5, 30)) + "%").time("by", draft.timer(choices, "by", 100, 600));

@@ -190,6 +190,10 @@ constexpr auto transaction_key_help = std::to_array<KeyInfo>({
     {"zombie", "0",
      "probability that the application continues a transaction after a successor has taken its transactional id, or after a "
      "stall longer than `transaction_timeout` (in a pipeline, `max_poll_interval`)"},
+    {"hold", "0",
+     "probability that the application pauses after a slow request, for up to 80% of `transaction_timeout`. A delayed copy of "
+     "the "
+     "request then arrives before or during the next transaction"},
     {"readers", "1", "number of the clients that also read the topic with read_committed"},
     {"max_bytes", "1048576", "max.partition.fetch.bytes of those readers"},
     {"record_size", "128", "value bytes, at least 40; sampled per record"},

@@ -74,6 +74,7 @@ void parse_transactions(Section& section, WorkloadSpec& into) {
   section.read("abort", Unit::probability, into.abort);
   section.read("abandon", Unit::probability, into.abandon);
   section.read("zombie", Unit::probability, into.zombie);
+  section.read("hold", Unit::probability, into.hold);
   section.read("readers", Unit::count, into.readers, {0, 10'000});
   section.read("max_bytes", Unit::bytes, into.max_bytes, {1, INT32_MAX});
   section.read("compression", Unit::word, into.compression, {}, codec_names);

@@ -225,6 +225,7 @@ struct WorkloadSpec {
   Value transaction_protocol = Value::word("latest");
   Value abort = Value::fixed(0, Unit::probability);
   Value zombie = Value::fixed(0, Unit::probability);
+  Value hold = Value::fixed(0, Unit::probability);
   Value readers = Value::fixed(1, Unit::count);
   std::string input;  // the topic that a pipeline consumes; empty: the workload only produces
   Value pipeline_session = Value::fixed(10'000'000'000, Unit::duration);

@@ -85,6 +85,7 @@ constexpr auto settings = std::to_array<WorkloadSetting>({
     {"abort", &WorkloadSpec::abort, WorkloadKind::transactions},
     {"abandon", &WorkloadSpec::abandon, WorkloadKind::transactions},
     {"zombie", &WorkloadSpec::zombie, WorkloadKind::transactions},
+    {"hold", &WorkloadSpec::hold, WorkloadKind::transactions},
     {"readers", &WorkloadSpec::readers, WorkloadKind::transactions},
     {"max_bytes", &WorkloadSpec::max_bytes, WorkloadKind::transactions},
     {"compression", &WorkloadSpec::compression, WorkloadKind::transactions},

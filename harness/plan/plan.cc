@@ -95,6 +95,7 @@ void plan_transactions(const WorkloadSpec& spec, WorkloadPlan& plan) {
                        .abort = spec.abort.least(),
                        .abandon = spec.abandon.least(),
                        .zombie = spec.zombie.least(),
+                       .hold = spec.hold.least(),
                        .readers = spec.readers.least(),
                        .input = spec.input,
                        .group = plan_group(spec)};

@@ -96,6 +96,7 @@ struct TransactionPlan {
   std::int64_t abort = 0;
   std::int64_t abandon = 0;
   std::int64_t zombie = 0;
+  std::int64_t hold = 0;
   std::int64_t readers = 0;
   std::string input;
   GroupPlan group;  // of a pipeline

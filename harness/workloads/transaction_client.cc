@@ -100,7 +100,7 @@ class TransactionClient final : public client::RebalanceListener {
   void run_instance() {
     const bool is_initialised = successor_ != nullptr;
     instance_ = is_initialised ? std::exchange(successor_, nullptr) : new_instance();
-    if (is_initialised || instance_->init()) {
+    if (is_initialised ? end_first_transaction() : instance_->init()) {
       if (own_->is_pipeline()) start_consumer();
       while (continues() && run_transaction()) {
       }
@@ -190,16 +190,50 @@ class TransactionClient final : public client::RebalanceListener {
     }
     reached<"workload: a transactional producer continues as a zombie">();
     successor_ = new_instance();
-    if (!successor_->init()) successor_.reset();
+    if (!successor_->init()) {
+      successor_.reset();
+      return StepResult::done;
+    }
+    // The zombie's requests must not affect the successor's open transaction.
+    successor_is_open_ = random_.chance(2, 3);
+    if (successor_is_open_) {
+      successor_->begin();
+      (void)(successor_->send(std::vector<std::optional<PipelineOffset>>(2), random_) && successor_->flush());
+    }
     return StepResult::done;
+  }
+
+  // Ends the transaction that the instance opened as a successor. It has no input, so a pipeline aborts it.
+  [[nodiscard]] bool end_first_transaction() {
+    if (!std::exchange(successor_is_open_, false)) return true;
+    const bool commits = !own_->is_pipeline() && random_.chance(1, 2);
+    return (commits && instance_->commit()) || instance_->abort();
+  }
+
+  // Gives a delayed copy of a slow request the time to arrive at this point.
+  void hold_after_slow_request() {
+    if (!std::exchange(was_slow_, false) || !happens(own_->hold)) return;
+    reached<"workload: a transactional client waits for a delayed request">();
+    pause_until_heal(random_.between(own_->timeout / 5, own_->timeout * 4 / 5));
+  }
+
+  template <class Call>
+  [[nodiscard]] bool timed(const Call& call) {
+    const Instant began = world_->now();
+    const bool succeeded = call();
+    if (world_->now() - began >= plan_->request_timeout / 2) was_slow_ = true;
+    return succeeded;
   }
 
   [[nodiscard]] bool take_step(TransactionStep step, const TransactionContent& content) {
     const std::span inputs{content.inputs};
     const std::size_t half = (inputs.size() + 1) / 2;
-    if (step == TransactionStep::first_records) return instance_->send(inputs.first(half), random_);
-    if (step == TransactionStep::offsets) return instance_->send_offsets(content.group, content.offsets);
-    if (step == TransactionStep::end) return instance_->commit();
+    if (step == TransactionStep::first_records) {
+      return timed([&] { return instance_->send(inputs.first(half), random_) && (own_->hold == 0 || instance_->flush()); });
+    }
+    if (step == TransactionStep::offsets) return timed([&] { return instance_->send_offsets(content.group, content.offsets); });
+    if (step == TransactionStep::end) return timed([&] { return instance_->commit(); });
+    hold_after_slow_request();
     pause_until_heal(own_->work.draw_duration(random_));
     return instance_->send(inputs.subspan(half), random_);
   }
@@ -208,7 +242,9 @@ class TransactionClient final : public client::RebalanceListener {
     using enum TransactionStep;
     constexpr std::array steps{first_records, other_records, offsets, end};
     const Misbehaviour how = sample_misbehaviour();
-    const TransactionStep when = steps.at(random_.below(steps.size()));
+    // Before the first record, the transaction cannot time out, so only the group can fence a stalled pipeline.
+    const bool stalls_early = how == Misbehaviour::stall && consumer_ && random_.chance(1, 2);
+    const TransactionStep when = stalls_early ? first_records : steps.at(random_.below(steps.size()));
     instance_->begin();
     for (const TransactionStep step : steps) {
       const StepResult result = step == when ? misbehave(how) : StepResult::done;
@@ -240,7 +276,9 @@ class TransactionClient final : public client::RebalanceListener {
     if (result == StepResult::must_abort) {
       const bool was_too_slow = after_heal && world_->now() - began >= std::min(own_->timeout, plan_->delivery_timeout);
       if (was_too_slow) relax_settings(content->inputs.size());
-      if (!instance_->abort() || was_too_slow) return false;
+      const bool has_failed_request = was_slow_;
+      if (!timed([&] { return instance_->abort(); }) || was_too_slow) return false;
+      if (has_failed_request) hold_after_slow_request();
       for (const client::GroupOffset& first : content->first_offsets) {
         if (consumer_ && !consumer_->seek(first.partition, first.offset)) return false;
       }
@@ -258,6 +296,8 @@ class TransactionClient final : public client::RebalanceListener {
   Instant next_due_{};
   int timeout_factor_ = 1;
   std::size_t poll_records_ = SIZE_MAX;
+  bool was_slow_ = false;
+  bool successor_is_open_ = false;
   std::uint32_t renames_ = 0;
   std::int32_t generation_ = -1;
   Instant given_at_{};

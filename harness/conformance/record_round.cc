@@ -31,6 +31,9 @@ std::optional<RecordTopic> create_record_topic(ApiClient& api, UnusedTopics& unu
   set("message.timestamp.before.max.ms", timestamp_tolerance_ms);
   set("message.timestamp.after.max.ms", timestamp_tolerance_ms);
   set("cleanup.policy", !topic.compacts ? "delete" : topic.deletes ? "compact,delete" : "compact");
+  // No record gets old enough for the cleaner, which would change the log during a round.
+  set("min.compaction.lag.ms", 10 * timestamp_tolerance_ms);
+  set("max.compaction.lag.ms", INT64_MAX);
   set("compression.type", "producer");
   set("retention.ms", -1);
   set("retention.bytes", -1);

@@ -91,6 +91,15 @@ TEST_F(TableChecksTest, OnlyAPermittedLossOrRetentionWaivesAKey) {
   EXPECT_EQ(restore({}, 3), none);
 }
 
+TEST_F(TableChecksTest, DeleteThatWasSentBeforeALossMayBeAppendedAfterIt) {
+  erase(5);
+  history.partition(id).excuse(0, at_second(2));
+  tables.write(put(4).write).sent = at_second(3);
+  is_final = true;
+  EXPECT_EQ(restore({}, 10), only("table_latest_survives"));
+  EXPECT_EQ(restore({}, 11), none);
+}
+
 TEST_F(TableChecksTest, PermittedLossIsStillCounted) {
   const RestoredRecord first = put(0);
   const RestoredRecord second = put(1);

@@ -111,7 +111,7 @@ void TableChecks::check_key(const TableRestore& restore, Key& key, const Restore
   const auto hides_latest = [&](WriteId id) {
     const TableWrite& write = writes_[id];
     if (write.outcome == aborted || write.outcome == open) return false;
-    if (may_be_lost(write)) return !is_after_losses;
+    if (may_be_lost(write) && !is_after_losses) return true;
     if (write.offset >= 0 && write.offset <= latest->offset) return false;
     const bool may_have_expired = write.is_delete && restore.at - write.sent >= rules.delete_retention;
     return may_have_expired || (!restore.is_final && (write.offset < 0 || write.offset >= restore.end));

@@ -344,9 +344,16 @@ void Consumer::Core::take_session_error(Fetcher& fetcher, ErrorCode code) {
   for (const Asked& one : fetcher.asked) back_off(*one.partition);
 }
 
+static bool starts_truncated(ByteView records) {
+  protocol::BatchCursor cursor{records};
+  protocol::RecordBatchView batch;
+  return !cursor.next(batch) && cursor.error() == protocol::BatchError::truncated;
+}
+
 void Consumer::Core::take_response(const std::vector<Asked>& asked, const std::shared_ptr<ResponseBody>& body,
                                    const protocol::FetchResponse& response, std::int16_t version) {
   std::size_t hint = 0;  // answers come in the order of the questions, mostly
+  bool is_first_with_records = true;
   for (const auto& topic : response.responses) {
     for (const auto& data : topic.partitions) {
       for (std::size_t count = 0; count < asked.size(); ++count) {
@@ -356,6 +363,11 @@ void Consumer::Core::take_response(const std::vector<Asked>& asked, const std::s
         if (version >= topic_ids_from ? one.topic_id != topic.topic_id : name.topic != topic.topic) continue;
         hint += count + 1;
         if (one.partition->assigned && one.partition->generation == one.generation) take_partition(one, body, data);
+        // A broker returns the first batch of a response whole, so its length is corrupt. The next fetch would get it again.
+        if (!data.records.bytes.empty() && std::exchange(is_first_with_records, false) &&
+            starts_truncated(data.records.bytes)) {
+          back_off(*one.partition);
+        }
         break;
       }
     }

@@ -497,6 +497,18 @@ TEST_F(ConsumerTest, MovesOnWhenTheLastRecordsAreAborted) {
   });
 }
 
+TEST_F(ConsumerTest, BacksOffFromABatchWhoseLengthExceedsTheResponse) {
+  append(0, 0, 1);
+  cluster.partition("orders", 0).batches.front()[9] ^= 1;
+  run([&](runtime::World& world) {
+    Consumer consumer{world, options(), earliest()};
+    consumer.assign(only_first);
+    EXPECT_TRUE(consumer.poll(world.now() + 1s)->empty());
+    EXPECT_GE(cluster.fetched_partitions.size(), 2U);
+    EXPECT_LT(cluster.fetched_partitions.size(), 20U);
+  });
+}
+
 TEST_F(ConsumerTest, APositionAfterAMarkerHasTheMarkersLeaderEpoch) {
   write_in_transaction(ProducerId{1}, "committed");
   cluster.partition("orders", 0).epoch = LeaderEpoch{1};

@@ -93,7 +93,6 @@ LoggedTable::LoggedTable(std::span<const LoggedBatch> log, Offset high_watermark
   using enum LoggedBatch::Kind;
   std::map<ProducerId, std::vector<Offset>> open;
   for (const LoggedBatch& batch : log) {
-    if (batch.base >= high_watermark) break;
     if (batch.kind == transactional && !batch.records.empty()) open[batch.producer].push_back(batch.base);
     if (batch.kind != commit && batch.kind != abort) continue;
     const auto ended = open.extract(batch.producer);

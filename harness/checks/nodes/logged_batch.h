@@ -56,7 +56,8 @@ class LoggedTable {
   // `log` is ascending and outlives this object.
   LoggedTable(std::span<const LoggedBatch> log, Offset high_watermark);
 
-  // The high watermark, or the first record of an open transaction below it.
+  // The high watermark, or the first record of a transaction without a marker. A marker counts even above the high watermark:
+  // its decision is final, and a replica that restarts no longer knows that the marker is not replicated.
   [[nodiscard]] Offset stable_end() const { return stable_end_; }
   [[nodiscard]] bool is_aborted(const LoggedBatch& batch) const { return aborted_.contains(batch.base); }
   // Whether the log still has a record of the transaction that this control batch ends.

@@ -130,6 +130,10 @@ TEST_F(CompactionRules, OnlyCommittedTransactionsSupersede) {
   EXPECT_THAT(clean({old_value, data, abort}, {data, abort}), Optional(HasSubstr("offset 0, which is the latest")));
   EXPECT_THAT(clean({old_value, data}, {data}), Optional(HasSubstr("offset 0, which is the latest")));
   EXPECT_THAT(clean({data}, {emptied(data)}), Optional(HasSubstr("last stable offset")));
+  limits.high_watermark = Offset{2};
+  EXPECT_EQ(clean({old_value, data, commit}, {data, commit}), std::nullopt);
+  limits.high_watermark = Offset{1};
+  EXPECT_THAT(clean({old_value, data, commit}, {data, commit}), Optional(HasSubstr("offset 0, which is the latest")));
 }
 
 TEST_F(CompactionRules, MarkerOutlivesItsDataAndTheLastBatchOfAProducerStays) {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <ranges>
 #include <set>
 
 #include "base/plural.h"
@@ -74,11 +75,10 @@ void waive_for_partitions(RunContext& run, std::vector<Waiver>& into) {
 void waive_for_tables(RunContext& run, std::vector<Waiver>& into) {
   const History& history = run.checks.history();
   const TableChecks& tables = run.checks.tables();
-  for (const auto& [id, keys] : tables.returned_keys()) {
-    into.push_back(
-        {{"table_deletes_kept"},
-         history.partition(id).name(),
-         fmt::format("a replica lagged for longer than delete.retention.ms; deleted keys that returned: {}", keys.size())});
+  for (const PartitionId id : std::views::keys(tables.returned_keys())) {
+    into.push_back({{"table_deletes_kept"},
+                    history.partition(id).name(),
+                    "a replica lagged for longer than delete.retention.ms, and missed tombstones"});
   }
   std::vector<PartitionId> lossy;
   std::vector<PartitionId> unreliable;

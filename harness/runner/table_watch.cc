@@ -202,6 +202,7 @@ void TableWatch::finish(RunDriver& driver) {
     if (!driver.stopped()) await_compaction(driver, table);
     if (!driver.stopped()) restore_finally(driver, table);
   }
+  partitions_.clear();  // the replicas that lag while the cluster stops waive nothing
 }
 
 }  // namespace squall::scenarios

@@ -171,6 +171,16 @@ TEST_F(TableChecksTest, RecordsKeepTheirContentOffsetAndOrder) {
   EXPECT_THAT(restore({second, first}), testing::Contains("table_records_intact"));
 }
 
+TEST(PartitionHistory, AcknowledgementsMayBeReportedOutOfOrder) {
+  const auto at = [](std::int64_t second) { return Instant{} + std::chrono::seconds{second}; };
+  PartitionHistory history{"orders", 0};
+  history.note_acknowledged_until(at(5), 7);
+  history.note_acknowledged_until(at(1), 3);
+  history.note_acknowledged_until(at(2), 5);
+  EXPECT_EQ(history.acknowledged_until(at(3)), 5);
+  EXPECT_EQ(history.acknowledged_until(at(5)), 7);
+}
+
 TEST(TableWorkload, OtherWorkloadsMayNotUseItsTopic) {
   const std::string table = "title = 't'\n[[topic]]\nname = 't'\n[[workload]]\ntable = 't'\n";
   EXPECT_TRUE(parse_scenario(table + "[[workload]]\ntable = 't'\n", "x.toml", "x"));

@@ -37,10 +37,10 @@ void PartitionHistory::note(std::int64_t offset, ClientId client, std::uint64_t 
 }
 
 std::int64_t PartitionHistory::acknowledged_until(Instant at) const {
-  const auto after = std::upper_bound(acknowledgements_.begin(), acknowledgements_.end(), at,
-                                      [](Instant time, const auto& one) { return time < one.first; });
   std::int64_t end = 0;
-  for (auto one = acknowledgements_.begin(); one != after; ++one) end = std::max(end, one->second);
+  for (const auto& [time, until] : acknowledgements_) {
+    if (time <= at) end = std::max(end, until);
+  }
   return end;
 }
 

@@ -185,7 +185,7 @@ class PartitionHistory {
   std::vector<Sender> senders_;                                     // by client; of many partitions each has few
   mutable std::size_t found_ = 0;                                   // among the senders: who was asked for last
   std::vector<Slot> slots_;                                         // by offset
-  std::vector<std::pair<Instant, std::int64_t>> acknowledgements_;  // both ascending
+  std::vector<std::pair<Instant, std::int64_t>> acknowledgements_;  // unordered: a client may report late
   std::vector<std::pair<Instant, std::int32_t>> leaders_;           // by time
   std::int64_t deletable_below_ = 0;
   std::int64_t highest_log_start_ = 0;

@@ -16,6 +16,7 @@ constexpr std::uint64_t shard_bytes_min = std::uint64_t{64} << 10U;
 constexpr std::uint64_t shard_count_max = 1024;
 constexpr std::uint64_t shard_slots_limit = std::uint64_t{1} << 31U;
 constexpr std::size_t shard_slots_first = 8;
+constexpr std::size_t shard_reserve_fraction = 128;
 
 // Maps 32 uniform bits to [0, count).
 std::size_t scale_to(std::uint64_t bits, std::size_t count) { return ((bits & 0xFFFF'FFFFU) * count) >> 32U; }
@@ -59,7 +60,11 @@ void OffsetMap::Shard::insert(Slot slot) {
 bool OffsetMap::grow(Shard& shard) {
   if (shard.slots.size() == shard_slots_max_) return false;
   const std::size_t count = std::min(std::max(shard.slots.size() * 2, shard_slots_first), shard_slots_max_);
-  const std::vector<Slot> old = std::exchange(shard.slots, std::vector<Slot>(count));
+  const std::vector<Slot> old = shard.slots;
+  // Larger tables grow in place, because the heap would keep their freed predecessors. Reserved pages take no memory until
+  // used.
+  if (count * shard_reserve_fraction > shard_slots_max_) shard.slots.reserve(shard_slots_max_);
+  shard.slots.assign(count, Slot{});
   for (const Slot& slot : old) {
     if (slot.distance != 0) shard.insert(slot);
   }

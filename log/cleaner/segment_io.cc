@@ -112,8 +112,15 @@ CleaningResult<void> CleanedWriter::append(const FilteredBatch& batch) {
   if (batch.index_entry != nullptr) transactions_.append(*batch.index_entry);
   size_ += batch.bytes.size();
   if (file_ == nullptr) return {};
+  if (pending_.size() + batch.bytes.size() > io_.buffer_bytes) {
+    if (auto written = write_pending(); !written) return written;
+  }
+  // Doubling must not take the buffer past its limit.
+  if (const std::size_t needed = pending_.size() + batch.bytes.size(); needed > pending_.capacity()) {
+    pending_.reserve(std::max(needed, std::min(needed * 16, io_.buffer_bytes)));
+  }
   pending_.insert(pending_.end(), batch.bytes.begin(), batch.bytes.end());
-  return pending_.size() >= io_.buffer_bytes ? write_pending() : CleaningResult<void>{};
+  return {};
 }
 
 template <class Index>

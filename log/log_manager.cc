@@ -330,6 +330,7 @@ std::expected<void, LogError> LogManager::set_aside_for_repair(const TopicPartit
   const Damage missing{.kind = DamageKind::directory_missing, .from = log->log_start_offset(), .to = end};
   if (auto moved = set_aside(partition); !moved) return moved;
   log->state().dir->set_damage(partition, missing);
+  state_->world.emit(runtime::EventName::log_removed, {{"partition", directory_name(partition)}});
   return log->state().dir->store_damage(Shortage::keeps_old);
 }
 

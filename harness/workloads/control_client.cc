@@ -252,7 +252,19 @@ void probe_partitions(RunContext& run, runtime::World& world, std::span<const Pa
 void sweep_partitions(RunContext& run, runtime::World& world, Instant deadline) {
   share_out(run.partitions, world, "sweep", [&](Partitions share) { sweep(run, world, share, deadline); });
   client::Admin admin{world, run.cluster_options("sweep", try_for)};
-  if (const auto listed = admin.list_topics(deadline)) {
+  auto listed = admin.list_topics(deadline);
+  // A broker's metadata fetch can hang for its whole request timeout after the controller lost power.
+  const Instant patience = world.now() + (deadline - world.now()) / 2;
+  const auto lacks_a_partition = [&](const client::TopicInfo& topic) {
+    return std::ranges::count(run.plan.topics, topic.name, &TopicPlan::name) > 0 &&
+           run.view().partition(topic.name, static_cast<std::int32_t>(topic.partitions.size())).has_value();
+  };
+  if (listed && std::ranges::any_of(*listed, lacks_a_partition)) {
+    const std::optional<Offset> end = run.metadata_written();
+    while (end && !run.brokers_have_heard(*end) && world.now() < patience) world.sleep_until(world.now() + rest);
+    listed = admin.list_topics(deadline);
+  }
+  if (listed) {
     for (const TopicPlan& topic : run.plan.topics) {
       const auto found = std::ranges::find(*listed, topic.name, &client::TopicInfo::name);
       std::optional<std::int32_t> partitions;

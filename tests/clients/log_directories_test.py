@@ -15,6 +15,10 @@ RATE = "replica.alter.log.dirs.io.max.bytes.per.second"
 BATCHES = 60
 
 
+def directory_id(directory):
+    return base64.urlsafe_b64decode((directory / "meta.properties").read_text().split("directory.id=")[1].split()[0] + "==")
+
+
 class Moves(WireTest):
     def setUp(self):
         super().setUp()
@@ -81,10 +85,9 @@ class Moves(WireTest):
         self.assertEqual(self.replicas(), {("second", False)})
         self.append()
         self.assertEqual(self.offsets(), list(range(3 * BATCHES)))
-        directory_id = (self.second / "meta.properties").read_text().split("directory.id=")[1].split()[0]
         metadata = self.directory / "metadata" / "__cluster_metadata-0" / f"{0:020}.log"
         # The registration names the directory once, and the partition's change again.
-        self.wait_for(lambda: metadata.read_bytes().count(base64.urlsafe_b64decode(directory_id + "==")) == 2)
+        self.wait_for(lambda: metadata.read_bytes().count(directory_id(self.second)) == 2)
 
     def test_a_move_is_redirected_and_cancelled(self):
         self.throttle(0)
@@ -110,6 +113,38 @@ class Moves(WireTest):
         self.move(self.second)
         self.assertEqual(codes(self.call("DeleteTopics", 5, topic_names=["orders"], timeout_ms=10_000)), [])
         self.wait_for(lambda: self.on_disk() == [])
+
+
+class UnreportedMove(WireTest):
+    def test_a_replica_in_an_offline_directory_does_not_lead_although_the_controller_missed_its_move(self):
+        timers = {"broker_session_timeout_ms": 1000, "broker_heartbeat_interval_ms": 100}
+        first, second, away = (self.directory / name for name in ("first", "second", "away"))
+        controller = self.start(roles="controller", **timers)
+        broker = self.start(2, "broker", log_dirs=f"{first},{second}", metadata_log_dir=self.directory / "metadata", **timers)
+        self.create("orders", replicas=(2,))
+        self.wait_for(lambda: self.produce("orders", batch()) == [])
+        metadata = controller.log_dir / "__cluster_metadata-0" / f"{0:020}.log"
+        self.wait_for(lambda: metadata.read_bytes().count(directory_id(first)) == 2)
+        controller.kill()
+        self.call("AlterReplicaLogDirs", 2, dirs=[{"path": str(second), "topics": [{"name": "orders", "partitions": [0]}]}])
+        self.wait_for(lambda: "log-moved" in broker.output())
+
+        def restart_until_leader_is(leader):
+            broker.start()
+            self.wait_for(lambda: "node-started" in broker.output())
+            self.call = self.connect(broker.port)
+            self.wait_for(lambda: self.describe("orders")["partitions"][0]["leader_id"] == leader)
+        broker.kill()
+        second.rename(away)
+        second.touch()
+        controller.start()
+        restart_until_leader_is(-1)
+        broker.stop()
+        second.unlink()
+        away.rename(second)
+        restart_until_leader_is(2)
+        latest = self.call("ListOffsets", 7, replica_id=-1, topics=[{"name": "orders", "partitions": [{"timestamp": -1}]}])
+        self.assertEqual(latest["topics"][0]["partitions"][0]["offset"], 2)
 
 
 class Files(WireTest):

@@ -132,7 +132,8 @@ constexpr ConfigKey broker_table[] = {
     number("num.io.threads", int32, "8", 1, int_max, "Accepted; no effect. One thread handles all requests."),
     number("background.threads", int32, "10", 1, int_max, "Accepted; no effect. Background tasks run as fibers."),
     number("request.timeout.ms", int32, "30000", 1, int_max,
-           "Timeout of a request that needs the controller, in ms. A forwarded request is retried for at least 30 s."),
+           "Timeout of a request that needs the controller, and of WriteTxnMarkers, in ms. A forwarded request is retried for "
+           "at least 30 s."),
     text("authorizer.class.name", "", "Must be empty: ACLs are not supported, and every client has full access."),
     // ---- topics ----
     number("num.partitions", int32, "1", 1, int_max, "Default partition count of a new topic."),

@@ -137,7 +137,7 @@ def memory_round(server, topic, path):
 
 
 def memory(options):
-    buffer, io_buffer = max(int(8 * MIB * options.scale), MIB), 512 << 10
+    buffer, io_buffer = max(int(8 * MIB * options.scale), MIB + 1), 512 << 10  # Kafka needs a map above 1 MiB
     fitting = int(0.9 * buffer / MAP_BYTES_PER_KEY)
     rows, growth = [], []
     with servers(options.broker, {"log.cleaner.dedupe.buffer.size": buffer}) as nodes:

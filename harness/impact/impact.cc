@@ -49,7 +49,8 @@ std::string summary_of(const TransactionCounts& counts) {
 std::string summary_of(const Impact& impact) {
   std::string others = impact.transactions ? "; " + summary_of(*impact.transactions) : "";
   if (impact.tables) {
-    others += fmt::format("; {} of {} table keys lost their last write", impact.tables->keys_lost, impact.tables->keys);
+    others += fmt::format("; {}{} of {} table keys lost their last write", impact.tables->complete ? "" : "at least ",
+                          impact.tables->keys_lost, impact.tables->keys);
     if (impact.tables->keys_returned > 0)
       others += fmt::format(", {} returned after their deletion", impact.tables->keys_returned);
   }

@@ -141,6 +141,7 @@ struct TableImpact {
   std::int64_t keys = 0;
   std::int64_t keys_lost = 0;      // the final restore lacks their last acknowledged write
   std::int64_t keys_returned = 0;  // a restore returned them after their deletion
+  bool complete = true;            // every partition has had its final restore
 };
 
 struct Waiver {

@@ -54,7 +54,8 @@ std::optional<TableImpact> table_impact_of(RunContext& run) {
     if (!tables.has_partition(id)) continue;
     if (!impact) impact.emplace();
     impact->keys += static_cast<std::int64_t>(tables.keys(id));
-    impact->keys_lost += static_cast<std::int64_t>(tables.lost_keys(id));
+    impact->keys_lost += tables.lost_keys(id).value_or(0);
+    impact->complete = impact->complete && tables.lost_keys(id).has_value();
     if (tables.returned_keys().contains(id)) impact->keys_returned += std::ssize(tables.returned_keys().at(id));
   }
   return impact;

@@ -101,7 +101,10 @@ Json transactions_json(const std::optional<TransactionCounts>& counts) {
 
 Json keyed_tables_json(const std::optional<TableImpact>& tables) {
   if (!tables) return {};
-  return Json::object({{"keys", tables->keys}, {"keys_lost", tables->keys_lost}, {"keys_returned", tables->keys_returned}});
+  return Json::object({{"keys", tables->keys},
+                       {"keys_lost", tables->keys_lost},
+                       {"keys_returned", tables->keys_returned},
+                       {"complete", tables->complete}});
 }
 
 Json waiver_json(const Waiver& one) {

@@ -97,8 +97,9 @@ class ImpactPrinter {
 
   void print_keyed_tables() {
     if (!impact_.tables) return;
-    row("table keys", {fmt::format("{} written; {} lost their last write, {} returned after their deletion",
-                                   impact_.tables->keys, impact_.tables->keys_lost, impact_.tables->keys_returned)});
+    row("table keys",
+        {fmt::format("{} written; {}{} lost their last write, {} returned after their deletion", impact_.tables->keys,
+                     impact_.tables->complete ? "" : "at least ", impact_.tables->keys_lost, impact_.tables->keys_returned)});
   }
 
   void print_records() {

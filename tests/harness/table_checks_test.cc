@@ -106,9 +106,9 @@ TEST_F(TableChecksTest, PermittedLossIsStillCounted) {
   history.partition(id).excuse(0, at_second(2));
   is_final = true;
   EXPECT_EQ(restore({second}, 3), none);
-  EXPECT_EQ(tables.lost_keys(id), 0U);
+  EXPECT_EQ(tables.lost_keys(id), 0);
   EXPECT_EQ(restore({first}, 3), none);
-  EXPECT_EQ(tables.lost_keys(id), 1U);
+  EXPECT_EQ(tables.lost_keys(id), 1);
 }
 
 TEST_F(TableChecksTest, DeletedKeyMustNotReturnBeforeTheHorizon) {

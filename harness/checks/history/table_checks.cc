@@ -147,9 +147,16 @@ void TableChecks::check_deleted_key(const TableRestore& restore, Key& key, const
 }
 
 void TableChecks::restored(const TableRestore& restore) {
+  std::map<std::string_view, const RestoredRecord*> table;
+  for (const RestoredRecord& record : restore.records) table[record.key] = &record;
+  const auto last_record_of = [&](const std::string& key) { return table.contains(key) ? table.at(key) : nullptr; };
+  Partition& partition = partitions_.at(restore.partition);
+  if (restore.is_final) {
+    partition.lost_keys = std::ranges::count_if(
+        partition.keys, [&](const auto& key) { return is_lost(restore, key.second, last_record_of(key.first)); });
+  }
   // The restore may have read two different logs.
   if (history_.partition(restore.partition).excused(restore.begun, INT64_MAX - 1)) return;
-  std::map<std::string_view, const RestoredRecord*> table;
   std::int64_t next = restore.start;
   for (const RestoredRecord& record : restore.records) {
     intact_->expect(record.offset >= next, restore.at, [&] {
@@ -158,15 +165,9 @@ void TableChecks::restored(const TableRestore& restore) {
     });
     next = record.offset + 1;
     if (!check_record(restore, record)) return;
-    table[record.key] = &record;
   }
-  Partition& partition = partitions_.at(restore.partition);
-  partition.lost_keys = 0;
-  for (auto& [name, key] : partition.keys) {
-    const RestoredRecord* const found = table.contains(name) ? table.at(name) : nullptr;
-    if (restore.is_final && is_lost(restore, key, found)) ++partition.lost_keys;
-    if (are_transactions_reliable(restore.partition)) check_key(restore, key, found);
-  }
+  if (!are_transactions_reliable(restore.partition)) return;
+  for (auto& [name, key] : partition.keys) check_key(restore, key, last_record_of(name));
 }
 
 }  // namespace squall::scenarios

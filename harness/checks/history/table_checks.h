@@ -85,7 +85,8 @@ class TableChecks {
   [[nodiscard]] const std::map<PartitionId, std::set<std::string>>& returned_keys() const { return returned_keys_; }
   [[nodiscard]] std::size_t keys(PartitionId id) const { return partitions_.at(id).keys.size(); }
   // The keys whose last acknowledged write the final restore has not found, whether or not that is permitted.
-  [[nodiscard]] std::size_t lost_keys(PartitionId id) const { return partitions_.at(id).lost_keys; }
+  // Empty until there was a final restore.
+  [[nodiscard]] std::optional<std::int64_t> lost_keys(PartitionId id) const { return partitions_.at(id).lost_keys; }
   [[nodiscard]] ServiceCheck& progress() const { return *progress_; }
 
  private:
@@ -99,7 +100,7 @@ class TableChecks {
     std::map<std::string, Key> keys;
     std::optional<Instant> first_write;
     std::optional<Instant> lagged_at;
-    std::size_t lost_keys = 0;
+    std::optional<std::int64_t> lost_keys;
   };
 
   [[nodiscard]] bool may_be_lost(const TableWrite& write) const;

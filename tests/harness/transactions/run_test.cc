@@ -105,7 +105,7 @@ TEST(TransactionRun, CompactionKeepsEveryCommittedRecord) {
 config."log.segment.bytes" = 2048
 config."log.cleaner.backoff.ms" = 200
 config."log.cleaner.delete.retention.ms" = 500)",
-                                      "abort = '40%'");
+                                      "abort = '40%'\n[[workload]]\ntransactions = 'invoices'\ninput = 'orders'");
   EXPECT_EQ(result.verdict, Verdict::held) << first_violation(result);
   EXPECT_THAT(result.event_counts, testing::Contains(testing::Key("log-cleaned")));
   EXPECT_THAT(result.impact.waived, testing::IsEmpty());

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <limits>
 #include <mutex>
+#include <utility>
 
 #include "base/reached.h"
 #include "log/cleaner/batch_rewrite.h"
@@ -99,7 +100,10 @@ bool install_segment_copy(LogState& log, const ScrubFinding& finding, const std:
 // The segments that overlap [from, to).
 void scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
   LogState& state = log.state();
-  const std::vector<std::shared_ptr<Segment>> segments = state.segments;
+  // Weak, because a scrub can take hours, and an open file keeps its disk space after it is deleted.
+  std::vector<std::pair<Offset, std::weak_ptr<Segment>>> segments;
+  segments.reserve(state.segments.size());
+  for (const auto& segment : state.segments) segments.emplace_back(segment->base_offset(), segment);
   const std::uint64_t truncations = state.truncations;
   const auto report = [&](const ScrubFinding& finding) {
     if (is_still_stored(state, finding)) hooks.on_finding(finding);
@@ -107,11 +111,12 @@ void scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
   bool is_compacted = may_be_compacted(state);
   std::vector<ScrubFinding> gaps;
   for (std::size_t i = 0; i < segments.size(); ++i) {
-    const std::shared_ptr<Segment>& segment = segments[i];
+    const std::shared_ptr<Segment> segment = segments[i].second.lock();
+    if (segment == nullptr || state.segment_of(segments[i].first) != segment) continue;
     // An append moves the size and the log end together, and changes no earlier byte.
     const bool is_active = i + 1 == segments.size();
     if (is_active && state.segments.back() != segment) break;
-    const Offset end = is_active ? state.log_end : segments[i + 1]->base_offset();
+    const Offset end = is_active ? state.log_end : segments[i + 1].first;
     if (!state.usable() || state.truncating || state.truncations != truncations) break;
     if (segment->base_offset() >= to) break;
     if (end <= std::max(from, state.log_start) || (is_active && segment->size() == 0)) continue;

@@ -93,6 +93,24 @@ TEST_F(ScrubTest, TruncationDuringAScrubIsNoFinding) {
   });
 }
 
+TEST_F(ScrubTest, ScrubDoesNotKeepDeletedSegmentsOpen) {
+  with_log([&](Log& log) {
+    fill(log);
+    ASSERT_TRUE(log.flush().has_value());
+    world_->sleep_until(world_->now() + std::chrono::seconds{1});  // the fibers of the rolls hold their segments
+    const std::weak_ptr<Segment> second = log.state().segments[1];
+    int reads = 0;
+    const auto delete_two = [&](std::uint64_t) {
+      if (++reads > 1) return;
+      ASSERT_TRUE(log.delete_records_before(Offset{12}).has_value());
+      ASSERT_EQ(log.delete_old_segments(), 2U);
+      EXPECT_TRUE(second.expired());
+    };
+    EXPECT_TRUE(scrub(log, delete_two).empty());
+    EXPECT_EQ(reads, 2);
+  });
+}
+
 TEST_F(ScrubTest, MissingSegmentIsAFindingUnlessTheTopicIsCompacted) {
   with_log(fill);
   disk_.erase(segment(6));

@@ -8,12 +8,15 @@
 
 #include "base/reached.h"
 #include "log/cleaner/batch_rewrite.h"
+#include "log/cleaner/pass.h"
 #include "log/files.h"
 #include "log/log_state.h"
 #include "log/recovery.h"
 
 namespace squall::log {
 namespace {
+
+constexpr std::uint64_t repair_yield_bytes = std::uint64_t{64} << 10U;
 
 // The policy may have changed since the log was cleaned.
 bool may_be_compacted(const LogState& log) { return log.config->cleanup_compact || log.dir->cleaned_end(log.partition); }
@@ -97,8 +100,8 @@ bool install_segment_copy(LogState& log, const ScrubFinding& finding, const std:
   return true;
 }
 
-// The segments that overlap [from, to).
-void scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
+// The segments that overlap [from, to). Returns false if the range may have a flaw that was not reported.
+bool scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
   LogState& state = log.state();
   // Weak, because a scrub can take hours, and an open file keeps its disk space after it is deleted.
   std::vector<std::pair<Offset, std::weak_ptr<Segment>>> segments;
@@ -109,6 +112,7 @@ void scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
     if (is_still_stored(state, finding)) hooks.on_finding(finding);
   };
   bool is_compacted = may_be_compacted(state);
+  bool is_complete = true;
   std::vector<ScrubFinding> gaps;
   for (std::size_t i = 0; i < segments.size(); ++i) {
     const std::shared_ptr<Segment> segment = segments[i].second.lock();
@@ -126,23 +130,34 @@ void scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
     if (!check) {
       // Other errors, such as a lack of descriptors, say nothing about the data.
       using enum runtime::IoError;
-      if (check.error() != io_failure && check.error() != invalid_argument && check.error() != not_found) continue;
+      if (check.error() != io_failure && check.error() != invalid_argument && check.error() != not_found) {
+        is_complete = false;
+        continue;
+      }
       const SegmentFlaw whole{.end_position = bounds.size, .from = bounds.base, .to = end};
       report({.segment = segment, .flaw = whole, .truncations = truncations, .is_read_error = true});
       continue;
     }
     is_compacted = is_compacted || check->shows_compaction;
+    // A corrupt base offset in the last batch looks like compaction.
+    if (is_active && check->shows_compaction && !may_be_compacted(state)) is_complete = false;
     for (const SegmentFlaw& flaw : check->flaws) report({.segment = segment, .flaw = flaw, .truncations = truncations});
     if (check->gap && !is_active) gaps.push_back({.segment = segment, .flaw = *check->gap, .truncations = truncations});
   }
-  if (is_compacted) return;
-  for (const ScrubFinding& gap : gaps) report(gap);
+  for (const ScrubFinding& gap : gaps) {
+    if (!is_compacted) {
+      report(gap);
+    } else if (gap.flaw.from < to && gap.flaw.to > from) {
+      is_complete = false;  // Kafka's cleaner leaves such gaps, and so does a lost segment
+    }
+  }
+  return is_complete && !state.truncating && state.truncations == truncations;
 }
 
 }  // namespace
 
 void scrub_log(Log& log, const ScrubHooks& hooks) {
-  scrub_segments(log, Offset{0}, Offset{std::numeric_limits<std::int64_t>::max()}, hooks);
+  (void)scrub_segments(log, Offset{0}, Offset{std::numeric_limits<std::int64_t>::max()}, hooks);
 }
 
 bool repair_listed_damage(Log& log, const std::function<bool(const ScrubFinding&)>& repair) {
@@ -154,8 +169,11 @@ bool repair_listed_damage(Log& log, const std::function<bool(const ScrubFinding&
   bool has_repaired = false;
   bool has_failed = false;
   const auto on_finding = [&](const ScrubFinding& finding) { (repair(finding) ? has_repaired : has_failed) = true; };
-  scrub_segments(log, damage->from, damage->to, {.on_read = {}, .on_finding = on_finding});
-  if (has_failed || !has_repaired) return false;
+  const auto on_read = [&](std::uint64_t bytes) {
+    if (bytes >= repair_yield_bytes) yield_to_requests(state.world);
+  };
+  const bool is_complete = scrub_segments(log, damage->from, damage->to, {.on_read = on_read, .on_finding = on_finding});
+  if (!is_complete || has_failed || !has_repaired) return false;
   const std::lock_guard turn{state.writing};
   const std::shared_ptr<Segment> first = state.segment_of(damage->from);
   if (!state.usable() || first == nullptr || damage_of(log) != damage) return false;

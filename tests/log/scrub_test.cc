@@ -173,6 +173,36 @@ TEST_F(ScrubTest, StartFindsAVanishedSegmentByItsIndexes) {
   });
 }
 
+TEST_F(ScrubTest, RepairOfOneBatchDoesNotClearOtherListedDamage) {
+  enum class Other : std::uint8_t { none, lost_segment, unread_segment, last_base_offset };
+  for (const Other other : {Other::none, Other::lost_segment, Other::unread_segment, Other::last_base_offset}) {
+    SCOPED_TRACE(static_cast<int>(other));
+    disk_ = {};
+    config_.cleanup_compact = other == Other::lost_segment;
+    with_log(fill);
+    const ByteBuffer intact = disk_.file(segment(0))->cached;
+    disk_.file(segment(0))->cached[batch_bytes_ - 1] ^= 1U;
+    if (other == Other::lost_segment) disk_.erase(segment(6));
+    if (other == Other::last_base_offset) disk_.file(segment(12))->cached[(2 * batch_bytes_) + 6] ^= 1U;
+    with_log([&](Log& log) {
+      list_damage(log, {.kind = DamageKind::corrupt_batch, .from = Offset{0}, .to = log.log_end_offset()});
+      int repairs = 0;
+      const auto repair = [&](const ScrubFinding& finding) {
+        ++repairs;
+        return overwrite_flaw(log, finding, ByteView{intact}.first(batch_bytes_));
+      };
+      world_->fault = [&](std::string_view, const std::string& file) {
+        return other == Other::unread_segment && file == segment(6) ? std::optional{runtime::IoError::too_many_open}
+                                                                    : std::nullopt;
+      };
+      EXPECT_EQ(repair_listed_damage(log, repair), other == Other::none);
+      world_->fault = {};
+      EXPECT_EQ(repairs, 1);
+      EXPECT_EQ(damage_of(log).has_value(), other != Other::none);
+    });
+  }
+}
+
 TEST_F(ScrubTest, StartDoesNotAdoptACorruptEpochOrBaseOffset) {
   with_log(fill);
   const auto flip_last_batch = [&](std::size_t byte) { disk_.file(segment(12))->cached[(2 * batch_bytes_) + byte] ^= 1U; };

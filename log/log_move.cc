@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/reached.h"
 #include "log/files.h"
+#include "log/headroom.h"
 #include "log/log_state.h"
 #include "log/replaced_logs.h"
 
@@ -38,12 +39,12 @@ bool LogMove::fail(std::string reason) {
 
 // The other logs of a full directory stay online, because deleting the copy frees its space.
 bool LogMove::target_failed(runtime::IoError error) {
-  if (error != runtime::IoError::no_space) (void)target_->fail(error, "move log");
+  if (error != runtime::IoError::no_space && error != runtime::IoError::too_many_open) (void)target_->fail(error, "move log");
   return fail(fmt::format("cannot write to {}: {}", target(), to_string(error)));
 }
 
 bool LogMove::source_failed(runtime::IoError error) {
-  (void)log_->state().failed(error, "move log");
+  if (error != runtime::IoError::too_many_open) (void)log_->state().failed(error, "move log");
   return fail(fmt::format("cannot read {}: {}", log_->path(), to_string(error)));
 }
 
@@ -182,6 +183,9 @@ bool LogMove::extend_copy(const Segment& segment, CopiedSegment& copy, std::uint
     if (!is_current(copy)) break;
     if (!read) return source_failed(read.error());
     if (*read < buffer_.size()) return fail(fmt::format("{} has lost its end", segment.path(log_suffix)));
+    if (!leaves_headroom(target_->world(), target(), bytes_written_, buffer_.size())) {
+      return target_failed(runtime::IoError::no_space);
+    }
     if (auto written = runtime::pwrite_all(*copy.file, buffer_, copy.bytes); !written) return target_failed(written.error());
     copy.bytes += buffer_.size();
     copy.is_synced = false;

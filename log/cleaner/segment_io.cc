@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "log/files.h"
+#include "log/headroom.h"
 #include "log/log_state.h"
 
 namespace squall::log {
@@ -93,6 +94,7 @@ CleaningResult<void> CleanedWriter::start_file() {
 CleaningResult<void> CleanedWriter::write_pending() {
   const std::size_t bytes = pending_.size();
   if (bytes == 0) return {};
+  if (!leaves_headroom(log_.world, log_.path, written_, bytes)) return std::unexpected(CleaningError::disk_full);
   if (auto done = runtime::pwrite_all(*file_, pending_, written_); !done) return write_failed(done.error());
   written_ += bytes;
   pending_.clear();

@@ -3,6 +3,7 @@
 #include <sstream>
 
 #include "log/cleaner/pause.h"
+#include "log/headroom.h"
 #include "log/log_move.h"
 #include "runtime/events.h"
 #include "runtime/task.h"
@@ -443,6 +444,22 @@ TEST_F(CleanerTest, FullDiskPostponesTheCleaningAndLeavesNoFile) {
     EXPECT_FALSE(clean());
     EXPECT_EQ(disk_.file(path("00000000000000000000.log.cleaned")), nullptr);
     world_->fault = {};
+    wait_ms(settings_.backoff_ms);
+    EXPECT_TRUE(clean());
+  });
+  EXPECT_TRUE(failed_dirs_.empty());
+}
+
+TEST_F(CleanerTest, LeavesRoomForAppendsOnANearlyFullDisk) {
+  with_table([&](Log& log) {
+    world_->usable_bytes = headroom_bytes;
+    put_two_versions(log);
+    EXPECT_TRUE(clean()) << "a small segment is still cleaned";
+    for (const std::string key : {"c=", "d=", "e="}) put(log, key + std::string(500'000, 'v'));
+    close_segment(log);
+    EXPECT_FALSE(clean());
+    EXPECT_EQ(world_->count(EventName::log_uncleanable), 1U);
+    world_->usable_bytes = 2 * headroom_bytes;
     wait_ms(settings_.backoff_ms);
     EXPECT_TRUE(clean());
   });

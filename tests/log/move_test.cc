@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "log/headroom.h"
 #include "log/log_move.h"
 #include "runtime/events.h"
 #include "runtime/task.h"
@@ -215,6 +216,37 @@ TEST_F(MoveTest, AFullTargetFailsOnlyTheMove) {
   });
   EXPECT_TRUE(failed_dirs_.empty());
   EXPECT_EQ(copies(), std::vector<std::string>{"/d1/orders-0"});
+}
+
+TEST_F(MoveTest, AMoveEndsBeforeItFillsTheTarget) {
+  with_log([](Log& log) {
+    for (int i = 0; i < 3; ++i) ASSERT_TRUE(append(log, {.value_bytes = 500'000}).has_value());
+  });
+  boot([&](LogManager& manager) {
+    const auto move = manager.move_log(manager.find(orders), "/d2");
+    ASSERT_TRUE(move->begin());
+    world_->usable_bytes = headroom_bytes;  // other moves have taken the rest
+    EXPECT_EQ(move->step(2'000'000), LogMove::State::failed);
+    EXPECT_LT(move->bytes_written(), 1U << 20U);
+  });
+  EXPECT_TRUE(failed_dirs_.empty());
+}
+
+TEST_F(MoveTest, ALackOfDescriptorsFailsOnlyTheMove) {
+  for (const std::string prefix : {"/d1/orders-0/", "/d2/orders-0."}) {
+    SCOPED_TRACE(prefix);
+    create();
+    boot([&](LogManager& manager) {
+      const auto move = manager.move_log(manager.find(orders), "/d2");
+      ASSERT_TRUE(move->begin());
+      world_->fault = [&](std::string_view, const std::string& file) {
+        return file.starts_with(prefix) ? std::optional{runtime::IoError::too_many_open} : std::nullopt;
+      };
+      EXPECT_EQ(finish(*move), LogMove::State::failed);
+      world_->fault = {};
+    });
+    EXPECT_TRUE(failed_dirs_.empty());
+  }
 }
 
 TEST_F(MoveTest, AMoveEndsWhenItsLogIsRemoved) {

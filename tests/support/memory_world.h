@@ -33,6 +33,7 @@ class MemoryWorld final : public runtime::World {
   // Called before each disk call with its name and path: an error makes it fail.
   std::function<std::optional<runtime::IoError>(std::string_view call, const std::string& path)> fault;
   std::uint64_t disk_calls = 0;
+  std::uint64_t usable_bytes = 1 << 29;                         // only reported: no write changes it or fails because of it
   WallTime wall{std::chrono::milliseconds{1'700'000'000'000}};  // at now() == 0
   // ---- what happened ----
   [[nodiscard]] std::uint64_t count(runtime::EventName name) const;
@@ -63,7 +64,7 @@ class MemoryWorld final : public runtime::World {
   runtime::Result<std::vector<runtime::DirectoryEntry>> list(const std::string& path) override;
   runtime::Result<void> sync_dir(const std::string& path) override;
   runtime::Result<std::unique_ptr<runtime::FileLock>> lock(const std::string& path) override;
-  runtime::Result<runtime::DiskSpace> space(const std::string&) override { return runtime::DiskSpace{1 << 30, 1 << 29}; }
+  runtime::Result<runtime::DiskSpace> space(const std::string&) override { return runtime::DiskSpace{1 << 30, usable_bytes}; }
   runtime::Result<std::unique_ptr<runtime::Listener>> listen(const runtime::Endpoint&) override {
     return std::unexpected(runtime::IoError::unreachable);
   }

@@ -1,6 +1,7 @@
 #include "log/cleaner/segment_io.h"
 
 #include <algorithm>
+#include <array>
 #include <limits>
 
 #include "log/files.h"
@@ -35,6 +36,21 @@ CleaningResult<ByteView> SourceReader::peek(std::size_t bytes) {
   return ByteView{buffer_}.subspan(position_ - buffer_position_, bytes);
 }
 
+// A corrupt length could make the reader allocate and checksum the rest of the segment in one step. A real batch is followed by
+// another header, or by the end of the file.
+CleaningResult<void> SourceReader::check_large_length(std::size_t bytes) const {
+  constexpr std::size_t unchecked_bytes_max = std::size_t{2} << 20U;
+  if (bytes <= unchecked_bytes_max || bytes >= size_ - position_) return {};
+  std::array<std::uint8_t, protocol::batch_header_bytes> header{};
+  const auto read = runtime::pread_full(*source_.segment->file(), header, position_ + bytes);
+  if (!read) return std::unexpected(CleaningError::read_error);
+  const protocol::RecordBatchView next{header};
+  const bool is_header = *read == header.size() && next.magic() == protocol::current_magic &&
+                         next.base_offset() > next_offset_ && next.base_offset() < source_.end;
+  if (!is_header) return std::unexpected(CleaningError::corrupt_batch);
+  return {};
+}
+
 CleaningResult<protocol::RecordBatchView> SourceReader::next() {
   auto bytes = peek(protocol::batch_header_bytes);
   if (!bytes) return std::unexpected(bytes.error());
@@ -42,6 +58,7 @@ CleaningResult<protocol::RecordBatchView> SourceReader::next() {
   if (const auto valid = frame.validate_frame(); !valid && valid.error() != protocol::BatchError::truncated) {
     return std::unexpected(CleaningError::corrupt_batch);
   }
+  if (auto checked = check_large_length(frame.size_bytes()); !checked) return std::unexpected(checked.error());
   bytes = peek(frame.size_bytes());
   if (!bytes) return std::unexpected(bytes.error());
   const protocol::RecordBatchView batch{*bytes};

@@ -50,6 +50,7 @@ class SourceReader {
 
  private:
   [[nodiscard]] CleaningResult<ByteView> peek(std::size_t bytes);
+  [[nodiscard]] CleaningResult<void> check_large_length(std::size_t bytes) const;
 
   const SourceSegment& source_;
   const CleanerIo& io_;

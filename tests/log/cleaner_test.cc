@@ -435,6 +435,25 @@ TEST_F(CleanerTest, CorruptLogIsLeftAloneAndStopsNoOther) {
   });
 }
 
+TEST_F(CleanerTest, CorruptLengthIsFoundWithoutReadingThatMuch) {
+  config_.max_message_bytes = 4 << 20;
+  with_table([&](Log& log) {
+    put(log, "a=1");
+    put(log, "a=" + std::string(2'200'000, 'v'));
+    put(log, "a=2");
+    close_segment(log);
+    wait_ms(1);
+    std::uint8_t& length = disk_.file(path("00000000000000000000.log"))->cached[9];
+    length ^= 0x20U;  // 2 MiB more
+    EXPECT_FALSE(clean());
+    EXPECT_LT(counter("bytes_read_total"), 1U << 20U);
+    length ^= 0x20U;
+    wait_ms(settings_.backoff_ms);
+    ASSERT_TRUE(clean());
+    EXPECT_EQ(contents(log), "2:a=2");
+  });
+}
+
 TEST_F(CleanerTest, FullDiskPostponesTheCleaningAndLeavesNoFile) {
   with_table([&](Log& log) {
     put_two_versions(log);

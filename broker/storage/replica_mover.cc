@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/reached.h"
+#include "log/cleaner/pass.h"
 #include "runtime/deadline.h"
 #include "runtime/events.h"
 
@@ -79,12 +80,19 @@ void ReplicaMover::report_failure(const log::LogMove& move) {
 }
 
 void ReplicaMover::run() {
+  constexpr std::uint64_t large_step_bytes = std::uint64_t{256} << 10U;
   while (true) {
     changed_.wait([this] { return is_stopped_ || (!moves_.empty() && bytes_per_second_ > 0); });
     if (is_stopped_) return;
     const std::int64_t rate = bytes_per_second_;
+    const std::uint64_t before = bytes_copied_.value;
     const Duration pause = step();
-    world_.yield();  // a copy in the page cache never waits
+    // A copy in the page cache never waits.
+    if (bytes_copied_.value - before >= large_step_bytes) {
+      log::yield_to_requests(world_);
+    } else {
+      world_.yield();
+    }
     if (pause <= Duration{0}) continue;
     (void)changed_.wait_until(runtime::deadline_in(world_, pause), [&] { return is_stopped_ || bytes_per_second_ != rate; });
   }

@@ -21,9 +21,9 @@
 //    8 a bad batch above the recovery point               cut off there, durably; later segments are removed
 //    9 a segment missing above the recovery point         the segments behind the gap are removed, unless the cleaner
 //                                                         checkpoint covers it
-//   10 a batch below the recovery point fails its CRC     kept: it is reported, and readers will find out. Here and in row 8,
-//   an
-//                                                         epoch that the checkpoint lacks counts as a failed CRC
+//   10 a batch below the recovery point fails its CRC     kept: it is reported, and readers will find out.
+//                                                         Here and in row 8, an epoch that the checkpoint lacks
+//                                                         counts as a failed CRC
 //   11 no chain of batches below the recovery point       the log is quarantined: it refuses everything, nothing is
 //                                                         deleted, and `log-quarantined` tells where and why
 //   12 offset or time index missing, short, implausible   rebuilt from the records (of a sealed segment: when first used)

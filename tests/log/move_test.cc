@@ -219,6 +219,7 @@ TEST_F(MoveTest, AFullTargetFailsOnlyTheMove) {
 }
 
 TEST_F(MoveTest, AMoveEndsBeforeItFillsTheTarget) {
+  config_.segment_bytes = 2 << 20;
   with_log([](Log& log) {
     for (int i = 0; i < 3; ++i) ASSERT_TRUE(append(log, {.value_bytes = 500'000}).has_value());
   });

@@ -24,6 +24,20 @@ namespace po = boost::program_options;
 
 constexpr std::string_view migration_key = "zookeeper.metadata.migration.enable";
 
+// Release a6a95d1 started with any value of these keys, and their defaults are safe. That of log.cleaner.enable is not: it
+// would compact the topics of an operator who misspelled `false`.
+// clang-format off
+constexpr std::string_view lenient_keys[] = {
+    "add.partitions.to.txn.retry.backoff.max.ms", "add.partitions.to.txn.retry.backoff.ms", "log.cleaner.backoff.ms",
+    "log.cleaner.dedupe.buffer.size", "log.cleaner.io.buffer.load.factor", "log.cleaner.io.buffer.size",
+    "log.cleaner.io.max.bytes.per.second", "log.cleaner.threads",
+    "transaction.abort.timed.out.transaction.cleanup.interval.ms", "transaction.max.timeout.ms",
+    "transaction.partition.verification.enable", "transaction.remove.expired.transaction.cleanup.interval.ms",
+    "transaction.state.log.load.buffer.size", "transaction.state.log.num.partitions", "transaction.state.log.segment.bytes",
+    "transactional.id.expiration.ms",
+};
+// clang-format on
+
 // For the help text alone: `BrokerConfig::text` knows the defaults, and to merge them here costs a million instructions a node.
 po::options_description described_options() {
   po::options_description options{"Keys of server.properties; set them in the --config file or with --override key=value"};
@@ -123,6 +137,19 @@ struct ConfigBuilder {
       properties.erase(at);
     }
     return {};
+  }
+
+  void drop_invalid_lenient_values() {
+    for (const std::string_view name : lenient_keys) {
+      const auto at = properties.find(name);
+      if (at == properties.end()) continue;
+      const ConfigKey& key = *find_broker_config_key(name);
+      const auto wrong = check_value(key, at->second.value);
+      if (!wrong) continue;
+      parsed.warnings.push_back(
+          problem(name, fmt::format("{}; using the default, '{}'", *wrong, key.default_value.value_or(""))));
+      properties.erase(at);
+    }
   }
 
   std::expected<void, std::string> check() const {
@@ -292,6 +319,7 @@ struct ConfigBuilder {
 
   std::expected<ParsedConfig, std::string> build() {
     if (auto checked = check_protections(); !checked) return std::unexpected(checked.error());
+    drop_invalid_lenient_values();
     if (auto checked = check(); !checked) return std::unexpected(checked.error());
     for (const auto& [name, property] : properties) parsed.config.given_.emplace(name, property.value);
     if (auto done = resolve_identity(); !done) return std::unexpected(done.error());

@@ -82,6 +82,22 @@ TEST_F(ConfigSources, HarmlessValuesThatKafkaRejectsAreAdvice) {
   }
 }
 
+TEST_F(ConfigSources, InvalidValuesOfFormerlyIgnoredKeysFallBackToTheDefault) {
+  for (const std::string line :
+       {"transactional.id.expiration.ms=2592000000", "transaction.max.timeout.ms=15m", "transaction.state.log.num.partitions=0",
+        "transaction.partition.verification.enable=no", "add.partitions.to.txn.retry.backoff.ms=", "log.cleaner.threads=-1",
+        "log.cleaner.dedupe.buffer.size=128M"}) {
+    const std::string key = line.substr(0, line.find('='));
+    EXPECT_THAT(messages(line), testing::AllOf(testing::StartsWith("f:1: " + key), testing::HasSubstr("using the default")));
+    const auto parsed = read(line);
+    ASSERT_TRUE(parsed) << line;
+    EXPECT_THAT(parsed->config.given(), testing::IsEmpty()) << line;
+  }
+  EXPECT_EQ(read("transaction.max.timeout.ms=5")->config.integer("transaction.max.timeout.ms"), 5);
+  EXPECT_THAT(messages("log.cleaner.enable=no"), testing::StartsWith("error: "));
+  EXPECT_THAT(messages("transaction.state.log.min.isr=0"), testing::StartsWith("error: "));
+}
+
 TEST_F(ConfigSources, KafkasSpellingsAreAccepted) {
   EXPECT_EQ(messages("advertised.listeners=PLAINTEXT://:9092\ngroup.consumer.migration.policy=BIDIRECTIONAL"), "");
   EXPECT_GT(read("connections.max.idle.ms=-1")->config.connections_max_idle, std::chrono::years{100});

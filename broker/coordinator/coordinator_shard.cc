@@ -22,6 +22,11 @@ protocol::BatchOptions batch_options_of(const RecordTransaction& transaction) {
           .base_sequence = transaction.is_marker ? protocol::no_sequence : 0};
 }
 
+// The log rejects a larger batch, and a rejected append forces a reload.
+std::size_t largest_batch_of(const log::LogConfig& config) {
+  return static_cast<std::size_t>(std::min<std::int64_t>(config.max_message_bytes, config.segment_bytes));
+}
+
 }  // namespace
 
 CoordinatorShard::CoordinatorShard(runtime::World& world, PartitionRef partition, protocol::Compressor& compressor)
@@ -29,7 +34,7 @@ CoordinatorShard::CoordinatorShard(runtime::World& world, PartitionRef partition
       partition_{std::move(partition)},
       compressor_{compressor},
       leadership_{partition_->leaderships_ended()},
-      batch_bytes_max_{static_cast<std::size_t>(partition_->log().config().max_message_bytes)},
+      batch_bytes_max_{largest_batch_of(partition_->log().config())},
       transaction_appended_{world} {}
 
 bool CoordinatorShard::remains() const {

@@ -5,6 +5,7 @@
 #include "protocol/messages/end_txn.h"
 #include "protocol/messages/find_coordinator.h"
 #include "protocol/messages/init_producer_id.h"
+#include "runtime/events.h"
 #include "tests/broker/replica_fixture.h"
 
 namespace squall::broker {
@@ -79,7 +80,7 @@ struct TransactionMarkerDelivery : testing::Test {
     EXPECT_THAT(add({"orders"}), testing::ElementsAre(ErrorCode::concurrent_transactions));
   }
 
-  ReplicaCluster cluster{1, {{"transaction.state.log.num.partitions", "1"}}};
+  ReplicaCluster cluster{1, {{"transaction.state.log.num.partitions", "1"}, {"transaction.state.log.segment.bytes", "4096"}}};
   protocol::InitProducerIdResponse producer;
 };
 
@@ -104,6 +105,17 @@ TEST_F(TransactionMarkerDelivery, InvalidAdditionsChangeNothing) {
   EXPECT_THAT(add({"orders"}, 1), testing::ElementsAre(ErrorCode::invalid_producer_epoch));
   EXPECT_THAT(add({"orders"}, 2), testing::ElementsAre(ErrorCode::producer_fenced));
   EXPECT_EQ(state(), "Empty");
+}
+
+TEST_F(TransactionMarkerDelivery, ARecordLargerThanASegmentIsRejectedWithoutAReload) {
+  const std::size_t loads = cluster.count(runtime::EventName::coordinator_loaded);
+  ASSERT_GT(loads, 0U);
+  protocol::InitProducerIdRequest request;
+  request.transactional_id = std::string(5000, 'x');
+  request.transaction_timeout_ms = 60'000;
+  EXPECT_EQ(ask(request, 5).error_code, to_wire(ErrorCode::unknown_server_error));
+  EXPECT_EQ(state(), "Empty");
+  EXPECT_EQ(cluster.count(runtime::EventName::coordinator_loaded), loads);
 }
 
 TEST_F(TransactionMarkerDelivery, AMarkerFollowsANewLeaderWithoutWaitingForTheOld) {

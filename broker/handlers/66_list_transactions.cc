@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <optional>
+#include <string_view>
+#include <vector>
 
 #include "broker/handlers/handler.h"
 #include "broker/transactions/transaction_service.h"
@@ -15,12 +17,17 @@ namespace {
 using protocol::ErrorCode;
 
 template <class Values, class Value>
-bool passes(const Values& filter, const Value& value) {
-  return filter.empty() || std::find(filter.begin(), filter.end(), value) != filter.end();
+bool passes(const Values& sorted_filter, const Value& value) {
+  return sorted_filter.empty() || std::binary_search(sorted_filter.begin(), sorted_filter.end(), value);
 }
 
 protocol::ListTransactionsResponse list(const TransactionService& transactions,
                                         const protocol::ListTransactionsRequest& request, std::int64_t now_ms) {
+  // A linear search of a long filter for every id would stall the broker.
+  std::vector<std::string_view> states{request.state_filters.begin(), request.state_filters.end()};
+  std::vector<std::int64_t> producers = request.producer_id_filters;
+  std::ranges::sort(states);
+  std::ranges::sort(producers);
   protocol::ListTransactionsResponse response;
   std::optional<re2::RE2> pattern;
   if (const std::string text = request.transactional_id_pattern.value_or(""); !text.empty()) {
@@ -31,7 +38,7 @@ protocol::ListTransactionsResponse list(const TransactionService& transactions,
   }
   const bool is_complete = transactions.for_each([&](const std::string& id, const TransactionMetadata& metadata) {
     const std::string_view state = to_string(metadata.state);
-    if (!passes(request.state_filters, state) || !passes(request.producer_id_filters, metadata.producer.id.value())) return;
+    if (!passes(states, state) || !passes(producers, metadata.producer.id.value())) return;
     if (request.duration_filter >= 0 && metadata.start_ms >= now_ms - request.duration_filter) return;
     if (pattern && !re2::RE2::FullMatch(id, *pattern)) return;
     response.transaction_states.push_back({id, metadata.producer.id.value(), std::string{state}});

@@ -19,21 +19,29 @@ constexpr std::size_t verification_connections = 16;
 constexpr Duration verification_timeout = std::chrono::seconds{10};
 constexpr std::string_view verification_setting = "transaction.partition.verification.enable";
 
-void add_to_request(const log::TopicPartition& name, TransactionVerifier::Transaction& transaction) {
-  auto topic = std::ranges::find_if(transaction.topics, [&](const auto& one) { return one.name == name.topic; });
-  if (topic == transaction.topics.end()) topic = transaction.topics.insert(topic, {.name = name.topic, .partitions = {}});
-  topic->partitions.push_back(name.partition.value());
+// The coordinator's result by topic and partition. A request may be long, and may repeat a partition.
+using VerificationErrors = std::map<std::pair<std::string_view, std::int32_t>, ErrorCode>;
+
+VerificationErrors::key_type key_of_write(const WriteToVerify& write) {
+  const log::TopicPartition& name = write.partition->name();
+  return {name.topic, name.partition.value()};
 }
 
-ErrorCode coordinator_error(const std::optional<TransactionVerifier::Result>& result, const log::TopicPartition& name) {
-  if (!result) return ErrorCode::coordinator_not_available;
-  for (const auto& topic : result->topic_results) {
-    if (topic.name != name.topic) continue;
+void add_to_request(const VerificationErrors& errors, TransactionVerifier::Transaction& transaction) {
+  auto& topics = transaction.topics;
+  for (const auto& [key, error] : errors) {
+    if (topics.empty() || topics.back().name != key.first) topics.emplace_back().name = key.first;
+    topics.back().partitions.push_back(key.second);
+  }
+}
+
+void take_coordinator_errors(const TransactionVerifier::Result& result, VerificationErrors& errors) {
+  for (const auto& topic : result.topic_results) {
     for (const auto& partition : topic.results_by_partition) {
-      if (partition.partition_index == name.partition.value()) return protocol::error_from_wire(partition.partition_error_code);
+      const auto found = errors.find({topic.name, partition.partition_index});
+      if (found != errors.end()) found->second = protocol::error_from_wire(partition.partition_error_code);
     }
   }
-  return ErrorCode::coordinator_not_available;
 }
 
 ErrorCode error_for_producer(ErrorCode error, TransactionProtocol protocol) {
@@ -117,10 +125,12 @@ void TransactionVerifier::verify(const ProducerToVerify& producer, std::span<Wri
     }
     write.rules.guard = *guard;
     if (*guard == log::VerificationGuard::none) continue;
-    add_to_request(write.partition->name(), transaction);
     asked.push_back(&write);
   }
   if (asked.empty()) return;
+  VerificationErrors errors;
+  for (const WriteToVerify* write : asked) errors.emplace(key_of_write(*write), ErrorCode::coordinator_not_available);
+  add_to_request(errors, transaction);
   transaction.transactional_id = producer.transactional_id;
   transaction.producer_id = producer.id.value();
   transaction.producer_epoch = producer.epoch.value();
@@ -130,8 +140,9 @@ void TransactionVerifier::verify(const ProducerToVerify& producer, std::span<Wri
   const std::optional<Result> result = ask_until_decided(transaction);
   wait_us_.add(static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(world_.now() - began).count()));
   verifications_.add();
+  if (result) take_coordinator_errors(*result, errors);
   for (WriteToVerify* write : asked) {
-    write->error = error_for_producer(coordinator_error(result, write->partition->name()), producer.protocol);
+    write->error = error_for_producer(errors.at(key_of_write(*write)), producer.protocol);
     if (write->error != ErrorCode::none) failures_.add();
   }
 }

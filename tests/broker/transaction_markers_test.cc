@@ -5,6 +5,7 @@
 #include "protocol/messages/end_txn.h"
 #include "protocol/messages/find_coordinator.h"
 #include "protocol/messages/init_producer_id.h"
+#include "protocol/messages/list_transactions.h"
 #include "runtime/events.h"
 #include "tests/broker/replica_fixture.h"
 
@@ -116,6 +117,38 @@ TEST_F(TransactionMarkerDelivery, ARecordLargerThanASegmentIsRejectedWithoutARel
   EXPECT_EQ(ask(request, 5).error_code, to_wire(ErrorCode::unknown_server_error));
   EXPECT_EQ(state(), "Empty");
   EXPECT_EQ(cluster.count(runtime::EventName::coordinator_loaded), loads);
+}
+
+TEST_F(TransactionMarkerDelivery, ListingFiltersMayBeInAnyOrder) {
+  protocol::ListTransactionsRequest request;
+  request.state_filters = {"Ongoing", "PrepareAbort", "Empty"};
+  request.producer_id_filters = {producer.producer_id + 2, producer.producer_id + 1, producer.producer_id};
+  EXPECT_EQ(ask(request, 2).transaction_states.size(), 1U);
+  request.producer_id_filters.pop_back();
+  EXPECT_EQ(ask(request, 2).transaction_states.size(), 0U);
+}
+
+TEST_F(TransactionMarkerDelivery, EachBatchOfAProduceGetsTheVerificationOfItsOwnPartition) {
+  const std::int32_t leader = (coordinator() + 1) % broker_count;
+  for (const char* topic : {"added", "other"}) cluster.create(topic, {}, {leader, coordinator()});
+  add({"added"});
+  const ByteBuffer batch = batch_of(1, {.transactional = true,
+                                        .producer_id = ProducerId{producer.producer_id},
+                                        .producer_epoch = ProducerEpoch{producer.producer_epoch},
+                                        .base_sequence = 0});
+  protocol::ProduceRequest request = produce_of("other", batch, -1);
+  request.transactional_id = "payments";
+  for (const char* topic : {"added", "other"}) request.topic_data.push_back(produce_of(topic, batch, -1).topic_data.front());
+  std::vector<ErrorCode> errors;
+  cluster.talk([&](runtime::World& world) {
+    const auto response = Caller{world, ReplicaCluster::host(leader)}.ask<protocol::ProduceResponse>(request, 11);
+    ASSERT_TRUE(response.has_value());
+    for (const auto& topic : response->responses) {
+      errors.push_back(protocol::error_from_wire(topic.partition_responses.at(0).error_code));
+    }
+  });
+  EXPECT_THAT(errors,
+              testing::ElementsAre(ErrorCode::transaction_abortable, ErrorCode::none, ErrorCode::transaction_abortable));
 }
 
 TEST_F(TransactionMarkerDelivery, AMarkerFollowsANewLeaderWithoutWaitingForTheOld) {

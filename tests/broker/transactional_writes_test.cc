@@ -212,6 +212,31 @@ TEST_F(TransactionalWrites, AnOperatorAbortsATransactionUnlessTheMarkerIsFenced)
   });
 }
 
+// Each append to this topic waits for a sync, which only concurrent appends can share.
+TEST_F(TransactionalWrites, TheMarkersOfALargeRequestAreAppendedConcurrently) {
+  constexpr std::int64_t many = 256;
+  cluster_.create("synced", {{"flush.messages", "1"}}, {0});
+  (void)cluster_.node(0).disk().slow(1000);
+  cluster_.talk([&](runtime::World& world) {
+    Caller leader{world, "b0"};
+    const auto time_to_write = [&](std::int64_t count) {
+      protocol::WriteTxnMarkersRequest request;
+      for (std::int64_t id = 0; id < count; ++id) request.markers.push_back({id, 0, true, {{"synced", {0}}}, 0, 0});
+      const Instant began = world.now();
+      const auto response = ManualProducer::call(leader, request, 2);
+      EXPECT_EQ(std::ssize(response.markers), count);
+      for (const auto& marker : response.markers) EXPECT_EQ(marker.topics.at(0).partitions.at(0).error_code, 0);
+      return world.now() - began;
+    };
+    time_to_write(1);  // creates the segment
+    constexpr std::int64_t sequential = 32;
+    Duration one_by_one{};
+    for (std::int64_t i = 0; i < sequential; ++i) one_by_one += time_to_write(1) - time_to_write(0);
+    EXPECT_LT(time_to_write(many), one_by_one);
+    EXPECT_EQ(std::ssize(values_at(world, "b0", "synced")), 1 + sequential + many);
+  });
+}
+
 TEST_F(TransactionalWrites, AFetchWakesAtTheMarkerAndListsOnlyNearbyAbortedTransactions) {
   cluster_.talk([&](runtime::World& world) {
     ManualProducer producer{world, "new", "b0"};

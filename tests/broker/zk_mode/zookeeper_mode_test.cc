@@ -144,6 +144,27 @@ TEST(ZookeeperMode, CreatePartitionsCountsPartitionsThatNeverHadALeader) {
   EXPECT_THAT(cluster.wrongs, IsEmpty());
 }
 
+// With a partial count, brokers would choose different coordinators for one transactional id.
+TEST(ZookeeperMode, TransactionStateTopicIncludesPartitionsThatNeverHadALeader) {
+  constexpr std::string_view name = "__transaction_state";
+  ZnodeCluster cluster{1, 1};
+  cluster.wait_until_started();
+  cluster.talk([&](runtime::World& world) {
+    zookeeper::Session session{world, {.servers = {{.host = "z1", .port = 2181}}}};
+    ASSERT_TRUE(session.wait_until_connected(runtime::deadline_in(world, 10s)));
+    zookeeper::TopicAssignment topic{.id = Uuid{1, 2}, .partitions = {}};
+    for (const std::int32_t id : {0, 1, 1}) topic.partitions.emplace_back().replicas = {NodeId{id}};
+    ASSERT_TRUE(session.call(zookeeper::CreateRequest{.path = zookeeper::topic_path(name), .data = encode_topic(topic)}));
+    static_cast<void>(session.close(runtime::deadline_in(world, 10s)));
+  });
+  const auto announced = [&] { return cluster.process(0)->image()->find(name); };
+  cluster.run_until([&] { return announced() != nullptr; }, "the topic");
+  ASSERT_EQ(announced()->partitions.size(), 3U);
+  EXPECT_EQ(announced()->partition(0)->leader, NodeId{0});
+  EXPECT_NE(announced()->partition(2)->leader, NodeId{0});
+  EXPECT_THAT(cluster.wrongs, IsEmpty());
+}
+
 TEST(ZookeeperMode, CreatePartitionsIgnoresStaleMetadataOfTheBroker) {
   ZnodeCluster cluster{1, 2};
   cluster.wait_until_started();

@@ -81,7 +81,6 @@ UNCHECKED_BY_KAFKA = {
     "initial.broker.registration.timeout.ms", "log.flush.scheduler.interval.ms", "metadata.log.segment.ms", "offset.metadata.max.bytes",
     "offsets.topic.segment.bytes", "replica.fetch.min.bytes", "replica.fetch.wait.max.ms",
     "replica.high.watermark.checkpoint.interval.ms", "request.timeout.ms", "socket.receive.buffer.bytes", "socket.send.buffer.bytes",
-    "log.cleaner.dedupe.buffer.size", "log.cleaner.io.buffer.load.factor", "log.cleaner.io.max.bytes.per.second",
 }
 # Kafka rejects, with this message, what Squall accepts without a warning.
 MORE_LENIENT = re.compile(r"configuration segment.bytes: Value must be at least 1048576")

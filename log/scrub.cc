@@ -12,6 +12,7 @@
 #include "log/files.h"
 #include "log/log_state.h"
 #include "log/recovery.h"
+#include "log/transaction_check.h"
 
 namespace squall::log {
 namespace {
@@ -100,6 +101,21 @@ bool install_segment_copy(LogState& log, const ScrubFinding& finding, const std:
   return true;
 }
 
+// Checks the transaction index of a segment whose batches below `end` have been added to `check`.
+void scrub_transaction_index(LogState& log, const std::shared_ptr<Segment>& segment, Offset end, TransactionCheck& check,
+                             const ScrubHooks& hooks) {
+  if (!check.has_markers()) return;
+  const auto is_stored = [&] { return log.usable() && log.segment_of(segment->base_offset()) == segment; };
+  const TransactionIndex* const index = is_stored() ? segment->transactions().value_or(nullptr) : nullptr;
+  if (index == nullptr || !is_stored()) {
+    check = TransactionCheck{log.log_start};
+    return;
+  }
+  const bool agrees = check.compare(*index, end, end_of_segment(log, *segment));
+  log.used(segment);
+  if (!agrees) (void)rebuild_transaction_index(log, segment, hooks.on_read);
+}
+
 // The segments that overlap [from, to). Returns false if the range may have a flaw that was not reported.
 bool scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
   LogState& state = log.state();
@@ -114,6 +130,8 @@ bool scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
   bool is_compacted = may_be_compacted(state);
   bool is_complete = true;
   std::vector<ScrubFinding> gaps;
+  TransactionCheck transactions{state.log_start};
+  Offset intact_end = no_offset;
   for (std::size_t i = 0; i < segments.size(); ++i) {
     const std::shared_ptr<Segment> segment = segments[i].second.lock();
     if (segment == nullptr || state.segment_of(segments[i].first) != segment) continue;
@@ -126,7 +144,10 @@ bool scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
     if (end <= std::max(from, state.log_start) || (is_active && segment->size() == 0)) continue;
     const SegmentBounds bounds{.size = segment->size(), .base = segment->base_offset(), .next_base = end};
     const LeaderEpochs epochs = state.epochs;
-    const auto check = check_segment_file(state.world, *segment->file(), bounds, epochs, {.on_read = hooks.on_read});
+    if (intact_end != bounds.base) transactions = TransactionCheck{state.log_start};
+    const auto add = [&](const protocol::RecordBatchView& batch) { transactions.add(batch); };
+    const auto check =
+        check_segment_file(state.world, *segment->file(), bounds, epochs, {.on_read = hooks.on_read, .on_transactional = add});
     if (!check) {
       // Other errors, such as a lack of descriptors, say nothing about the data.
       using enum runtime::IoError;
@@ -143,6 +164,9 @@ bool scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
     if (is_active && check->shows_compaction && !may_be_compacted(state)) is_complete = false;
     for (const SegmentFlaw& flaw : check->flaws) report({.segment = segment, .flaw = flaw, .truncations = truncations});
     if (check->gap && !is_active) gaps.push_back({.segment = segment, .flaw = *check->gap, .truncations = truncations});
+    if (!check->flaws.empty()) continue;
+    intact_end = check->end;
+    scrub_transaction_index(state, segment, end, transactions, hooks);
   }
   for (const ScrubFinding& gap : gaps) {
     if (!is_compacted) {
@@ -232,10 +256,6 @@ bool is_in_active_segment(const Log& log, const ScrubFinding& finding) {
   return log.state().segments.back() == finding.segment;
 }
 
-Offset segment_end(const Log& log, const ScrubFinding& finding) {
-  const auto& segments = log.state().segments;
-  const auto next = std::ranges::upper_bound(segments, finding.segment->base_offset(), {}, &Segment::base_offset);
-  return next == segments.end() ? log.log_end_offset() : (*next)->base_offset();
-}
+Offset segment_end(const Log& log, const ScrubFinding& finding) { return end_of_segment(log.state(), *finding.segment); }
 
 }  // namespace squall::log

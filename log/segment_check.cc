@@ -43,6 +43,7 @@ class SegmentChecker {
   struct Batch {
     BatchInfo info;
     bool is_thinned = false;
+    std::array<std::uint8_t, batch_header_bytes> header{};
   };
   static constexpr std::size_t chunk_bytes = std::size_t{256} << 10U;
   static constexpr std::uint64_t crc_start = 21;
@@ -116,7 +117,15 @@ class SegmentChecker {
       return std::unexpected(FlawKind::bad_offset);
     }
     if (!has_expected_epoch(batch, epochs_)) return std::unexpected(FlawKind::bad_leader_epoch);
-    return Batch{.info = describe(batch, position), .is_thinned = batch.record_count() <= batch.last_offset_delta()};
+    return Batch{
+        .info = describe(batch, position), .is_thinned = batch.record_count() <= batch.last_offset_delta(), .header = header};
+  }
+
+  void report_transactional(const Batch& batch) {
+    if (!batch.info.control) return hooks_.on_transactional(RecordBatchView{batch.header});
+    if (batch.info.bytes > chunk_bytes) return;  // no marker
+    const ByteView bytes = bytes_at(batch.info.position, static_cast<std::size_t>(batch.info.bytes));
+    if (!bytes.empty()) hooks_.on_transactional(RecordBatchView{bytes});
   }
 
   std::uint64_t accept(const Batch& batch) {
@@ -125,6 +134,7 @@ class SegmentChecker {
     result_.end = batch.info.next_offset();
     ++result_.batches;
     if (hooks_.on_batch) hooks_.on_batch(batch.info);
+    if (hooks_.on_transactional && batch.info.transactional) report_transactional(batch);
     return batch.info.position + batch.info.bytes;
   }
 

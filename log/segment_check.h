@@ -48,6 +48,8 @@ struct SegmentCheck {
 struct SegmentCheckHooks {
   std::function<void(std::uint64_t bytes)> on_read{};  // may wait, to limit the rate
   std::function<void(const BatchInfo&)> on_batch{};    // for each intact batch
+  // For each intact batch of a transaction: a whole marker, or the header of a data batch. Must not wait.
+  std::function<void(const protocol::RecordBatchView&)> on_transactional{};
 };
 
 // `epochs` may be empty. May wait.

@@ -6,6 +6,7 @@
 #include "log/indexes.h"
 #include "log/producer_snapshot.h"
 #include "log/segment_check.h"
+#include "log/transaction_check.h"
 #include "log/verify.h"
 
 namespace squall::log {
@@ -24,7 +25,7 @@ ByteView without_zero_entries(ByteView bytes, std::size_t entry_bytes) {
 class LogVerifier {
  public:
   LogVerifier(runtime::World& world, const CheckpointedLog& log, VerifyReport& report)
-      : world_{world}, log_{log}, report_{report}, is_compacted_{log.was_compacted} {}
+      : world_{world}, log_{log}, report_{report}, is_compacted_{log.was_compacted}, transactions_{log_start()} {}
 
   std::optional<Offset> run() {
     const auto entries = world_.list(log_.path);
@@ -132,7 +133,9 @@ class LogVerifier {
       if (std::cmp_equal(entry.position, batch.position) && base + entry.relative_offset >= batch.base_offset) ++matched;
     };
     const SegmentBounds bounds{.size = *size, .base = base, .next_base = next, .recovery_point = log_.recovery_point};
-    const auto check = check_segment_file(world_, **file, bounds, epochs_, {.on_batch = on_batch});
+    if (checked_end_ != base) transactions_ = TransactionCheck{log_start()};
+    const auto add = [this](const protocol::RecordBatchView& batch) { transactions_.add(batch); };
+    const auto check = check_segment_file(world_, **file, bounds, epochs_, {.on_batch = on_batch, .on_transactional = add});
     if (!check) {
       report_.add_unreadable(path, check.error());
       return std::nullopt;
@@ -164,13 +167,24 @@ class LogVerifier {
       };
       if (!times || !std::ranges::all_of(times->entries(), fits)) add_bad_file(times_path, "bad-index");
     }
-    const std::string aborted_path = stem + std::string{transaction_index_suffix};
-    if (const auto bytes = read(aborted_path); bytes && !TransactionIndex::decode(*bytes, base)) {
-      report_.findings.push_back(
-          {.problem = "bad-index",
-           .path = aborted_path,
-           .remedy = "start the node, which rebuilds it; do not delete it, or consumers would read aborted transactions"});
+    check_transaction_index(stem + std::string{transaction_index_suffix}, base, end);
+  }
+
+  void check_transaction_index(const std::string& path, Offset base, Offset end) {
+    const auto bytes = read_file(world_, path);
+    if (!bytes) return report_.add_unreadable(path, bytes.error());
+    const auto index = *bytes ? TransactionIndex::decode(**bytes, base) : TransactionIndex{};
+    if (index && transactions_.compare(*index, end, end)) {
+      checked_end_ = end;
+      return;
     }
+    report_.findings.push_back(
+        {.problem = "bad-index",
+         .path = path,
+         .remedy = index
+                       ? "write one byte to this file (echo > FILE) and start the node, which then rebuilds it; otherwise "
+                         "consumers can read aborted transactions until the scrubber reaches it"
+                       : "start the node, which rebuilds it; do not delete it, or consumers would read aborted transactions"});
   }
 
   runtime::World& world_;
@@ -178,6 +192,8 @@ class LogVerifier {
   VerifyReport& report_;
   LeaderEpochs epochs_;
   bool is_compacted_;
+  TransactionCheck transactions_;
+  Offset checked_end_ = no_offset;  // of the last segment whose indexes were checked
   std::vector<std::pair<std::string, SegmentFlaw>> gaps_;
 };
 

@@ -1,6 +1,7 @@
 #include "log/cleaner/pass.h"
 
 #include <algorithm>
+#include <limits>
 #include <mutex>
 
 #include "base/reached.h"
@@ -9,6 +10,7 @@
 #include "log/log_state.h"
 #include "log/producer_snapshot.h"
 #include "log/segment_check.h"
+#include "log/transaction_check.h"
 #include "runtime/cost.h"
 
 namespace squall::log {
@@ -29,6 +31,7 @@ class CleaningPass {
         map_{plan_.first_dirty, options.map_bytes_max, options.load_factor_ppm, random},
         mapped_end_{plan_.sources.back().end},
         decided_end_{log.high_watermark},
+        swaps_{log.swaps},
         result_{.error = std::nullopt, .end = plan_.first_dirty} {}
   ~CleaningPass() { options_.map_bytes.add(-reported_map_bytes_); }
   CleaningPass(const CleaningPass&) = delete;
@@ -39,6 +42,7 @@ class CleaningPass {
   PassResult run() {
     auto done = collect_aborted();
     if (done) done = build_map();
+    if (done) done = check_transaction_indexes();
     if (done) done = clean_groups();
     if (done) done = store_checkpoint();
     // A truncation can look like corruption to a reader.
@@ -96,6 +100,11 @@ class CleaningPass {
       const auto& entries = (*index)->entries();
       if (entries.empty()) continue;
       aborted_.add(entries);
+      for (const TransactionIndex::Entry& entry : entries) {
+        if (entry.first_offset >= end) continue;
+        aborted_from_ = std::min(aborted_from_, entry.first_offset);
+        aborted_to_ = std::max(aborted_to_, entry.last_offset);
+      }
       const bool is_complete = entries.back().last_stable_offset >= end;
       log_.used(segment);
       if (is_complete) break;
@@ -155,6 +164,48 @@ class CleaningPass {
       if (!*has_room) break;
     }
     std::erase_if(plan_.sources, [this](const SourceSegment& source) { return source.segment->base_offset() >= mapped_end_; });
+    return {};
+  }
+
+  [[nodiscard]] bool has_unchecked_transactions(const TransactionCheck& check, Offset from) const {
+    const Offset end = plan_.sources.back().end;
+    return from < end || from <= aborted_to_ || check.has_open_transaction_below(end);
+  }
+
+  CleaningResult<void> check_transaction_index(const SourceSegment& source, TransactionCheck& check) {
+    result_.end = source.segment->base_offset();
+    for (SourceReader reader{source, 0, options_.io, buffer_}; !reader.at_end();) {
+      const auto batch = next_batch(reader);
+      if (!batch) return std::unexpected(batch.error());
+      check.add(*batch);
+      if (auto done = account(*batch, 0, 0); !done) return done;
+      if (!has_unchecked_transactions(check, result_.end)) break;
+    }
+    if (!is_in_log(source)) return std::unexpected(CleaningError::interrupted);
+    const auto index = source.segment->transactions();
+    if (!index) return read_failed(index.error());
+    const bool agrees = check.compare(**index, result_.end, end_of_segment(log_, *source.segment));
+    if (!(*index)->entries().empty()) log_.used(source.segment);
+    if (agrees) return {};
+    const IndexRebuild rebuild =
+        rebuild_transaction_index(log_, source.segment, [this](std::uint64_t bytes) { (void)options_.io.on_read(bytes); });
+    if (rebuild == IndexRebuild::unchanged) return {};
+    return std::unexpected(rebuild == IndexRebuild::corrupt_batch ? CleaningError::corrupt_batch : CleaningError::interrupted);
+  }
+
+  // With a wrong index, the pass would remove committed records. So it reads the markers first, also those after its sources.
+  CleaningResult<void> check_transaction_indexes() {
+    if (plan_.sources.empty() || (!has_transactions_ && aborted_to_ == no_offset)) return {};
+    const Offset from = std::min(plan_.first_dirty, aborted_from_);
+    TransactionCheck check{log_.log_start};
+    for (const std::shared_ptr<Segment>& segment : std::vector{log_.segments}) {
+      const SourceSegment source{segment, end_of_segment(log_, *segment)};
+      if (source.end <= from) continue;
+      if (!has_unchecked_transactions(check, segment->base_offset())) break;
+      if (auto checked = check_transaction_index(source, check); !checked) return checked;
+    }
+    // The scrubber may have replaced an index that this pass had read already.
+    if (log_.swaps != swaps_) return std::unexpected(CleaningError::interrupted);
     return {};
   }
 
@@ -266,6 +317,10 @@ class CleaningPass {
   OffsetMap map_;
   Offset mapped_end_;
   Offset decided_end_;
+  std::uint64_t swaps_;  // when the pass began
+  // The span of the index entries that reach into the sources.
+  Offset aborted_from_{std::numeric_limits<std::int64_t>::max()};
+  Offset aborted_to_ = no_offset;
   PassResult result_;
   AbortedTransactions aborted_;
   ByteBuffer buffer_;

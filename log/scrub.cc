@@ -13,6 +13,7 @@
 #include "log/log_state.h"
 #include "log/recovery.h"
 #include "log/transaction_check.h"
+#include "runtime/events.h"
 
 namespace squall::log {
 namespace {
@@ -145,9 +146,17 @@ bool scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
     const SegmentBounds bounds{.size = segment->size(), .base = segment->base_offset(), .next_base = end};
     const LeaderEpochs epochs = state.epochs;
     if (intact_end != bounds.base) transactions = TransactionCheck{state.log_start};
+    // Recovery lists a last batch that follows a gap. In a compacted log, no check can tell whether its offset is corrupt.
+    BatchInfo previous{.last_offset = bounds.base - 1};
+    const auto on_batch = [&](const BatchInfo& batch) {
+      const bool follows_gap =
+          batch.position == previous.position + previous.bytes && batch.base_offset > previous.next_offset();
+      if (follows_gap && batch.next_offset() == to && previous.next_offset() >= from) is_complete = false;
+      previous = batch;
+    };
     const auto add = [&](const protocol::RecordBatchView& batch) { transactions.add(batch); };
-    const auto check =
-        check_segment_file(state.world, *segment->file(), bounds, epochs, {.on_read = hooks.on_read, .on_transactional = add});
+    const auto check = check_segment_file(state.world, *segment->file(), bounds, epochs,
+                                          {.on_read = hooks.on_read, .on_batch = on_batch, .on_transactional = add});
     if (!check) {
       // Other errors, such as a lack of descriptors, say nothing about the data.
       using enum runtime::IoError;
@@ -197,7 +206,8 @@ bool repair_listed_damage(Log& log, const std::function<bool(const ScrubFinding&
     if (bytes >= repair_yield_bytes) yield_to_requests(state.world);
   };
   const bool is_complete = scrub_segments(log, damage->from, damage->to, {.on_read = on_read, .on_finding = on_finding});
-  if (!is_complete || has_failed || !has_repaired) return false;
+  // There is no finding if the broker stopped after an earlier repair.
+  if (!is_complete || has_failed) return false;
   const std::lock_guard turn{state.writing};
   const std::shared_ptr<Segment> first = state.segment_of(damage->from);
   if (!state.usable() || first == nullptr || damage_of(log) != damage) return false;
@@ -209,6 +219,8 @@ bool repair_listed_damage(Log& log, const std::function<bool(const ScrubFinding&
   state.producers.on_high_watermark(state.high_watermark);
   reached<"log: an elected replica is repaired from its followers">();
   forget_damage(log);
+  if (!has_repaired)
+    state.world.emit(runtime::EventName::log_repaired, {{"partition", state.name()}, {"end", state.log_end.value()}});
   return true;
 }
 

@@ -203,6 +203,23 @@ TEST_F(ScrubTest, RepairOfOneBatchDoesNotClearOtherListedDamage) {
   }
 }
 
+TEST_F(ScrubTest, ListedDamageIsClearedIfItsRepairCameBeforeARestart) {
+  config_.cleanup_compact = true;
+  for (const bool is_repaired : {true, false}) {
+    disk_ = {};
+    with_log([](Log& log) {
+      fill(log);
+      list_damage(log, {.kind = DamageKind::corrupt_batch, .from = Offset{16}, .to = Offset{18}});
+    });
+    if (!is_repaired) disk_.file(segment(12))->cached[(2 * batch_bytes_) + 6] ^= 1U;  // the last base offset
+    with_log([&](Log& log) {
+      ASSERT_TRUE(damage_of(log).has_value());
+      EXPECT_EQ(repair_listed_damage(log, [](const ScrubFinding&) { return false; }), is_repaired);
+      EXPECT_NE(damage_of(log).has_value(), is_repaired);
+    });
+  }
+}
+
 TEST_F(ScrubTest, StartDoesNotAdoptACorruptEpochOrBaseOffset) {
   with_log(fill);
   const auto flip_last_batch = [&](std::size_t byte) { disk_.file(segment(12))->cached[(2 * batch_bytes_) + byte] ^= 1U; };

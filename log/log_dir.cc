@@ -80,12 +80,12 @@ void LogDir::departed(const TopicPartition& partition) {
   if (cleaned_ends_.erase(partition) > 0) departed_cleaned_.insert(partition);
 }
 
-std::expected<void, LogError> LogDir::forget_departed(const TopicPartition& partition) {
+std::expected<void, LogError> LogDir::forget_departed(const TopicPartition& partition, Shortage shortage) {
   for (Checkpoint* one : {&recovery_points_, &log_starts_, &high_watermarks_}) {
     if (!one->departed.contains(partition)) continue;
-    if (auto written = write(*one, Shortage::fails); !written) return written;
+    if (auto written = write(*one, shortage); !written) return written;
   }
-  if (departed_cleaned_.contains(partition)) return write_cleaned_ends(Shortage::fails);
+  if (departed_cleaned_.contains(partition)) return write_cleaned_ends(shortage);
   return {};
 }
 
@@ -118,6 +118,7 @@ std::expected<void, LogError> LogDir::write_cleaned_ends(Shortage shortage) {
   }
   const bool is_shortage = done.error() == IoError::too_many_open || done.error() == IoError::no_space;
   if (is_shortage && shortage == Shortage::keeps_old) return {};
+  if (is_shortage && shortage == Shortage::returns_error) return std::unexpected(LogError::storage_error);
   return std::unexpected(fail(done.error(), cleaner_checkpoint_name));
 }
 
@@ -139,6 +140,10 @@ std::expected<void, LogError> LogDir::write(Checkpoint& checkpoint, Shortage sho
     for (const TopicPartition& partition : departed) checkpoint.departed.erase(partition);
     stale_recovery_points_ -= stale;
     return {};
+  }
+  if (shortage == Shortage::returns_error && (done.error() == IoError::too_many_open || done.error() == IoError::no_space)) {
+    (void)remove_if_exists(world_, path + std::string{temporary_suffix});
+    return std::unexpected(LogError::storage_error);
   }
   if (done.error() == IoError::too_many_open && shortage == Shortage::keeps_old) return {};  // the next one may do
   if (done.error() == IoError::no_space && shortage == Shortage::keeps_old) {

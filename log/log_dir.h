@@ -38,8 +38,8 @@ inline constexpr std::string_view clean_shutdown_name = ".kafka_cleanshutdown";
 inline constexpr std::string_view lock_name = ".lock";
 
 // What a checkpoint that finds the disk full, or no descriptor free, does to its directory: fail it, or leave the old
-// checkpoint, which is still true.
-enum class Shortage : std::uint8_t { fails, keeps_old };
+// checkpoint, which is still true. `returns_error` leaves it too, for a caller that needs the new one.
+enum class Shortage : std::uint8_t { fails, keeps_old, returns_error };
 
 class LogDir {
  public:
@@ -71,8 +71,8 @@ class LogDir {
   // removed logs stay: a start after a crash would otherwise report their records as lost.
   void note_stale_recovery_point() { ++stale_recovery_points_; }
   // May wait. They do not tell of such a log from now on: it would be taken for a new one of the same name. An error: the
-  // directory has failed.
-  std::expected<void, LogError> forget_departed(const TopicPartition& partition);
+  // directory has failed, or `shortage` applies.
+  std::expected<void, LogError> forget_departed(const TopicPartition& partition, Shortage shortage = Shortage::fails);
 
   // Writes the file, durably. Calls take turns; each writes what is true when its turn comes. May wait.
   std::expected<void, LogError> checkpoint_recovery_points(Shortage shortage = Shortage::fails);

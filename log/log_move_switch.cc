@@ -11,6 +11,13 @@
 #include "runtime/events.h"
 
 namespace squall::log {
+namespace {
+
+std::string checkpoint_shortage(const std::string& dir) {
+  return "cannot write the checkpoints of " + dir + ": the disk is full, or too many files are open";
+}
+
+}  // namespace
 
 // Lists the log in the target's checkpoints during the switch, and afterwards if it has moved there.
 class LogMove::Listing {
@@ -41,7 +48,9 @@ LogMove::State LogMove::try_switch() {
   if (remaining_bytes() > blocking_bytes_max) return State::copying;
   (void)log.flush_until(log.log_end);
   if (!wait_until_idle() || damage_of(*log_)) return State::blocked;
-  (void)target_->forget_departed(log.partition);  // the cleaner checkpoint of an earlier stay there
+  // The cleaner checkpoint may still list an earlier stay there.
+  if (!target_->forget_departed(log.partition, Shortage::returns_error) && check_usable())
+    (void)fail(checkpoint_shortage(target()));
   if (!check_usable() || !complete_copy()) return State::failed;
   const Listing listing{*target_, log};
   if (!publish_copy()) return State::failed;
@@ -91,11 +100,14 @@ bool LogMove::complete_copy() {
   return synced.has_value() || target_failed(synced.error());
 }
 
-// Steps 1 to 3. Any error fails the target, which then holds a copy in an unknown state.
+// Steps 1 to 3. A shortage before the rename fails only the move. Other errors fail the target, whose copy is in an unknown
+// state.
 bool LogMove::publish_copy() {
   runtime::World& world = target_->world();
-  if (!target_->checkpoint_recovery_points() || !target_->checkpoint_log_starts() || !target_->checkpoint_high_watermarks()) {
-    return check_usable();
+  constexpr Shortage shortage = Shortage::returns_error;
+  if (!target_->checkpoint_recovery_points(shortage) || !target_->checkpoint_log_starts(shortage) ||
+      !target_->checkpoint_high_watermarks(shortage)) {
+    return check_usable() && fail(checkpoint_shortage(target()));
   }
   if (!check_usable()) return false;
   is_marked_ = true;
@@ -103,8 +115,17 @@ bool LogMove::publish_copy() {
                           .log_start = log_->log_start_offset(),
                           .high_watermark = log_->high_watermark(),
                           .recovery_point = log_->state().durable_point()};
-  auto done = write_file_atomically(world, path_in(*target_, move_marker_kind), as_bytes(to_text(marker)));
+  const std::string marker_path = path_in(*target_, move_marker_kind);
+  auto done = write_file_atomically(world, marker_path, as_bytes(to_text(marker)));
   if (done) done = world.rename(future_path_, target() + "/" + directory_name(marker.partition));
+  if (!done && (done.error() == runtime::IoError::no_space || done.error() == runtime::IoError::too_many_open)) {
+    (void)remove_if_exists(world, marker_path + std::string{temporary_suffix});
+    // The marker must be gone durably before the original takes another write.
+    if (remove_if_exists(world, marker_path) && target_->sync_names()) {
+      is_marked_ = false;
+      return target_failed(done.error());
+    }
+  }
   if (done) done = target_->sync_names();
   if (!done) (void)target_->fail(done.error(), "move log");
   return target_->online() || check_usable();

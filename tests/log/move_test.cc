@@ -218,6 +218,28 @@ TEST_F(MoveTest, AFullTargetFailsOnlyTheMove) {
   EXPECT_EQ(copies(), std::vector<std::string>{"/d1/orders-0"});
 }
 
+TEST_F(MoveTest, AFullTargetDuringTheSwitchFailsOnlyTheMove) {
+  for (const std::string_view name :
+       {recovery_point_checkpoint_name, log_start_checkpoint_name, high_watermark_checkpoint_name, move_marker_kind}) {
+    SCOPED_TRACE(name);
+    create();
+    boot([&](LogManager& manager) {
+      world_->fault = [&](std::string_view call, const std::string& file) {
+        const bool is_full = call.contains("write") && file.starts_with("/d2/") && file.contains(name);
+        return is_full ? std::optional{runtime::IoError::no_space} : std::nullopt;
+      };
+      Offset flushed{10};
+      move_and_append(manager, flushed);
+      EXPECT_EQ(flushed, Offset{11});
+      world_->fault = {};
+      settle();
+    });
+    EXPECT_TRUE(failed_dirs_.empty());
+    EXPECT_EQ(copies(), std::vector<std::string>{"/d1/orders-0"});
+    expect_recovery(Offset{11});
+  }
+}
+
 TEST_F(MoveTest, AMoveEndsBeforeItFillsTheTarget) {
   config_.segment_bytes = 2 << 20;
   with_log([](Log& log) {

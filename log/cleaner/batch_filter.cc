@@ -43,32 +43,39 @@ std::optional<BatchFilter::Kept> BatchFilter::filter_data(const protocol::Record
   if (records == nullptr) return std::nullopt;
   result.decompressed_bytes = rewriter_.decompressed_bytes();
   const bool removes_tombstones = is_past_horizon(batch);
-  std::erase_if(*records, [&](const StoredRecord& record) {
+  const auto is_removed = [&](const StoredRecord& record) {
     if (record.offset >= input_.mapped_end) return false;
     if (!record.has_key || input_.map.find(record.key) > record.offset) return true;
     if (record.has_value || !removes_tombstones) return false;
     reached<"cleaner: removes an expired tombstone">();
     return true;
-  });
-  const bool has_tombstone = !std::ranges::all_of(*records, &StoredRecord::has_value);
-  return Kept{.records = *records, .needs_horizon = has_tombstone};
+  };
+  Kept kept;
+  while (!records->empty()) {
+    std::erase_if(*records, is_removed);
+    kept.records = rewriter_.keep(*records);
+    kept.needs_horizon = kept.needs_horizon || !std::ranges::all_of(*records, &StoredRecord::has_value);
+    if (!rewriter_.read_more(input_.map)) return std::nullopt;
+  }
+  return kept;
 }
 
 std::optional<BatchFilter::Kept> BatchFilter::filter_marker(const protocol::RecordBatchView& batch, FilteredBatch& result) {
   const std::vector<StoredRecord>* const records = rewriter_.read(batch, input_.map);
   if (records == nullptr) return std::nullopt;
   if (records->empty()) return Kept{};
+  if (std::ssize(*records) < batch.record_count()) return std::nullopt;  // a marker has one record
   const bool has_data = with_data_.erase(batch.producer_id()) > 0;
   const bool is_open_in_snapshot = open_in_snapshot_.erase(batch.producer_id()) > 0;
   if (has_data) {
     result.index_entry = input_.aborted.find(batch);
-    return Kept{.records = *records};
+    return Kept{.records = rewriter_.keep(*records)};
   }
   if (is_past_horizon(batch) && !is_open_in_snapshot && !holds_producer_state(batch)) {
     reached<"cleaner: removes an expired marker">();
     return Kept{};
   }
-  return Kept{.records = *records, .needs_horizon = true};
+  return Kept{.records = rewriter_.keep(*records), .needs_horizon = true};
 }
 
 std::optional<FilteredBatch> BatchFilter::filter(const protocol::RecordBatchView& batch, bool ends_segment) {
@@ -76,7 +83,7 @@ std::optional<FilteredBatch> BatchFilter::filter(const protocol::RecordBatchView
   const bool starts_epoch = std::exchange(last_epoch_, batch.partition_leader_epoch()) != batch.partition_leader_epoch();
   const auto kept = batch.is_control() ? filter_marker(batch, result) : filter_data(batch, result);
   if (!kept) return std::nullopt;
-  result.records_removed = batch.record_count() - std::ssize(kept->records);
+  result.records_removed = batch.record_count() - kept->records.count;
   // The horizon starts in the pass that removes what the tombstones delete.
   std::optional<std::int64_t> horizon_ms;
   if (kept->needs_horizon && !delete_horizon_ms(batch) && batch.last_offset() < input_.mapped_end) {
@@ -91,7 +98,7 @@ std::optional<FilteredBatch> BatchFilter::filter(const protocol::RecordBatchView
     result.bytes = rewriter_.with_records(batch, kept->records, horizon_ms);
     result.is_changed = true;
     if (batch.codec() == protocol::Codec::none) return result;
-    for (const StoredRecord& record : kept->records) result.compressed_bytes += record.bytes.size();
+    result.compressed_bytes = kept->records.bytes;
   }
   return result;
 }

@@ -55,7 +55,7 @@ class BatchFilter {
 
  private:
   struct Kept {
-    std::span<const StoredRecord> records;
+    KeptRecords records{};
     bool needs_horizon = false;
   };
 

@@ -37,26 +37,60 @@ std::optional<std::int64_t> delete_horizon_ms(const protocol::RecordBatchView& b
 
 std::vector<StoredRecord>* BatchRewriter::read(const protocol::RecordBatchView& batch, const OffsetMap& map) {
   records_.clear();
+  is_kept_.clear();
+  kept_ = {};
+  reader_.reset();
   decompressed_bytes_ = 0;
   if (batch.record_count() == 0) return &records_;
   auto reader = protocol::RecordReader::open(batch, compressor_, decompressed_, decompressed_bytes_max);
   if (!reader) return nullptr;
   const bool is_compressed = batch.codec() != protocol::Codec::none;
   if (is_compressed) decompressed_bytes_ = decompressed_.size();
-  const std::uint8_t* begin = is_compressed ? decompressed_.data() : batch.payload().data();
-  for (protocol::RecordView record; reader->next(record);) {
+  reader_ = *reader;
+  stored_ = is_compressed ? ByteView{decompressed_} : batch.payload();
+  unread_ = stored_.data();
+  return read_more(map) ? &records_ : nullptr;
+}
+
+bool BatchRewriter::read_more(const OffsetMap& map) {
+  records_.clear();
+  if (!reader_) return true;
+  for (protocol::RecordView record; records_.size() < chunk_records && reader_->next(record);) {
     const std::uint8_t* const end = record.header_bytes.data() + record.header_bytes.size();
     const KeyHash key = record.key ? map.hash(*record.key) : KeyHash{};
     map.prefetch(key);
-    records_.push_back({.bytes = ByteView{begin, end},
+    records_.push_back({.bytes = ByteView{unread_, end},
                         .offset = record.offset,
                         .timestamp_ms = record.timestamp_ms,
                         .key = key,
                         .has_key = record.key.has_value(),
-                        .has_value = record.value.has_value()});
-    begin = end;
+                        .has_value = record.value.has_value(),
+                        .index = static_cast<std::uint32_t>(is_kept_.size() + records_.size())});
+    unread_ = end;
   }
-  return reader->failed() ? nullptr : &records_;
+  is_kept_.resize(is_kept_.size() + records_.size());
+  return !reader_->failed();
+}
+
+const KeptRecords& BatchRewriter::keep(std::span<const StoredRecord> records) {
+  for (const StoredRecord& record : records) {
+    is_kept_[record.index] = true;
+    kept_.max_timestamp_ms = kept_.empty() ? record.timestamp_ms : std::max(kept_.max_timestamp_ms, record.timestamp_ms);
+    kept_.bytes += record.bytes.size();
+    ++kept_.count;
+  }
+  return kept_;
+}
+
+void BatchRewriter::append_kept(std::int64_t timestamp_shift, ByteBuffer& to) {
+  const std::uint8_t* begin = stored_.data();
+  for (const bool is_kept : is_kept_) {
+    std::int32_t length = 0;
+    const std::uint8_t* const body = read_varint(begin, unread_, length);
+    SQUALL_ASSERT(body != nullptr, "the record has been parsed");
+    if (is_kept) append_record(ByteView{begin, body + length}, timestamp_shift, to);
+    begin = body + length;
+  }
 }
 
 // A record is: length, attributes, timestamp delta, and a rest that does not depend on the base timestamp.
@@ -80,7 +114,7 @@ void BatchRewriter::append_record(ByteView record, std::int64_t timestamp_shift,
   to.insert(to.end(), rest, end);
 }
 
-ByteView BatchRewriter::with_records(const protocol::RecordBatchView& batch, std::span<const StoredRecord> records,
+ByteView BatchRewriter::with_records(const protocol::RecordBatchView& batch, const KeptRecords& records,
                                      std::optional<std::int64_t> new_horizon_ms) {
   const ByteView old_header = batch.bytes().first(protocol::batch_header_bytes);
   batch_.assign(old_header.begin(), old_header.end());
@@ -95,16 +129,15 @@ ByteView BatchRewriter::with_records(const protocol::RecordBatchView& batch, std
       store_be(batch_.data() + batch_field::base_timestamp, *new_horizon_ms);
       shift = wrapping_add(batch.base_timestamp_ms(), -*new_horizon_ms);
     }
-    store_be(batch_.data() + batch_field::max_timestamp,
-             std::ranges::max(records, {}, &StoredRecord::timestamp_ms).timestamp_ms);
+    store_be(batch_.data() + batch_field::max_timestamp, records.max_timestamp_ms);
     const bool is_compressed = batch.codec() != protocol::Codec::none;
     payload_.clear();
-    for (const StoredRecord& record : records) append_record(record.bytes, shift, is_compressed ? payload_ : batch_);
+    append_kept(shift, is_compressed ? payload_ : batch_);
     if (is_compressed) compressor_.compress(batch.codec(), payload_, batch_);
   }
   store_be(batch_.data() + batch_field::length, static_cast<std::int32_t>(batch_.size() - protocol::batch_overhead_bytes));
   store_be(batch_.data() + batch_field::attributes, static_cast<std::uint16_t>(attributes));
-  store_be(batch_.data() + batch_field::record_count, static_cast<std::int32_t>(records.size()));
+  store_be(batch_.data() + batch_field::record_count, records.count);
   store_be(batch_.data() + batch_field::crc, crc32c(ByteView{batch_}.subspan(batch_field::attributes)));
   return batch_;
 }

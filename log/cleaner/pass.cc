@@ -129,7 +129,10 @@ class CleaningPass {
       if (has_updates) {
         const std::vector<StoredRecord>* const records = rewriter.read(*batch, map_);
         if (records == nullptr) return unreadable(*batch);
-        if (!map_records(*records)) return false;
+        while (!records->empty()) {
+          if (!map_records(*records)) return false;
+          if (!rewriter.read_more(map_)) return unreadable(*batch);
+        }
       }
       if (auto done = account(*batch, has_updates ? rewriter.decompressed_bytes() : 0, 0); !done) {
         return std::unexpected(done.error());

@@ -173,6 +173,26 @@ TEST_F(TransactionIndexTest, VerifyReportsAWrongIndexAndItsRemedyWorks) {
   });
 }
 
+TEST_F(CleanerTest, ReadsALargeBatchInChunks) {
+  constexpr std::size_t count = (2 * BatchRewriter::chunk_records) + 10;
+  std::string text = "first=1 deleted";
+  for (std::size_t i = 2; i < count; ++i) text += fmt::format(" {}={}", i == 1500 ? "middle" : "a", i);
+  with_table([&](Log& log) {
+    put(log, text, {.codec = protocol::Codec::lz4});
+    close_segment(log);
+    const ByteBuffer bytes = disk_.file(path(segment_file_name(Offset{0}, log_suffix)))->cached;
+    Random random{1};
+    const OffsetMap map{Offset{0}, 4'000, 900'000, random};
+    BatchRewriter rewriter;
+    EXPECT_EQ(rewriter.read(protocol::RecordBatchView{bytes}, map)->size(), BatchRewriter::chunk_records);
+    EXPECT_TRUE(clean());
+    EXPECT_EQ(contents(log), fmt::format("0:first=1 1:deleted 1500:middle=1500 {0}:a={0}", count - 1));
+    wait_ms(2'000);
+    EXPECT_TRUE(touch_and_clean(log));
+    EXPECT_EQ(contents(log), fmt::format("0:first=1 1500:middle=1500 {0}:a={0}", count - 1));
+  });
+}
+
 TEST_F(CleanerTest, PausesDuringAMoveAndContinuesInTheNewDirectory) {
   dirs_ = {"/d1", "/d2"};
   with_table([&](Log& log) {

@@ -94,10 +94,11 @@ void TransactionCheck::add(const protocol::RecordBatchView& batch) {
     return;
   }
   const auto commit = last_commits_.find(marker->producer_id);
-  aborts_[marker->offset] = {.producer = marker->producer_id,
-                             .last_commit = commit == last_commits_.end() ? no_offset : commit->second,
-                             .first_record = ended.empty() ? std::nullopt : std::optional{ended.mapped()},
-                             .last_stable_max = last_stable_after(open_, marker->offset)};
+  aborts_[marker->offset] = {
+      .producer = marker->producer_id,
+      .last_commit = commit == last_commits_.end() ? no_offset : commit->second,
+      .first_record = ended.empty() ? std::nullopt : std::optional{ended.mapped()},
+      .first_open = open_.empty() ? std::nullopt : std::optional{last_stable_after(open_, marker->offset)}};
 }
 
 bool TransactionCheck::has_open_transaction_below(Offset offset) const {
@@ -113,7 +114,9 @@ bool TransactionCheck::compare(const TransactionIndex& index, Offset read_end, O
     const auto found = unmatched.extract(entry.last_offset);
     if (found.empty()) return false;
     const Abort& abort = found.mapped();
-    if (entry.producer_id != abort.producer || entry.last_stable_offset > abort.last_stable_max) return false;
+    // A Kafka follower can store the start of a later transaction from the same append.
+    const Offset last_stable_max = abort.first_open.value_or(std::max(entry.last_offset + 1, segment_end - 1));
+    if (entry.producer_id != abort.producer || entry.last_stable_offset > last_stable_max) return false;
     if (entry.first_offset <= abort.last_commit || entry.first_offset > abort.first_record.value_or(entry.last_offset))
       return false;
   }

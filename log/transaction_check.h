@@ -35,7 +35,7 @@ class TransactionCheck {
     ProducerId producer = no_producer;
     Offset last_commit = no_offset;
     std::optional<Offset> first_record;  // without one, the entry is optional
-    Offset last_stable_max = no_offset;
+    std::optional<Offset> first_open;    // of the other producers' transactions
   };
 
   Offset log_start_;

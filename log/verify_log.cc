@@ -152,13 +152,14 @@ class LogVerifier {
       const bool fits = index && matched == index->entries().size() &&
                         (matched == 0 || base + index->entries().back().relative_offset < check->end);
       if (!fits) add_bad_file(stem + std::string{index_suffix}, "bad-index");
-      check_other_indexes(stem, base, check->end, max_timestamp_ms);
+      check_time_index(stem, base, check->end, max_timestamp_ms);
+      check_transaction_index(stem + std::string{transaction_index_suffix}, base, check->end, next);
     }
     const bool ends_in_flaw = !check->flaws.empty() && check->flaws.back().end_position == *size;
     return ends_in_flaw ? std::nullopt : std::optional{check->end};
   }
 
-  void check_other_indexes(const std::string& stem, Offset base, Offset end, std::int64_t max_timestamp_ms) {
+  void check_time_index(const std::string& stem, Offset base, Offset end, std::int64_t max_timestamp_ms) {
     const std::string times_path = stem + std::string{time_index_suffix};
     if (const auto bytes = read(times_path)) {
       const auto times = TimeIndex::decode(without_zero_entries(*bytes, TimeIndex::entry_bytes));
@@ -167,14 +168,13 @@ class LogVerifier {
       };
       if (!times || !std::ranges::all_of(times->entries(), fits)) add_bad_file(times_path, "bad-index");
     }
-    check_transaction_index(stem + std::string{transaction_index_suffix}, base, end);
   }
 
-  void check_transaction_index(const std::string& path, Offset base, Offset end) {
+  void check_transaction_index(const std::string& path, Offset base, Offset end, std::optional<Offset> next) {
     const auto bytes = read_file(world_, path);
     if (!bytes) return report_.add_unreadable(path, bytes.error());
     const auto index = *bytes ? TransactionIndex::decode(**bytes, base) : TransactionIndex{};
-    if (index && transactions_.compare(*index, end, end)) {
+    if (index && transactions_.compare(*index, next.value_or(end), next.value_or(end))) {
       checked_end_ = end;
       return;
     }

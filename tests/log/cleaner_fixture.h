@@ -5,6 +5,7 @@
 
 #include <map>
 #include <set>
+#include <sstream>
 
 #include "log/cleaner/batch_rewrite.h"
 #include "log/validation.h"
@@ -143,6 +144,62 @@ class CleanerFixture : public LogFixture {
   CleanerSettings settings_{.workers = 0};
   std::int64_t wall_ms_ = 0;  // added to the wall clock at each boot
   LogManager* manager_ = nullptr;
+};
+
+class CleanerTest : public CleanerFixture {
+ protected:
+  // One batch: "a=1 b" sets `a` and deletes `b`.
+  void put(Log& log, std::string_view text, const protocol::BatchOptions& options = {}) {
+    std::vector<KeyedRecord> records;
+    std::istringstream words{std::string{text}};
+    for (std::string word; words >> word;) {
+      const std::size_t equals = word.find('=');
+      records.push_back({.key = word.substr(0, equals),
+                         .value = equals == std::string::npos ? std::nullopt : std::optional{word.substr(equals + 1)},
+                         .timestamp_ms = to_ms(world_->wall_now())});
+    }
+    ByteBuffer bytes = make_keyed_batch(records, options);
+    ASSERT_TRUE(log.append(bytes, epoch_, AppendOrigin::client).has_value());
+  }
+  static protocol::BatchOptions by(std::int64_t producer, std::int32_t sequence, bool transactional = true) {
+    return {.transactional = transactional,
+            .producer_id = ProducerId{producer},
+            .producer_epoch = ProducerEpoch{0},
+            .base_sequence = sequence};
+  }
+  static void close_segment(Log& log) {
+    ASSERT_TRUE(log.roll().has_value());
+    log.update_high_watermark(log.log_end_offset());
+  }
+  // Gives the next pass something to do.
+  bool touch_and_clean(Log& log) {
+    put(log, "z=z");
+    close_segment(log);
+    return clean();
+  }
+  static std::string contents(Log& log) {
+    std::string text;
+    for (const auto& [offset, record] : read_committed(log)) {
+      if (record.key == "z") continue;
+      text += fmt::format("{}{}:{}{}", text.empty() ? "" : " ", offset, record.key, record.value ? "=" + *record.value : "");
+    }
+    return text;
+  }
+  static std::int64_t marker_count(Log& log) {
+    return std::ranges::count_if(all_batches(log, log.log_start_offset()), &BatchInfo::control);
+  }
+  std::string stored_checkpoint() { return std::string{as_text(disk_.file("/d1/cleaner-offset-checkpoint")->cached)}; }
+  std::uint64_t counter(const std::string& name) { return world_->metrics().counter("squall_broker_cleaner_" + name).value; }
+  void expire_producers(Log& log) { (void)log.state().producers.remove_expired(to_ms(world_->wall_now()), 0); }
+  // Two segments, of which the second replaces half of the first.
+  void put_two_versions(Log& log) {
+    put(log, "a=1 b=1");
+    close_segment(log);
+    put(log, "a=2");
+    close_segment(log);
+  }
+
+  LeaderEpoch epoch_{0};
 };
 
 }  // namespace squall::log

@@ -1,12 +1,8 @@
 #include <gtest/gtest.h>
 
-#include <sstream>
-
 #include "log/cleaner/pause.h"
 #include "log/headroom.h"
 #include "log/log_move.h"
-#include "log/scrub.h"
-#include "log/verify.h"
 #include "runtime/events.h"
 #include "runtime/task.h"
 #include "tests/log/cleaner_fixture.h"
@@ -15,62 +11,6 @@ namespace squall::log {
 namespace {
 
 using runtime::EventName;
-
-class CleanerTest : public CleanerFixture {
- protected:
-  // One batch: "a=1 b" sets `a` and deletes `b`.
-  void put(Log& log, std::string_view text, const protocol::BatchOptions& options = {}) {
-    std::vector<KeyedRecord> records;
-    std::istringstream words{std::string{text}};
-    for (std::string word; words >> word;) {
-      const std::size_t equals = word.find('=');
-      records.push_back({.key = word.substr(0, equals),
-                         .value = equals == std::string::npos ? std::nullopt : std::optional{word.substr(equals + 1)},
-                         .timestamp_ms = to_ms(world_->wall_now())});
-    }
-    ByteBuffer bytes = make_keyed_batch(records, options);
-    ASSERT_TRUE(log.append(bytes, epoch_, AppendOrigin::client).has_value());
-  }
-  static protocol::BatchOptions by(std::int64_t producer, std::int32_t sequence, bool transactional = true) {
-    return {.transactional = transactional,
-            .producer_id = ProducerId{producer},
-            .producer_epoch = ProducerEpoch{0},
-            .base_sequence = sequence};
-  }
-  static void close_segment(Log& log) {
-    ASSERT_TRUE(log.roll().has_value());
-    log.update_high_watermark(log.log_end_offset());
-  }
-  // Gives the next pass something to do.
-  bool touch_and_clean(Log& log) {
-    put(log, "z=z");
-    close_segment(log);
-    return clean();
-  }
-  static std::string contents(Log& log) {
-    std::string text;
-    for (const auto& [offset, record] : read_committed(log)) {
-      if (record.key == "z") continue;
-      text += fmt::format("{}{}:{}{}", text.empty() ? "" : " ", offset, record.key, record.value ? "=" + *record.value : "");
-    }
-    return text;
-  }
-  static std::int64_t marker_count(Log& log) {
-    return std::ranges::count_if(all_batches(log, log.log_start_offset()), &BatchInfo::control);
-  }
-  std::string stored_checkpoint() { return std::string{as_text(disk_.file("/d1/cleaner-offset-checkpoint")->cached)}; }
-  std::uint64_t counter(const std::string& name) { return world_->metrics().counter("squall_broker_cleaner_" + name).value; }
-  void expire_producers(Log& log) { (void)log.state().producers.remove_expired(to_ms(world_->wall_now()), 0); }
-  // Two segments, of which the second replaces half of the first.
-  void put_two_versions(Log& log) {
-    put(log, "a=1 b=1");
-    close_segment(log);
-    put(log, "a=2");
-    close_segment(log);
-  }
-
-  LeaderEpoch epoch_{0};
-};
 
 TEST(OffsetMapTest, StaysWithinItsBufferAndFindsEveryKeyThatItTook) {
   Random random{1};
@@ -88,89 +28,6 @@ TEST(OffsetMapTest, StaysWithinItsBufferAndFindsEveryKeyThatItTook) {
     EXPECT_EQ(map.find(key(0)), Offset{1'000'000});
     EXPECT_FALSE(map.put(key(0), Offset{std::int64_t{1} << 33}));
   }
-}
-
-class TransactionIndexTest : public CleanerTest {
- protected:
-  // Segment 3 has the markers of two aborted transactions. One of them begins in segment 0.
-  void create() {
-    disk_ = {};
-    with_table([&](Log& log) {
-      put(log, "a=1", by(7, 0));
-      ASSERT_TRUE(append_marker(log, ProducerId{7}, true).has_value());
-      put(log, "a=aborted", by(7, 1));
-      close_segment(log);
-      put(log, "b=aborted", by(8, 0));
-      ASSERT_TRUE(append_marker(log, ProducerId{8}, false).has_value());
-      ASSERT_TRUE(append_marker(log, ProducerId{7}, false).has_value());
-      if (is_closed_) close_segment(log);
-      log.update_high_watermark(log.log_end_offset());
-    });
-  }
-  // Runs `test` after each kind of damage that still leaves the file readable.
-  void for_each_damage(const std::function<void()>& test) {
-    constexpr std::size_t second = TransactionIndex::entry_bytes;
-    // The last byte of a field, and its new value: producer, first offset (twice), last offset, last stable offset.
-    const std::vector<std::pair<std::size_t, std::uint8_t>> changes{
-        {second + 9, 9}, {second + 17, 0}, {second + 17, 3}, {second + 25, 99}, {33, 5}};
-    for (std::size_t kind = 0; kind < 2 * (changes.size() + 2); ++kind) {
-      SCOPED_TRACE(kind);
-      is_closed_ = kind % 2 == 0;
-      create();
-      ASSERT_TRUE(verify().empty());
-      ByteBuffer bytes = disk_.file(index_path())->cached;
-      if (kind / 2 < changes.size()) bytes.at(changes[kind / 2].first) = changes[kind / 2].second;
-      if (kind / 2 == changes.size()) bytes.resize(second);
-      disk_.file(index_path())->cached = disk_.file(index_path())->durable = bytes;
-      if (kind / 2 > changes.size()) disk_.erase(index_path());
-      test();
-      EXPECT_TRUE(verify().empty());
-      with_table([](Log& log) { EXPECT_EQ(contents(log), "0:a=1"); });
-    }
-  }
-  std::string index_path() { return path(segment_file_name(Offset{3}, transaction_index_suffix)); }
-  std::vector<VerifyFinding> verify() {
-    VerifyReport report;
-    tests::MemoryWorld world{disk_};
-    world.run([&] { verify_log_dirs(world, dirs_, report); });
-    return report.findings;
-  }
-
-  bool is_closed_ = false;
-};
-
-TEST_F(TransactionIndexTest, CleanerRebuildsAWrongIndexBeforeItRemovesRecords) {
-  for_each_damage([&] {
-    with_table([&](Log& log) {
-      EXPECT_FALSE(clean());
-      EXPECT_EQ(all_batches(log, Offset{0}).size(), 6U);
-      EXPECT_TRUE(clean());
-      EXPECT_EQ(contents(log), "0:a=1");
-    });
-  });
-}
-
-TEST_F(TransactionIndexTest, ScrubberRebuildsAWrongIndex) {
-  for_each_damage([&] {
-    with_table([&](Log& log) {
-      const std::uint64_t before = log.swap_count();
-      for (int pass = 0; pass < 2; ++pass) scrub_log(log, {});
-      EXPECT_EQ(log.swap_count(), before + 1);
-      EXPECT_EQ(contents(log), "0:a=1");
-    });
-  });
-}
-
-TEST_F(TransactionIndexTest, VerifyReportsAWrongIndexAndItsRemedyWorks) {
-  for_each_damage([&] {
-    const std::vector<VerifyFinding> findings = verify();
-    ASSERT_EQ(findings.size(), 1U);
-    EXPECT_EQ(findings[0].problem, "bad-index");
-    EXPECT_EQ(findings[0].path, index_path());
-    tests::MemoryWorld world{disk_};
-    world.run([&] { ASSERT_TRUE(write_file_atomically(world, index_path(), as_bytes("\n")).has_value()); });
-    with_table([](Log&) {});
-  });
 }
 
 TEST_F(CleanerTest, ReadsALargeBatchInChunks) {

@@ -143,7 +143,9 @@ std::vector<std::shared_ptr<LogDir>> ManagerState::close_logs() {
       const std::shared_ptr<Log>& held = open[next++];
       LogState& log = held->state();
       log.background.close_and_wait();
-      if (!close_cleanly(log)) unclean.push_back(log.dir);
+      // The topic's cleanup policy never became known. Only a start without the marker finds the gap again.
+      const bool has_unchecked_gap = log.dir->take_tail_gap(log.partition).has_value();
+      if (!close_cleanly(log) || has_unchecked_gap) unclean.push_back(log.dir);
     }
   };
   const std::size_t fibers = fibers_for_a_thread * static_cast<std::size_t>(options.recovery_fibers_per_dir) * dirs.size();

@@ -102,12 +102,14 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
   if (!found) return log.failed(found.error(), "truncate");
   const std::uint64_t position = *found ? (*found)->position : segment->size();
   Offset end = *found ? std::min(offset, (*found)->base_offset) : offset;
-  // The log must not end in a gap: the next start would find less than its recovery point.
-  if (log.config->cleanup_compact || log.dir->cleaned_end(log.partition)) {
+  // The log must not end in a gap: the next start would find less than its recovery point. If the gap comes from a corrupt
+  // base offset, the follower would also never fetch the records that it removes here.
+  const bool shows_gap = position == 0 || !*found || (*found)->base_offset > offset;
+  if (shows_gap || log.config->cleanup_compact || log.dir->cleaned_end(log.partition)) {
     const auto kept_end = segment->end_offset_before(position);
     if (!kept_end) return log.failed(kept_end.error(), "truncate");
     if (*kept_end < end) reached<"cleaner: a log is truncated in a gap">();
-    end = *kept_end;
+    end = std::min(end, *kept_end);
   }
   const auto at = std::ranges::find(log.segments, segment);
   const auto index = static_cast<std::size_t>(at - log.segments.begin());

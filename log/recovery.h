@@ -100,7 +100,7 @@ struct RecoveryReport {
   std::vector<RecoveryCase> cases;  // the rows that applied, each once, in the order they were found
   std::uint64_t bytes_cut = 0;
   std::optional<Damage> corrupt;  // spans the batches of row 10
-  // The log's last batch, if it alone follows a gap. Unless the topic is compacted, its base offset is corrupt.
+  // The last batches, if each follows a gap or a gap skips the recovery point. Only compaction or corruption causes that.
   std::optional<Damage> tail_gap;
   std::vector<Damage> vanished;  // segments of row 4 that no deletion explains, and that a later one follows
 

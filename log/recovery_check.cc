@@ -95,7 +95,9 @@ enum class Found : std::uint8_t { whole, cut, broken };
 // Checks the base offset and the leader epoch, which the CRC does not cover.
 class HeaderCheck {
  public:
-  explicit HeaderCheck(const LeaderEpochs& epochs) : has_checkpoint_{!epochs.entries().empty()}, latest_{epochs.latest()} {}
+  // `batch_end` is an offset at which a batch is known to end, or 0.
+  HeaderCheck(const LeaderEpochs& epochs, Offset batch_end)
+      : has_checkpoint_{!epochs.entries().empty()}, latest_{epochs.latest()}, batch_end_{batch_end} {}
 
   // An epoch is checkpointed before its first batch, and is removed only if its batches are about to be truncated.
   [[nodiscard]] bool has_unknown_epoch(const protocol::RecordBatchView& batch) const {
@@ -107,17 +109,27 @@ class HeaderCheck {
   }
   void accept(const BatchInfo& batch, Offset expected) {
     last_gap_.reset();
-    if (batch.base_offset == expected) return;
+    if (gaps_) gaps_->to = batch.next_offset();
+    if (batch.base_offset == expected) {
+      resumes_after_gap_ = gaps_.has_value();
+      return;
+    }
     last_gap_ = Damage{.kind = DamageKind::corrupt_batch, .from = expected, .to = batch.next_offset()};
-    ++gaps_;
+    if (!gaps_) gaps_ = last_gap_;
+    skips_batch_end_ = skips_batch_end_ || (expected < batch_end_ && batch_end_ < batch.next_offset());
   }
-  [[nodiscard]] std::optional<Damage> tail_gap() const { return gaps_ == 1 ? last_gap_ : std::nullopt; }
+  [[nodiscard]] std::optional<Damage> tail_gap() const {
+    return !resumes_after_gap_ || skips_batch_end_ ? gaps_ : std::nullopt;
+  }
 
  private:
   bool has_checkpoint_;
   LeaderEpoch latest_;
+  Offset batch_end_;
   std::optional<Damage> last_gap_;  // from the expected offset to the end of the previous batch
-  std::uint64_t gaps_ = 0;
+  std::optional<Damage> gaps_;      // from the first gap to the end of the previous batch
+  bool resumes_after_gap_ = false;
+  bool skips_batch_end_ = false;
 };
 
 // Rows 7, 8, 10 and 11 for one segment. `next`: the first offset that the segment may hold; afterwards, its end.
@@ -243,7 +255,8 @@ std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, Recov
 std::expected<void, LogError> check_segments(LogState& log, std::size_t first, Offset recovery_point, RecoveryReport& report) {
   const bool epochs_known = !log.epochs.entries().empty();
   Offset next = log.segments[first]->base_offset();
-  HeaderCheck headers{log.epochs};
+  // The cleaner may have removed the batch that ended at the recovery point.
+  HeaderCheck headers{log.epochs, log.dir->cleaned_end(log.partition) ? Offset{0} : recovery_point};
   std::size_t keep = log.segments.size();
   for (std::size_t i = first; i < keep; ++i) {
     Segment& segment = *log.segments[i];

@@ -235,6 +235,46 @@ TEST_F(ScrubTest, StartDoesNotAdoptACorruptEpochOrBaseOffset) {
   with_log([&](Log& log) { EXPECT_EQ(damage_of(log).value_or(Damage{}).from, Offset{16}); });
 }
 
+TEST_F(ScrubTest, StartFindsTwoCorruptBaseOffsetsAtTheEnd) {
+  with_log(fill);
+  const ByteBuffer intact = disk_.file(segment(12))->cached;
+  // With equal masks, the two batches stay adjacent.
+  for (const unsigned mask : {1U, 2U}) {
+    ByteBuffer& stored = disk_.file(segment(12))->cached;
+    stored = intact;
+    stored[batch_bytes_ + 6] ^= 1U;
+    stored[(2 * batch_bytes_) + 6] ^= static_cast<std::uint8_t>(mask);
+    with_log([&](Log& log) {
+      EXPECT_EQ(damage_of(log), (Damage{.kind = DamageKind::corrupt_batch, .from = Offset{14}, .to = log.log_end_offset()}));
+      forget_damage(log);
+    });
+  }
+}
+
+TEST_F(ScrubTest, GapAtTheEndIsFoundAfterAStopThatPrecedesItsCheck) {
+  with_log(fill);
+  disk_.file(segment(12))->cached[(2 * batch_bytes_) + 6] ^= 1U;
+  disk_.erase(dirs_.front() + "/" + std::string{clean_shutdown_name});
+  with_log([](Log& log) { EXPECT_EQ(damage_of(log), std::nullopt); });
+  with_log([](Log& log) {
+    check_tail_gap(log);
+    EXPECT_EQ(damage_of(log), (Damage{.kind = DamageKind::corrupt_batch, .from = Offset{16}, .to = Offset{274}}));
+  });
+}
+
+TEST_F(ScrubTest, TruncationAtACorruptBaseOffsetLeavesNoHole) {
+  with_log(fill);
+  for (const std::int64_t batch : {1, 0}) {
+    with_log([&](Log& log) {
+      const std::int64_t base = 6 * batch;
+      disk_.file(segment(base))->cached[(static_cast<std::size_t>(batch) * batch_bytes_) + 6] ^= 1U;
+      const Offset intact_end{base + (2 * batch)};
+      EXPECT_EQ(log.truncate_to(intact_end + 2), intact_end);
+      EXPECT_EQ(log.log_end_offset(), intact_end);
+    });
+  }
+}
+
 TEST_F(ScrubTest, IndexesOfADeletedSegmentAreNoDamage) {
   with_log(fill);
   tests::MemoryWorld world{disk_};

@@ -38,6 +38,15 @@ void await_producers(ActiveRun& run) {
   });
 }
 
+// A partition that cannot be repaired may accept no write. A producer then exits only when its last records have expired.
+Duration producer_stop_limit(const RunContext& context) {
+  Duration expiry{};
+  if (!context.atlas.lost_partitions().empty()) {
+    for (const WorkloadPlan& workload : context.plan.workloads) expiry = std::max(expiry, workload.delivery_timeout);
+  }
+  return stop_limit + expiry;
+}
+
 // With acks=0 or 1 the last records are not committed yet, and the final read must not count them as lost.
 void await_replication(ActiveRun& run) {
   RunContext& context = run.context;
@@ -80,7 +89,7 @@ void end_workloads(ActiveRun& run) {
   // A producer with a backlog gets more time for as long as its records are acknowledged.
   for (bool progressed = true; progressed;) {
     const std::uint64_t acknowledged = context.checks.tally().records_acked;
-    run.driver.run_until("workloads end", context.now() + stop_limit, [&] {
+    run.driver.run_until("workloads end", context.now() + producer_stop_limit(context), [&] {
       return finished(WorkloadKind::produce) && finished(WorkloadKind::admin) && finished(WorkloadKind::znodes) &&
              finished(WorkloadKind::table);
     });

@@ -180,8 +180,10 @@ void add_replication(Draft& draft, const Choices& choices) {
   if (draft.calm) {
     draft.config.millis("replica.fetch.wait.max.ms", draft.share(12)).millis("replica.fetch.backoff.ms", draft.share(6));
   }
-  if (draft.hardware == "laptop" && draft.unit < std::chrono::seconds{1}) {
-    // With one batch per round trip, a follower would never catch up.
+  const bool has_slow_link = draft.hardware == "laptop" && draft.unit < std::chrono::seconds{1};
+  const bool has_slow_sync = draft.hardware == "hdd-1g" && draft.unit < std::chrono::seconds{4};
+  if (has_slow_link || has_slow_sync) {
+    // With one batch per round trip or per sync, a follower would never catch up.
     for (const char* limit : {"replica.fetch.max.bytes", "replica.fetch.response.max.bytes"})
       draft.config.number(limit, draft.size(choices, limit, 2048, 1 << 16));
   }

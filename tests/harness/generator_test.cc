@@ -119,6 +119,23 @@ TEST(Generator, StorageFocusDamagesDataInEveryScenario) {
   }
 }
 
+TEST(Generator, FollowersOnSlowDisksFetchSeveralBatchesPerSync) {
+  const auto value_of = [](const std::string& text, const std::string& key) {
+    const std::string start = "\"" + key + "\" = ";
+    const std::size_t at = text.find(start);
+    return at == std::string::npos ? std::int64_t{1} << 20U : std::int64_t{std::stoll(text.substr(at + start.size()))};
+  };
+  int checked = 0;
+  for (std::uint64_t seed = 1; seed <= 600; ++seed) {
+    const std::string text = generate({seed, seed}).text;
+    if (!text.contains("hdd-1g") || value_of(text, "broker.session.timeout.ms") >= 4000) continue;
+    ++checked;
+    EXPECT_GE(value_of(text, "replica.fetch.response.max.bytes"), 2048) << seed;
+    EXPECT_GE(value_of(text, "replica.fetch.max.bytes"), 2048) << seed;
+  }
+  EXPECT_GT(checked, 0);
+}
+
 TEST(Generator, CompactionAndTransactionFocusHaveTheirWorkloadInEveryScenario) {
   for (const auto& [required, workload] :
        {std::pair{RequiredFeature::compaction, "\ntable = "}, {RequiredFeature::transactions, "\ntransactions = "}}) {

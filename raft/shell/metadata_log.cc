@@ -198,13 +198,14 @@ MetadataLogResult<std::vector<CommittedBatch>> MetadataLog::read_records(Offset 
   RecordBatchView batch;
   protocol::Compressor compressor;
   ByteBuffer scratch;
+  Offset next = from;
   const auto broken = [&](std::string_view why) {
     return std::unexpected(
         fmt::format("{}: the batch at offset {} is corrupt: {}; restore the directory from a backup, or see `squall-broker "
                     "repair-metadata --help`",
-                    state.options.dir, batch.base_offset(), why));
+                    state.options.dir, next, why));
   };
-  for (Offset next = from; cursor.next(batch); next = batch.next_offset()) {
+  for (; cursor.next(batch); next = batch.next_offset()) {
     if (const auto valid = batch.validate(); !valid) return broken(to_string(valid.error()));
     // The CRC covers neither the base offset nor the epoch.
     const bool continues =

@@ -381,6 +381,23 @@ TEST_F(MetadataLogTest, AFlippedBitInWhatWasFlushedASecondAgoIsNoTornTail) {
       End::crash);
 }
 
+TEST_F(MetadataLogTest, ReadReportsTheOffsetOfABatchWithACorruptFrame) {
+  with_log([&](MetadataLog& log) {
+    append(log, joined({records_batch(0, 1, 3), records_batch(3, 1, 3)}));
+    // The second batch's length and magic.
+    for (const std::size_t at : {8U, 11U, 16U}) {
+      std::uint8_t& byte = disk_.file(path("00000000000000000000.log"))->cached[records_batch(0, 1, 3).size() + at];
+      byte ^= 0x40U;
+      for (const Offset from : {Offset{0}, Offset{3}}) {
+        const auto batches = log.read_records(from, Offset{6}, 1 << 20);
+        ASSERT_FALSE(batches.has_value());
+        EXPECT_THAT(batches.error(), testing::HasSubstr("the batch at offset 3 is corrupt"));
+      }
+      byte ^= 0x40U;
+    }
+  });
+}
+
 TEST_F(MetadataLogTest, TheRecoveryPointIsKeptOnceASecondHoweverOftenTheLogIsFlushed) {
   with_log(
       [&](MetadataLog& log) {

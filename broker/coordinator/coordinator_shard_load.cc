@@ -31,21 +31,27 @@ bool CoordinatorShard::replay_log(Offset end) {
   const log::CleaningPause pause{partition_->log()};
   Offset next = partition_->log().log_start_offset();
   ByteBuffer bytes;
+  // No CRC covers a base offset. A corrupt one must not make the load skip batches, so it fails until the batch is repaired.
+  Offset lowest_base{0};  // the log start may lie inside the first batch
+  log::FileRange replayed;
   while (next < end) {
     if (!leads()) return false;
     const auto read = partition_->log().read(next, {.max_bytes = load_bytes, .upper_bound = end, .min_one_message = true});
     if (!read || read->range.bytes == 0) return false;
+    if (read->range.file == replayed.file && read->range.position != replayed.position + replayed.bytes) return false;
     bytes.resize(static_cast<std::size_t>(read->range.bytes));
     const auto got = runtime::pread_full(*read->range.file, bytes, read->range.position);
     if (!got || *got < bytes.size()) return false;
     protocol::BatchCursor cursor{bytes};
     const Offset before = next;
+    replayed = {read->range.file, read->range.position, 0};
     for (protocol::RecordBatchView batch; cursor.next(batch);) {
-      if (!batch.validate()) return false;
-      next = batch.next_offset();
+      if (!batch.validate() || batch.base_offset() < lowest_base || batch.next_offset() > read->range_bound) return false;
+      next = lowest_base = batch.next_offset();
+      replayed.bytes += batch.size_bytes();
       replay_batch(batch);
     }
-    if (next == before) return false;
+    if (next <= before) return false;
     world_.yield();  // lets other requests run during a long load
   }
   return true;

@@ -138,6 +138,34 @@ void with_shard(const std::function<void(Replica&, CounterShard&)>& test) {
 
 CounterShard::Outcome error(ErrorCode code) { return std::unexpected(code); }
 
+TEST(CoordinatorShard, LoadWaitsForTheRepairOfACorruptBaseOffset) {
+  for (const std::int64_t corrupt : {0, 1}) {
+    with_shard([&](Replica& replica, CounterShard& old) {
+      for (int i = 0; i < 2; ++i) replica.send([&] { return old.add(3); });
+      replica.follower_catches_up();
+      const auto read =
+          replica.partition->log().read(Offset{corrupt}, {.max_bytes = 1, .upper_bound = Offset{2}, .min_one_message = true});
+      ASSERT_TRUE(read.has_value());
+      const auto store_base = [&](std::int64_t base) {
+        ByteBuffer bytes(sizeof base);
+        store_be(bytes.data(), base);
+        ASSERT_TRUE(runtime::pwrite_all(*read->range.file, bytes, read->range.position).has_value());
+      };
+      store_base(corrupt + 1);
+      replica.elect(NodeId{1});
+      replica.elect(NodeId{0});
+      const auto shard = replica.start_shard();
+      replica.settle();
+      EXPECT_EQ(*replica.send([&] { return shard->read(); }), error(ErrorCode::coordinator_load_in_progress));
+      store_base(corrupt);
+      runtime::sleep_for(replica.world, 2s);
+      replica.follower_catches_up();
+      EXPECT_EQ(*replica.send([&] { return shard->read(); }), CounterShard::Outcome{6});
+      shard->stop();
+    });
+  }
+}
+
 TEST(CoordinatorShard, RepliesWaitUntilTheirRecordsAreReplicated) {
   with_shard([](Replica& replica, CounterShard& shard) {
     const auto added = replica.send([&] { return shard.add(3); });

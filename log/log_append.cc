@@ -178,6 +178,7 @@ std::expected<AppendInfo, AppendError> append_in_turn(Log& self, MutableBytes by
   LogState& log = self.state();
   const std::lock_guard turn{log.writing};
   if (const auto usable = log.usable(); !usable) return refuse(usable.error());
+  if (log.needs_replay) return refuse(LogError::corrupt_message);
   const std::int64_t now_ms = to_ms(log.world.wall_now());
   const LogConfigRef config = log.config;  // may change meanwhile
   const ValidationRequest request{origin, config.get(), now_ms, log.log_end, epoch};
@@ -319,6 +320,7 @@ std::expected<void, LogError> LogState::start_segment(Offset base) {
 }
 
 std::expected<void, LogError> LogState::roll(const std::shared_ptr<Log>& self, Offset base) {
+  if (needs_replay) return std::unexpected(LogError::corrupt_message);
   const std::shared_ptr<Segment> sealed = segments.back();
   if (sealed->base_offset() == base) {
     SQUALL_ASSERT(sealed->size() == 0, "a segment that begins at the log end is empty");

@@ -153,8 +153,10 @@ std::expected<void, LogError> close_cleanly(LogState& log) {
     if (segment->indexes_durable()) continue;
     if (auto written = segment->write_indexes(true); !written) return log.failed(written.error(), "flush index");
   }
-  if (auto written = log.write_snapshot(log.log_end, encode_producer_snapshot(log.producers.producers())); !written) {
-    return written;
+  // Without a snapshot, the next start replays the producers and finds the corrupt batch.
+  if (!log.needs_replay) {
+    const ByteBuffer snapshot = encode_producer_snapshot(log.producers.producers());
+    if (auto written = log.write_snapshot(log.log_end, snapshot); !written) return written;
   }
   log.names_dirty = true;
   return sync_names(log);

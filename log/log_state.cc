@@ -39,6 +39,7 @@ std::shared_ptr<Segment> LogState::segment_of(Offset offset) const {
 }
 
 Offset LogState::last_stable() const {
+  if (needs_replay) return log_start;
   if (producers.all_stable()) return high_watermark;
   return std::min(high_watermark, std::max(*producers.first_unstable_offset(), log_start));
 }

@@ -62,6 +62,7 @@ struct LogState {
   bool lacks_files = false;           // nothing was ever written to it: see `make_files`
   bool tail_dirty = false;            // a write was cut short by cancellation: bytes may lie beyond the active segment's end
   bool truncating = false;            // `log_end` is lowered, but the segments may still hold batches above it
+  bool needs_replay = false;          // a truncation met a corrupt batch, so `producers` is wrong: see `finish_truncation`
   bool names_dirty = true;            // file names were made that sync_dir has not covered
   bool epochs_dirty = false;          // the checkpoint file lags the memory
   bool snapshots_dirty = false;       // a roll has taken a snapshot of some producers that may not be durable
@@ -123,6 +124,10 @@ struct LogState {
   std::expected<void, LogError> delete_segments(std::size_t first, std::size_t count);  // writing; not the last one left
   void arm_flush_timer(const std::shared_ptr<Log>& self);
 };
+
+// Rebuilds the producer state if a corrupt batch kept a truncation from doing so, and has since been repaired or deleted. Until
+// then the log accepts no append, takes no producer snapshot, and has no stable record. May wait.
+void finish_truncation(LogState& log);
 
 // Puts the end of a closed or deleted log into effect: flush, indexes, snapshot. See LogManager::shutdown.
 std::expected<void, LogError> close_cleanly(LogState& log);

@@ -39,6 +39,19 @@ std::expected<void, LogError> rebuild_producers(LogState& log) {
   return {};
 }
 
+// The records are truncated already, so the log stays readable and can be repaired.
+void wait_for_repair(LogState& log) {
+  log.needs_replay = true;
+  log.world.emit(
+      EventName::log_damaged,
+      {{"partition", log.name()},
+       {"from", log.active().base_offset().value()},
+       {"to", log.log_end.value()},
+       {"reason", "corrupt-batch"},
+       {"remedy",
+        "this replica accepts no records until the scrubber has repaired it; to replace it sooner, restart the broker"}});
+}
+
 // Everything that depends on the log end is brought down to it. First the recovery point, on disk too: what will be written
 // above is not flushed, whatever an old checkpoint says.
 std::expected<void, LogError> lower_ends(LogState& log, Offset end) {
@@ -81,6 +94,7 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
   std::unique_lock turn{log.writing};
   if (const auto usable = log.usable(); !usable) return std::unexpected(usable.error());
   if (offset >= log.log_end) {
+    if (log.needs_replay) return std::unexpected(LogError::corrupt_message);
     // No record goes, but an epoch that begins at the log end and wrote nothing does: a follower that is told to cut here would
     // else ask about that epoch for ever (KIP-279).
     if (offset == log.log_end && log.epochs.truncate_from_end(offset)) {
@@ -119,17 +133,39 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
     return std::unexpected(deleted.error());
   }
   if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "truncate");
-  if (auto cut = segment->truncate_to(position, end); !cut) return log.failed(cut.error(), "truncate");
+  const auto cut = segment->truncate_to(position, end);
+  if (!cut && (cut.error().code == LogError::storage_error || segment->sealed() || segment->size() != position)) {
+    return log.failed(cut.error().io, "truncate");
+  }
   log.not_in_use(segment);
   log.tail_dirty = log.truncating = false;
   // With the old checkpoint, the next start would delete the records that are appended below the old log start.
   if (end < before.log_start) {
     if (auto written = log.dir->checkpoint_log_starts(); !written) return std::unexpected(written.error());
   }
-  if (auto rebuilt = rebuild_producers(log); !rebuilt) return std::unexpected(rebuilt.error());
+  const auto rebuilt = rebuild_producers(log);
+  if (!rebuilt && rebuilt.error() != LogError::corrupt_message) return std::unexpected(rebuilt.error());
   log.check_invariants();
   tell_truncated(log, end, before);
+  if (!cut || !rebuilt) {
+    wait_for_repair(log);
+    return std::unexpected(LogError::corrupt_message);
+  }
+  log.needs_replay = false;
   return end;
+}
+
+void finish_truncation(LogState& log) {
+  if (!log.needs_replay) return;
+  const std::lock_guard turn{log.writing};
+  const std::lock_guard no_swap{log.swapping};
+  if (!log.needs_replay || !log.usable()) return;
+  // This removes no record, but reads the segment's end again.
+  if (auto scanned = log.active().truncate_to(log.active().size(), log.log_end); !scanned) {
+    (void)log.failed(scanned.error(), "truncate");
+    return;
+  }
+  if (rebuild_producers(log)) log.needs_replay = false;
 }
 
 std::expected<void, LogError> Log::truncate_fully_and_start_at(Offset offset) {
@@ -172,6 +208,7 @@ std::expected<void, LogError> Log::truncate_fully_and_start_at(Offset offset) {
   if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "truncate");
   if (auto written = log.dir->checkpoint_log_starts(); !written) return written;
   log.producers.reset({}, offset, to_ms(log.world.wall_now()));
+  log.needs_replay = false;
   if (auto removed = remove_snapshots_above(log, Offset{-1}); !removed) return log.failed(removed.error(), "truncate");
   log.check_invariants();
   tell_truncated(log, offset, before);

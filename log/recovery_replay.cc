@@ -57,7 +57,9 @@ SegmentResult<std::optional<TransactionMarker>> read_marker(Segment& segment, co
   return marker_of(view);
 }
 
-SegmentResult<void> replay_segment(LogState& log, Segment& segment, Offset from, std::int64_t now_ms, bool transactions) {
+// `next` is the lowest offset at which a batch may begin.
+SegmentResult<void> replay_segment(LogState& log, Segment& segment, Offset from, Offset& next, std::int64_t now_ms,
+                                   bool transactions) {
   TransactionIndex index;
   const auto begin = segment.find(from);
   if (!begin) return std::unexpected(begin.error());
@@ -68,6 +70,10 @@ SegmentResult<void> replay_segment(LogState& log, Segment& segment, Offset from,
       const auto more = scanner.next(batch);
       if (!more) return std::unexpected(more.error());
       if (!*more) break;
+      if (batch.base_offset < next || batch.last_offset >= log.log_end) {
+        return std::unexpected(SegmentError{LogError::corrupt_message, runtime::IoError::io_failure});
+      }
+      next = batch.next_offset();
       if (batch.has_producer_data()) {
         const ProducerBatch produced = batch.producer_batch();
         log.producers.update(produced, last_seen_when_loaded(produced.timestamp_ms, now_ms));
@@ -123,11 +129,13 @@ SegmentResult<void> replay_producers(LogState& log, std::int64_t now_ms, std::op
   const auto from = load_snapshot(log, *offsets, transactions_from.value_or(log.log_end), now_ms, report);
   if (!from) return segment_error(from.error());
   const std::vector<std::shared_ptr<Segment>> segments = log.segments;
+  // Kafka may take an empty snapshot at the log start, which can lie inside a batch.
+  Offset next = log.producers.producers().empty() ? Offset{0} : *from;
   for (std::size_t i = 0; i < segments.size(); ++i) {
     const Offset end = i + 1 < segments.size() ? segments[i + 1]->base_offset() : log.log_end;
     const bool transactions = transactions_from && segments[i]->base_offset() >= *transactions_from;
     if (end <= *from && !transactions) continue;
-    if (auto done = replay_segment(log, *segments[i], *from, now_ms, transactions); !done) return done;
+    if (auto done = replay_segment(log, *segments[i], *from, next, now_ms, transactions); !done) return done;
   }
   log.producers.set_end(log.log_end);
   log.producers.check_invariants();

@@ -191,6 +191,7 @@ bool scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
 
 void scrub_log(Log& log, const ScrubHooks& hooks) {
   (void)scrub_segments(log, Offset{0}, Offset{std::numeric_limits<std::int64_t>::max()}, hooks);
+  finish_truncation(log.state());
 }
 
 bool repair_listed_damage(Log& log, const std::function<bool(const ScrubFinding&)>& repair) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
 
 #include "base/crc32c.h"
 #include "protocol/record_batch.h"
@@ -144,6 +145,11 @@ std::expected<void, AppendError> validate(runtime::World& world, MutableBytes by
     if (!valid) return valid;
     batches.push_back(describe(batch, position));
     next = batches.back().next_offset();
+    // A leader reads the batches from one segment, so a wider span means a corrupt base offset, which no CRC covers.
+    if (!is_new && batches.back().last_offset - batches.front().base_offset > std::numeric_limits<std::int32_t>::max()) {
+      return refuse(LogError::corrupt_message, fmt::format("batches at offsets {} and {} cannot come from one segment",
+                                                           batches.front().base_offset, batch.base_offset()));
+    }
     position += batch.size_bytes();
   }
   if (cursor.error()) return refuse(*cursor.error());

@@ -40,7 +40,7 @@ bool is_past_max_lag(Segment& segment, const LogConfig& config, std::int64_t now
 
 bool is_cleanable(const LogState& log) {
   if (!log.config->cleanup_compact || !log.usable() || log.lacks_files || log.truncating) return false;
-  return log.cleaning_pauses == 0 && log.moves_in_progress == 0 && !log.dir->damage_of(log.partition);
+  return log.cleaning_pauses == 0 && log.moves_in_progress == 0 && !log.needs_replay && !log.dir->damage_of(log.partition);
 }
 
 std::optional<CleaningPlan> plan_cleaning(LogState& log) {

@@ -5,6 +5,7 @@
 #include "log/damage.h"
 #include "log/log_dir.h"
 #include "log/verify.h"
+#include "runtime/events.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::log {
@@ -83,6 +84,75 @@ TEST_F(ScrubTest, RepairTakesOnlyTheSameBatches) {
     EXPECT_TRUE(scrub(log).empty());
     ASSERT_TRUE(log.truncate_to(Offset{8}).has_value());
     EXPECT_FALSE(overwrite_flaw(log, findings[0], copy(8, 2, 10))) << "the finding is older than the truncation";
+  });
+}
+
+class CorruptTruncationTest : public ScrubTest {
+ protected:
+  static constexpr std::size_t magic_bit = std::size_t{16} * 8;
+
+  static BatchSpec nth(int index) {
+    return {.records = 2, .producer = ProducerId{7}, .sequence = 2 * index, .transactional = true};
+  }
+  // Appends four batches, and flips a bit of the second. Returns that batch as it was.
+  ByteBuffer fill_and_corrupt(Log& log, std::size_t bit) {
+    for (int i = 0; i < 4; ++i) EXPECT_TRUE(append(log, nth(i)).has_value());
+    (void)log.update_high_watermark(Offset{6});
+    ByteBuffer& stored = disk_.file(segment(0))->cached;
+    const ByteView second = ByteView{stored}.subspan(batch_bytes_, batch_bytes_);
+    ByteBuffer intact{second.begin(), second.end()};
+    stored[batch_bytes_ + (bit / 8)] ^= static_cast<std::uint8_t>(1U << (bit % 8));
+    return intact;
+  }
+};
+
+TEST_F(CorruptTruncationTest, LogAcceptsRecordsAgainAfterTheRepairOfAnyHeaderBit) {
+  for (std::size_t bit = 0; bit < protocol::batch_header_bytes * 8 && !HasFailure(); ++bit) {
+    SCOPED_TRACE(bit);
+    disk_ = {};
+    with_log([&](Log& log) {
+      const ByteBuffer intact = fill_and_corrupt(log, bit);
+      const bool is_truncated = log.truncate_to(Offset{6}).has_value();
+      EXPECT_EQ(log.log_end_offset(), Offset{6});
+      if (is_truncated) return;
+      EXPECT_FALSE(log.truncate_to(Offset{6}).has_value());
+      EXPECT_FALSE(append(log, {.base_offset = Offset{6}}, AppendOrigin::replication).has_value());
+      EXPECT_FALSE(log.roll().has_value());
+      EXPECT_EQ(log.last_stable_offset(), Offset{0});
+      const std::vector<ScrubFinding> findings = scrub(log);
+      ASSERT_EQ(findings.size(), 1U);
+      ASSERT_TRUE(overwrite_flaw(log, findings[0], intact));
+      EXPECT_TRUE(scrub(log).empty());
+      const auto repeated = append(log, nth(2));
+      EXPECT_TRUE(repeated && repeated->duplicate);
+      const auto next = append(log, nth(3));
+      EXPECT_TRUE(next && !next->duplicate && next->first_offset == Offset{6});
+    });
+  }
+}
+
+TEST_F(CorruptTruncationTest, RestartBeforeTheRepairFindsTheLogDamaged) {
+  with_log([&](Log& log) {
+    fill_and_corrupt(log, magic_bit);
+    EXPECT_EQ(log.truncate_to(Offset{6}), std::unexpected(LogError::corrupt_message));
+    EXPECT_EQ(world_->count(runtime::EventName::log_damaged), 1U);
+  });
+  boot([&](LogManager& manager) { EXPECT_TRUE(damage_of(*manager.find(orders)).has_value()); });
+}
+
+TEST_F(ScrubTest, FollowerRejectsBatchesThatNoSegmentCanHold) {
+  with_log([&](Log& log) {
+    const auto replicate = [&](std::int64_t first, std::int64_t second) {
+      ByteBuffer bytes = make_batch({.base_offset = Offset{first}});
+      const ByteBuffer more = make_batch({.base_offset = Offset{second}});
+      bytes.insert(bytes.end(), more.begin(), more.end());
+      return log.append(bytes, LeaderEpoch{0}, AppendOrigin::replication).has_value();
+    };
+    constexpr std::int64_t span = std::int64_t{1} << 31;
+    EXPECT_FALSE(replicate(0, span));
+    EXPECT_EQ(log.size_bytes(), 0U);
+    EXPECT_TRUE(replicate(0, span - 1)) << "compaction can leave such a gap";
+    EXPECT_TRUE(replicate(4 * span, (4 * span) + 1));
   });
 }
 

@@ -1,4 +1,7 @@
 // DescribeTransactions (KIP-664).
+#include <set>
+#include <string_view>
+
 #include "broker/handlers/handler.h"
 #include "broker/transactions/transaction_service.h"
 #include "protocol/messages/describe_transactions.h"
@@ -12,7 +15,9 @@ Disposition handle(RequestContext& context, TransactionService& transactions) {
   if (!context.decode_body(request)) return Disposition::close;
   context.slot.park(context.frame.size());
   protocol::DescribeTransactionsResponse response;
+  std::set<std::string_view> seen;
   for (const std::string& id : request.transactional_ids) {
+    if (!seen.insert(id).second) continue;  // each repeat would copy all the transaction's partitions
     const TransactionResponse outcome = transactions.ask({.id = id, .body = DescribeTransaction{}});
     auto& result = response.transaction_states.emplace_back();
     result.transactional_id = id;

@@ -97,6 +97,15 @@ TEST_F(TransactionMarkerDelivery, LocalAndRemoteLeadersGetOneMarkerPerTransactio
   }
 }
 
+TEST_F(TransactionMarkerDelivery, ARepeatedIdIsDescribedOnce) {
+  cluster.create("orders");
+  EXPECT_THAT(add({"orders"}), testing::ElementsAre(ErrorCode::none));
+  const auto response = ask(protocol::DescribeTransactionsRequest{{"payments", "other", "payments", "other"}}, 0);
+  ASSERT_EQ(response.transaction_states.size(), 2U);
+  EXPECT_EQ(response.transaction_states[0].topics.size(), 1U);
+  EXPECT_EQ(response.transaction_states[1].transactional_id, "other");
+}
+
 TEST_F(TransactionMarkerDelivery, InvalidAdditionsChangeNothing) {
   cluster.create("orders");
   EXPECT_THAT(add({"orders", "missing", "__transaction_state"}),

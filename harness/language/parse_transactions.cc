@@ -39,12 +39,15 @@ void check_pipeline_input(const Scenario& scenario, std::size_t index, ErrorSink
   if (std::ranges::count(topics, pipeline.input) == 0) {
     return report("input", fmt::format("there is no [[topic]] \"{}\"{}", pipeline.input, suggestion(pipeline.input, topics)));
   }
+  if (pipeline.input == pipeline.topic) {
+    return report("input", fmt::format("\"{}\" is also the pipeline's output; use two different topics", pipeline.input));
+  }
   bool is_written = false;
   for (std::size_t at = 0; at < scenario.workloads.size(); ++at) {
     const WorkloadSpec& other = scenario.workloads[at];
     const bool is_transactional = other.kind == WorkloadKind::transactions;
     if (other.topic == pipeline.input && (is_transactional || other.kind == WorkloadKind::produce)) is_written = true;
-    if (is_transactional && at >= index && other.topic == pipeline.input) {
+    if (is_transactional && at > index && other.topic == pipeline.input) {
       report("input",
              fmt::format("workload {} writes \"{}\" in transactions; it must come before the pipeline", at + 1, other.topic));
     }

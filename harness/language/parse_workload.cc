@@ -252,6 +252,12 @@ WorkloadSpec parse_workload(Section section) {
     case WorkloadKind::transactions: parse_transactions(section, workload); break;
     case WorkloadKind::table: parse_table(section, workload); break;
   }
+  if (workload.kind == WorkloadKind::transactions || workload.kind == WorkloadKind::table) {
+    for (const std::string_view key : {"acks", "idempotence"}) {
+      if (!section.raw().contains(key) || !section.has(key)) continue;  // `has` alone would list the key as valid
+      section.fail(key, "applies only to a `produce` workload; this one is always idempotent with acks=all, so remove the key");
+    }
+  }
   section.finish();
   return workload;
 }

@@ -31,6 +31,9 @@ LanguageError config_error(const Scenario& scenario, std::string message) {
       error.place = place;
       error.key = table + key;
       if (message.starts_with(key + ": ")) error.message.erase(0, key.size() + 2);
+      if (key == "transaction.version" && error.message.starts_with("no such key")) {
+        error.message = "is a feature level, not a broker setting; set `transaction_version` in [cluster]";
+      }
       return error;
     }
   }

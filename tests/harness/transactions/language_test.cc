@@ -28,7 +28,7 @@ TEST(TransactionLanguage, AnInputNeedsAnEarlierWriter) {
   const std::string pipeline = "[[workload]]\ntransactions = 'b'\ninput = 'a'\n";
   EXPECT_THAT(parse_workloads(pipeline), HasSubstr("no workload writes \"a\""));
   EXPECT_THAT(parse_workloads(pipeline + "[[workload]]\ntransactions = 'a'\n"), HasSubstr("must come before the pipeline"));
-  EXPECT_THAT(parse_workloads("[[workload]]\ntransactions = 'a'\ninput = 'a'\n"), HasSubstr("must come before the pipeline"));
+  EXPECT_THAT(parse_workloads("[[workload]]\ntransactions = 'a'\ninput = 'a'\n"), HasSubstr("is also the pipeline's output"));
   EXPECT_THAT(parse_workloads("[[workload]]\ntransactions = 'a'\ninput = 'c'\n"), HasSubstr("there is no [[topic]] \"c\""));
 }
 

@@ -1,6 +1,7 @@
 // The impact bounds of `[expect]`. Each is checked as soon as its figure changes, so that a run stops at the breach.
 #include <fmt/format.h>
 
+#include "base/plural.h"
 #include "harness/checks/history/transaction_checks.h"
 #include "harness/context/context.h"
 #include "harness/impact/meter.h"
@@ -69,12 +70,12 @@ void ImpactMeter::transactions_judged() {
   const ImpactBounds& bounds = run_.scenario.expect.impact;
   const TransactionCounts counts = run_.checks.transactions().counts();
   if (bounds.torn_max && counts.torn + counts.lost > bounds.torn_max->least()) {
-    breach("torn_max", fmt::format("{} transactions were torn and {} lost, but torn_max is {}", counts.torn, counts.lost,
+    breach("torn_max", fmt::format("{} and {} lost, but torn_max is {}", counted(counts.torn, "torn transaction"), counts.lost,
                                    bounds.torn_max->least()));
   }
   if (bounds.aborted_reads_max && counts.aborted_reads > bounds.aborted_reads_max->least()) {
-    breach("aborted_reads_max", fmt::format("{} records of aborted transactions are visible, but aborted_reads_max is {}",
-                                            counts.aborted_reads, bounds.aborted_reads_max->least()));
+    breach("aborted_reads_max", fmt::format("{} of aborted transactions can be read, but aborted_reads_max is {}",
+                                            counted(counts.aborted_reads, "record"), bounds.aborted_reads_max->least()));
   }
 }
 

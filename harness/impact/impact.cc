@@ -41,8 +41,8 @@ std::string summary_of(const TransactionCounts& counts) {
   add(counts.torn, "torn");
   add(counts.lost, "lost");
   add(counts.aborted_reads, counts.aborted_reads == 1 ? "aborted read" : "aborted reads");
-  add(counts.inputs_duplicated, "inputs duplicated");
-  add(counts.inputs_skipped, "inputs skipped");
+  add(counts.inputs_duplicated, counts.inputs_duplicated == 1 ? "input duplicated" : "inputs duplicated");
+  add(counts.inputs_skipped, counts.inputs_skipped == 1 ? "input skipped" : "inputs skipped");
   return text;
 }
 

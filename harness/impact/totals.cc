@@ -1,5 +1,8 @@
 // Turns the accounts of an ImpactMeter into the Impact of the run.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <set>
 
 #include "base/sort.h"
 #include "harness/checks/history/transaction_checks.h"
@@ -7,6 +10,7 @@
 #include "harness/impact/loss_cause.h"
 #include "harness/impact/meter.h"
 #include "harness/impact/waivers.h"
+#include "runtime/events.h"
 
 namespace squall::scenarios {
 namespace {
@@ -44,6 +48,42 @@ void add_scenario_notes(const Plan& plan, std::vector<std::string>& notes) {
     notes.push_back(fmt::format(R"(keys of workload "{}" do not choose the partition ({}); set partition = "key" to hash them )"
                                 "as Kafka's producer does",
                                 one.name, one.partition));
+  }
+}
+
+// The settings that a short run needs before the cleaner works on the topic.
+std::string compaction_remedy(const Plan& plan, std::string_view topic, bool has_compact_policy) {
+  const auto number = [](const std::optional<std::string>& text, std::int64_t otherwise) {
+    return parse_quantity(text.value_or(""), Unit::count).value_or(otherwise);
+  };
+  std::vector<std::string_view> steps;
+  if (!has_compact_policy) steps.emplace_back(R"(set "cleanup.policy" = "compact" in its config)");
+  if (number(plan.topic_value(topic, "segment.bytes", "log.segment.bytes"), INT32_MAX) > 256 << 10) {
+    steps.emplace_back(R"(set a small "segment.bytes" in its config, such as 32768 (the active segment is never cleaned))");
+  }
+  if (plan.broker_value("log.cleaner.enable") == "false" || plan.broker_value("log.cleaner.threads") == "0") {
+    steps.emplace_back("enable the log cleaner");
+  }
+  if (!steps.empty()) return fmt::format("{}", fmt::join(steps, ", and "));
+  return "write more records, or lower segment.bytes, min.compaction.lag.ms or min.cleanable.dirty.ratio";
+}
+
+// Without compaction a table passes its checks, but tests nothing of the cleaner.
+void add_compaction_notes(const RunContext& run, std::vector<std::string>& notes) {
+  const bool has_cleaned = run.timeline.counts().contains(runtime::EventName::log_cleaned);
+  std::set<std::string_view> seen;
+  for (const WorkloadPlan& workload : run.plan.workloads) {
+    if (!workload.table || !seen.insert(workload.topic).second) continue;
+    const auto changes_policy = [&](const FaultSpec& fault) {
+      return fault.step.topic == workload.topic &&
+             std::ranges::any_of(fault.step.config, [](const auto& setting) { return setting.first == "cleanup.policy"; });
+    };
+    const bool has_compact_policy =
+        run.plan.topic_value(workload.topic, "cleanup.policy", "log.cleanup.policy").value_or("").contains("compact") ||
+        std::ranges::any_of(run.plan.faults, changes_policy);
+    if (has_cleaned && has_compact_policy) continue;
+    notes.push_back(fmt::format("topic \"{}\" was never compacted, so the compaction checks did not test it; {}",
+                                workload.topic, compaction_remedy(run.plan, workload.topic, has_compact_policy)));
   }
 }
 
@@ -151,6 +191,7 @@ Impact ImpactMeter::finish() {
   stable_sort_by(impact.outages, &Outage::begin);
   impact.rebalances = journal_.rebalances();
   impact.waived = waivers_of(run_);
+  if (impact.tables && impact.tables->complete) add_compaction_notes(run_, impact.notes);
   add_scenario_notes(run_.plan, impact.notes);
   if (undecided > 0) {
     impact.notes.push_back(

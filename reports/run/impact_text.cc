@@ -67,6 +67,7 @@ class ImpactPrinter {
       print_transactions();
       print_keyed_tables();
       print_errors();
+      row("note", impact_.notes);
       text_ += "\n";
     }
     print_waivers();
@@ -243,8 +244,8 @@ class ImpactPrinter {
     text_ += "waived checks\n";
     for (const Waiver& one : impact_.waived) {
       if (detail_ == Detail::brief) {
-        const std::string more = one.checks.size() > 1 ? fmt::format(" and {} more", one.checks.size() - 1) : "";
-        text_ += fmt::format("  {}{}, {}: {}\n", one.checks.front(), more, printable(one.subject), one.reason);
+        const std::string more = one.checks.size() > 1 ? " and " + counted(one.checks.size() - 1, "more check") : "";
+        text_ += fmt::format("  {}{}, for {}: {}\n", one.checks.front(), more, printable(one.subject), one.reason);
         continue;
       }
       text_ += fmt::format("  {}: {}\n", printable(one.subject), one.reason);

@@ -20,18 +20,35 @@ Json finding_json(const Finding& finding) {
 
 Json counts_json(const RunResult& result) {
   const Tally& tally = result.tally;
-  return Json::object({{"records_sent", tally.records_sent},
-                       {"records_acked", tally.records_acked},
-                       {"records_failed", tally.records_failed},
-                       {"records_read", tally.records_read},
-                       {"records_swept", tally.records_swept},
-                       {"records_excused", tally.records_excused},
-                       {"batches_acked", tally.batches_acked},
-                       {"operations", tally.operations},
-                       {"client_errors", tally.client_errors},
-                       {"corruption_detected", tally.corruption_detected},
-                       {"faults_injected", result.faults.size()},
-                       {"faults_that_hit", result.faults_that_hit}});
+  Json json = Json::object({{"records_sent", tally.records_sent},
+                            {"records_acked", tally.records_acked},
+                            {"records_failed", tally.records_failed},
+                            {"records_read", tally.records_read},
+                            {"records_swept", tally.records_swept},
+                            {"records_excused", tally.records_excused},
+                            {"batches_acked", tally.batches_acked},
+                            {"operations", tally.operations},
+                            {"client_errors", tally.client_errors},
+                            {"corruption_detected", tally.corruption_detected},
+                            {"faults_injected", result.faults.size()},
+                            {"faults_that_hit", result.faults_that_hit}});
+  // The results database stores every count by name, and sweeps add these up.
+  if (const auto& transactions = result.impact.transactions) {
+    json.add("transactions_committed", transactions->committed);
+    json.add("transactions_aborted", transactions->aborted);
+    json.add("transactions_unknown", transactions->unknown);
+    json.add("transactions_torn", transactions->torn);
+    json.add("transactions_lost", transactions->lost);
+    json.add("aborted_reads", transactions->aborted_reads);
+    json.add("inputs_duplicated", transactions->inputs_duplicated);
+    json.add("inputs_skipped", transactions->inputs_skipped);
+  }
+  if (const auto& tables = result.impact.tables) {
+    json.add("table_keys", tables->keys);
+    json.add("table_keys_lost", tables->keys_lost);
+    json.add("table_keys_returned", tables->keys_returned);
+  }
+  return json;
 }
 
 Json fault_json(const sim::FaultEntry& fault) {

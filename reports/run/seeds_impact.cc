@@ -17,10 +17,35 @@ void SeedsImpact::add(std::uint64_t seed, const scenarios::Impact& impact) {
     outage_max_ = impact.write_outage;
     outage_max_seed_ = seed;
   }
+  has_records_ = has_records_ || !impact.partitions.empty();
+  if (const auto& run = impact.transactions) {
+    auto& total = workloads_.transactions ? *workloads_.transactions : workloads_.transactions.emplace();
+    total.committed += run->committed;
+    total.aborted += run->aborted;
+    total.unknown += run->unknown;
+    total.torn += run->torn;
+    total.lost += run->lost;
+    total.aborted_reads += run->aborted_reads;
+    total.inputs_duplicated += run->inputs_duplicated;
+    total.inputs_skipped += run->inputs_skipped;
+  }
+  if (const auto& run = impact.tables) {
+    auto& total = workloads_.tables ? *workloads_.tables : workloads_.tables.emplace();
+    total.keys += run->keys;
+    total.keys_lost += run->keys_lost;
+    total.keys_returned += run->keys_returned;
+    total.complete = total.complete && run->complete;
+  }
 }
 
 std::string SeedsImpact::summary() const {
-  std::string text = fmt::format("{} of {} acknowledged records lost", lost_, acked_);
+  std::string text;
+  if (workloads_.transactions || workloads_.tables) {
+    text = summary_of(workloads_);
+    if (!has_records_) return text;
+    text += "; ";
+  }
+  text += fmt::format("{} of {} acknowledged records lost", lost_, acked_);
   if (lost_ > 0) text += fmt::format(" (worst: seed {})", lost_max_seed_);
   if (expired_ > 0) text += fmt::format("; {} expired unread", expired_);
   if (duplicated_ > 0) text += fmt::format("; {} duplicated", duplicated_);

@@ -23,6 +23,8 @@ class SeedsImpact {
   std::uint64_t lost_max_seed_ = 0;
   Duration outage_max_{};
   std::uint64_t outage_max_seed_ = 0;
+  bool has_records_ = false;
+  scenarios::Impact workloads_;  // only `transactions` and `tables`
 };
 
 }  // namespace squall::tools

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <initializer_list>
 #include <utility>
 #include <vector>
 
@@ -33,6 +35,19 @@ FROM (SELECT scenario FROM run UNION SELECT scenario FROM variant)
   LEFT JOIN run USING (scenario) LEFT JOIN program USING (program) LEFT JOIN variant USING (scenario)
 GROUP BY scenario, digest, program ORDER BY COALESCE(base, scenario), nth, scenario, since, MIN(run))";
 
+// The database omits zeros, so the keys of a workload kind are null only if none of them has a total.
+void add_count_totals(Json& summary, const std::vector<Json>& totals, std::initializer_list<const char*> keys) {
+  const auto find = [&](const char* key) {
+    return std::ranges::find_if(totals, [&](const Json& row) { return text_of(row, "text") == key; });
+  };
+  const bool is_measured = std::ranges::any_of(keys, [&](const char* key) { return find(key) != totals.end(); });
+  for (const char* key : keys) {
+    const auto row = find(key);
+    const std::int64_t total = row == totals.end() ? 0 : integer_of(*row, "total");
+    summary.add(key, is_measured ? Json(total) : Json{});
+  }
+}
+
 void parse_member(Json& object, const char* key) { object.set(key, Json::parse(text_of(object, key)).value_or(Json{})); }
 
 }  // namespace
@@ -45,6 +60,12 @@ Json impact_summary(Reader& reader, std::span<const std::int64_t> runs) {
   std::vector<Json> totals = select(totals_sql, "");
   Json summary = totals.empty() ? Json::object() : std::move(totals.front());
   summary.set("runs", runs.size());  // includes runs that could not be stored
+  const std::vector<Json> counts =
+      select("SELECT text, SUM(value) AS total FROM name CROSS JOIN measure USING (name)", "AND kind = 'count' GROUP BY text");
+  add_count_totals(summary, counts,
+                   {"transactions_committed", "transactions_aborted", "transactions_unknown", "transactions_torn",
+                    "transactions_lost", "aborted_reads", "inputs_duplicated", "inputs_skipped"});
+  add_count_totals(summary, counts, {"table_keys", "table_keys_lost", "table_keys_returned"});
   summary.add("losses",
               Json::array(select("SELECT cause, SUM(records) AS records, COUNT(DISTINCT run) AS runs FROM impact_loss",
                                  "GROUP BY cause ORDER BY 2 DESC, 1")));

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "base/plural.h"
@@ -36,6 +37,27 @@ constexpr std::array<ImpactColumn, 10> table_columns{{
     {"end_to_end_p99_s", "e2e p99", false, false},
     {"lag_records", "lag", true, false},
 }};
+
+// These are counted at the final read, which a run that does not pass may not reach.
+constexpr std::array<ImpactColumn, 9> workload_columns{{
+    {"transactions_committed", "committed", true, false},
+    {"transactions_torn", "torn", true, false},
+    {"transactions_lost", "lost txns", true, false},
+    {"aborted_reads", "aborted reads", true, false},
+    {"inputs_duplicated", "inputs duplicated", true, true},
+    {"inputs_skipped", "inputs skipped", true, true},
+    {"table_keys", "keys", true, false},
+    {"table_keys_lost", "keys lost", true, false},
+    {"table_keys_returned", "keys returned", true, true},
+}};
+
+bool has_total(JsonView summary, const char* key) { return summary[key].integer().has_value(); }
+
+// The record figures cover neither transactions nor tables. With only those workloads, their zeros would mislead.
+bool has_record_figures(JsonView summary) {
+  if (!has_total(summary, "transactions_committed") && !has_total(summary, "table_keys")) return true;
+  return std::ranges::any_of(table_columns, [&](const ImpactColumn& column) { return real_of(summary, column.key) > 0; });
+}
 
 using TextRow = std::vector<std::string>;
 
@@ -72,12 +94,18 @@ std::string row_label(JsonView summary) {
 std::string table_of(const std::string& heading, const std::vector<JsonView>& summaries) {
   std::vector<TextRow> rows{{heading, "passed"}};
   std::vector<ImpactColumn> columns;
-  for (const ImpactColumn& column : table_columns) {
+  const auto add_column = [&](const ImpactColumn& column) {
     const auto is_zero = [&](JsonView one) { return integer_of(one, column.key) == 0; };
-    if (column.optional && std::ranges::all_of(summaries, is_zero)) continue;
+    if (column.optional && std::ranges::all_of(summaries, is_zero)) return;
     columns.push_back(column);
     rows.front().emplace_back(column.heading);
+  };
+  for (const ImpactColumn& column : workload_columns) {
+    if (std::ranges::any_of(summaries, [&](JsonView one) { return has_total(one, column.key); })) add_column(column);
   }
+  const std::size_t workload_column_count = columns.size();
+  const auto needs_records = [](JsonView one) { return integer_of(one, "runs_measured") > 0 && has_record_figures(one); };
+  if (columns.empty() || std::ranges::any_of(summaries, needs_records)) std::ranges::for_each(table_columns, add_column);
   std::map<std::string, int> labels;
   for (const JsonView one : summaries) ++labels[row_label(one)];
   for (const JsonView one : summaries) {
@@ -90,8 +118,16 @@ std::string table_of(const std::string& heading, const std::vector<JsonView>& su
       continue;
     }
     const bool partial = integer_of(one, "runs_incomplete") > 0 || integer_of(one, "runs_measured") < integer_of(one, "runs");
-    for (const ImpactColumn& column : columns)
-      row.push_back((partial && column.only_grows ? ">=" : "") + figure(one, column.key));
+    const bool all_passed = integer_of(one, "runs_passed") == integer_of(one, "runs");
+    for (std::size_t at = 0; at < columns.size(); ++at) {
+      const bool is_workload_column = at < workload_column_count;
+      if (is_workload_column ? !has_total(one, columns[at].key) : !has_record_figures(one)) {
+        row.emplace_back("-");
+        continue;
+      }
+      const bool is_lower_bound = is_workload_column ? !all_passed : partial && columns[at].only_grows;
+      row.push_back((is_lower_bound ? ">=" : "") + figure(one, columns[at].key));
+    }
   }
   return aligned(rows);
 }
@@ -103,6 +139,27 @@ std::string list_line(std::string_view label, JsonView array, const std::functio
   for (std::size_t at = 0; at < std::min(shown, list.size()); ++at) parts.push_back(printable(format(list[at])));
   if (list.size() > shown) parts.push_back(fmt::format("and {} more", list.size() - shown));
   return parts.empty() ? "" : fmt::format("  {}: {}\n", label, fmt::join(parts, "; "));
+}
+
+std::string workload_lines(JsonView summary) {
+  const auto total = [&](const char* key) { return integer_of(summary, key); };
+  std::string text;
+  if (has_total(summary, "transactions_committed")) {
+    text +=
+        fmt::format("  transactions: {} committed, {} aborted, {} with unknown outcome; {} torn, {} lost, {}\n",
+                    total("transactions_committed"), total("transactions_aborted"), total("transactions_unknown"),
+                    total("transactions_torn"), total("transactions_lost"), counted(total("aborted_reads"), "aborted read"));
+  }
+  if (total("inputs_duplicated") + total("inputs_skipped") > 0) {
+    text += fmt::format("  pipelines: {} duplicated, {} skipped\n", counted(total("inputs_duplicated"), "input"),
+                        total("inputs_skipped"));
+  }
+  if (has_total(summary, "table_keys")) {
+    text += fmt::format("  table keys: {} written; {} lost their last write, {} returned after their deletion\n",
+                        total("table_keys"), total("table_keys_lost"), total("table_keys_returned"));
+  }
+  if (text.empty() || total("runs_passed") == total("runs")) return text;
+  return text + "  these are lower bounds: a run that did not pass may have stopped before its final read\n";
 }
 
 std::string list_lines(JsonView summary) {
@@ -138,6 +195,11 @@ std::string loss_clause(JsonView summary) {
   if (const std::int64_t expired = integer_of(summary, "records_expired"); expired > 0) {
     text += fmt::format("; retention removed {}", counted(expired, "unread record"));
   }
+  for (const auto& [key, noun] :
+       {std::pair{"transactions_torn", "torn transaction"}, std::pair{"transactions_lost", "lost transaction"},
+        std::pair{"aborted_reads", "aborted read"}, std::pair{"table_keys_lost", "lost table key"}}) {
+    if (integer_of(summary, key) > 0) text += "; " + counted(integer_of(summary, key), noun);
+  }
   return text;
 }
 
@@ -152,6 +214,8 @@ std::string impact_lines(JsonView summary) {
   text += fmt::format("  max of any run: write outage {}, read outage {}, produce p99 {}, end-to-end p99 {}, lag {}, {}\n",
                       show("outage_s"), show("read_outage_s"), show("produce_p99_s"), show("end_to_end_p99_s"),
                       counted(integer_of(summary, "lag_records"), "record"), show("lag_s"));
+  if (!has_record_figures(summary)) text = fmt::format("impact of {}:\n", counted(measured, "run"));
+  text += workload_lines(summary);
   if (const std::int64_t early = integer_of(summary, "runs_incomplete"); early > 0) {
     text += fmt::format("  {} stopped early, so counts, outages and lag are lower bounds; a breach of [expect] ends a run\n",
                         counted(early, "run"));

@@ -7,6 +7,7 @@ const headings = {
   records_expired: "Expired", records_failed: "Failed sends", outage_s: "Write outage", lag_records: "Lag, records", lag_s: "Lag, time",
   cause_text: "Description", at_s: "Time",
 };
+const workloadKeys = ["transactions_committed", "transactions_torn", "transactions_lost", "aborted_reads", "table_keys", "table_keys_lost"];
 const stepHeadings = {kind: "Step", text: "Event"};
 
 function heading(key) {
@@ -41,13 +42,18 @@ function listCard(title, rows, ownHeadings = {}) {
 function impactCells(one, keys) {
   if (!one.runs_measured) return keys.map((_, index) => index ? "" : make("span", {class: "soft"}, one.runs ? "not measured" : "not run"));
   const partial = one.runs_incomplete || one.runs_measured < one.runs;
+  const isLowerBound = key => workloadKeys.includes(key) ? one[key] !== null && one.runs_passed < one.runs : partial && !key.includes("p99");
   return keys.map(key => make("span", {class: key === "records_lost" && one[key] ? "bad" : "", "data-key": key},
-    partial && !key.includes("p99") ? "\u2265 " : "", figure(one, key)));
+    isLowerBound(key) ? "\u2265 " : "", figure(one, key)));
 }
 
 function impactCard(title, summaries) {
   const optional = ["records_redelivered", "records_expired", "records_failed"].filter(key => summaries.some(one => one[key]));
-  const keys = ["records_acked", "records_lost", "records_duplicated", ...optional, "outage_s", "read_outage_s", "produce_p99_s", "end_to_end_p99_s", "lag_records"];
+  const recordKeys = ["records_acked", "records_lost", "records_duplicated", ...optional, "outage_s", "read_outage_s", "produce_p99_s", "end_to_end_p99_s", "lag_records"];
+  const measured = workloadKeys.filter(key => summaries.some(one => typeof one[key] === "number"));
+  // The record figures cover neither transactions nor tables.
+  const hasRecords = !measured.length || summaries.some(one => recordKeys.some(key => one[key]));
+  const keys = [...measured, ...hasRecords ? recordKeys : []];
   const varied = [...new Set(summaries.flatMap(one => Object.keys(one.variant ?? {})))];
   // A database can hold runs of several versions of a scenario, and of several builds.
   const repeated = new Set(summaries.map(one => one.scenario)).size < summaries.length;

@@ -49,6 +49,50 @@ class ImpactTest(SweepCase):
                 self.assertNotIn(None, [value for row in details[key] for value in row.values()], key)
 
 
+class WorkloadTest(SweepCase):
+    TABLE = 'title = "t"\ntopic = [{name = "u", config = {%s}}]\nworkload = [{table = "u", keys = "uniform(1, 5)"}]\nrun.duration = "2s"\n'
+    ORDERS = """title = "t"
+cluster = {transaction_version = 1, config = {"transaction.state.log.num.partitions" = 1}}
+topic = [{name = "t", partitions = 3}]
+workload = [{transactions = "t", work = "100ms", abort = "50%", request_timeout = "1s"}]
+fault = [{at = "1s", request_delay = {node = "client.1", api = "EndTxn", rate = "50%", by = "1500ms", for = "19s"}}]
+run = {duration = "20s", seeds = "1..2"}
+"""
+
+    def test_sweeps_add_up_transactions(self):
+        self.write("t.toml", self.ORDERS)
+        runs = [self.json("run", "t.toml", "--seed", seed)["impact"]["transactions"] for seed in "12"]
+        committed, torn = (sum(run[key] for run in runs) for key in ("committed", "torn"))
+        self.assertGreater(torn, 0)
+        arguments = ("sweep", "t.toml", "--vary", "transaction_version=1,2", "--results", "r.db")
+        text = self.squall(*arguments)
+        self.assertRegex(text, rf"passed +committed +torn .*\n +transaction_version=1 +2/2 +{committed} +{torn} .*\n.*=2 +2/2 +[1-9]\d* +0 ")
+        self.assertIn(f"; {torn} torn transaction", text)
+        self.assertNotRegex(text, "acknowledged records|outage")
+        totals = self.json(*arguments)["impact"]
+        self.assertEqual((totals["transactions_torn"], totals["table_keys"]), (torn, None))
+        self.assertRegex(self.squall("run", "t.toml", "--seeds", "1..2"), rf"{committed} of \d+ transactions committed, {torn} torn")
+        failed = self.squall("sweep", "t.toml", "--vary", "torn_max=0", code=1)
+        self.assertRegex(failed, r"(?s)\d torn transactions? and \d+ lost, but torn_max is 0.*these are lower bounds")
+
+    def test_a_table_that_is_never_compacted_says_what_to_change(self):
+        for config, remedy in (("", 'set "cleanup.policy" = "compact"'), ('cleanup.policy = "compact"', 'set a small "segment.bytes"')):
+            self.write("t.toml", self.TABLE % config)
+            self.assertRegex(self.squall("run", "t.toml", "--brief"), f'(?s)"u" was never compacted[^;]*; {remedy}.*; nothing was compacted')
+        text = self.squall("sweep", "t.toml", "quiet.toml", "--seeds", "1..2")
+        for words in ("table keys: 10 written; 0 lost", "was never compacted", "acknowledged records lost"):
+            self.assertIn(words, text)
+        self.write("t.toml", self.TABLE % 'cleanup.policy = "compact", segment.bytes = 32768')
+        self.assertNotIn("compacted", self.squall("run", "t.toml", "--brief"))
+
+    def test_misplaced_settings_name_the_remedy(self):
+        for old, new, remedy in (('work = "100ms"', "acks = 1", "always idempotent with acks=all"),
+                                 ('work = "100ms"', 'input = "t"', "use two different topics"),
+                                 ("config = {", "config = {transaction.version = 1, ", "set `transaction_version` in [cluster]")):
+            self.write("t.toml", self.ORDERS.replace(old, new))
+            self.assertIn(remedy, self.squall("run", "t.toml", code=2))
+
+
 class FailureTest(SweepCase):
     def test_identical_failures_are_printed_once(self):
         arguments = ("sweep", "failing.toml", "idle.toml", "--seeds", "1..7", "--failures", "0", "--results", "r.db")

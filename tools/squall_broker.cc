@@ -22,6 +22,7 @@
 #include "base/version.h"
 #include "broker/broker.h"
 #include "broker/config/config.h"
+#include "broker/config/config_check.h"
 #include "broker/storage/format.h"
 #include "broker/storage/repair_metadata.h"
 #include "broker/storage/verify.h"
@@ -287,15 +288,26 @@ int print_random_uuid() {
   return 0;
 }
 
+void print_warnings(const std::vector<std::string>& lines) {
+  for (const std::string& line : lines) fmt::print(stderr, "squall-broker: warning: {}\n", squall::printable(line));
+}
+
+int check_config(const ConfigSource& source) {
+  const auto report = squall::broker::check_broker_config(source);
+  print_warnings(report.warnings);
+  int code = 0;
+  for (const std::string& error : report.errors) code = complain(ExitCode::bad_usage, error);
+  return code;
+}
+
 int run(const Arguments& arguments) {
   const auto source = config_source(arguments);
   if (!source) return complain(ExitCode::bad_usage, source.error());
+  if (arguments.check_config) return check_config(*source);
   auto parsed = squall::broker::parse_broker_config(*source);
   if (!parsed) return complain(ExitCode::bad_usage, parsed.error());
-  for (const auto* lines : {&parsed->warnings, &parsed->advice}) {
-    for (const std::string& line : *lines) fmt::print(stderr, "squall-broker: warning: {}\n", squall::printable(line));
-  }
-  if (arguments.check_config) return 0;
+  print_warnings(parsed->warnings);
+  print_warnings(parsed->advice);
   if (arguments.repair_metadata) return repair_metadata(parsed->config);
   if (arguments.verify) return verify(parsed->config, arguments.json);
   advertise(parsed->config);

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "broker/config/config_advice.h"
+#include "broker/config/config_check.h"
 #include "broker/config/config_keys.h"
 #include "broker/config/environment.h"
 #include "broker/config/listener_list.h"
@@ -71,6 +72,8 @@ struct ConfigBuilder {
   std::map<std::string, Property, std::less<>> properties;
   ParsedConfig parsed;
   ConfigValues providers{};  // config.providers and the keys below it
+  std::vector<std::string> errors{};
+  std::vector<std::string> invalid_keys{};
 
   std::string problem(std::string_view key, std::string_view message) const {
     const auto at = properties.find(key);
@@ -114,29 +117,41 @@ struct ConfigBuilder {
     if (!unread.empty()) parsed.warnings.push_back(unread + ": ignored; pass --kafka-env to read KAFKA_* variables");
   }
 
-  std::expected<void, std::string> expand(const ConfigSource& source) {
+  void reject(const std::string& key, std::string error) {
+    errors.push_back(std::move(error));
+    invalid_keys.push_back(key);
+  }
+
+  // The later checks then see their defaults.
+  void drop_invalid_keys() {
+    for (const std::string& key : invalid_keys) properties.erase(key);
+  }
+
+  void expand(const ConfigSource& source) {
     for (auto& [name, property] : properties) {
       if (!property.value.contains("${")) continue;
       const auto expanded = expand_placeholders(property.value, providers, source);
-      if (!expanded) return std::unexpected(problem(name, expanded.error()));
+      if (!expanded) {
+        reject(name, problem(name, expanded.error()));
+        continue;
+      }
       property.value = trim(expanded->value);
       for (const std::string& warning : expanded->warnings) parsed.advice.push_back(problem(name, warning));
     }
-    return {};
+    drop_invalid_keys();
   }
 
-  // Removes the rejected keys that ask for nothing.
-  std::expected<void, std::string> check_protections() {
+  // Removes the rejected keys. Those that ask for something are errors.
+  void check_protections() {
     for (const RejectedKey& key : rejected_broker_keys()) {
       const auto at = properties.find(key.name);
       if (at == properties.end()) continue;
       const std::string value = lower_case(at->second.value);
       if (!value.empty() && value != lower_case(key.accepted_value)) {
-        return std::unexpected(problem(key.name, fmt::format("{}; remove the setting to accept that", key.consequence)));
+        errors.push_back(problem(key.name, fmt::format("{}; remove the setting to accept that", key.consequence)));
       }
       properties.erase(at);
     }
-    return {};
   }
 
   void drop_invalid_lenient_values() {
@@ -152,14 +167,14 @@ struct ConfigBuilder {
     }
   }
 
-  std::expected<void, std::string> check() const {
+  void check() {
     for (const auto& [name, property] : properties) {
       const ConfigKey& key = *find_broker_config_key(name);
       if (const auto wrong = check_value(key, property.value)) {
-        return std::unexpected(fmt::format("{}: {}; {}", where(file, property), *wrong, remedy(key, property)));
+        reject(name, fmt::format("{}: {}; {}", where(file, property), *wrong, remedy(key, property)));
       }
     }
-    return {};
+    drop_invalid_keys();
   }
 
   std::expected<void, std::string> resolve_identity() {
@@ -317,21 +332,39 @@ struct ConfigBuilder {
     config.auto_create_topics = config.boolean("auto.create.topics.enable");
   }
 
-  std::expected<ParsedConfig, std::string> build() {
-    if (auto checked = check_protections(); !checked) return std::unexpected(checked.error());
+  // Each step needs the result of the previous one.
+  std::expected<void, std::string> resolve_node() {
+    if (auto done = resolve_identity(); !done) return done;
+    if (auto done = resolve_ensemble(); !done) return done;
+    if (auto done = resolve_quorum(); !done) return done;
+    return resolve_listeners();
+  }
+
+  void collect(const std::expected<void, std::string>& step) {
+    if (!step) errors.push_back(step.error());
+  }
+
+  // `parsed.config` is usable only if `errors` stays empty.
+  void build(const ConfigSource& source) {
+    const auto lines = parse_properties(source.text);
+    if (!lines) return errors.push_back(fmt::format("{}:{}: {}", file, lines.error().line, lines.error().message));
+    for (const Property& property : *lines) take(property);
+    take_variables(source);
+    for (const auto& [key, value] : source.overrides) take({key, std::string{trim(value)}, 0});
+    expand(source);
+    check_protections();
     drop_invalid_lenient_values();
-    if (auto checked = check(); !checked) return std::unexpected(checked.error());
+    check();
     for (const auto& [name, property] : properties) parsed.config.given_.emplace(name, property.value);
-    if (auto done = resolve_identity(); !done) return std::unexpected(done.error());
-    if (auto done = resolve_ensemble(); !done) return std::unexpected(done.error());
-    if (auto done = resolve_quorum(); !done) return std::unexpected(done.error());
-    if (auto done = resolve_listeners(); !done) return std::unexpected(done.error());
-    if (auto done = check_authorizer(); !done) return std::unexpected(done.error());
-    if (auto done = check_times(); !done) return std::unexpected(done.error());
-    if (auto done = resolve_dirs(); !done) return std::unexpected(done.error());
+    if (invalid_keys.empty()) collect(resolve_node());
+    collect(check_authorizer());
+    if (invalid_keys.empty()) collect(check_times());
+    collect(resolve_dirs());
     resolve_numbers();
-    for (const ConfigAdvice& advice : advice_on(parsed.config)) parsed.advice.push_back(problem(advice.key, advice.message));
-    return std::move(parsed);
+    for (const ConfigAdvice& advice : advice_on(parsed.config)) {
+      const auto is_involved = [&](const std::string& key) { return advice.key == key || advice.message.contains(key); };
+      if (std::ranges::none_of(invalid_keys, is_involved)) parsed.advice.push_back(problem(advice.key, advice.message));
+    }
   }
 };
 
@@ -369,16 +402,18 @@ Duration BrokerConfig::milliseconds(std::string_view key) const {
 }
 
 std::expected<ParsedConfig, std::string> parse_broker_config(const ConfigSource& source) {
-  const auto properties = parse_properties(source.text);
-  if (!properties) {
-    return std::unexpected(fmt::format("{}:{}: {}", source.file, properties.error().line, properties.error().message));
-  }
   ConfigBuilder builder{.file = source.file, .working_dir = source.working_dir, .properties = {}, .parsed = {}};
-  for (const Property& property : *properties) builder.take(property);
-  builder.take_variables(source);
-  for (const auto& [key, value] : source.overrides) builder.take({key, std::string{trim(value)}, 0});
-  if (auto expanded = builder.expand(source); !expanded) return std::unexpected(expanded.error());
-  return builder.build();
+  builder.build(source);
+  if (!builder.errors.empty()) return std::unexpected(builder.errors.front());
+  return std::move(builder.parsed);
+}
+
+ConfigReport check_broker_config(const ConfigSource& source) {
+  ConfigBuilder builder{.file = source.file, .working_dir = source.working_dir, .properties = {}, .parsed = {}};
+  builder.build(source);
+  ConfigReport report{.warnings = std::move(builder.parsed.warnings), .errors = std::move(builder.errors)};
+  report.warnings.insert(report.warnings.end(), builder.parsed.advice.begin(), builder.parsed.advice.end());
+  return report;
 }
 
 std::expected<ParsedConfig, std::string> broker_config_from(const ConfigValues& values) {

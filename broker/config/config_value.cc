@@ -178,6 +178,9 @@ std::optional<std::string> check_value(const ConfigKey& key, std::string_view te
 
 std::string_view nearest_broker_config_key(std::string_view name) {
   if (name.size() > 200) return {};
+  if (const TopicConfigKey* topic = find_topic_config_key(name); topic != nullptr && !topic->synonyms[0].broker_key.empty()) {
+    return topic->synonyms[0].broker_key;
+  }
   std::string_view best;
   std::size_t best_distance = std::max<std::size_t>(2, name.size() / 4) + 1;
   for (const ConfigKey& key : broker_config_keys()) {

@@ -104,6 +104,22 @@ class SquallBrokerTest(unittest.TestCase):
         self.assertIn("not 'many'", done.stderr)
         self.assertFalse(pathlib.Path(self.folder.name, "one").exists())
 
+    def test_check_config_reports_all_errors_and_warnings(self):
+        self.config.write_text("log.segment.bytes=1GB\nmin.insync.replicas=0\nlog.retention.hour=1\nretention.ms=5\n"
+                               "log.cleaner.enable=false\nsecurity.inter.broker.protocol=SSL\nauthorizer.class.name=Acls\n")
+        done = self.run_it("--config", self.config.name, "--check-config")
+        self.assertEqual(done.returncode, BAD_USAGE)
+        found = re.findall(r"^squall-broker: (warning: )?server.properties:(\d):", done.stderr, re.MULTILINE)
+        self.assertEqual([(bool(warning), int(line)) for warning, line in found],
+                         [(True, 3), (True, 4), (True, 5), (False, 6), (False, 1), (False, 2), (False, 7)], done.stderr)
+        self.assertIn("retention.ms: unknown key, ignored; did you mean 'log.retention.ms'?", done.stderr)
+
+    def test_check_config_reports_no_conflict_that_an_invalid_value_causes(self):
+        check = ("--config", str(self.config), "--check-config", "--override", "replica.fetch.wait.max.ms=40000",
+                 "replica.socket.timeout.ms=60000")
+        self.assertRegex(self.run_it(*check, "log.dirs=a,a").stderr, r"^.*must be at most replica.lag.*\n.*twice.*\n$")
+        self.assertRegex(self.run_it(*check, "replica.lag.time.max.ms=1m").stderr, r"^.*not '1m'.*\n$")
+
     def test_a_disabled_log_cleaner_gives_a_warning(self):
         for key, value in (("log.cleaner.enable", "false"), ("log.cleaner.threads", "0")):
             done = self.format("--ignore-formatted", "--override", f"{key}={value}")

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "log/checkpoint_text.h"
+#include "log/damage_remedy.h"
 #include "log/log_state.h"
 #include "log/replaced_logs.h"
 #include "runtime/events.h"
@@ -75,7 +76,7 @@ std::optional<Damage> damage_of(const Log& log) { return log.state().dir->damage
 void list_damage(Log& log, const Damage& damage) {
   LogDir& dir = *log.state().dir;
   dir.set_damage(log.partition(), damage);
-  dir.report_damage(log.partition(), "a broker copies a partition's log from its leader, if another replica leads");
+  dir.report_damage(log.partition(), listed_damage_remedy);
   (void)dir.store_damage(Shortage::keeps_old);
 }
 

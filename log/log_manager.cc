@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/reached.h"
 #include "log/checkpoint_text.h"
+#include "log/damage_remedy.h"
 #include "log/files.h"
 #include "log/log_state.h"
 #include "log/manager_state.h"
@@ -330,9 +331,12 @@ std::expected<void, LogError> LogManager::set_aside_for_repair(const TopicPartit
   if (log == nullptr) return std::unexpected(LogError::not_found);
   const Offset end = std::max(log->log_end_offset(), lost_below(partition).value_or(Offset{0}));
   const Damage missing{.kind = DamageKind::directory_missing, .from = log->log_start_offset(), .to = end};
-  if (auto moved = set_aside(partition); !moved) return moved;
+  const auto stray = state_->take_out(partition, "stray");
+  if (!stray) return std::unexpected(stray.error());
   log->state().dir->set_damage(partition, missing);
-  state_->world.emit(runtime::EventName::log_removed, {{"partition", directory_name(partition)}});
+  state_->world.emit(
+      runtime::EventName::log_removed,
+      {{"partition", directory_name(partition)}, {"stray", *stray}, {"remedy", stray->empty() ? "none" : stray_log_remedy}});
   return log->state().dir->store_damage(Shortage::keeps_old);
 }
 

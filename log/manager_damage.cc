@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "base/reached.h"
+#include "log/damage_remedy.h"
 #include "log/log_state.h"
 #include "log/manager_state.h"
 #include "log/recovery.h"
@@ -98,7 +99,7 @@ void ManagerState::settle_damage() {
     was_clean = false;
     previous_broker_epoch = -1;
     for (const auto& [partition, damage] : dir->damage()) {
-      dir->report_damage(partition, "a broker copies a partition's log from its leader, if another replica leads");
+      dir->report_damage(partition, listed_damage_remedy);
     }
   }
 }

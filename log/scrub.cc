@@ -221,7 +221,10 @@ bool repair_listed_damage(Log& log, const std::function<bool(const ScrubFinding&
   reached<"log: an elected replica is repaired from its followers">();
   forget_damage(log);
   if (!has_repaired)
-    state.world.emit(runtime::EventName::log_repaired, {{"partition", state.name()}, {"end", state.log_end.value()}});
+    state.world.emit(runtime::EventName::log_repaired, {{"partition", state.name()},
+                                                        {"end", state.log_end.value()},
+                                                        {"from", damage->from.value()},
+                                                        {"to", damage->to.value()}});
   return true;
 }
 

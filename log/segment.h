@@ -72,6 +72,11 @@ class Segment {
   // Writes what the index files lack. With `sync`, makes them durable.
   runtime::Result<void> write_indexes(bool sync);
   [[nodiscard]] bool indexes_durable() const { return indexes_durable_; }
+  // The index files may be gone, so `write_indexes` writes them whole. The indexes are loaded.
+  void forget_index_files() {
+    rewrite_ = true;
+    indexes_durable_ = false;
+  }
 
   // ---- looking (may wait) ----
   // The first batch whose last offset is at or above `offset`; nothing if there is none below size().

@@ -73,7 +73,9 @@ IndexRebuild replace_transaction_index(LogState& log, Segment& segment, const Tr
   } else if (const auto synced = log.world.sync_dir(log.path); !synced) {
     log.names_dirty = true;
   }
-  log.world.emit(runtime::EventName::log_repaired, {{"partition", log.name()}, {"end", log.log_end.value()}});
+  log.world.emit(
+      runtime::EventName::log_repaired,
+      {{"partition", log.name()}, {"end", log.log_end.value()}, {"from", segment.base_offset().value()}, {"to", end.value()}});
   return IndexRebuild::replaced;
 }
 

@@ -7,6 +7,7 @@
 
 #include "log/checkpoint_text.h"
 #include "log/damage.h"
+#include "log/damage_remedy.h"
 #include "log/files.h"
 #include "log/log_dir.h"
 #include "log/meta_properties.h"
@@ -41,6 +42,7 @@ class DirectoryVerifier {
     (void)checkpoint(dir, high_watermark_checkpoint_name);
     const bool is_clean = has(clean_shutdown_name);
     for (const runtime::DirectoryEntry& entry : *entries) {
+      if (entry.is_directory && entry.name.ends_with("-stray")) add_stray(dir + "/" + entry.name);
       const auto name = entry.is_directory ? parse_directory_name(entry.name) : std::nullopt;
       if (!name) continue;
       const CheckpointedLog log{.path = dir + "/" + entry.name,
@@ -100,6 +102,14 @@ class DirectoryVerifier {
                                 .to = to,
                                 .remedy = "if another replica is complete, start the node, which copies the records; otherwise "
                                           "restore the log from a backup"});
+  }
+
+  void add_stray(const std::string& path) {
+    report_.findings.push_back({.severity = VerifyFinding::Severity::note,
+                                .problem = "stray-log",
+                                .path = path,
+                                .detail = "a log that was replaced or is no longer assigned to this node; not checked",
+                                .remedy = std::string{stray_log_remedy}});
   }
 
   // Empty if the file is missing or unreadable. Kafka creates its checkpoints empty.

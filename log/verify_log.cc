@@ -51,7 +51,10 @@ class LogVerifier {
       if (!next || *next > log_start()) end = check_segment(bases[i], next);
     }
     for (const auto& [path, gap] : gaps_) {
-      if (!is_compacted_) add_flaw(path, to_string(gap.kind), gap.position, std::max(gap.from, log_start()), gap.to);
+      if (is_compacted_) break;
+      add_flaw(path, to_string(gap.kind), gap.position, std::max(gap.from, log_start()), gap.to);
+      report_.findings.back().detail = "the gap follows this segment: " + segment_file_name(gap.from, log_suffix) +
+                                       " is missing, or this file has lost its end";
     }
     if (!end) return std::nullopt;
     return std::max(*end, log_start());

@@ -56,7 +56,7 @@ constexpr std::array every_fields{
     Fields{EventName::quorum_role_changed, {"role", "epoch", "leader"}},
     Fields{EventName::metadata_replayed, {"base", "end", "epoch", "crc"}},
     Fields{EventName::metadata_loaded, {"offset", "epoch"}},
-    Fields{EventName::log_removed, {"partition"}},
+    Fields{EventName::log_removed, {"partition", "stray", "remedy"}},
     Fields{EventName::controller_missing, {"for_ms", "epoch", "voters", "starting"}},
     Fields{EventName::registration_refused, {"node_id", "error"}},
     Fields{EventName::voter_unreachable, {"node_id", "host", "port", "error"}},
@@ -81,7 +81,7 @@ constexpr std::array every_fields{
     Fields{EventName::log_move_failed, {"partition", "dir", "reason"}},
     Fields{EventName::log_damaged, {"partition", "from", "to", "reason", "remedy"}},
     Fields{EventName::disk_full, {"dir", "action"}},
-    Fields{EventName::log_repaired, {"partition", "end"}},
+    Fields{EventName::log_repaired, {"partition", "end", "from", "to"}},
 };
 
 }  // namespace

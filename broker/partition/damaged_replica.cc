@@ -42,8 +42,10 @@ void note_repair_progress(runtime::World& world, log::Log& log, Offset leader_hi
   // The lost records above the leader's high watermark were not committed.
   if (log.log_end_offset() < std::min(damage->to, leader_high_watermark)) return;
   log::forget_damage(log);
-  world.emit(runtime::EventName::log_repaired,
-             {{"partition", log::directory_name(log.partition())}, {"end", log.log_end_offset().value()}});
+  world.emit(runtime::EventName::log_repaired, {{"partition", log::directory_name(log.partition())},
+                                                {"end", log.log_end_offset().value()},
+                                                {"from", damage->from.value()},
+                                                {"to", damage->to.value()}});
 }
 
 }  // namespace squall::broker

@@ -7,6 +7,7 @@
 #include "broker/partition/topic_lookup.h"
 #include "client/connection.h"
 #include "log/damage.h"
+#include "log/segment_relink.h"
 #include "protocol/messages/fetch.h"
 #include "runtime/deadline.h"
 #include "runtime/events.h"
@@ -112,6 +113,9 @@ void Scrubber::scrub_all() {
     const std::shared_ptr<log::Log> log = entry.lock();
     // A listed log is replaced, or repaired by `repair_leaders`.
     if (log == nullptr || log::damage_of(*log)) continue;
+    const log::RelinkResult relinked = log::relink_segments(*log);
+    findings_.add(relinked.found);
+    repairs_.add(relinked.restored);
     log::scrub_log(*log, {.on_read = [this](std::uint64_t bytes) { pace(bytes); },
                           .on_finding = [&](const log::ScrubFinding& finding) { repair(*log, finding); }});
   }
@@ -146,7 +150,10 @@ bool Scrubber::repair(log::Log& log, const log::ScrubFinding& finding) {
   for (const NodeId peer : peers) {
     if (!repair_from(peer, log, finding)) continue;
     repairs_.add();
-    world_.emit(runtime::EventName::log_repaired, {{"partition", name}, {"end", log.log_end_offset().value()}});
+    world_.emit(runtime::EventName::log_repaired, {{"partition", name},
+                                                   {"end", log.log_end_offset().value()},
+                                                   {"from", flaw.from.value()},
+                                                   {"to", flaw.to.value_or(flaw.from).value()}});
     return true;
   }
   const auto has_records = [&](NodeId peer) { return has_intact_range(peer, log, flaw); };

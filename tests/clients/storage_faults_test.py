@@ -89,6 +89,12 @@ class Verify(BrokerTest):
                 found = self.findings(1)
                 (self.directory / "aside").rename(path)
                 self.assertEqual(found, [("error", problem, named)])
+        second.rename(self.directory / "aside")
+        self.assertIn(f"the gap follows this segment: {second.name} is missing", self.verify().stdout)
+        (self.directory / "aside").rename(second)
+        stray = self.data / f"orders-0.{'0' * 32}-stray"
+        stray.mkdir()
+        self.assertEqual(self.findings(0), [("note", "stray-log", stray.name)])
         flip(second, 100)
         self.assertRegex(self.verify().stdout, f"error: {second}: bad-crc at byte 0, offsets {int(second.stem)} to [0-9]+\n  remedy: ")
 
@@ -102,8 +108,38 @@ class OneNode(BrokerTest):
         broker.start()
         self.assertRegex(broker.output(), "level=warn event=log-damaged partition=orders-0 from=0 to=100 reason=directory-missing "
                                           "remedy=.there is no other replica.*restore the log directory from a backup")
+        self.assertRegex(broker.output(), "reason=directory-missing remedy=.*wait for log-repaired; if this is its only replica, stop")
         self.assertEqual(broker.stop(), 0)
         self.assertNotIn("log-damaged", broker.start().output())
+
+    def test_the_scrubber_restores_segments_that_are_deleted_or_replaced_while_open(self):
+        broker = self.broker(log_segment_bytes=1 << 20, **SCRUB_SOON)
+        broker.data = broker.log_dir
+        produce(broker, "orders", VALUES, "-X", "batch.num.messages=10")
+        first, second, *_, last = segments(broker)
+        records = stored(broker)
+        self.assertNotIn("log-damaged", broker.output())
+
+        def wait_for_repair(path, reason):
+            repaired = f"event=log-repaired partition=orders-0 end=5000 from={int(path.stem)} to="
+            self.assertTrue(until(lambda: repaired in broker.output(), 30, 0.05), broker.output())
+            self.assertRegex(broker.output(), f"event=log-damaged partition=orders-0 from={int(path.stem)} to=[0-9]+ reason={reason}")
+            self.assertTrue(stored(broker) == records)
+        for segment in (second, last):
+            for path in sorted(segment.parent.glob(segment.stem + ".*"), key=lambda path: path.suffix == ".log"):
+                path.unlink()
+            wait_for_repair(segment, "segment-deleted")
+        (self.directory / "other").write_bytes(b"other")
+        (self.directory / "other").rename(first)
+        wait_for_repair(first, "segment-replaced")
+        self.assertEqual(first.with_suffix(".log.replaced").read_bytes(), b"other")
+        self.assertGreater(second.with_suffix(".index").stat().st_size, 0)
+        produce(broker, "orders", VALUES[:100])
+        self.assertEqual(broker.stop(), 0)
+        self.assertEqual(broker.output().count("event=log-damaged"), 3, broker.output())
+        run = subprocess.run([str(PROGRAM), "verify", "--config", str(broker.write_properties())], capture_output=True, text=True, timeout=60)
+        self.assertEqual(run.returncode, 0, run.stdout)
+        self.assertEqual(consume(broker.start(), "orders"), VALUES + VALUES[:100])
 
     def test_the_scrubber_reports_and_counts_what_no_replica_can_repair(self):
         port = free_port()
@@ -183,7 +219,7 @@ class ThreeReplicas(BrokerTest):
             self.assertEqual(last.stop(), 0)
         for node in (last, first, second):
             node.start()
-        self.wait_for(last, "event=log-repaired partition=orders-0 end=5000")
+        self.wait_for(last, "event=log-repaired partition=orders-0 end=5000 from=0 to=5000")
         self.assert_repaired()
 
     def test_a_log_with_a_hole_is_set_aside_and_replicated_again(self):
@@ -197,7 +233,8 @@ class ThreeReplicas(BrokerTest):
         for node, reason in ((first, "start-missing"), (last, "unreadable")):
             self.wait_for(node, "event=log-repaired partition=orders-0")
             self.assertIn(f"reason={reason}", node.output())
-            self.assertEqual(len(list(node.data.glob("orders-0.*-stray"))), 1)
+            (stray,) = node.data.glob("orders-0.*-stray")
+            self.assertRegex(node.output(), f"event=log-removed partition=orders-0 stray=.?{stray}.? remedy=.delete the stray")
         self.assert_repaired()
 
     def test_the_scrubber_repairs_the_leader_and_the_followers_in_place(self):
@@ -244,7 +281,8 @@ class ThreeReplicas(BrokerTest):
             path.unlink()
         first.start()
         self.wait_for(first, "event=log-repaired partition=orders-0")
-        self.assertIn("reason=offsets-missing", first.output())
+        gap = re.search("(from=[0-9]+ to=[0-9]+) reason=offsets-missing", first.output())[1]
+        self.assertIn(f"event=log-repaired partition=orders-0 end=5000 {gap}", first.output())
         self.assert_repaired()
 
     def test_the_only_eligible_replica_is_repaired_from_its_followers(self):

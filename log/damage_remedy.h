@@ -1,0 +1,16 @@
+// Remedies that the broker's log and `squall-broker verify` give for lost data.
+#pragma once
+
+#include <string_view>
+
+namespace squall::log {
+
+// The logs are loaded before the metadata, so the number of replicas is not known yet.
+inline constexpr std::string_view listed_damage_remedy =
+    "if the partition has other replicas, keep them running and wait for log-repaired; if this is its only replica, stop this "
+    "broker and restore the log directory from a backup";
+
+inline constexpr std::string_view stray_log_remedy =
+    "delete the stray directory to free its space once this replica is in the ISR, or its records are no longer needed";
+
+}  // namespace squall::log

@@ -12,6 +12,8 @@ namespace squall::scenarios {
 namespace {
 
 constexpr Duration resubmit_interval = std::chrono::seconds{2};
+// From the end of run.duration. It is below the time limit of a step.
+constexpr Duration lost_partition_wait = std::chrono::seconds{90};
 
 // An empty value deletes the setting.
 client::ConfigChange throttle_setting(std::string key, std::string value) {
@@ -90,11 +92,21 @@ bool is_move_over(RunningStep& step, const client::TopicPartition& name, const R
   return !ongoing.contains(name) && std::ranges::is_permutation(partition->replicas, move.to);
 }
 
+// Such a partition may be offline, or its leader may have a batch that no follower accepts.
+bool is_beyond_repair(RunContext& run, const client::TopicPartition& name) {
+  return run.atlas.beyond_repair().contains(fmt::format("{}-{}", name.topic, name.partition));
+}
+
 // Submits a move again if an admin workload cancels or replaces it.
 StepResult execute_moves(RunningStep& step, ReplicaMoves moves) {
   client::Reassignments ongoing;
   Instant submit_at{};
+  const Instant give_up_at = step.run.begun + step.run.scenario.run.duration + lost_partition_wait;
+  const auto is_lost = [&](const auto& one) { return is_beyond_repair(step.run, one.first); };
   while (!moves.empty()) {
+    if (step.run.now() >= give_up_at && std::ranges::all_of(moves, is_lost)) {
+      return std::unexpected(fmt::format("{} cannot be repaired after a storage fault", moved_partitions_text(moves)));
+    }
     if (step.run.now() >= submit_at) {
       for (const auto& [name, move] : moves) {
         if (std::ranges::is_permutation(ongoing[name], move.to)) continue;

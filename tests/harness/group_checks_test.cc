@@ -222,6 +222,21 @@ TEST_F(GroupChecksTest, ACommitBeyondWhatWasProcessedIsNoticed) {
   EXPECT_THAT(broken(), ElementsAre("delivered_at_least_once"));
 }
 
+TEST_F(GroupChecksTest, DeliveryCheckHandlesOffsetsFromACorruptBatch) {
+  constexpr std::int64_t corrupt = std::int64_t{1} << 60;
+  write(3);
+  DeliveredAtLeastOnce& delivered = *checks.groups().delivered;
+  delivered.processed(billing, first, 0, 1);
+  delivered.processed(billing, first, corrupt, corrupt + 2);
+  delivered.processed(billing, first, 2, corrupt + 1);
+  EXPECT_EQ(delivered.repeated(billing), 1U);
+  EXPECT_EQ(delivered.frontier(billing, first), 1);
+  delivered.committed(checks.history(), billing, first, corrupt, moment(2));
+  EXPECT_THAT(broken(), ElementsAre("delivered_at_least_once"));
+  delivered.processed(billing, first, 1, 2);
+  EXPECT_EQ(delivered.frontier(billing, first), corrupt + 2);
+}
+
 TEST_F(GroupChecksTest, ARecordThatNobodyProcessedIsNoticedAtTheEnd) {
   write(3);
   DeliveredAtLeastOnce& delivered = *checks.groups().delivered;

@@ -28,30 +28,20 @@ void DeliveredAtLeastOnce::deleted_below(std::string_view group, PartitionId par
 void DeliveredAtLeastOnce::processed(std::string_view group, PartitionId partition, std::int64_t from, std::int64_t to) {
   Progress& seen = progress(group, partition);
   if (seen.begin < 0) seen.begin = seen.frontier = from;
-  if (static_cast<std::size_t>(to) > seen.processed.size()) seen.processed.resize(static_cast<std::size_t>(to));
-  std::uint64_t again = 0;
-  for (std::int64_t offset = from; offset < to; ++offset) {
-    auto mark = seen.processed[static_cast<std::size_t>(offset)];
-    if (mark) ++again;
-    mark = true;
-  }
-  groups_.find(group)->second.repeated += again;
-  while (static_cast<std::size_t>(seen.frontier) < seen.processed.size() &&
-         seen.processed[static_cast<std::size_t>(seen.frontier)]) {
-    ++seen.frontier;
-  }
+  groups_.find(group)->second.repeated += static_cast<std::uint64_t>(seen.processed.add(from, to));
+  seen.frontier = seen.processed.first_absent(seen.frontier);
 }
 
 std::optional<std::string> DeliveredAtLeastOnce::missing(const PartitionHistory& partition, const Progress& seen,
                                                          std::int64_t end, Instant at) {
   count();
+  end = std::min(end, partition.end());
   for (std::int64_t offset = std::max(seen.frontier, partition.deletable_below()); offset < end; ++offset) {
     // A loss that reuses offsets leaves no gap: a member skips only offsets that the group has processed before.
     if (partition.excused(at, offset)) break;
     const Slot* const slot = partition.slot(offset);
-    const auto index = static_cast<std::size_t>(offset);
     if (slot == nullptr || (slot->flags & Slot::acknowledged) == 0) continue;
-    if (index >= seen.processed.size() || !seen.processed[index]) {
+    if (!seen.processed.contains(offset)) {
       return describe(partition, slot->client, slot->sequence, offset);
     }
   }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "harness/checks/history/check.h"
+#include "harness/checks/history/offset_ranges.h"
 
 namespace squall::scenarios {
 
@@ -37,8 +38,8 @@ class DeliveredAtLeastOnce final : public Check {
  private:
   struct Progress {
     std::int64_t begin = -1;
-    std::int64_t frontier = 0;    // all from `begin` to here is processed
-    std::vector<bool> processed;  // by offset
+    std::int64_t frontier = 0;  // all from `begin` to here is processed
+    OffsetRanges processed;
   };
   struct Group {
     std::map<PartitionId, Progress> partitions;

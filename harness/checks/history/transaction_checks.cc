@@ -76,10 +76,7 @@ void TransactionChecks::read(const CommittedRead& read) {
   Partition& partition = partitions_[read.partition];
   std::int64_t next = read.from;
   for (const ObservedRecord& observed : read.records) {
-    if (next >= 0 && next < observed.offset) {
-      partition.skipped.resize(std::max(partition.skipped.size(), static_cast<std::size_t>(observed.offset)));
-      std::fill(partition.skipped.begin() + next, partition.skipped.begin() + observed.offset, true);
-    }
+    if (next >= 0) partition.skipped.add(next, observed.offset);
     next = observed.offset + 1;
     partition.read_end = std::max(partition.read_end, next);
     if (observed.state != TagState::intact || observed.foreign || observed.tag.workload == probe_workload) continue;
@@ -146,8 +143,7 @@ void TransactionChecks::fully_read(PartitionId partition, std::int64_t log_start
 // A record that retention has removed is neither visible nor missing.
 bool TransactionChecks::is_missing(const Record& record) const {
   const Partition& partition = partitions_.at(record.tag.partition);
-  if (record.offset >= 0 && record.offset < std::ssize(partition.skipped) &&
-      partition.skipped[static_cast<std::size_t>(record.offset)]) {
+  if (partition.skipped.contains(record.offset)) {
     return true;
   }
   return !record.in_final_read && partition.log_start && std::max<std::int64_t>(record.offset, 0) >= *partition.log_start;

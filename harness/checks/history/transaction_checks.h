@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "harness/checks/history/offset_ranges.h"
 #include "harness/checks/history/service_checks.h"
 #include "harness/checks/history/transaction_counts.h"
 
@@ -149,7 +150,7 @@ class TransactionChecks {
   };
   struct Partition {
     std::map<ClientId, std::vector<std::uint32_t>> records;  // by sequence
-    std::vector<bool> skipped;                               // by offset: a consumer passed it without a record
+    OffsetRanges skipped;                                    // a consumer passed them without a record
     std::int64_t read_end = 0;                               // after the last record that any consumer got
     std::vector<std::int64_t> final_offsets;                 // of the workloads' records in the final read
     std::optional<std::int64_t> log_start;                   // once the final read is complete

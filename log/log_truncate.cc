@@ -30,6 +30,8 @@ std::expected<void, LogError> LogState::delete_segments(std::size_t first, std::
 
 namespace {
 
+bool is_metadata_log(const TopicPartition& partition) { return partition.topic == "__cluster_metadata"; }
+
 // Removes snapshots above the log end and replays the rest.
 std::expected<void, LogError> rebuild_producers(LogState& log) {
   if (auto replayed = replay_producers(log, to_ms(log.world.wall_now())); !replayed) {
@@ -125,6 +127,8 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
     if (*kept_end < end) reached<"cleaner: a log is truncated in a gap">();
     end = std::min(end, *kept_end);
   }
+  // A voter may have acknowledged all records below `offset`, so it must not remove one because of a corrupt base offset.
+  if (end != offset && is_metadata_log(log.partition)) return std::unexpected(LogError::corrupt_message);
   const auto at = std::ranges::find(log.segments, segment);
   const auto index = static_cast<std::size_t>(at - log.segments.begin());
   const Bounds before{log};

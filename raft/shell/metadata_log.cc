@@ -153,11 +153,11 @@ MetadataLogResult<void> MetadataLog::truncate(Offset end) {
   State& state = *state_;
   SQUALL_ASSERT(end >= log_start() && end <= log_end(), "a log is cut within itself");
   const auto cut = state.log->truncate_to(end);
-  if (!cut) return state.failed("truncate", cut.error());
-  if (*cut == end) return {};
-  return std::unexpected(fmt::format("{}: cannot truncate the metadata log to offset {}, which is inside a batch; {}",
-                                     state.options.dir, end,
-                                     "restore the directory from a backup, or see `squall-broker repair-metadata --help`"));
+  if (cut == end) return {};
+  if (!cut && cut.error() != log::LogError::corrupt_message) return state.failed("truncate", cut.error());
+  return std::unexpected(fmt::format(
+      "{}: cannot truncate the metadata log to offset {}, which is inside a batch or near a corrupt one; {}", state.options.dir,
+      end, "restore the directory from a backup, or see `squall-broker repair-metadata --help`"));
 }
 
 MetadataLogResult<Offset> MetadataLog::flush(RecoveryPoint recovery_point) {

@@ -136,6 +136,21 @@ TEST_F(MetadataLogTest, ACutInsideOfABatchIsAnError) {
   });
 }
 
+TEST_F(MetadataLogTest, CorruptBaseOffsetNeverMakesATruncationRemoveEarlierRecords) {
+  with_log([&](MetadataLog& log) {
+    // More batches than a segment remembers, so that the truncation reads their headers.
+    for (int i = 0; i < 80; ++i) append(log, records_batch(i, 1));
+    const auto file = disk_.file(path("00000000000000000000.log"));
+    file->cached[records_batch(0, 1).size() + 6] ^= 1U;
+    const ByteBuffer before = file->cached;
+    const auto cut = log.truncate(Offset{2});
+    ASSERT_FALSE(cut.has_value());
+    EXPECT_THAT(cut.error(), HasSubstr("repair-metadata"));
+    EXPECT_EQ(log.log_end(), Offset{80});
+    EXPECT_EQ(file->cached, before);
+  });
+}
+
 TEST_F(MetadataLogTest, AFlushTellsUpToWhereTheLogSurvivesAPowerCut) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     disk_ = {};

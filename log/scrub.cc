@@ -268,6 +268,12 @@ bool needs_whole_log(const Log& log, const ScrubFinding& finding) {
          (may_be_compacted(log.state()) || finding.flaw.kind == FlawKind::offsets_missing);
 }
 
+std::optional<Damage> damage_blocking_appends(const Log& log) {
+  const LogState& state = log.state();
+  if (!state.needs_replay || !state.usable()) return std::nullopt;
+  return Damage{.kind = DamageKind::corrupt_batch, .from = state.segments.front()->base_offset(), .to = state.log_end};
+}
+
 bool is_in_active_segment(const Log& log, const ScrubFinding& finding) {
   return log.state().segments.back() == finding.segment;
 }

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "base/bytes.h"
+#include "log/damage.h"
 #include "log/log.h"
 #include "log/segment_check.h"
 
@@ -47,6 +48,9 @@ using BatchSource = std::function<std::optional<ByteBuffer>(Offset from)>;
 // Whether the finding still applies, and only a copy of the whole log can repair it: replicas store a compacted range
 // differently, and a missing segment has lost its transaction index.
 [[nodiscard]] bool needs_whole_log(const Log& log, const ScrubFinding& finding);
+
+// The log's range, if a truncation has met a corrupt batch and the log still accepts no records.
+[[nodiscard]] std::optional<Damage> damage_blocking_appends(const Log& log);
 
 [[nodiscard]] bool is_in_active_segment(const Log& log, const ScrubFinding& finding);
 // The base offset of the next segment, or else the log end.

@@ -118,6 +118,8 @@ void Scrubber::scrub_all() {
     repairs_.add(relinked.restored);
     log::scrub_log(*log, {.on_read = [this](std::uint64_t bytes) { pace(bytes); },
                           .on_finding = [&](const log::ScrubFinding& finding) { repair(*log, finding); }});
+    // The corrupt batch may lie below the log start here or on the peers, where no repair reaches it.
+    if (const auto blocking = log::damage_blocking_appends(*log)) on_unrepairable_(*log, *blocking);
   }
 }
 

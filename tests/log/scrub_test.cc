@@ -131,6 +131,17 @@ TEST_F(CorruptTruncationTest, LogAcceptsRecordsAgainAfterTheRepairOfAnyHeaderBit
   }
 }
 
+TEST_F(CorruptTruncationTest, CorruptBatchBelowTheLogStartCallsForAReplacement) {
+  with_log([&](Log& log) {
+    fill_and_corrupt(log, magic_bit);
+    ASSERT_TRUE(log.delete_records_before(Offset{4}).has_value());
+    EXPECT_EQ(damage_blocking_appends(log), std::nullopt);
+    EXPECT_FALSE(log.truncate_to(Offset{6}).has_value());
+    EXPECT_TRUE(scrub(log).empty());
+    EXPECT_EQ(damage_blocking_appends(log), (Damage{.kind = DamageKind::corrupt_batch, .from = Offset{0}, .to = Offset{6}}));
+  });
+}
+
 TEST_F(CorruptTruncationTest, RestartBeforeTheRepairFindsTheLogDamaged) {
   with_log([&](Log& log) {
     fill_and_corrupt(log, magic_bit);

@@ -45,6 +45,20 @@ TEST_F(NodeStartTest, LogsWithoutMetaPropertiesAreCorruptMetadata) {
   EXPECT_TRUE(start_error->message.contains("contains logs but no meta.properties")) << start_error->message;
 }
 
+TEST_F(NodeStartTest, FailedReadOfAMetadataFileIsAStorageFailure) {
+  broker_node->start("broker", [&](runtime::World& world) {
+    Broker broker{world, lonely(world)};
+    (void)world.create_dir("/data/__cluster_metadata-0");
+    ASSERT_TRUE(world.create_dir("/data/__cluster_metadata-0/quorum-state").has_value());
+    if (const auto started = broker.start(); !started) start_error = started.error();
+    broker.stop();
+  });
+  simulation.run_for(1s);
+  ASSERT_TRUE(start_error.has_value());
+  EXPECT_EQ(start_error->code, ExitCode::storage_failed) << start_error->message;
+  EXPECT_TRUE(start_error->message.contains("quorum-state: cannot read it")) << start_error->message;
+}
+
 TEST_F(NodeStartTest, AStopEndsAStartThatWaitsForItsQuorum) {
   std::optional<StartError> why;
   broker_node->start("broker", [&](runtime::World& world) {

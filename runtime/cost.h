@@ -22,7 +22,8 @@ enum class Cost : std::uint8_t {
   told_partition,    // in LeaderAndIsr or UpdateMetadata: once for who says it, once for who hears it
   znode_answer,      // that the controller in ZooKeeper mode gets from the ensemble, and what it makes of it
   ensemble_message,  // that a server of an ensemble takes up, from a client or from another server
+  role_update,       // a metadata change gives replicas of a broker new roles: once, whatever their number
 };
-inline constexpr std::size_t cost_count = 13;
+inline constexpr std::size_t cost_count = 14;
 
 }  // namespace squall::runtime

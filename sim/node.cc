@@ -31,7 +31,7 @@ Node::Node(Simulation& simulation, std::uint32_t index, NodeOptions options)
       index_{index},
       options_{std::move(options)},
       clock_{options_.clock, simulation.options().wall_start},
-      cores_{options_.cores != 0 ? options_.cores : options_.profile.cores},
+      cores_{options_.cores != 0 ? options_.cores : options_.profile.cores, options_.shared_cores},
       nic_out_{options_.profile.network.bytes_per_second},
       nic_in_{options_.profile.network.bytes_per_second},
       page_cache_{options_.profile.page_cache_bytes} {

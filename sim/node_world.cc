@@ -320,6 +320,11 @@ void NodeWorld::charge(runtime::Cost cost, std::uint64_t count) {
 }
 
 void NodeWorld::pay() {
+  while (!dead_ && node_.cores().is_shared() && scheduler_.work().debt_ps > SharedCores::slice_ps) {
+    const std::uint64_t rest = std::exchange(scheduler_.work().debt_ps, SharedCores::slice_ps) - SharedCores::slice_ps;
+    wait_full(work_off());
+    scheduler_.work().debt_ps += rest;
+  }
   if (!dead_) wait_full(work_off());
 }
 

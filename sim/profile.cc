@@ -33,8 +33,8 @@ constexpr Prices without_failovers(const CommonPrices& common) {
 }
 
 // Measured by `squall calibrate` on two shared cores of a 2.0 GHz Xeon. Disk and network of the profile are estimates.
-constexpr Prices squall_core{25'000'000, 1'000'000,  37'000,     154,       4'900,     1'635,    120'000'000,
-                             2'500'000,  61'000'000, 63'000'000, 1'060'000, 7'600'000, 3'800'000};
+constexpr Prices squall_core{25'000'000, 1'000'000,  37'000,     154,       4'900,     1'635,     120'000'000,
+                             2'500'000,  61'000'000, 63'000'000, 1'060'000, 7'600'000, 3'800'000, 0};
 
 // Kafka's controllers, from what was published of them; docs/reference/compare.md has the figures, and what follows from these
 // two prices.

@@ -68,6 +68,7 @@ const PartitionRef& PartitionTable::find(std::string_view topic, std::int32_t in
 const PartitionRef& PartitionTable::find(Uuid topic, std::int32_t index) const { return at(by_id_, by_id_.find(topic), index); }
 
 void PartitionTable::apply(const MetadataImage& image, const ImageChange& change) {
+  role_update_charged_ = false;
   if (change.brokers || change.all) {
     know_brokers(image);
     know_defaults(image);
@@ -208,6 +209,7 @@ void PartitionTable::put_all(Topic& held, const TopicImage& topic, const std::ve
     }
   };
   const auto long_ones = std::ranges::count_if(indexes, [&](std::size_t index) { return is_long(held, topic, index); });
+  if (long_ones > 0 && !std::exchange(role_update_charged_, true)) world_.charge(runtime::Cost::role_update, 1);
   runtime::together(world_, "partition-opener", std::min(static_cast<std::size_t>(long_ones), at_once_max), work);
 }
 

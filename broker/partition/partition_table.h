@@ -137,7 +137,8 @@ class PartitionTable {
   std::map<std::string, TopicRef, std::less<>> ordered_;
   std::set<log::TopicPartition> damaged_leaders_;
   std::map<log::TopicPartition, Replacement> replacements_;
-  std::vector<TopicRef> deferred_;  // their partitions get the new settings once they have their new roles
+  std::vector<TopicRef> deferred_;    // their partitions get the new settings once they have their new roles
+  bool role_update_charged_ = false;  // for the change that is being applied
 };
 
 }  // namespace squall::broker

@@ -57,6 +57,7 @@ std::expected<Measured, std::string> measured_in(const std::string& folder) {
 std::vector<reports::CalibratedCost> costs_of(const Measured& measured) {
   std::vector<reports::CalibratedCost> costs;
   for (std::size_t price = 0; price < sim::all_prices().size(); ++price) {
+    if (price == sim::price_at(runtime::Cost::role_update)) continue;  // only whole failovers show it
     costs.push_back({sim::all_prices()[price].name, sim::all_prices()[price].help,
                      measured.knows(price) ? std::optional{sim::price_of(measured.profile, price)} : std::nullopt,
                      sim::price_of(*sim::profile_named(reference), price)});

@@ -31,6 +31,7 @@ constexpr auto cluster_key_help = std::to_array<KeyInfo>({
     {"properties", "", "a server.properties file to import, relative to the scenario file"},
     {"hardware", R"("nvme-10g")", "a cost profile from `squall list profiles`"},
     {"costs", "", R"(overrides of single costs from `squall list costs`, such as costs.replica_role = "20us")"},
+    {"shared_cores", "0", "run all servers on one host with this many cores. 0: each server has its own machine"},
     {"disks", "1", "log directories per broker, each on its own disk. A dedicated controller has one"},
     {"log_dir_depth", "0", "how many levels a log directory is below its disk's mount point. The server must create them"},
     {"disk_size", "", "size of each disk (default: the profile's)"},

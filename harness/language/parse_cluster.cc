@@ -223,6 +223,7 @@ void parse_cluster(Section section, ClusterSpec& into) {
     into.hardware = hardware->to_string();
   }
   into.costs = parse_costs(section);
+  into.shared_cores = section.integer("shared_cores", {0, 4096}).value_or(0);
   section.read("disks", Unit::count, into.disks, {1, 16});
   into.log_dir_depth = section.integer("log_dir_depth", {0, 8}).value_or(0);
   section.read("disk_size", Unit::bytes, into.disk_size, {1 << 20, INT64_MAX});

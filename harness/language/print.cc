@@ -81,6 +81,7 @@ std::string cluster_text(const ClusterSpec& cluster) {
   lines.add("racks", cluster.racks, defaults.racks);
   if (cluster.hardware != defaults.hardware) lines.add("hardware", toml_string(cluster.hardware));
   lines.add("costs", cluster.costs);
+  lines.add("shared_cores", cluster.shared_cores, defaults.shared_cores);
   lines.add("disks", cluster.disks, defaults.disks);
   lines.add("log_dir_depth", cluster.log_dir_depth, defaults.log_dir_depth);
   lines.add("disk_size", cluster.disk_size);

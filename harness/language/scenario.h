@@ -44,6 +44,7 @@ struct ClusterSpec {
   std::optional<Value> drawn_ensemble;
   std::string hardware = "nvme-10g";
   ConfigEntries costs;                         // prices that differ from those of `hardware`; fixed times
+  std::int64_t shared_cores = 0;               // of one host that runs all servers; 0: each has its own machine
   ConfigEntries config;                        // of every node
   ConfigEntries broker_config;                 // of those with the broker role; wins over `config`
   ConfigEntries controller_config;             // of those with the controller role
@@ -355,6 +356,7 @@ struct Scenario {
   std::string text;    // self-contained: parsing it anywhere gives this scenario and this digest
   std::string title;
   std::string properties_file;  // the server.properties that was embedded in `text`, if any
+  std::string profile_file;     // likewise, the hardware profile
   ClusterSpec cluster;
   std::vector<TopicSpec> topics;
   std::vector<WorkloadSpec> workloads;

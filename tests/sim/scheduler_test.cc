@@ -200,6 +200,34 @@ TEST(Cpu, WorkQueuesForTheVirtualCores) {
   EXPECT_EQ(done, (std::vector<Duration>{1ms, 1ms, 2ms, 2ms}));
 }
 
+// Each node does 100 ms of work, starting at its entry of `starts`. Returns when each finishes, in milliseconds.
+std::vector<std::int64_t> finish_on_shared_cores(std::uint32_t cores, const std::vector<Duration>& starts) {
+  Simulation simulation{quiet()};
+  HardwareProfile profile = default_profile();
+  profile.price_ps[static_cast<std::size_t>(runtime::Cost::request)] = 1'000'000'000;  // 1 ms
+  const auto host = std::make_shared<SharedCores>(cores);
+  std::vector<std::int64_t> done(starts.size());
+  for (std::size_t index = 0; index < starts.size(); ++index) {
+    Node& node = simulation.add_node({.name = std::to_string(index), .profile = profile, .shared_cores = host});
+    node.start("main", [&, index](runtime::World& world) {
+      world.sleep_until(at(starts[index]));
+      world.charge(runtime::Cost::request, 100);
+      done[index] = to_ms(world.now().time_since_epoch());
+    });
+  }
+  simulation.run_until(at(1s));
+  return done;
+}
+
+TEST(Cpu, NodesOnOneHostShareItsCoresEqually) {
+  EXPECT_EQ(finish_on_shared_cores(2, {0ms, 0ms}), (std::vector<std::int64_t>{100, 100}));
+  EXPECT_EQ(finish_on_shared_cores(1, {0ms, 200ms}), (std::vector<std::int64_t>{100, 300}));
+  for (const std::int64_t ms : finish_on_shared_cores(2, {0ms, 0ms, 0ms, 0ms})) EXPECT_LE(std::abs(ms - 200), 4) << ms;
+  const std::vector<std::int64_t> overlapping = finish_on_shared_cores(1, {0ms, 50ms});
+  EXPECT_LE(std::abs(overlapping[0] - 150), 3) << "work that has started slows down too";
+  EXPECT_LE(std::abs(overlapping[1] - 200), 3);
+}
+
 TEST(Cpu, TinyChargesAddUpAndASlowCpuCostsMore) {
   Simulation simulation{quiet()};
   HardwareProfile profile = default_profile();

@@ -8,6 +8,6 @@
 namespace squall::scenarios {
 
 [[nodiscard]] sim::HardwareProfile hardware_of(const ClusterSpec& cluster);
-[[nodiscard]] HardwareCosts costs_of(const sim::HardwareProfile& profile);
+[[nodiscard]] HardwareCosts costs_of(const ClusterSpec& cluster);
 
 }  // namespace squall::scenarios

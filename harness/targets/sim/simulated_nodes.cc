@@ -33,7 +33,12 @@ sim::NodeOptions machine_options(const TargetSetup& setup, const NodeSpec& spec)
 SimulatedNodes::SimulatedNodes() : messages_{messages_kept} {}
 
 NodeIndex SimulatedNodes::add(sim::Simulation& simulation, const TargetSetup& setup, const NodeSpec& spec) {
-  sim::Node& added = simulation.add_node(machine_options(setup, spec));
+  sim::NodeOptions options = machine_options(setup, spec);
+  if (const std::int64_t cores = setup.scenario.cluster.shared_cores; cores > 0 && spec.role != NodeRole::client) {
+    if (!shared_cores_) shared_cores_ = std::make_shared<sim::SharedCores>(static_cast<std::uint32_t>(cores));
+    options.shared_cores = shared_cores_;
+  }
+  sim::Node& added = simulation.add_node(std::move(options));
   nodes_.push_back(
       {.machine = &added, .role = spec.role, .server = {.plan = spec.server}, .zookeeper = {.id = spec.zookeeper_id}});
   if (invariants_ && added.index() == 0)

@@ -56,6 +56,7 @@ class SimulatedNodes final : public NodeInspector {
   std::unique_ptr<ClusterInvariants> invariants_;  // null if they are not checked
   std::deque<SimulatedNode> nodes_;                // running processes refer to the elements
   MessageLog messages_;
+  std::shared_ptr<sim::SharedCores> shared_cores_;  // null if each server has its own machine
 };
 
 }  // namespace squall::scenarios

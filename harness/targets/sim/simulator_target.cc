@@ -100,7 +100,7 @@ FaultId SimulatorTarget::record_fault(std::string_view kind, std::string subject
   return simulation_.inject(kind, std::move(subject));
 }
 
-std::optional<HardwareCosts> SimulatorTarget::hardware_costs() const { return costs_of(hardware_of(setup_->scenario.cluster)); }
+std::optional<HardwareCosts> SimulatorTarget::hardware_costs() const { return costs_of(setup_->scenario.cluster); }
 
 ExecutionRecord SimulatorTarget::execution_record() {
   return {.trace_hash = sim::to_string(simulation_.trace_hash()),

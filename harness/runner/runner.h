@@ -72,6 +72,14 @@ struct CheckResult {
   std::uint64_t violations = 0;
 };
 
+// What is known only of a run on real processes.
+struct RealRun {
+  std::string target;                         // such as "squall" or "kafka-4.4.0"
+  std::string option;                         // the value of --target
+  std::vector<std::string> ignored_settings;  // scenario keys that only the simulator applies
+  std::string kept_directory;                 // empty if the logs and data were removed
+};
+
 struct RunResult {
   Verdict verdict = Verdict::held;
   bool broke_on_event = false;  // `break_on` happened
@@ -106,6 +114,7 @@ struct RunResult {
   Impact impact;
   std::vector<Explanation> explanations;
   std::deque<Journal::Entry> journal;  // only if a check failed
+  std::optional<RealRun> real;         // empty on the simulator
 };
 
 // A target serves one run. Returns an error for a scenario that needs a capability that the target lacks, or that the servers

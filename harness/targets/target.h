@@ -96,6 +96,8 @@ struct TargetSetup {
   std::function<void(std::uint64_t step)> on_branch;           // `fork_random` uses a new seed from now on
   // Creates the observer for a new process of a broker. Only a target with an inspector must call it.
   std::function<broker::GroupObserver*(NodeIndex)> observe_groups{};
+  // Fails the run for something that only the target sees, such as a server that died of a signal. `check` is a literal.
+  std::function<void(std::string_view check, const std::string& what)> on_violation{};
 };
 
 // What identifies a run on a deterministic target. Other targets leave it empty.

@@ -1,0 +1,74 @@
+// A launcher knows one kind of server software: which files and command lines start a node, and when the node is ready.
+// It starts nothing itself, and keeps no state between calls. The process target owns every process and directory.
+#pragma once
+
+#include <expected>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "harness/language/error.h"
+#include "harness/targets/process/layout.h"
+
+namespace squall::scenarios {
+
+// The program, as a path or a name in PATH, and its arguments. No shell is involved. The program must not leave the foreground:
+// it is what receives SIGTERM, SIGKILL and SIGSTOP.
+using CommandLine = std::vector<std::string>;
+
+// One start of a node.
+struct NodeStart {
+  const Plan& plan;
+  const ClusterLayout& cluster;
+  const NodeLayout& node;
+  NodeProperties properties;      // server.properties or zoo.cfg, with real addresses and directories
+  std::string cluster_id;         // empty for a ZooKeeper server
+  bool needs_format = false;      // the data directory is empty, and the node is a KRaft broker or controller
+  bool was_wiped = false;         // it has had other data before
+  bool repairs_metadata = false;  // see `ServerLaunch`
+};
+
+struct LaunchFile {
+  std::string path;  // relative to the node's directory; missing directories are created
+  std::string text;
+};
+
+struct LaunchSteps {
+  std::vector<LaunchFile> files;   // written first
+  std::vector<CommandLine> setup;  // then run one by one; each must exit with 0
+  CommandLine server;
+};
+
+class Launcher {
+ public:
+  virtual ~Launcher() = default;
+
+  // For results and reports, such as "squall" or "kafka-4.4.0".
+  [[nodiscard]] virtual std::string label() const = 0;
+  // Rejects a cluster or setting that this software lacks. Called before anything is started.
+  [[nodiscard]] virtual std::optional<LanguageError> find_unsupported(const Scenario& scenario, const Plan& plan) const = 0;
+  [[nodiscard]] virtual LaunchSteps launch_server(const NodeStart& start) const = 0;
+  // The target has already written `myid` into `dataDir`.
+  [[nodiscard]] virtual LaunchSteps launch_zookeeper(const NodeStart& start) const = 0;
+  // Polled after a start until it is true. May wait until `deadline`. By default, a broker or controller is ready when it
+  // responds to ApiVersions, and a ZooKeeper server when it accepts a connection.
+  [[nodiscard]] virtual bool is_ready(runtime::World& world, const NodeLayout& node, Instant deadline) const;
+  // Whether the exit code is that of a failed assertion, which fails the run. A fatal signal always does.
+  [[nodiscard]] virtual bool is_assertion_exit(int /*code*/) const { return false; }
+  // Whether the exit code says that the metadata log is corrupt.
+  [[nodiscard]] virtual bool is_corrupt_metadata_exit(int /*code*/) const { return false; }
+};
+
+// Each kind of launcher has a function that checks the installation. Its error says what is missing, and the remedy.
+using FoundLauncher = std::expected<std::shared_ptr<const Launcher>, std::string>;
+
+// `squall-broker` in the directory of the running program.
+[[nodiscard]] FoundLauncher find_squall_launcher();
+
+// In the format of java.util.Properties.
+[[nodiscard]] std::string properties_file_text(const NodeProperties& properties);
+// The options of `kafka-storage.sh format` and `squall-broker format`, except `--config`.
+[[nodiscard]] CommandLine storage_format_options(const NodeStart& start);
+
+}  // namespace squall::scenarios

@@ -1,0 +1,40 @@
+// The value of `--target`, and the one function that runs a scenario on any target.
+#pragma once
+
+#include <expected>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "harness/targets/sim/run_scenario.h"
+
+namespace squall::scenarios {
+
+class Launcher;
+
+struct TargetChoice {
+  std::string name = "simulator";            // "simulator", "squall" or "kafka:PATH", as `--target` accepts it
+  std::shared_ptr<const Launcher> launcher;  // null for the simulator
+  // If set, each run leaves its nodes' settings, logs and data in a new subdirectory of this one.
+  std::string keep_directory;
+
+  [[nodiscard]] bool is_real() const { return launcher != nullptr; }
+  // For results and reports: "simulator", "squall", or a Kafka release such as "kafka-4.4.0".
+  [[nodiscard]] std::string label() const;
+};
+
+// Also checks the installation. An empty text means the simulator. The error is a whole message that starts with "--target".
+[[nodiscard]] std::expected<TargetChoice, std::string> parse_target(std::string_view text);
+
+// What `run_scenario_on` would reject before it starts anything: a fault, trigger or cluster that the target cannot do.
+[[nodiscard]] std::expected<void, LanguageError> check_target(const TargetChoice& target, const Scenario& scenario,
+                                                              std::uint64_t seed);
+
+// On a real target, this starts the processes, runs in wall-clock time, and removes everything again. The calling process must
+// have no other threads. The options that only the simulator has are ignored. Time 0 is when all servers first were ready.
+// SIGINT, SIGTERM and SIGHUP end the run, and are raised again after the clean-up.
+// The error is also for a server that does not start; it then ends with the last lines of the server's log.
+[[nodiscard]] std::expected<RunResult, LanguageError> run_scenario_on(const TargetChoice& target, const Scenario& scenario,
+                                                                      const RunOptions& options);
+
+}  // namespace squall::scenarios

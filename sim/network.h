@@ -102,6 +102,7 @@ class Network {
 
   [[nodiscard]] Link& link(const Node& from, const Node& to);
   [[nodiscard]] std::size_t open_streams() const;
+  [[nodiscard]] bool is_listening(const Node& node, std::uint16_t port) const { return listener_at(node, port) != nullptr; }
 
   // ---- for worlds: from a fiber, may wait ----
   runtime::Result<std::unique_ptr<runtime::Listener>> listen(NodeWorld& world, const runtime::Endpoint& endpoint);

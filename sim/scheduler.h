@@ -76,6 +76,8 @@ class Scheduler {
   void interrupt(std::move_only_function<void()> function) { interrupts_.push_back(std::move(function)); }
   // Whether a yield would let anything else run.
   [[nodiscard]] bool has_other_work() const { return !ready_.empty() || !interrupts_.empty(); }
+  // No step runs before this time.
+  [[nodiscard]] Instant next_step_at() const { return has_other_work() || !dead_.empty() ? now_ : queue_.earliest(); }
 
   // What the running fiber computes.
   struct Work {

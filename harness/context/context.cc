@@ -31,7 +31,9 @@ RunContext::RunContext(Target& the_target, const Scenario& the_scenario, std::ui
 
 ClientNode* RunContext::client_at(NodeIndex node) {
   const bool is_client = node >= servers.size() && node - servers.size() < clients.size();
-  return is_client ? clients[node - servers.size()].get() : nullptr;
+  if (is_client) return clients[node - servers.size()].get();
+  const auto outside = std::ranges::find(outside_clients, node, [](const auto& client) { return client->node; });
+  return outside == outside_clients.end() ? nullptr : outside->get();
 }
 
 EnsembleNode* RunContext::ensemble_at(NodeIndex node) {

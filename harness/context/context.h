@@ -99,6 +99,10 @@ struct RunContext {
   bool znodes_decide = in_zookeeper_mode(plan);                     // a broker is the controller, and each is told on its own
   std::string cluster_id = Uuid{0x53'5155'414c, 0x4c}.to_string();  // as its nodes tell it, or are to be formatted with
   std::vector<std::unique_ptr<ClientNode>> clients;
+  // `squall serve` only: a node for each `client.id`, added as the run goes on. `client_at` finds them; they have no workload.
+  std::vector<std::unique_ptr<ClientNode>> outside_clients;
+  // Adds the outside clients that a selector names to the nodes that it has resolved to. Empty without outside clients.
+  std::function<void(const Selector&, Random&, std::vector<std::size_t>& nodes)> select_outside;
   std::vector<PartitionId> partitions;  // of the declared topics
   NodeIndex control = 0;                // the run's own client
   std::vector<std::string> node_names;  // by index

@@ -164,6 +164,10 @@ void FaultScheduler::heal() {
     revive(client->node);
     if (!client->finished) start_again(run_, client->node);
   }
+  for (const auto& client : run_.outside_clients) {
+    revive(client->node);
+    start_again(run_, client->node);
+  }
 }
 
 }  // namespace squall::scenarios

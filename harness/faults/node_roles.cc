@@ -43,6 +43,9 @@ std::vector<std::size_t> NodeRoles::rack(std::int32_t number) const {
 std::vector<std::size_t> NodeRoles::clients() const {
   std::vector<std::size_t> list(run_.clients.size());
   for (std::size_t at = 0; at < list.size(); ++at) list[at] = run_.clients[at]->node;
+  for (const auto& client : run_.outside_clients) {
+    if (client->incarnations > 0) list.push_back(client->node);  // it has connected
+  }
   return list;
 }
 
@@ -116,7 +119,9 @@ std::vector<std::size_t> NodeRoles::event_node() const {
 
 std::vector<NodeIndex> NodeRoles::select(const Selector& selector, Random& random, std::vector<std::string>& names) const {
   std::vector<NodeIndex> nodes;
-  for (const std::size_t node : resolve(selector, *this, random)) {
+  std::vector<std::size_t> resolved = resolve(selector, *this, random);
+  if (run_.select_outside) run_.select_outside(selector, random, resolved);
+  for (const std::size_t node : resolved) {
     nodes.push_back(static_cast<NodeIndex>(node));
     names.push_back(run_.node_names[node]);
   }

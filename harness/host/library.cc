@@ -126,7 +126,7 @@ std::expected<FoundScenario, std::string> find_scenario(const std::string& asked
                                      near.empty() ? "; see `squall list`" : fmt::format("; did you mean \"{}\"?", near)));
 }
 
-std::expected<scenarios::Scenario, std::string> load_scenario(const std::string& asked) {
+std::expected<scenarios::Scenario, std::string> load_scenario(const std::string& asked, scenarios::Clients clients) {
   const auto found = find_scenario(asked);
   if (!found) return std::unexpected(found.error());
   const std::string file = found->path.string();
@@ -140,7 +140,7 @@ std::expected<scenarios::Scenario, std::string> load_scenario(const std::string&
     return std::unexpected(
         fmt::format("{} cannot be read: {}; name a file relative to the scenario file", path, content.error()));
   };
-  auto loaded = scenarios::parse_with_properties(*text, file, found->name, read);
+  auto loaded = scenarios::parse_with_properties(*text, file, found->name, read, clients);
   if (!loaded && text->starts_with('{'))
     return std::unexpected(name_for_message(file) + " is JSON, not a TOML scenario; run a bundle with `squall replay`");
   if (!loaded) return std::unexpected(loaded.error().to_string());

@@ -18,7 +18,8 @@ struct FoundScenario {
 
 [[nodiscard]] std::expected<FoundScenario, std::string> find_scenario(const std::string& asked);
 // Reads and parses it. The error is one line.
-[[nodiscard]] std::expected<scenarios::Scenario, std::string> load_scenario(const std::string& asked);
+[[nodiscard]] std::expected<scenarios::Scenario, std::string> load_scenario(
+    const std::string& asked, scenarios::Clients clients = scenarios::Clients::simulated);
 // The one that the id of a run names, such as broker/gc_pause@17#1a2b3c4d; an error also if it has changed since.
 [[nodiscard]] std::expected<scenarios::Scenario, std::string> load_replayed(const std::string& id);
 // The shipped ones, by name.

@@ -146,13 +146,15 @@ KnownKeys known_keys(const toml::table& document) {
   return keys;
 }
 
-std::expected<Scenario, LanguageError> parse_scenario(std::string_view text, std::string file, std::string name) {
+std::expected<Scenario, LanguageError> parse_scenario(std::string_view text, std::string file, std::string name,
+                                                      Clients clients) {
   auto document = parse_toml(text, file);
   if (!document) return std::unexpected(document.error());
   ErrorSink errors{file};
   Scenario scenario;
   scenario.file = file;
   scenario.text = text;
+  scenario.clients = clients;
   scenario.name = std::move(name);
   scenario.digest = fmt::format("{:08x}", XXH3_64bits(text.data(), text.size()) >> 32);
   errors.collect([&] {

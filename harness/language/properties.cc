@@ -99,10 +99,11 @@ std::expected<EmbeddedText, LanguageError> embed_properties(std::string_view tex
 }  // namespace
 
 std::expected<LoadedScenario, LanguageError> parse_with_properties(std::string_view text, const std::string& file,
-                                                                   const std::string& name, const PropertiesReader& read) {
+                                                                   const std::string& name, const PropertiesReader& read,
+                                                                   Clients clients) {
   auto embedded = embed_properties(text, file, read);
   if (!embedded) return std::unexpected(embedded.error());
-  auto scenario = parse_scenario(embedded->text, file, name);
+  auto scenario = parse_scenario(embedded->text, file, name, clients);
   if (!scenario) return std::unexpected(scenario.error());
   return LoadedScenario{std::move(*scenario), std::move(embedded->note)};
 }

@@ -30,7 +30,8 @@ struct LoadedScenario {
 // Like `parse_scenario`, but first embeds the properties file, if the scenario names one.
 [[nodiscard]] std::expected<LoadedScenario, LanguageError> parse_with_properties(std::string_view text, const std::string& file,
                                                                                  const std::string& name,
-                                                                                 const PropertiesReader& read);
+                                                                                 const PropertiesReader& read,
+                                                                                 Clients clients = Clients::simulated);
 
 // Adds the embedded settings of `[cluster]` to `into.config`, except those that the scenario sets itself.
 void merge_properties(Section& cluster, ClusterSpec& into);

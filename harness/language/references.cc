@@ -171,6 +171,7 @@ void check_server(const Scenario& scenario, Place place, const std::string& key,
 void check_replica(const Scenario& scenario, Place place, const std::string& key, const Selector& selector, ErrorSink& errors) {
   const auto topic = std::ranges::find(scenario.topics, selector.topic, &TopicSpec::name);
   if (topic == scenario.topics.end()) {
+    if (scenario.clients == Clients::outside) return;  // an outside client may create it
     errors.report(
         place, key,
         fmt::format("there is no [[topic]] \"{}\"{}", selector.topic, suggestion(selector.topic, topic_names(scenario))));
@@ -188,6 +189,10 @@ void check_selector(const Scenario& scenario, const FaultSpec& fault, std::strin
   const auto given = std::ranges::find(fault.selector_places, parameter, &std::pair<std::string_view, Place>::first);
   const Place place = given == fault.selector_places.end() ? fault.place : given->second;
   check_server(scenario, place, key, selector, errors);
+  if (scenario.clients == Clients::outside) {
+    if (selector.is_replica()) check_replica(scenario, place, key, selector, errors);
+    return;  // any client or group may appear
+  }
   if (selector.kind == Selector::Kind::client && selector.number > client_count(scenario)) {
     errors.report(place, key,
                   fmt::format("there is no {}: the workloads have {} clients", selector.to_string(), client_count(scenario)));
@@ -280,7 +285,7 @@ void check_references(Scenario& scenario, ErrorSink& errors) {
   check_workload_names(scenario, errors);
   check_groups(scenario, errors);
   check_transaction_references(scenario, errors);
-  check_times(scenario, errors);
+  if (scenario.clients == Clients::simulated) check_times(scenario, errors);  // serving ignores run.duration
   std::vector<std::string_view> names;
   for (const FaultSpec& fault : scenario.faults) {
     if (std::ranges::find(names, fault.name) != names.end()) {

@@ -349,6 +349,9 @@ struct RunSpec {
   std::uint64_t last_seed = 1;
 };
 
+// `outside`: the scenario is for `squall serve`. Its selectors may name clients, topics and groups that it does not define.
+enum class Clients : std::uint8_t { simulated, outside };
+
 struct Scenario {
   std::string file;    // as it was named to the parser
   std::string name;    // `broker/gc_pause`: what ids call it
@@ -365,6 +368,7 @@ struct Scenario {
   std::optional<MigrationSpec> migration;
   ExpectSpec expect;
   RunSpec run;
+  Clients clients = Clients::simulated;
 };
 
 struct SeedRange {
@@ -375,7 +379,8 @@ struct SeedRange {
 [[nodiscard]] std::optional<SeedRange> parse_seed_range(std::string_view text);
 
 // Parses `text`. `file` and `name` are used for errors and ids.
-[[nodiscard]] std::expected<Scenario, LanguageError> parse_scenario(std::string_view text, std::string file, std::string name);
+[[nodiscard]] std::expected<Scenario, LanguageError> parse_scenario(std::string_view text, std::string file, std::string name,
+                                                                    Clients clients = Clients::simulated);
 
 // The hardware profiles that `cluster.hardware` may name.
 [[nodiscard]] std::span<const std::string_view> hardware_profile_names();

@@ -71,7 +71,7 @@ broker::ConfigValues node_values(const Plan& plan, const ServerPlan& server, Met
     for (std::int64_t level = 0; level < plan.log_dir_depth; ++level) dirs += "/kafka";
   }
   values["log.dirs"] = dirs;
-  values["auto.create.topics.enable"] = "false";
+  if (!plan.outside_clients) values["auto.create.topics.enable"] = "false";
   for (const auto& [key, value] : plan.config) values[key] = value;
   if (server.is_controller) {
     for (const auto& [key, value] : plan.controller_config) values[key] = value;
@@ -80,7 +80,7 @@ broker::ConfigValues node_values(const Plan& plan, const ServerPlan& server, Met
     for (const auto& [key, value] : plan.broker_config) values[key] = value;
   }
   cap_replicas(plan, "offsets.topic.replication.factor", values);
-  if (plan.uses_transaction_coordinator()) {
+  if (plan.uses_transaction_coordinator() || plan.outside_clients) {
     values.try_emplace("transaction.state.log.replication.factor", "3");
     values.try_emplace("transaction.state.log.min.isr", values["transaction.state.log.replication.factor"] == "1" ? "1" : "2");
     cap_replicas(plan, "transaction.state.log.replication.factor", values);

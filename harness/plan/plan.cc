@@ -312,6 +312,7 @@ Plan make_plan(const Scenario& written, std::uint64_t seed) {
   Plan plan;
   plan.servers = lay_out(cluster, scenario.faults);
   plan.core_first = scenario.run.core.least() > 0;
+  plan.outside_clients = written.clients == Clients::outside;
   plan.ensemble = cluster.ensemble;
   plan.ensemble_config = texts(cluster.ensemble_config);
   plan.dynamic_voters = cluster.dynamic_voters && plan.is_cluster();

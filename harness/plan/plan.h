@@ -193,6 +193,7 @@ struct Plan {
   std::optional<MigrationPlan> migration;
   std::vector<FaultSpec> faults;  // those that are in this run, the swarm's included
   bool core_first = false;        // a core must work before all is healed
+  bool outside_clients = false;   // `squall serve`: the harness does not know all traffic
 
   [[nodiscard]] bool is_cluster() const { return servers.size() > 1; }
   [[nodiscard]] bool has_brokers() const { return !servers.empty(); }

@@ -27,7 +27,7 @@ std::vector<std::string> gates_closed_by(const RunResult& result, const ExpectSp
     closed.push_back(
         fmt::format("only {} of at least {} transactions were committed", counts->committed, expect.committed_min));
   }
-  if (plan.workloads.empty()) closed.emplace_back("the scenario has no workload");
+  if (plan.workloads.empty() && !plan.outside_clients) closed.emplace_back("the scenario has no workload");
   const auto gate = [&](const std::optional<Value>& wanted, Duration had, std::string_view what) {
     if (!wanted || had >= Duration{wanted->least()}) return;
     closed.push_back(fmt::format("{} was {}, but at least {} is expected", what, show_quantity(had.count(), Unit::duration),

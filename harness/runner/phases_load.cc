@@ -73,7 +73,8 @@ std::expected<void, LanguageError> set_up(ActiveRun& run) {
 void run_under_faults(ActiveRun& run) {
   RunContext& context = run.context;
   context.timeline.add(context.now(), EntryKind::phase, "the workloads start");
-  if (context.inspector != nullptr) run.service.emplace(context);
+  // The service checks need to know the cause of every error, election and metadata write.
+  if (context.inspector != nullptr && !context.plan.outside_clients) run.service.emplace(context);
   run.groups.start();
   run.tables.start();
   context.impact->start();
@@ -83,7 +84,11 @@ void run_under_faults(ActiveRun& run) {
   if (run.migration) run.migration->start();
   auto before = context.timeline.counts();
   run.under_faults = true;
-  run.driver.run_until("under faults", context.begun + context.scenario.run.duration, nullptr);
+  if (run.options.serve) {
+    run.options.serve(run);
+  } else {
+    run.driver.run_until("under faults", context.begun + context.scenario.run.duration, nullptr);
+  }
   run.under_faults = false;
   if (run.stopped()) return;
   auto after = context.timeline.counts();

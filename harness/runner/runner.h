@@ -35,6 +35,7 @@ struct Progress {
   const Tally& tally;
 };
 
+class ActiveRun;
 class Target;
 struct RunResult;
 
@@ -50,6 +51,8 @@ struct RunnerOptions {
   // Receives each abstract cluster state (abstract_state.h) under faults, with the time since the workloads started.
   std::function<void(std::uint64_t state, Duration at)> on_state;
   std::function<void()> after_final_read;  // the servers still run
+  // If set, it advances the run under faults, instead of a wait for `run.duration`.
+  std::function<void(ActiveRun&)> serve;
   // The process ends after this run: the cluster is not taken apart, and nothing is told of how its nodes stand.
   bool ends_process = false;
   // Is given what ends the run from within, for an assert that failed: the result so far, and in it a finding of

@@ -6,7 +6,7 @@ import sys
 FOLDERS = ("base", "runtime", "protocol", "log", "raft", "zookeeper", "client", "broker", "sim", "harness", "reports",
            "tools", "tests")
 # The commands of `squall`. Like tools/, they run outside a simulation and may use the host.
-COMMAND_FOLDERS = ("harness/host/", "harness/commands/", "harness/sweep/", "harness/fuzz/", "harness/compare/", "harness/calibrate/",
+COMMAND_FOLDERS = ("harness/host/", "harness/commands/", "harness/sweep/", "harness/fuzz/", "harness/compare/", "harness/calibrate/", "harness/serve/",
                    "harness/targets/process/")
 CODE = {".h", ".cc"}
 SKIPPED_DIRECTORIES = {".git", "subprojects", "node_modules", "__pycache__"}

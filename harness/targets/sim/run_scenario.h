@@ -15,6 +15,7 @@ struct RunOptions : RunnerOptions {
   std::vector<Branch> branches;                 // where to switch to another seed, in order
   OnReached on_reached;                         // may be empty
   std::function<void(sim::Simulation&)> ready;  // called before the first node is added, for example to observe the trace
+  std::optional<WallTime> wall_start;           // of all nodes' clocks; empty: the simulator's default
 };
 
 // Returns an error for a scenario that the servers reject, such as one with an unknown property.

@@ -10,7 +10,9 @@
 namespace squall::scenarios {
 
 SimulatorTarget::SimulatorTarget(const RunOptions& options)
-    : options_{options}, simulation_{sim::SimulationOptions{.seed = options.seed}} {}
+    : options_{options},
+      simulation_{sim::SimulationOptions{.seed = options.seed,
+                                         .wall_start = options.wall_start.value_or(sim::SimulationOptions{}.wall_start)}} {}
 
 void SimulatorTarget::attach(TargetSetup setup) {
   setup_.emplace(std::move(setup));

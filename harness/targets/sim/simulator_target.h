@@ -12,7 +12,7 @@
 
 namespace squall::scenarios {
 
-class SimulatorTarget final : public Target {
+class SimulatorTarget : public Target {
  public:
   // `options` must outlive the target.
   explicit SimulatorTarget(const RunOptions& options);
@@ -46,6 +46,9 @@ class SimulatorTarget final : public Target {
   [[nodiscard]] NodeInspector* inspector() override { return &nodes_; }
   [[nodiscard]] std::optional<HardwareCosts> hardware_costs() const override;
   void observe_exchanges(ExchangeListener* listener) override { tap_.set_listener(listener); }
+
+ protected:
+  [[nodiscard]] sim::Simulation& simulation() { return simulation_; }
 
  private:
   // Repeats `run` for as long as it returns only because the run branches, or might have.

@@ -175,10 +175,11 @@ bool Cleaner::clean(const std::shared_ptr<Log>& log) {
   };
   const std::int64_t workers = std::max<std::int64_t>(settings_.workers, 1);
   const std::int64_t buffer_bytes = std::max(settings_.io_buffer_bytes / workers / 2, cleaner_buffer_bytes_min);
+  const auto dedupe_bytes = static_cast<std::uint64_t>(settings_.dedupe_buffer_bytes / workers);
   const PassOptions options{.io = {.buffer_bytes = static_cast<std::size_t>(buffer_bytes),
                                    .on_read = metered("squall_broker_cleaner_bytes_read_total"),
                                    .on_write = metered("squall_broker_cleaner_bytes_written_total")},
-                            .map_bytes_max = static_cast<std::uint64_t>(settings_.dedupe_buffer_bytes / workers),
+                            .map_bytes_max = offset_map_budget(*plan, dedupe_bytes),
                             .load_factor_ppm = settings_.load_factor_ppm,
                             .map_bytes = metrics.gauge("squall_broker_cleaner_map_bytes")};
   if (!random_) random_ = world_.fork_random("log-cleaner");

@@ -119,7 +119,8 @@ class CleaningPass {
     if (plan_.first_dirty > source.segment->base_offset()) {
       const auto first = source.segment->find(plan_.first_dirty);
       if (!first) return read_failed(first.error());
-      log_.used(source.segment);
+      // Each pass starts in another segment, so caching these indexes would only add memory.
+      if (!source.segment->is_replaced()) source.segment->drop_indexes();
       position = *first ? (*first)->position : source.segment->size();
     }
     for (SourceReader reader{source, position, options_.io, buffer_}; !reader.at_end();) {

@@ -36,6 +36,10 @@ bool is_past_max_lag(Segment& segment, const LogConfig& config, std::int64_t now
   return first_ms >= 0 && now_ms - first_ms > config.max_compaction_lag_ms;
 }
 
+std::uint64_t log_bytes_per_index_entry(const LogConfig& config) {
+  return std::max(static_cast<std::uint64_t>(config.index_interval_bytes), protocol::batch_header_bytes);
+}
+
 }  // namespace
 
 bool is_cleanable(const LogState& log) {
@@ -84,7 +88,7 @@ void roll_if_overdue(Log& log) {
 }
 
 std::size_t group_size(std::span<const SourceSegment> sources, const LogConfig& config) {
-  const auto bytes_per_entry = std::max(static_cast<std::uint64_t>(config.index_interval_bytes), protocol::batch_header_bytes);
+  const std::uint64_t bytes_per_entry = log_bytes_per_index_entry(config);
   const std::uint64_t entries_max = static_cast<std::uint64_t>(config.segment_index_bytes) / TimeIndex::entry_bytes;
   const std::uint64_t bytes_max = std::min(static_cast<std::uint64_t>(config.segment_bytes), entries_max * bytes_per_entry);
   const Segment& first = *sources.front().segment;
@@ -95,6 +99,25 @@ std::size_t group_size(std::span<const SourceSegment> sources, const LogConfig& 
     if (bytes > bytes_max || !first.fits(sources[count].end - 1)) break;
   }
   return count;
+}
+
+std::uint64_t offset_map_budget(const CleaningPlan& plan, std::uint64_t buffer_bytes) {
+  // A smaller buffer, which Kafka rejects, could not hold the rest anyway.
+  constexpr std::uint64_t shared_buffer_bytes_min = std::uint64_t{1} << 20U;
+  constexpr std::uint64_t fixed_bytes = std::uint64_t{384} << 10U;
+  // Both indexes, in vectors that grow by doubling.
+  constexpr std::uint64_t bytes_per_entry = 2 * (sizeof(OffsetIndex::Entry) + sizeof(std::uint32_t) + sizeof(TimeIndex::Entry));
+  constexpr std::uint64_t reserve_fraction = 8;
+  if (buffer_bytes < shared_buffer_bytes_min) return buffer_bytes;
+  std::uint64_t largest = 0;
+  std::uint64_t total = 0;
+  for (const SourceSegment& source : plan.sources) {
+    largest = std::max(largest, source.segment->size());
+    total += source.segment->size();
+  }
+  const std::uint64_t group_bytes = std::max(largest, std::min(total, static_cast<std::uint64_t>(plan.config->segment_bytes)));
+  const std::uint64_t index_bytes = group_bytes / log_bytes_per_index_entry(*plan.config) * bytes_per_entry;
+  return buffer_bytes - std::min(fixed_bytes + index_bytes, buffer_bytes / reserve_fraction);
 }
 
 }  // namespace squall::log

@@ -33,5 +33,7 @@ struct CleaningPlan {
 void roll_if_overdue(Log& log);
 // How many of the first `sources` are merged into one segment: at least one.
 [[nodiscard]] std::size_t group_size(std::span<const SourceSegment> sources, const LogConfig& config);
+// The share of `buffer_bytes` that the offset map may take. The rest is for the pass's indexes, records and stack.
+[[nodiscard]] std::uint64_t offset_map_budget(const CleaningPlan& plan, std::uint64_t buffer_bytes);
 
 }  // namespace squall::log

@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "log/cleaner/pause.h"
+#include "log/cleaner/plan.h"
 #include "log/headroom.h"
 #include "log/log_move.h"
 #include "runtime/events.h"
@@ -28,6 +29,26 @@ TEST(OffsetMapTest, StaysWithinItsBufferAndFindsEveryKeyThatItTook) {
     EXPECT_EQ(map.find(key(0)), Offset{1'000'000});
     EXPECT_FALSE(map.put(key(0), Offset{std::int64_t{1} << 33}));
   }
+}
+
+TEST_F(CleanerTest, IndexesOfAPassCountAgainstTheDedupeBuffer) {
+  constexpr std::uint64_t mib = 1 << 20;
+  config_.index_interval_bytes = 0;
+  with_table([&](Log& log) {
+    put_two_versions(log);
+    wait_ms(1);
+    const CleaningPlan small = plan_cleaning(log.state()).value();
+    const std::uint64_t small_budget = offset_map_budget(small, 8 * mib);
+    EXPECT_LT(small_budget, 8 * mib);
+    EXPECT_EQ(offset_map_budget(small, mib), mib - (mib / 8)) << "the map keeps most of the buffer";
+    EXPECT_EQ(offset_map_budget(small, 400), 400U);
+    constexpr std::uint64_t batches = 200;
+    for (std::uint64_t batch = 0; batch < batches; ++batch) put(log, "a=3");
+    close_segment(log);
+    wait_ms(1);
+    const std::uint64_t budget = offset_map_budget(plan_cleaning(log.state()).value(), 8 * mib);
+    EXPECT_LE(budget + (batches * (OffsetIndex::entry_bytes + TimeIndex::entry_bytes)), small_budget);
+  });
 }
 
 TEST_F(CleanerTest, ReadsALargeBatchInChunks) {

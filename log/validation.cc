@@ -90,7 +90,8 @@ std::expected<void, AppendError> validate_new(runtime::World& world, const Recor
   const auto valid = request.origin == AppendOrigin::client ? batch.validate_from_producer() : batch.validate();
   if (!valid) return refuse(valid.error());
   const LogConfig& config = *request.config;
-  if (batch.size_bytes() > static_cast<std::size_t>(config.max_message_bytes)) {
+  // A rejected marker would leave its transaction open for ever.
+  if (!batch.is_control() && batch.size_bytes() > static_cast<std::size_t>(config.max_message_bytes)) {
     return refuse(LogError::message_too_large,
                   fmt::format("a batch of {} bytes; max.message.bytes is {}", batch.size_bytes(), config.max_message_bytes));
   }

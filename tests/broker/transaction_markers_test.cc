@@ -97,6 +97,14 @@ TEST_F(TransactionMarkerDelivery, LocalAndRemoteLeadersGetOneMarkerPerTransactio
   }
 }
 
+TEST_F(TransactionMarkerDelivery, AMarkerMayExceedTheTopicsBatchLimit) {
+  cluster.create("orders", {{"max.message.bytes", "70"}});
+  EXPECT_THAT(add({"orders"}), testing::ElementsAre(ErrorCode::none));
+  commit();
+  EXPECT_EQ(state(), "CompleteCommit");
+  EXPECT_EQ(marker_count("orders"), 1U);
+}
+
 TEST_F(TransactionMarkerDelivery, ARepeatedIdIsDescribedOnce) {
   cluster.create("orders");
   EXPECT_THAT(add({"orders"}), testing::ElementsAre(ErrorCode::none));

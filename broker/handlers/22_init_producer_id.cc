@@ -1,5 +1,6 @@
 // InitProducerId: a fresh id with epoch 0 for an idempotent producer; the next epoch of its id for a transactional one.
 #include "broker/handlers/handler.h"
+#include "broker/handlers/producer_response.h"
 #include "broker/transactions/transaction_service.h"
 #include "protocol/messages/init_producer_id.h"
 
@@ -31,12 +32,7 @@ Disposition handle(RequestContext& context, ProducerIds& producer_ids, Transacti
   if (!context.decode_body(request)) return Disposition::close;
   context.slot.release();  // the controller may be long in coming
   const TransactionResponse outcome = init(producer_ids, transactions, request);
-  protocol::InitProducerIdResponse response;
-  response.error_code = wire(fencing_error_for(outcome.error, context.version >= first_with_producer_fenced));
-  response.producer_id = outcome.producer.id.value();
-  response.producer_epoch = outcome.producer.epoch.value();
-  context.metrics.error(response.error_code);
-  return context.answer(response);
+  return respond_with_producer<protocol::InitProducerIdResponse>(context, outcome, first_with_producer_fenced);
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 // EndTxn: responds when the decision is committed. The markers follow.
 #include "broker/handlers/handler.h"
+#include "broker/handlers/producer_response.h"
 #include "broker/transactions/transaction_service.h"
 #include "protocol/messages/end_txn.h"
 
@@ -18,12 +19,7 @@ Disposition handle(RequestContext& context, TransactionService& transactions) {
                            .commit = request.committed,
                            .client_version = context.version >= first_with_epoch_bump ? epoch_bump_version : std::int16_t{0}};
   const TransactionResponse outcome = transactions.ask({.id = std::move(request.transactional_id), .body = end});
-  protocol::EndTxnResponse response;
-  response.error_code = wire(fencing_error_for(outcome.error, context.version >= first_with_producer_fenced));
-  response.producer_id = outcome.producer.id.value();
-  response.producer_epoch = outcome.producer.epoch.value();
-  context.metrics.error(response.error_code);
-  return context.answer(response);
+  return respond_with_producer<protocol::EndTxnResponse>(context, outcome, first_with_producer_fenced);
 }
 
 }  // namespace

@@ -153,7 +153,7 @@ class Atlas {
     [[nodiscard]] bool is_on_disk() const { return damage.is_on_disk ? damage.is_on_disk() : !was_restarted; }
   };
   static constexpr std::string_view no_intact_replica = "a replica was corrupt or lacked files, and no intact one was in sync";
-  // How long after its return a replica may still be called in sync for what it was before: until it has registered anew.
+  // A restarted replica may stay in the ISR for this long, until its broker registers again.
   static constexpr Duration stale_for = std::chrono::seconds{5};
 
   [[nodiscard]] bool is_damaged(PartitionId id, NodeId server) const;

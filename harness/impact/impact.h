@@ -136,7 +136,7 @@ struct RebalanceCount {
   Instant first{};
 };
 
-// Of all table workloads.
+// Totals over all table workloads.
 struct TableImpact {
   std::int64_t keys = 0;
   std::int64_t keys_lost = 0;      // the final restore lacks their last acknowledged write

@@ -72,7 +72,7 @@ bool StoredLog::read_next_batch(Offset until) {
   return true;
 }
 
-// Of the segment after those that were read, in a log with gaps.
+// Returns the base offset of the first unread segment. In a log with gaps, it can be above `end()`.
 std::optional<Offset> StoredLog::next_segment_base() const {
   for (const std::string& entry : entries_of(*disk_, path_)) {
     const auto name = log::parse_segment_file_name(entry);

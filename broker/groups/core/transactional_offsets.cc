@@ -1,6 +1,6 @@
 // Offsets that are committed in a transaction. They are pending until its marker, and then take effect or are dropped.
 //
-// Of several commits for one partition, the one that is last in the log wins, whenever its marker arrives. Compaction keeps the
+// A partition's last commit in the log wins, regardless of the order in which the markers arrive. Compaction keeps the
 // same record, so a reload gives the same result.
 #include <algorithm>
 

@@ -17,6 +17,7 @@ struct BatchHeader {
   Offset end;
   LeaderEpoch epoch;
   std::uint32_t crc = 0;
+  bool is_transactional = false;  // markers are, too
 };
 
 struct LogShape {

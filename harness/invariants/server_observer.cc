@@ -274,9 +274,9 @@ void ServerObserver::appended(Replica& replica, Offset end) {
     if (monitor.is_compacted()) records = record_digests_of(replica.files.batch_at(batch.base));
     if (partition.core().leader() != nullptr) {
       monitor.leader_appended(id_, partition.leader_epoch(), batch, std::move(records));
-      if (std::ranges::binary_search(replica.files.control_batches(), batch.base)) {
-        cluster_.transactions.control_batch_appended(id_, {partition.name().topic, partition.name().partition.value()},
-                                                     replica.files.batch_at(batch.base));
+      if (batch.is_transactional) {
+        cluster_.transactions.batch_appended(id_, {partition.name().topic, partition.name().partition.value()},
+                                             replica.files.batch_at(batch.base));
       }
     } else {
       monitor.follower_appended(id_, batch, records);

@@ -68,7 +68,8 @@ bool StoredLog::read_next_batch(Offset until) {
   if (header.is_control()) control_batches_.push_back(header.base_offset());
   batches_.push_back(
       {header.base_offset(), header.next_offset(), static_cast<std::uint32_t>(segment), static_cast<std::uint32_t>(next)});
-  appended_.push_back({header.base_offset(), header.next_offset(), header.partition_leader_epoch(), header.crc()});
+  appended_.push_back(
+      {header.base_offset(), header.next_offset(), header.partition_leader_epoch(), header.crc(), header.is_transactional()});
   return true;
 }
 

@@ -115,6 +115,9 @@ void TransactionMonitor::state_committed(const std::string& id, const protocol::
   } else {
     check_transition(id, before->second, after);
   }
+  if (stored_state(*value) == StoredState::ongoing) {
+    added_[{value->producer_id, value->producer_epoch}].insert(after.partitions.begin(), after.partitions.end());
+  }
   if (is_stored_decision(*value)) decided_[marker_of_decision(*value)] = after.partitions;
   transactions_[id] = std::move(after);
 }
@@ -162,11 +165,15 @@ void TransactionMonitor::check_markers(const std::string& id, const Marker& mark
   }
 }
 
-// ---- markers ----
+// ---- partitions ----
 
-void TransactionMonitor::control_batch_appended(NodeId leader, const Partition& partition, ByteView bytes) {
+void TransactionMonitor::batch_appended(NodeId leader, const Partition& partition, ByteView bytes) {
   protocol::RecordBatchView batch;
   if (!protocol::BatchCursor{bytes}.next(batch)) return;
+  if (!batch.is_control()) {
+    records_appended(leader, partition, {batch.producer_id().value(), batch.producer_epoch().value()});
+    return;
+  }
   protocol::Compressor compressor;
   ByteBuffer scratch;
   auto records = protocol::RecordReader::open(batch, compressor, scratch, stored_batch_bytes_max);
@@ -175,6 +182,16 @@ void TransactionMonitor::control_batch_appended(NodeId leader, const Partition& 
   const bool commit = protocol::control_type_of(record) == protocol::ControlType::commit;
   marker_appended(leader, partition, {batch.producer_id().value(), batch.producer_epoch().value(), commit},
                   batch.next_offset());
+}
+
+// The transaction need not be open any more: a deposed leader may append after its end.
+void TransactionMonitor::records_appended(NodeId leader, const Partition& partition, const Producer& producer) {
+  if (has_lost_state_) return;
+  const auto added = added_.find(producer);
+  check_.require(added != added_.end() && added->second.contains(partition),
+                 "broker {} appends a transactional batch of producer {} with epoch {} to {}/{}, but no committed state adds "
+                 "that partition",
+                 leader, producer.first, producer.second, partition.first, partition.second);
 }
 
 void TransactionMonitor::marker_appended(NodeId leader, const Partition& partition, const Marker& marker, Offset end) {

@@ -1,5 +1,5 @@
 // The invariants of two-phase commit (KIP-98, KIP-890). The monitor sees only the committed records of `__transaction_state`
-// and the markers in the partitions' logs, and shares no code with the coordinator.
+// and the transactional batches in the partitions' logs, and shares no code with the coordinator.
 //
 // Kafka permits the loss of committed records in some cases (see PartitionMonitor). If `__transaction_state` loses any, the
 // monitor checks nothing more.
@@ -23,6 +23,7 @@ namespace squall::scenarios {
 class TransactionMonitor {
  public:
   using Partition = std::pair<std::string, std::int32_t>;
+  using Producer = std::pair<std::int64_t, std::int16_t>;  // id and epoch
   struct Marker {
     std::int64_t producer_id = 0;
     std::int16_t epoch = 0;
@@ -45,8 +46,9 @@ class TransactionMonitor {
   void read_state(const StateLeader& leader);
   // A null `value` is a tombstone.
   void state_committed(const std::string& id, const protocol::TransactionLogValue* value);
-  // A leader has appended a control batch.
-  void control_batch_appended(NodeId leader, const Partition& partition, ByteView bytes);
+  // A leader has appended a transactional batch or a marker.
+  void batch_appended(NodeId leader, const Partition& partition, ByteView bytes);
+  void records_appended(NodeId leader, const Partition& partition, const Producer& producer);
   void marker_appended(NodeId leader, const Partition& partition, const Marker& marker, Offset end);
   // The leader's log is committed up to `end`.
   void partition_committed(NodeId leader, std::string_view topic, std::int32_t index, Offset end);
@@ -78,6 +80,7 @@ class TransactionMonitor {
   bool has_lost_state_ = false;
   std::map<std::int32_t, StateLog> logs_;
   std::map<std::string, Transaction> transactions_;
+  std::map<Producer, std::set<Partition>> added_;  // to any transaction so far
   std::map<Marker, std::set<Partition>> decided_;  // the partitions that still lack the marker
   std::vector<UncommittedMarker> uncommitted_;
   std::set<std::string, std::less<>> deleted_topics_;

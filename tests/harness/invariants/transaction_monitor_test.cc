@@ -45,6 +45,17 @@ TEST_F(TwoPhaseCommit, AMarkerNeedsACommittedDecisionWithTheSameOutcome) {
   expect("no such decision");
 }
 
+TEST_F(TwoPhaseCommit, AWriteNeedsItsPartitionInATransactionOfTheSameEpoch) {
+  monitor.records_appended(one, {"orders", 0}, {0, 0});
+  store(prepare_commit, 1, {0});
+  monitor.records_appended(one, {"orders", 0}, {0, 0});
+  expect_none();
+  monitor.records_appended(one, {"orders", 1}, {0, 0});
+  expect("to orders/1, but no committed state adds");
+  monitor.records_appended(one, {"orders", 0}, {0, 1});
+  expect("with epoch 1 to orders/0");
+}
+
 TEST_F(TwoPhaseCommit, CompletionNeedsCommittedMarkersUnlessTheTopicIsDeleted) {
   store(prepare_commit, 1, {0});
   append_commit_marker();
@@ -90,6 +101,7 @@ TEST_F(TwoPhaseCommit, NothingIsCheckedAfterTheStateLogLosesRecords) {
   log.append({.base = Offset{0}, .end = Offset{1}, .epoch = LeaderEpoch{0}});
   monitor.read_state({0, LeaderEpoch{0}, Offset{1}, log, [](Offset) { return ByteBuffer{}; }});
   append_commit_marker();
+  monitor.records_appended(one, {"orders", 1}, {0, 0});
   expect_none();
 }
 

@@ -212,7 +212,26 @@ std::int64_t Atlas::promised_by(PartitionId id, NodeId server, Instant now) cons
   return promised(history, now, had_time);
 }
 
+// A polled view may show an unclean election only after clients have seen its effects. So the waiver covers all the time in
+// which such an election is possible.
+bool Atlas::may_have_unseen_unclean_election(PartitionId id) {
+  if (view_ == nullptr || view_->polled_image() == nullptr) return false;
+  const PartitionView* const partition = seen(id);
+  return partition != nullptr && partition->in_sync.size() < partition->replicas.size() &&
+         may_elect_uncleanly(checks_.history().partition(id).topic());
+}
+
+void Atlas::waive_unseen_unclean_elections() {
+  if (view_ == nullptr || view_->polled_image() == nullptr) return;
+  for (PartitionId id = 0; id < checks_.history().size(); ++id) {
+    if (!may_have_unseen_unclean_election(id) || !unclean_elections_.insert(id).second) continue;
+    checks_.history().partition(id).excuse_deletions(0);
+    excuse(id, 0, "an unclean leader election may lose any earlier record");
+  }
+}
+
 void Atlas::look(Instant now) {
+  waive_unseen_unclean_elections();
   note_electable(now);
   review_damage(now);
   std::erase_if(unclean_, [&](const auto& one) {
@@ -225,7 +244,7 @@ void Atlas::look(Instant now) {
   });
   std::erase_if(unclean_elections_, [&](PartitionId id) {
     PartitionHistory& history = checks_.history().partition(id);
-    if (may_serve_lost_records(id)) return false;
+    if (may_serve_lost_records(id) || may_have_unseen_unclean_election(id)) return false;
     const auto waits = [&](const auto& one) { return one.second.contains(id); };
     if (!damaged_.contains(id) && std::ranges::none_of(excused_until_, waits)) history.end_excuse(now);
     return true;

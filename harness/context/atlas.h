@@ -161,6 +161,8 @@ class Atlas {
   [[nodiscard]] std::string_view harm_if_served(const DamagedLog& log) const;
   [[nodiscard]] bool is_repaired(const DamagedLog& log, Instant now);
   void review_damage(Instant now);
+  [[nodiscard]] bool may_have_unseen_unclean_election(PartitionId id);
+  void waive_unseen_unclean_elections();
   void damaged_replica_leads(PartitionId id, NodeId leader, bool unclean, Instant now);
   void give_up_repair(const DamagedLog& log, std::string_view reason);
 

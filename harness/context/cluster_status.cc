@@ -43,7 +43,7 @@ std::shared_ptr<const raft::MetadataImage> at_no_offset(const raft::MetadataImag
 std::optional<std::int64_t> RunContext::broker_epoch(NodeId broker) const {
   const auto image = newest_image();
   const raft::BrokerImage* registration = image == nullptr ? nullptr : image->brokers.get(broker);
-  return registration == nullptr ? std::nullopt : std::optional{registration->epoch};
+  return registration == nullptr || inspector == nullptr ? std::nullopt : std::optional{registration->epoch};
 }
 
 std::shared_ptr<const raft::MetadataImage> RunContext::newest_image() const {
@@ -52,6 +52,7 @@ std::shared_ptr<const raft::MetadataImage> RunContext::newest_image() const {
 
 std::shared_ptr<const raft::MetadataImage> RunContext::newest_image(
     const std::function<bool(const ServerNode&)>& counts) const {
+  if (inspector == nullptr) return view().polled_image();
   // In ZooKeeper mode the offsets of images are not comparable, and the controller updates its own image first.
   const NodeId first = znodes_decide ? view().active_controller() : no_node;
   std::shared_ptr<const raft::MetadataImage> newest;
@@ -139,14 +140,21 @@ bool RunContext::is_up(const EnsembleNode& server) const {
   return target.state(server.node) == ProcessState::running && (inspector == nullptr || inspect(server) != nullptr);
 }
 
+ZooKeeperView RunContext::status_of(const EnsembleNode& server) const {
+  if (inspector == nullptr) return view().polled_zookeeper(server.node);
+  const ZooKeeperInspector* process = inspect(server);
+  if (process == nullptr) return {};
+  const ZooKeeperStatus status = process->status();
+  return {.serves = status.serves, .leads = status.role == ZooKeeperStatus::Role::leading, .epoch = status.epoch};
+}
+
 const EnsembleNode* RunContext::ensemble_leader() const {
   const EnsembleNode* leader = nullptr;
   std::int64_t newest_epoch = 0;
   for (const EnsembleNode& server : ensemble) {
-    const ZooKeeperInspector* process = inspect(server);
-    if (process == nullptr || !is_up(server)) continue;
-    const ZooKeeperStatus status = process->status();
-    const bool leads = status.serves && status.role == ZooKeeperStatus::Role::leading;
+    if (!is_up(server)) continue;
+    const ZooKeeperView status = status_of(server);
+    const bool leads = status.serves && status.leads;
     if (!leads || (leader != nullptr && status.epoch < newest_epoch)) continue;
     leader = &server;
     newest_epoch = status.epoch;

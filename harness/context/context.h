@@ -154,9 +154,11 @@ struct RunContext {
   // Up and not frozen.
   [[nodiscard]] bool is_up(const ServerNode& server) const { return target.state(server.node) == ProcessState::running; }
   [[nodiscard]] bool is_up(const EnsembleNode& server) const;
-  // The live leader of the newest epoch that has a majority. Null if there is none, or if nodes cannot be inspected.
+  [[nodiscard]] ZooKeeperView status_of(const EnsembleNode& server) const;
+  // The live leader of the newest epoch that has a majority. Null if there is none.
   [[nodiscard]] const EnsembleNode* ensemble_leader() const;
   // The newest metadata image of the servers that are up, or that `counts` accepts. Null if none has one.
+  // Without an inspector it is `ClusterView::polled_image`.
   [[nodiscard]] std::shared_ptr<const raft::MetadataImage> newest_image() const;
   [[nodiscard]] std::shared_ptr<const raft::MetadataImage> newest_image(
       const std::function<bool(const ServerNode&)>& counts) const;

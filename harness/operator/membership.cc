@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <tuple>
+#include <utility>
 
 #include "harness/context/supervisor.h"
 #include "harness/operator/procedures.h"
@@ -117,7 +118,9 @@ StepResult stop_and_unregister(RunningStep& step, ServerNode& server, std::int64
     stop_broker(step, server);
   }
   // In ZooKeeper mode the registration ends with the broker's session.
-  while (step.image()->brokers.contains(id)) {
+  // A polled image does not list a fenced broker, although it is still registered.
+  bool unlisted = step.run.inspector == nullptr;
+  while (std::exchange(unlisted, false) || step.image()->brokers.contains(id)) {
     if (!step.run.znodes_decide) {
       const auto outcome =
           step.request("UnregisterBroker", [&](Instant deadline) { return step.admin().unregister_broker(id, deadline); });

@@ -7,7 +7,6 @@
 #include "harness/context/supervisor.h"
 #include "harness/operator/procedures.h"
 #include "harness/plan/server_config.h"
-#include "harness/targets/node_inspector.h"
 
 namespace squall::scenarios {
 namespace {
@@ -22,7 +21,7 @@ void await_serving(RunningStep& step, NodeIndex node) {
     if (const ServerNode* server = step.run.server_at(node))
       return server->absent || (server->serving && step.run.is_up(*server));
     const EnsembleNode& member = *step.run.ensemble_at(node);
-    return step.run.is_up(member) && step.run.inspect(member)->status().serves;
+    return step.run.is_up(member) && step.run.status_of(member).serves;
   });
 }
 

@@ -33,14 +33,13 @@ std::optional<LanguageError> find_missing_capability(const Scenario& scenario, c
     if (injector == nullptr && (fault.source != TriggerSource::event || fault.during != ProcessPhase::any)) {
       return missing(fault.place, key, "observe disk calls, probes and shutdowns, which this `on` needs");
     }
-    if (!can_inspect && (is_operator_step(fault.kind) || is_voter_change(fault.kind))) {
+    if (!can_inspect && (fault.kind == FaultKind::unregister_broker || is_voter_change(fault.kind))) {
       return missing(fault.place, key, fmt::format("inspect nodes, which {} needs", kind));
     }
   }
   if (!can_inspect && !scenario.expect.events.empty()) return missing({}, "expect.events", "observe server events");
   if (!can_inspect && plan.migration) return missing({}, "migration", "inspect nodes, which a migration needs");
   if (!can_inspect && plan.dynamic_voters) return missing({}, "cluster", "inspect nodes, which a dynamic quorum needs");
-  if (!can_inspect && plan.ensemble > 0) return missing({}, "cluster", "inspect nodes, which a ZooKeeper ensemble needs");
   if (plan.core_first && !can_inject(FaultKind::partition))
     return missing({}, "run", "isolate a server for the check core_recovers");
   return std::nullopt;

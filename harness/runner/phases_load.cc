@@ -1,6 +1,8 @@
 // The first phases of a run: set-up, then workloads under faults.
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "harness/impact/meter.h"
 #include "harness/runner/phases.h"
 #include "harness/workloads/workloads.h"
@@ -14,6 +16,17 @@ Duration set_up_limit(const Plan& plan) {
   std::int64_t partitions = 0;
   for (const TopicPlan& topic : plan.topics) partitions += topic.partitions;
   return std::chrono::seconds{60} + partitions * std::chrono::milliseconds{1};
+}
+
+// A polled view lags, and a fault at the very start must find its target.
+void await_polled_view(const RunContext& context, runtime::World& world, Instant deadline) {
+  const auto is_known = [&](const TopicPlan& topic) { return context.view().partition(topic.name, 0).has_value(); };
+  const auto is_complete = [&] {
+    return (!context.plan.has_brokers() || context.has_active_controller()) &&
+           (context.ensemble.empty() || context.ensemble_leader() != nullptr) &&
+           std::ranges::all_of(context.plan.topics, is_known);
+  };
+  while (!is_complete() && world.now() < deadline) world.sleep_until(world.now() + std::chrono::milliseconds{20});
 }
 
 void track_partitions(ActiveRun& run) {
@@ -59,6 +72,7 @@ std::expected<void, LanguageError> set_up(ActiveRun& run) {
     await_brokers(context, world, deadline);
     created = (context.ensemble.empty() || create_znodes(context, world, deadline, why)) &&
               (!context.plan.has_brokers() || create_declared_topics(context, world, deadline, why));
+    if (created && context.inspector == nullptr) await_polled_view(context, world, deadline);
   });
   if (!created && !run.stopped()) {
     return std::unexpected(LanguageError{context.scenario.file, {}, "", "the cluster never came up: " + why});

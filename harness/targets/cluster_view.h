@@ -4,12 +4,18 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string_view>
 #include <vector>
 
 #include "base/types.h"
 #include "base/uuid.h"
+#include "harness/targets/node_index.h"
+
+namespace squall::raft {
+struct MetadataImage;
+}
 
 namespace squall::scenarios {
 
@@ -28,6 +34,12 @@ struct PartitionView {
   LeaderEpoch leader_epoch = no_epoch;
   bool recovering = false;  // its leader was not in sync when it was elected
   std::int32_t partition_epoch = -1;
+};
+
+struct ZooKeeperView {
+  bool serves = false;
+  bool leads = false;
+  std::int64_t epoch = 0;
 };
 
 // What one node knows, while it runs.
@@ -72,6 +84,11 @@ class ClusterView {
   [[nodiscard]] virtual bool has_leader_before(std::string_view, std::int32_t, LeaderEpoch) const { return false; }
   // Whether a node that is up has a replica, and knows only an earlier epoch than the given one.
   [[nodiscard]] virtual bool has_replica_before(std::string_view, std::int32_t, LeaderEpoch) const { return false; }
+
+  // ---- used in place of a `NodeInspector` ----
+  // The topics and the unfenced brokers, and nothing else. Null until a broker has responded.
+  [[nodiscard]] virtual std::shared_ptr<const raft::MetadataImage> polled_image() const { return nullptr; }
+  [[nodiscard]] virtual ZooKeeperView polled_zookeeper(NodeIndex /*node*/) const { return {}; }
 };
 
 // The insights of all nodes that are up, in the order of their ids.

@@ -1,4 +1,4 @@
-// The optional capability of a target to read the internal state of its nodes. The checks in checks/nodes/, operator steps and
+// The optional capability of a target to read the internal state of its nodes. The checks in checks/nodes/ and
 // voter changes need it. No method waits, takes virtual time or changes the run.
 #pragma once
 

@@ -20,9 +20,11 @@ InProcessTarget::InProcessTarget(runtime::World& world, std::string log_director
   SQUALL_ASSERT(listener.has_value(), "a loopback port is free");
   endpoint_ = (*listener)->local();
   (*listener)->close();
+  view_.watch_server(0, NodeId{1}, endpoint_, std::nullopt);
 }
 
 void InProcessTarget::shut_down() {
+  view_.stop();
   for (const runtime::FiberId timer : timers_) world_.cancel(timer);
   for (NodeIndex node = 0; node < processes_.size(); ++node) request_stop(node);
   while (std::ranges::any_of(processes_, &Process::running)) runtime::sleep_for(world_, poll_interval);

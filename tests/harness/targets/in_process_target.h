@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "harness/targets/cluster_view.h"
+#include "harness/targets/polled/polled_view.h"
 #include "harness/targets/target.h"
 #include "runtime/world.h"
 
@@ -67,7 +67,7 @@ class InProcessTarget final : public Target {
   std::optional<TargetSetup> setup_;
   std::deque<Process> processes_;
   std::vector<runtime::FiberId> timers_;
-  SoleNodeView view_{NodeId{1}, [this] { return setup_->processes.is_serving(0); }};
+  PolledView view_{world_};
   FaultStatistics faults_;
   bool stopped_ = false;
 };

@@ -128,10 +128,11 @@ TEST_F(SecondTarget, RejectsTriggersAndBoundsThatNeedServerEvents) {
   }
 }
 
-TEST_F(SecondTarget, RejectsAnOperatorStepBecauseItCannotInspectNodes) {
-  const auto result = run("[[fault]]\nat = \"500ms\"\nrolling_restart = {}\n");
-  ASSERT_FALSE(result.has_value());
-  EXPECT_THAT(result.error().to_string(), HasSubstr("cannot inspect nodes, which rolling_restart needs"));
+TEST_F(SecondTarget, RunsAnOperatorStepFromPolledMetadata) {
+  const auto result = run("[[fault]]\nat = \"500ms\"\nrolling_restart = { for = \"100ms\" }\n");
+  ASSERT_TRUE(result.has_value()) << result.error().to_string();
+  EXPECT_EQ(result->verdict, Verdict::held);
+  EXPECT_EQ(broker_starts, 2U);
 }
 
 }  // namespace

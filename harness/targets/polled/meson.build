@@ -1,0 +1,4 @@
+harness_sources += files(
+  'merged_metadata.cc',
+  'polled_view.cc',
+)

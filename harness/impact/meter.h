@@ -4,6 +4,7 @@
 
 #include <array>
 #include <deque>
+#include <functional>
 #include <map>
 #include <span>
 #include <string>
@@ -43,6 +44,8 @@ class ImpactMeter {
   // Called once, at the end of the run.
   [[nodiscard]] Impact finish();
   [[nodiscard]] Journal& journal() { return journal_; }
+  // `finish` calls `add` last, to add the impact on outside clients.
+  void add_outside_clients(std::function<void(Impact&)> add) { add_outside_clients_ = std::move(add); }
 
   // ---- producers ----
   [[nodiscard]] Stream open_stream(PartitionId partition, ClientId client, const WorkloadPlan& workload);
@@ -88,6 +91,7 @@ class ImpactMeter {
 
   RunContext& run_;
   Journal journal_;
+  std::function<void(Impact&)> add_outside_clients_;
   std::deque<MeteredPartition> partitions_;
   std::map<std::string, MeteredPartition*, std::less<>> by_directory_;  // "orders-0", as events name them
   std::vector<MeteredPartition*> by_id_;                                // null: no workload uses it

@@ -199,6 +199,7 @@ Impact ImpactMeter::finish() {
                     "retention; they are not counted as lost",
                     undecided));
   }
+  if (add_outside_clients_) add_outside_clients_(impact);
   return impact;
 }
 

@@ -1,9 +1,11 @@
 #include "harness/language/impact_bounds.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
+#include "harness/language/application_findings.h"
 #include "harness/language/document.h"
 #include "harness/language/scenario.h"
 
@@ -39,6 +41,23 @@ std::string_view impact_bound_form(const ImpactBoundKey& key) {
   return "must be a time such as \"< 10s\", or a number of records such as 1000";
 }
 
+std::vector<std::string_view> parse_finding_names(Section& expect, std::string_view key) {
+  std::vector<std::string_view> names;
+  const toml::node* const node = expect.node(key);
+  if (node == nullptr) return names;
+  std::vector<std::string_view> known;
+  for (const FindingKindInfo& kind : finding_kinds) known.push_back(kind.name);
+  if (const toml::array* const list = node->as_array()) {
+    for (const toml::node& item : *list) {
+      const auto found = std::ranges::find(known, item.value_or(std::string_view{}));
+      if (found != known.end()) names.push_back(*found);
+    }
+    if (names.size() == list->size()) return names;
+  }
+  expect.fail(key, fmt::format("must be a list of these names: {}", fmt::join(known, ", ")));
+  return {};
+}
+
 }  // namespace
 
 ImpactBounds parse_impact_bounds(Section& expect, const Scenario& scenario) {
@@ -53,6 +72,8 @@ ImpactBounds parse_impact_bounds(Section& expect, const Scenario& scenario) {
     } else if (key.of_transactions) {
       if (has(WorkloadKind::transactions)) continue;
       expect.fail(key.name, "has nothing to measure; add a [[workload]] with transactions = \"TOPIC\", or remove this key");
+    } else if (scenario.clients == Clients::outside && !key.needs_consumer) {
+      continue;  // measured on the outside producers
     } else if (!has(WorkloadKind::produce) || (key.needs_consumer && !has(WorkloadKind::consume))) {
       expect.fail(key.name, fmt::format("has nothing to measure; add a [[workload]] with {} = \"TOPIC\", or remove this key",
                                         has(WorkloadKind::produce) ? "consume" : "produce"));
@@ -61,6 +82,12 @@ ImpactBounds parse_impact_bounds(Section& expect, const Scenario& scenario) {
     }
   }
   bounds.expired_min = expect.integer("expired_min", {0, INT64_MAX}).value_or(0);
+  bounds.allow_findings = parse_finding_names(expect, "allow_findings");
+  bounds.forbid_findings = parse_finding_names(expect, "forbid_findings");
+  for (const std::string_view name : bounds.forbid_findings) {
+    if (std::ranges::count(bounds.allow_findings, name) == 0) continue;
+    expect.fail("forbid_findings", fmt::format("{} is in allow_findings too; remove it from one of the two lists", name));
+  }
   return bounds;
 }
 

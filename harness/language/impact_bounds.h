@@ -4,6 +4,7 @@
 #include <array>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "harness/language/value.h"
 
@@ -23,6 +24,9 @@ struct ImpactBounds {
   std::optional<Value> torn_max;
   std::optional<Value> aborted_reads_max;
   std::int64_t expired_min = 0;  // with fewer the run is inconclusive
+  // Names from application_findings.h, which change what fails `squall serve`.
+  std::vector<std::string_view> allow_findings;
+  std::vector<std::string_view> forbid_findings;
 };
 
 struct ImpactBoundKey {

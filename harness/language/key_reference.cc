@@ -252,6 +252,9 @@ constexpr auto impact_key_help = std::to_array<KeyInfo>({
     {"latency_p99_max", "", "p99 produce latency; checked when the producers have finished"},
     {"torn_max", "", "transactions that are partly visible, or committed and invisible; checked at the final read"},
     {"aborted_reads_max", "", "visible records of aborted transactions; checked at the final read"},
+    {"allow_findings", "",
+     R"(`squall serve` only: application findings that do not fail the run, such as ["retry_duplicates"])"},
+    {"forbid_findings", "", R"(`squall serve` only: warnings that fail the run too, such as ["offset_rewind"])"},
 });
 
 constexpr auto recovery_key_help = std::to_array<KeyInfo>({

@@ -266,6 +266,11 @@ std::string expect_text(const ExpectSpec& expect) {
   for (const ImpactBoundKey& key : impact_bound_keys) {
     if (const auto& value = expect.impact.*key.member) lines.add(key.name, fmt::format("\"<= {}\"", value->to_string()));
   }
+  const auto findings = [&](std::string_view key, const std::vector<std::string_view>& names) {
+    if (!names.empty()) lines.add(key, fmt::format("[\"{}\"]", fmt::join(names, "\", \"")));
+  };
+  findings("allow_findings", expect.impact.allow_findings);
+  findings("forbid_findings", expect.impact.forbid_findings);
   lines.add("expired_min", expect.impact.expired_min, defaults.impact.expired_min);
   Lines events;
   for (const EventExpectation& one : expect.events) events.add(runtime::to_string(one.event), bounds_text(one));

@@ -23,14 +23,15 @@ std::uint64_t digest_of_fields(std::initializer_list<std::int64_t> fields) {
 
 LoggedRecord logged_record_of(const protocol::RecordView& record) {
   const std::uint64_t key = digest_of_nullable(record.key);
-  const std::uint64_t digest = digest_of_fields({record.offset.value(), record.timestamp_ms, static_cast<std::int64_t>(key),
-                                                 static_cast<std::int64_t>(digest_of_nullable(record.value)),
-                                                 static_cast<std::int64_t>(digest_of_nullable(record.header_bytes))});
+  const std::uint64_t content = content_digest(record);
+  const std::uint64_t digest =
+      digest_of_fields({record.offset.value(), record.timestamp_ms, static_cast<std::int64_t>(content)});
   return {.offset = record.offset,
           .timestamp_ms = record.timestamp_ms,
           .key = record.key ? std::optional{key} : std::nullopt,
           .digest = digest,
-          .is_tombstone = !record.value};
+          .is_tombstone = !record.value,
+          .content = content};
 }
 
 LoggedBatch logged_batch_of(const protocol::RecordBatchView& view, protocol::Compressor& compressor, ByteBuffer& scratch) {
@@ -62,6 +63,12 @@ LoggedBatch logged_batch_of(const protocol::RecordBatchView& view, protocol::Com
 }
 
 }  // namespace
+
+std::uint64_t content_digest(const protocol::RecordView& record) {
+  return digest_of_fields({static_cast<std::int64_t>(digest_of_nullable(record.key)),
+                           static_cast<std::int64_t>(digest_of_nullable(record.value)),
+                           static_cast<std::int64_t>(digest_of_nullable(record.header_bytes))});
+}
 
 const LoggedRecord* LoggedBatch::find(Offset offset) const {
   const auto found = std::ranges::lower_bound(records, offset, {}, &LoggedRecord::offset);

@@ -11,6 +11,10 @@
 #include "base/bytes.h"
 #include "base/types.h"
 
+namespace squall::protocol {
+struct RecordView;
+}
+
 namespace squall::scenarios {
 
 struct LoggedRecord {
@@ -19,7 +23,11 @@ struct LoggedRecord {
   std::optional<std::uint64_t> key{};  // a digest; empty for a null key
   std::uint64_t digest = 0;            // of the offset, timestamp, key, value and headers
   bool is_tombstone = false;
+  std::uint64_t content = 0;  // `content_digest`
 };
+
+// A digest of a record's key, value and headers.
+[[nodiscard]] std::uint64_t content_digest(const protocol::RecordView& record);
 
 struct LoggedBatch {
   // A control batch whose marker was removed is `other_control`.

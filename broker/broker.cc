@@ -119,6 +119,8 @@ void Broker::observe_groups(GroupObserver* observer) { node_->observe_groups(obs
 
 const std::vector<runtime::Endpoint>& Broker::endpoints() const { return node_->endpoints(); }
 const BrokerConfig& Broker::config() const { return node_->config(); }
+void Broker::intercept_requests(const Interceptor& interceptor) { node_->broker_apis().intercept(interceptor); }
+
 const ApiTable& Broker::apis(ListenerKind kind) const { return node_->apis(kind); }
 
 }  // namespace squall::broker

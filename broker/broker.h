@@ -10,7 +10,9 @@
 // nothing.
 #pragma once
 
+#include <cstdint>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,6 +32,9 @@ class VoterSet;
 
 namespace squall::broker {
 
+enum class Disposition : std::uint8_t;
+struct ApiHandler;
+struct RequestContext;
 class ApiTable;
 class BrokerNode;
 class GroupObserver;
@@ -97,6 +102,10 @@ class Broker {
 
   // Call before `start`. `observer` may be null; it outlives the fibers of the node.
   void observe_groups(GroupObserver* observer);
+  // Call before `start`; for fault injection. Each request to a broker listener then goes to `interceptor`, with the handler
+  // that would have got it.
+  using Interceptor = std::function<Disposition(RequestContext&, const ApiHandler&)>;
+  void intercept_requests(const Interceptor& interceptor);
 
   // Where it listens, in the order of `listeners`, with the ports that the world chose. After `start`.
   [[nodiscard]] const std::vector<runtime::Endpoint>& endpoints() const;

@@ -45,6 +45,7 @@ class BrokerNode final : private ControlPlaneHost {
   [[nodiscard]] std::optional<StartError> wait_until_failed() { return status_.wait_until_failed(); }
 
   void observe_groups(GroupObserver* observer) { groups_.observe(observer); }
+  [[nodiscard]] ApiTable& broker_apis() { return broker_apis_; }
 
   [[nodiscard]] const BrokerConfig& config() const { return config_; }
   [[nodiscard]] const ManagedControlPlane& control() const { return *control_; }

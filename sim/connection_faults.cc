@@ -36,7 +36,9 @@ void Network::delay_request(Stream& stream, ByteView bytes) {
   const TimedFault& fault = sender.fault(TimedFaultKind::request_delay);
   if (bytes.size() < 8 || load_be<std::uint32_t>(bytes.data()) > bytes.size() - 4) return;
   const auto api_key = load_be<std::uint16_t>(bytes.data() + 4);
-  if (api_key >= 64 || (fault.options.api_keys >> api_key & 1) == 0 || !sender.sample(TimedFaultKind::request_delay)) return;
+  if (api_key >= fault.options.api_keys.size() || !fault.options.api_keys[api_key] ||
+      !sender.sample(TimedFaultKind::request_delay))
+    return;
   Pipe& pipe = stream.pipes[0];
   pipe.delayed_until = std::max(pipe.delayed_until, now() + std::min(fault.options.delay_max, fault.until - now()));
   pipe.last_arrival = std::max(pipe.last_arrival, pipe.delayed_until);

@@ -127,6 +127,8 @@ class Node {
   // The process may have only `spare` more descriptors than it has now.
   FaultId limit_descriptors(std::size_t spare, Duration duration);
   void end_timed_faults();
+  // Also ends the delays that the node's other timed faults have begun.
+  void end_timed_fault(TimedFaultKind kind);
 
   // The world of the process that runs, or of the last one. Not before the first start.
   [[nodiscard]] runtime::World& world();
@@ -193,6 +195,7 @@ class Node {
     bool released = false;  // it is in the scheduler's queue, and is not delayed again before it has run
   };
   void release(DelayedFiber& delayed);
+  void release_delays();
   [[nodiscard]] Random disk_random(std::string_view mount) const;
   void launch();
   void end_process(NodeState next);

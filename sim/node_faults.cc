@@ -21,7 +21,7 @@ constexpr std::array<std::string_view, timed_fault_kind_count> timed_fault_names
 FaultId Node::inject(TimedFaultKind kind, const TimedFaultOptions& options) {
   TimedFault& timed = fault(kind);
   timed.id = simulation_.inject(timed_fault_names[static_cast<std::size_t>(kind)], name());
-  const std::uint64_t still_delayed = timed.active(simulation_.now()) ? timed.options.api_keys : 0;
+  const auto still_delayed = timed.active(simulation_.now()) ? timed.options.api_keys : std::bitset<128>{};
   timed.until = std::max(timed.until, simulation_.now() + options.duration);
   timed.options = options;
   timed.options.api_keys |= still_delayed;
@@ -41,6 +41,15 @@ FaultId Node::limit_descriptors(std::size_t spare, Duration duration) {
 
 void Node::end_timed_faults() {
   for (TimedFault& timed : timed_faults_) timed.until = {};
+  release_delays();
+}
+
+void Node::end_timed_fault(TimedFaultKind kind) {
+  fault(kind).until = {};
+  release_delays();
+}
+
+void Node::release_delays() {
   fault_waiters_.release_all(simulation_.scheduler());
   for (const auto& disk : disks_) disk->release_waiters();
   for (DelayedFiber& delayed : delayed_) release(delayed);

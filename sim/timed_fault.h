@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <bitset>
 #include <cstdint>
 
 #include "base/random.h"
@@ -29,7 +30,7 @@ struct TimedFaultOptions {
   Duration duration{};
   std::uint32_t per_million = 1'000'000;  // the share of operations that are affected
   Duration delay_max{};
-  std::uint64_t api_keys = 0;  // for request_delay: a bit for each API key
+  std::bitset<128> api_keys{};  // for request_delay: a bit for each API key
 };
 
 struct TimedFault {

@@ -18,6 +18,12 @@ void ApiTable::add(ApiHandler handler) {
   }
 }
 
+void ApiTable::intercept(const std::function<Disposition(RequestContext&, const ApiHandler&)>& interceptor) {
+  for (ApiHandler& handler : handlers_) {
+    handler.handle = [interceptor, original = handler](RequestContext& context) { return interceptor(context, original); };
+  }
+}
+
 bool ApiTable::serves_while_starting(std::int16_t key) const {
   return !startup_keys_ || std::ranges::find(*startup_keys_, key) != startup_keys_->end();
 }

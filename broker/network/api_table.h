@@ -37,6 +37,8 @@ class ApiTable {
  public:
   // Must not be called once requests are served: it invalidates the results of `find`.
   void add(ApiHandler handler);
+  // Routes the requests of all handlers so far through `interceptor`. Must not be called once requests are served.
+  void intercept(const std::function<Disposition(RequestContext&, const ApiHandler&)>& interceptor);
   // Until the node has started, a request for any other API closes the connection. By default all are served.
   void set_startup_apis(std::vector<std::int16_t> keys) { startup_keys_ = std::move(keys); }
 

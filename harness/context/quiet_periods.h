@@ -17,6 +17,7 @@
 
 #include "base/time.h"
 #include "harness/language/vocabulary.h"
+#include "protocol/error_code.h"
 
 namespace squall::scenarios {
 
@@ -49,6 +50,10 @@ class QuietPeriods {
   [[nodiscard]] bool had_disk_errors(std::uint32_t node) const { return disk_error_nodes_.contains(node); }
   // Whether a fault has corrupted a disk, or wiped that of a controller or a ZooKeeper server, at any time so far.
   [[nodiscard]] bool had_data_destroyed() const { return data_destroyed_; }
+  // Whether a request_error fault has sent this error to this client, at any time so far.
+  [[nodiscard]] bool had_injected_error(std::uint32_t client, protocol::ErrorCode code) const {
+    return injected_errors_.contains({client, code});
+  }
   [[nodiscard]] const Allowances& allowances() const { return allowances_; }
 
   // ---- inputs ----
@@ -61,6 +66,7 @@ class QuietPeriods {
   void fault_target(FaultKind kind, std::uint32_t node);
   // A controller or a ZooKeeper server was wiped. The wipe of a broker is only a disturbance.
   void metadata_wiped() { data_destroyed_ = true; }
+  void error_injected(std::uint32_t client, protocol::ErrorCode code) { injected_errors_.emplace(client, code); }
   // Any other disturbance is active now. `delays`: it may delay live processes or their messages.
   void disturb(Instant now, bool delays);
   // All faults end now.
@@ -83,6 +89,7 @@ class QuietPeriods {
   std::optional<Instant> healthy_since_;
   std::optional<Instant> silent_from_;  // the first fault since the last quiet period that may have dropped packets
   std::set<std::uint32_t> disk_error_nodes_;
+  std::set<std::pair<std::uint32_t, protocol::ErrorCode>> injected_errors_;
   Instant disturbed_until_{};
   Instant delayed_until_{};
   Instant retries_end_{};  // of the requests from before `disturbed_until_`, which may end only by a long timeout

@@ -78,6 +78,13 @@ std::vector<NodeIndex> random_subset(const std::vector<NodeIndex>& nodes, Random
   return subset;
 }
 
+// Such a client checks the cluster's metadata against each response, so it must get only the broker's own.
+bool runs_admin_workload(const RunContext& run, NodeIndex node) {
+  return std::ranges::any_of(run.clients, [&](const auto& client) {
+    return client->node == node && run.plan.workloads[client->workload].kind == WorkloadKind::admin;
+  });
+}
+
 std::string downtime_text(FaultKind kind, const std::string& node, Duration lasts) {
   switch (kind) {
     case FaultKind::power_cut: return fmt::format("{} powered off for {}", node, show(lasts));
@@ -95,6 +102,10 @@ FaultScheduler::Injected FaultScheduler::inject(const FaultSpec& spec, Random& r
     storm(spec, random, injected);
     return injected;
   }
+  if (is_request_fault(spec.kind)) {
+    inject_on_requests(spec, random, injected);
+    return injected;
+  }
   if (!spec.from) {
     std::vector<NodeIndex> nodes = roles_.select(*spec.node, random, firing_.node);
     if (spec.kind == FaultKind::swizzle) nodes = random_subset(nodes, random);
@@ -106,6 +117,29 @@ FaultScheduler::Injected FaultScheduler::inject(const FaultSpec& spec, Random& r
     add_injected(injector_->inject_on_link(spec, one, other, random), injected);
   }
   return injected;
+}
+
+void FaultScheduler::inject_on_requests(const FaultSpec& spec, Random& random, Injected& into) {
+  RequestScope scope;
+  scope.servers = roles_.select(*spec.to, random, firing_.to);
+  const std::vector<NodeIndex> clients = roles_.select(*spec.from, random, firing_.from);
+  const bool all_clients = spec.from->kind == Selector::Kind::all_clients;  // including those that connect later
+  if (scope.servers.empty() || (clients.empty() && !all_clients)) return;
+  scope.has_client = [this, clients, all_clients, kind = spec.kind](NodeIndex node) {
+    if (kind == FaultKind::request_error && runs_admin_workload(run_, node)) return false;
+    if (!all_clients) return std::ranges::count(clients, node) > 0;
+    return node != run_.control && run_.server_at(node) == nullptr && run_.ensemble_at(node) == nullptr;
+  };
+  scope.from = !all_clients && clients.size() == 1 ? firing_.from.front() : "clients";
+  scope.to = scope.servers.size() == 1 ? firing_.to.front() : "brokers";
+  scope.on_effect = [this, name = spec.name, shown = std::size_t{0}](NodeIndex client, NodeIndex server,
+                                                                     std::optional<protocol::ErrorCode> error,
+                                                                     const std::string& effect) mutable {
+    if (error) run_.quiet.error_injected(client, *error);
+    if (shown++ >= Timeline::recent_kept) return;
+    run_.timeline.add(run_.now(), EntryKind::event, fmt::format("{} ({})", effect, name), run_.node_names[server]);
+  };
+  if (auto fault = injector_->inject_on_requests(spec, scope, random)) add_injected(*std::move(fault), into);
 }
 
 void FaultScheduler::add_injected(AppliedFault fault, Injected& into) {

@@ -60,6 +60,7 @@ class FaultScheduler final {
   using Injected = std::vector<AppliedFault>;
   [[nodiscard]] Injected inject(const FaultSpec& spec, Random& random);
   void inject_on_node(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into);
+  void inject_on_requests(const FaultSpec& spec, Random& random, Injected& into);
   void degrade_node(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into);
   void go_down(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into);
   void storm(const FaultSpec& spec, Random& random, Injected& into);

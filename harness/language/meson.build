@@ -1,4 +1,5 @@
 harness_sources += files(
+  'client_apis.cc',
   'document.cc',
   'error.cc',
   'impact_bounds.cc',

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/reached.h"
+#include "harness/language/client_apis.h"
 #include "harness/language/parse_internal.h"
 #include "harness/language/trigger_words.h"
 #include "runtime/events.h"
@@ -148,10 +149,11 @@ std::optional<Selector> parse_selector(Section& section, const ParameterInfo& in
   return *selector;
 }
 
-Bounds parameter_bounds(const ParameterInfo& info) {
+Bounds parameter_bounds(const ParameterInfo& info, FaultKind kind) {
   constexpr std::int64_t million = 1'000'000;
   constexpr std::int64_t millisecond = million;
-  if (info.name == "by") return {};
+  if (info.name == "by" && !is_request_fault(kind)) return {};
+  if (info.name == "nth") return {1, INT64_MAX};
   if (info.name == "ppm") return {1 - million, INT64_MAX};  // a clock never stands still
   if (info.name == "factor") return {factor_one, 10'000 * factor_one};
   if (info.name == "up" || info.name == "down") return {millisecond, INT64_MAX};
@@ -168,9 +170,10 @@ void parse_parameter(Section& section, const ParameterInfo& info, FaultSpec& int
     (info.name == "from" ? into.from : info.name == "to" ? into.to : into.node) = std::move(selector);
     return;
   }
-  const auto words = info.kind == ParameterKind::flag ? std::span<const std::string_view>{truths} : info.words;
+  auto words = info.kind == ParameterKind::flag ? std::span<const std::string_view>{truths} : info.words;
+  if (info.name == "error") words = injectable_error_names();
   if (info.fallback.empty()) section.require(info.name, info.help);
-  auto value = section.value(info.name, info.unit, parameter_bounds(info), words);
+  auto value = section.value(info.name, info.unit, parameter_bounds(info, into.kind), words);
   if (!value && !info.fallback.empty()) {
     auto fallback = Value::parse(info.fallback, info.unit, words);
     SQUALL_ASSERT(fallback.has_value(), "the defaults in the table of faults are valid");

@@ -1,8 +1,10 @@
 #include "harness/language/vocabulary.h"
 
+#include <algorithm>
 #include <array>
 
 #include "base/assert.h"
+#include "harness/language/client_apis.h"
 
 namespace squall::scenarios {
 namespace {
@@ -114,16 +116,43 @@ constexpr std::array connection_delay{node, affected_share("5%", "share of write
                                       longest_delay("2s"), lasts("3s")};
 constexpr std::array connection_stall{node, affected_share("2%", "share of writes that stall, in either direction"),
                                       lasts("2s")};
+constexpr auto delayed_api_names = [] {
+  std::array<std::string_view, client_api_names.size() + 1> apis{};
+  std::ranges::copy(client_api_names, apis.begin());
+  apis.back() = "WriteTxnMarkers";
+  return apis;
+}();
 constexpr std::array request_delay{
     ParameterInfo{"node", ParameterKind::node, Unit::word, "any.node", "the nodes that send the requests"},
     ParameterInfo{
         "api", ParameterKind::value, Unit::word, "any",
-        "Produce, InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn, TxnOffsetCommit, EndTxn, WriteTxnMarkers, or any "
-        "of these",
+        "a client API such as Fetch, or WriteTxnMarkers; any: Produce, InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn, "
+        "TxnOffsetCommit, EndTxn and WriteTxnMarkers",
         delayed_api_names},
     affected_share("20%", "share of those requests that are delayed"),
     ParameterInfo{"by", ParameterKind::value, Unit::duration, "6s", "the delay; choose more than the sender's request timeout"},
     lasts("10s")};
+constexpr auto request_fault_parameters(ParameterInfo effect) {
+  return std::array{
+      ParameterInfo{"from", ParameterKind::client, Unit::word, "all.clients", "the clients that send the requests"},
+      ParameterInfo{"to", ParameterKind::broker, Unit::word, "all.brokers", "the brokers that receive them"},
+      ParameterInfo{"client_id", ParameterKind::value, Unit::word, "*",
+                    "the `client.id` of the requests; `*` matches any characters"},
+      ParameterInfo{"api", ParameterKind::value, Unit::word, "Produce", "a client API such as Fetch or OffsetCommit, or any",
+                    client_api_names},
+      weight("nth", "1", "the first affected request, counting the matching ones from the injection"),
+      weight("count", "1", "number of affected requests; 0: all from the nth on"),
+      effect,
+      ParameterInfo{"for", ParameterKind::value, Unit::duration, "0s", "time limit of the fault and its delays; 0s: none"}};
+}
+constexpr std::array request_error_parameters = request_fault_parameters(
+    {"error", ParameterKind::value, Unit::word, retriable_error_word,
+     "Kafka's name of the error, such as NOT_ENOUGH_REPLICAS; retriable: the API's usual transient error"});
+constexpr std::array response_delay_parameters =
+    request_fault_parameters({"by", ParameterKind::value, Unit::duration, "1s", "the delay"});
+constexpr std::array response_drop_parameters =
+    request_fault_parameters({"close_after", ParameterKind::value, Unit::duration, "0s",
+                              "how long the connection is silent before the broker closes it"});
 constexpr std::array swizzle{
     ParameterInfo{"node", ParameterKind::node, Unit::word, "all.servers", "the nodes from which the subset is sampled"},
     lasts("3s")};
@@ -237,6 +266,13 @@ constexpr std::array<FaultInfo, fault_kind_count> faults{{
      "open and connect fail with EMFILE at the descriptor limit; accept fails before it is reached", fd_limit},
     {FaultKind::lose_file, "lose_file", Harm::stored, "a random file is deleted; a process that has it open can still use it",
      lose_file_parameters},
+    {FaultKind::request_error, "request_error", Harm::none, "the nth request of an API is not applied and gets an error",
+     request_error_parameters},
+    {FaultKind::response_delay, "response_delay", Harm::none,
+     "the nth request of an API is applied, and its response is delayed with the rest of its connection",
+     response_delay_parameters},
+    {FaultKind::response_drop, "response_drop", Harm::none,
+     "the nth request of an API is applied, and its connection is closed without a response", response_drop_parameters},
     {FaultKind::add_voter, "add_voter", Harm::none, "an operator adds a controller to the voters", newcomer},
     {FaultKind::remove_voter, "remove_voter", Harm::none, "an operator removes a voter, which may be the leader", voter},
     {FaultKind::replace_voter, "replace_voter", Harm::stored,

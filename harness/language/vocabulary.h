@@ -14,12 +14,6 @@ namespace squall::scenarios {
 // What a flag may be set to.
 inline constexpr std::array<std::string_view, 2> truths{"true", "false"};
 
-// The values of the parameter `api` of request_delay, and their API keys. "any" means all the others.
-inline constexpr std::array<std::string_view, 8> delayed_api_names{
-    "any",    "Produce",         "InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn",
-    "EndTxn", "WriteTxnMarkers", "TxnOffsetCommit"};
-inline constexpr std::array<int, 8> delayed_api_keys{-1, 0, 22, 24, 25, 26, 27, 28};
-
 enum class FaultKind : std::uint8_t {
   pause,
   crash,
@@ -63,6 +57,9 @@ enum class FaultKind : std::uint8_t {
   short_io,
   fd_limit,
   lose_file,
+  request_error,
+  response_delay,
+  response_drop,
   add_voter,
   remove_voter,
   replace_voter,
@@ -95,6 +92,10 @@ struct ParameterInfo {
   std::span<const std::string_view> words = {};  // for Unit::word
 };
 
+// Faults that count the requests from clients to brokers, and affect single ones.
+[[nodiscard]] constexpr bool is_request_fault(FaultKind kind) {
+  return kind >= FaultKind::request_error && kind <= FaultKind::response_drop;
+}
 // Changes of who votes, as an operator makes them; only where the voters are kept in the log.
 [[nodiscard]] constexpr bool is_voter_change(FaultKind kind) {
   return kind >= FaultKind::add_voter && kind <= FaultKind::replace_voter;

@@ -125,7 +125,7 @@ void ExchangeWatch::note_progress(std::vector<ProgressByPartition>& servers, con
 }
 
 void ExchangeWatch::answered(const Exchange& exchange) {
-  if (is_group_api(exchange.api) || !exchange.awaited) return;
+  if (is_group_api(exchange.api) || !exchange.awaited || exchange.injected) return;
   const auto api = static_cast<std::uint16_t>(exchange.api);
   Route& route = routes_[std::uint64_t{exchange.client} << 40U | std::uint64_t{exchange.server} << 16U | api];
   const ResponseSummary* summary = reader_.read(exchange);

@@ -22,6 +22,7 @@ struct Exchange {
   ByteView request{};       // its first bytes, starting after the correlation id
   ByteView response{};      // everything after the correlation id; empty if it was too large to capture
   bool awaited = true;      // false if the client has closed the connection
+  bool injected = false;    // a request_error fault wrote the response, and the server did not apply the request
 };
 
 // No method may wait.

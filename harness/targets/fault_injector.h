@@ -15,6 +15,7 @@
 #include "harness/targets/fault_statistics.h"
 #include "harness/targets/node_index.h"
 #include "harness/targets/stored_damage.h"
+#include "protocol/error_code.h"
 
 namespace squall::scenarios {
 
@@ -26,6 +27,19 @@ struct AppliedFault {
   bool fails_syncs = false;      // each of its effects is a failed sync, whose data the page cache may then drop
   // All places that the fault has damaged. Empty if any of them is unknown, or is outside the segments and metadata snapshots.
   std::vector<StoredDamage> damage{};
+  std::function<void()> cancel{};   // ends a fault without `undo` before its time; empty if only the heal can
+  std::function<bool()> is_over{};  // set if the fault can end by itself before its time
+};
+
+// The requests that a request-level fault may count.
+struct RequestScope {
+  std::function<bool(NodeIndex)> has_client;
+  std::vector<NodeIndex> servers;
+  std::string from;  // both for people
+  std::string to;
+  // Called for each affected request, on the server's fiber. Must not wait.
+  std::function<void(NodeIndex client, NodeIndex server, std::optional<protocol::ErrorCode> error, const std::string& effect)>
+      on_effect;
 };
 
 // Samples a numeric parameter of a fault. A negative sample becomes 0.
@@ -52,6 +66,11 @@ class FaultInjector {
   // A process, clock or disk fault that leaves the process alive. Empty if it does not apply to the node's current state.
   [[nodiscard]] virtual std::optional<AppliedFault> inject_on_node(const FaultSpec& spec, NodeIndex node, Random& random) = 0;
   [[nodiscard]] virtual AppliedFault inject_on_link(const FaultSpec& spec, NodeIndex from, NodeIndex to, Random& random) = 0;
+  // Needed only by a target that supports a kind for which `is_request_fault` holds. `heal_network` ends these faults.
+  [[nodiscard]] virtual std::optional<AppliedFault> inject_on_requests(const FaultSpec& /*spec*/, const RequestScope& /*scope*/,
+                                                                       Random& /*random*/) {
+    return std::nullopt;
+  }
   // crash, kill_client, power_cut and wipe. The scheduler restarts the node.
   [[nodiscard]] virtual FaultId kill(const FaultSpec& spec, NodeIndex node, Random& random) = 0;
   // Kills a broker or controller and empties its disks, which are formatted at its next start. For replace_voter, and after a

@@ -9,7 +9,7 @@
 namespace squall::scenarios {
 
 Reader::Reader(RunContext& run, client::Consumer& consumer, const ClientNode* node)
-    : run_{run}, consumer_{consumer}, sweep_{node == nullptr} {
+    : run_{run}, consumer_{consumer}, node_{node}, sweep_{node == nullptr} {
   consumer.stamp_fetches_by([&run] { return run.now(); });
   if (sweep_) return;
   meter_ = &run.impact->consumer(run.plan.workloads[node->workload]);
@@ -38,7 +38,12 @@ void Reader::moved(const client::TopicPartition& partition) {
   if (meter_ != nullptr && position) meter_->seeked(partition, position->value(), run_.now());
 }
 
+bool Reader::got_injected(protocol::ErrorCode code) const {
+  return node_ != nullptr && run_.quiet.had_injected_error(node_->node, code);
+}
+
 void Reader::thrown_out(const client::TopicPartition& partition) {
+  if (got_injected(protocol::ErrorCode::offset_out_of_range)) return moved(partition);
   Watched& watched = watched_.at(partition);
   const auto start = consumer_.position(partition);
   run_.checks.thrown_out({.partition = watched.id,
@@ -56,6 +61,7 @@ void Reader::met_corruption(const client::TopicPartition& partition) {
   const Watched& watched = watched_.at(partition);
   const PartitionHistory& history = run_.checks.history().partition(watched.id);
   const bool explained = run_.quiet.had_data_destroyed() || run_.quiet.had_disk_errors() ||
+                         got_injected(protocol::ErrorCode::corrupt_message) ||
                          (!sweep_ && history.excused(watched.session.begun, INT64_MAX - 1));
   run_.checks.service().responses->expect(explained, run_.now(), [&] {
     return fmt::format("a consumer received a corrupt batch of {}, but no fault has corrupted a disk", history.name());

@@ -43,10 +43,12 @@ class Reader {
     ReadSession session;
     std::uint64_t seen = 0;
   };
+  [[nodiscard]] bool got_injected(protocol::ErrorCode code) const;
   void observe_run(std::span<const client::ConsumedRecord> records);
 
   RunContext& run_;
   client::Consumer& consumer_;
+  const ClientNode* node_;
   bool sweep_;
   ConsumerMeter* meter_ = nullptr;
   ConsumerMeter::Member* member_ = nullptr;

@@ -35,6 +35,7 @@ TransactionInstance::TransactionInstance(RunContext& run, const ClientNode& node
                                          const std::string& transactional_id, int timeout_factor)
     : run_{&run},
       world_{&world},
+      node_{node.node},
       plan_{&run.plan.workloads[node.workload]},
       checks_{&run.checks.transactions()},
       partitions_{partitions_of_topic(run.plan, plan_->topic)},
@@ -84,6 +85,7 @@ bool TransactionInstance::succeeded(const client::Result<void>& result) {
   ++run_->checks.tally().client_errors;
   if (producer_.state() == client::TransactionalProducer::State::fatal && !std::exchange(failed_fatally_, true)) {
     run_->impact->error("producer", result.error());
+    if (run_->quiet.had_injected_error(node_, result.error().code)) return false;
     checks_->failed_fatally(instance_, result.error().to_string(), run_->now());
   }
   return false;

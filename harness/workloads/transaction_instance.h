@@ -51,6 +51,7 @@ class TransactionInstance final : private client::DeliveryListener {
 
   RunContext* run_;
   runtime::World* world_;
+  NodeIndex node_;
   const WorkloadPlan* plan_;
   TransactionChecks* checks_;
   std::vector<client::TopicPartition> partitions_;

@@ -51,7 +51,11 @@ std::vector<std::string> unregistered(const std::vector<std::string_view>& names
 TEST(Generator, UsesEveryFaultAction) {
   const auto names = scenarios::fault_names();
   // disk_full covers a disk that is too small. Lost and misdirected writes also hit files without checksums.
-  EXPECT_THAT(unregistered({names.begin(), names.end()}, {"disk_capacity", "misdirected_write", "phantom_write"}), IsEmpty());
+  // The request-level faults test clients: the broker sees only a request that never came, or a connection that is slow or
+  // closed.
+  EXPECT_THAT(unregistered({names.begin(), names.end()}, {"disk_capacity", "misdirected_write", "phantom_write",
+                                                          "request_error", "response_delay", "response_drop"}),
+              IsEmpty());
 }
 
 TEST(Generator, UsesEveryWorkloadKey) {

@@ -137,16 +137,21 @@ std::optional<AppliedFault> inject_disk_fault(const FaultSpec& spec, sim::Node& 
   sim::Disk* disk = data_disk(node, random);
   if (disk == nullptr) return std::nullopt;
   const StruckDisk struck{.spec = spec, .disk = *disk, .name = node.name() + ":" + disk->mount(), .random = random};
+  const auto until_healed = [disk](AppliedFault fault) {
+    if (!fault.undo) fault.cancel = [disk] { disk->heal(); };
+    return fault;
+  };
   switch (spec.kind) {
     case FaultKind::disk_stall:
     case FaultKind::disk_hang:
     case FaultKind::disk_slow:
-    case FaultKind::disk_limit: return slow_disk(struck);
+    case FaultKind::disk_limit: return until_healed(slow_disk(struck));
     case FaultKind::disk_full:
-    case FaultKind::disk_capacity: return fill_disk(struck);
+    case FaultKind::disk_capacity: return until_healed(fill_disk(struck));
     case FaultKind::disk_eio:
-    case FaultKind::disk_fail_sync: return fail_disk(struck);
-    default: return damage_disk(struck);
+    case FaultKind::disk_fail_sync: return until_healed(fail_disk(struck));
+    case FaultKind::bit_rot: return damage_disk(struck);
+    default: return until_healed(damage_disk(struck));
   }
 }
 

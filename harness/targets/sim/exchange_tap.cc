@@ -121,6 +121,8 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
     if (pending_.empty()) return;
     Exchange exchange = exchange_of(pending_.front());
     exchange.response = frame.subspan(response_head_bytes);
+    exchange.injected = tap_.faults_ != nullptr && tap_.faults_->take_replaced(client_, server_, pending_.front().key(),
+                                                                               static_cast<std::int32_t>(correlation));
     if (tap_.listener_ != nullptr) tap_.listener_->answered(exchange);
     pending_.pop_front();
     last_response_ = at;

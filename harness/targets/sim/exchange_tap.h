@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "harness/targets/exchange.h"
+#include "harness/targets/sim/request_faults.h"
 #include "sim/traffic.h"
 
 namespace squall::scenarios {
@@ -12,7 +13,7 @@ namespace squall::scenarios {
 class ExchangeTap final : public sim::TrafficObserver {
  public:
   // Passes all traffic on to `next`, and ignores the connections that `next` ignores.
-  explicit ExchangeTap(sim::TrafficObserver& next) : next_{next} {}
+  explicit ExchangeTap(sim::TrafficObserver& next, RequestFaults* faults = nullptr) : next_{next}, faults_{faults} {}
 
   // Null: nothing is reported.
   void set_listener(ExchangeListener* listener) { listener_ = listener; }
@@ -22,6 +23,7 @@ class ExchangeTap final : public sim::TrafficObserver {
   class Tapped;
 
   sim::TrafficObserver& next_;
+  RequestFaults* faults_;
   ExchangeListener* listener_ = nullptr;
 };
 

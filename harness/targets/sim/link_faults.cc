@@ -22,11 +22,16 @@ struct TimedLinkFault {
     return ways == sim::Ways::one ? fmt::format("(only from {})", from.name()) : "both ways";
   }
 
+  // Ends the partitions, flapping and clogging of the link.
+  [[nodiscard]] std::function<void()> unblock() const {
+    return [net = &network, one = &from, other = &to, both = ways] { net->heal(*one, *other, both); };
+  }
+
   [[nodiscard]] AppliedFault partition() const {
     const bool refuse = spec.value("mode").draw_word(random) == "refuse";
     return {lasts, network.partition(from, to, refuse ? sim::PartitionKind::refuse : sim::PartitionKind::black_hole, ways),
             fmt::format("{} {} {} for {}", link, refuse ? "refuse connections" : "partitioned", direction(), show(lasts)),
-            [net = &network, one = &from, other = &to, both = ways] { net->heal(*one, *other, both); }};
+            unblock()};
   }
 
   [[nodiscard]] AppliedFault latency() const {
@@ -48,14 +53,19 @@ struct TimedLinkFault {
   }
 
   [[nodiscard]] AppliedFault clog() const {
-    return {lasts, network.clog(from, to, lasts, ways), fmt::format("{} clogged for {}", link, show(lasts))};
+    return {.lasts = lasts,
+            .id = network.clog(from, to, lasts, ways),
+            .description = fmt::format("{} clogged for {}", link, show(lasts)),
+            .cancel = unblock()};
   }
 
   [[nodiscard]] AppliedFault flap(Instant now) const {
     const Duration down = spec.value("down").draw_duration(random);
     const Duration up = spec.value("up").draw_duration(random);
-    return {lasts, network.flap(from, to, down, up, now + lasts, ways),
-            fmt::format("{} flapping for {}: {} down, {} up", link, show(lasts), show(down), show(up))};
+    return {.lasts = lasts,
+            .id = network.flap(from, to, down, up, now + lasts, ways),
+            .description = fmt::format("{} flapping for {}: {} down, {} up", link, show(lasts), show(down), show(up)),
+            .cancel = unblock()};
   }
 };
 
@@ -69,7 +79,10 @@ AppliedFault SimulatedFaults::inject_on_link(const FaultSpec& spec, NodeIndex fr
   if (spec.kind == FaultKind::reset)
     return {{}, network.reset_connections(one, other), fmt::format("connections between {} reset", link)};
   if (spec.kind == FaultKind::forget) {
-    return {{}, network.forget_connections(one, other), fmt::format("connections between {} silently dropped", link)};
+    const FaultId id = network.forget_connections(one, other);
+    return {.id = id,
+            .description = fmt::format("connections between {} silently dropped", link),
+            .cancel = [&network, &one, &other, id] { network.reset_connections(one, other, id); }};
   }
   const TimedLinkFault fault{.spec = spec, .network = network, .from = one, .to = other, .random = random, .link = link};
   switch (spec.kind) {
@@ -93,6 +106,9 @@ void SimulatedFaults::isolate(NodeIndex node) {
   }
 }
 
-void SimulatedFaults::heal_network() { simulation_.network().heal_all(); }
+void SimulatedFaults::heal_network() {
+  simulation_.network().heal_all();
+  nodes_.request_faults().heal();
+}
 
 }  // namespace squall::scenarios

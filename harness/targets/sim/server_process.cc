@@ -10,6 +10,7 @@
 #include "broker/storage/repair_metadata.h"
 #include "harness/invariants/server_observer.h"
 #include "harness/plan/node_config.h"
+#include "harness/targets/sim/request_faults.h"
 #include "raft/metadata/metadata_image.h"
 #include "raft/quorum/voter_set.h"
 
@@ -143,6 +144,7 @@ class ServerProcess {
         launch_{setup.processes.launching(node.index())},
         broker_{world, *launch_.config, server.observer} {
     server_.inspector = &inspector_;
+    broker_.intercept_requests(std::bind_front(&RequestFaults::handle, server.request_faults, std::ref(node)));
     if (setup.observe_groups) broker_.observe_groups(setup.observe_groups(node.index()));
     if (server_.observer != nullptr) server_.observer->process_started(broker_);
   }

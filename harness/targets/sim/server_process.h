@@ -7,11 +7,13 @@
 
 namespace squall::scenarios {
 
+class RequestFaults;
 class ServerObserver;
 
 // The state of a broker or controller node that outlives its processes.
 struct SimulatedServer {
   const ServerPlan* plan = nullptr;
+  RequestFaults* request_faults = nullptr;
   const ServerInspector* inspector = nullptr;  // set while its process runs
   ServerObserver* observer = nullptr;          // null if invariants are not checked
   bool formatted = false;

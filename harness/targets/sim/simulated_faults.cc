@@ -12,7 +12,10 @@ std::string bytes_text(std::uint64_t bytes) { return show_quantity(static_cast<s
 std::optional<AppliedFault> pause_process(const FaultSpec& spec, sim::Node& node, Random& random) {
   if (node.state() != sim::NodeState::running || node.paused()) return std::nullopt;
   const Duration lasts = spec.value("for").draw_duration(random);
-  return AppliedFault{lasts, node.pause(lasts), fmt::format("{} paused for {}", node.name(), show(lasts))};
+  return AppliedFault{.lasts = lasts,
+                      .id = node.pause(lasts),
+                      .description = fmt::format("{} paused for {}", node.name(), show(lasts)),
+                      .cancel = [&node] { node.resume(); }};
 }
 
 AppliedFault slow_cpu(const FaultSpec& spec, sim::Node& node, Random& random) {
@@ -75,6 +78,11 @@ std::optional<AppliedFault> SimulatedFaults::inject_on_node(const FaultSpec& spe
     case FaultKind::clock_drift: nodes_[node].clock_drifted = true; return drift_clock(spec, machine, random);
     default: return inject_disk_fault(spec, machine, random);
   }
+}
+
+std::optional<AppliedFault> SimulatedFaults::inject_on_requests(const FaultSpec& spec, const RequestScope& scope,
+                                                                Random& random) {
+  return nodes_.request_faults().inject(spec, scope, simulation_, random);
 }
 
 FaultId SimulatedFaults::kill(const FaultSpec& spec, NodeIndex node, Random& random) {

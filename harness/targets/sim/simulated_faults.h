@@ -15,6 +15,8 @@ class SimulatedFaults final : public FaultInjector {
   [[nodiscard]] bool supports(FaultKind) const override { return true; }
   [[nodiscard]] std::optional<AppliedFault> inject_on_node(const FaultSpec& spec, NodeIndex node, Random& random) override;
   [[nodiscard]] AppliedFault inject_on_link(const FaultSpec& spec, NodeIndex from, NodeIndex to, Random& random) override;
+  [[nodiscard]] std::optional<AppliedFault> inject_on_requests(const FaultSpec& spec, const RequestScope& scope,
+                                                               Random& random) override;
   [[nodiscard]] FaultId kill(const FaultSpec& spec, NodeIndex node, Random& random) override;
   FaultId replace_disks(NodeIndex server) override;
   void reset_connections(NodeIndex from, NodeIndex to, FaultId fault) override;

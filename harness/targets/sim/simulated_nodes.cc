@@ -39,8 +39,10 @@ NodeIndex SimulatedNodes::add(sim::Simulation& simulation, const TargetSetup& se
     options.shared_cores = shared_cores_;
   }
   sim::Node& added = simulation.add_node(std::move(options));
-  nodes_.push_back(
-      {.machine = &added, .role = spec.role, .server = {.plan = spec.server}, .zookeeper = {.id = spec.zookeeper_id}});
+  nodes_.push_back({.machine = &added,
+                    .role = spec.role,
+                    .server = {.plan = spec.server, .request_faults = &request_faults_},
+                    .zookeeper = {.id = spec.zookeeper_id}});
   if (invariants_ && added.index() == 0)
     simulation.on_entry_change(std::bind_front(&ClusterInvariants::changing_entry, invariants_.get()));
   if (invariants_ && spec.role == NodeRole::server)

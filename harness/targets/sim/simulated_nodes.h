@@ -6,6 +6,7 @@
 #include "harness/invariants/cluster_invariants.h"
 #include "harness/targets/node_inspector.h"
 #include "harness/targets/sim/message_log.h"
+#include "harness/targets/sim/request_faults.h"
 #include "harness/targets/sim/server_process.h"
 #include "harness/targets/sim/zookeeper_process.h"
 #include "sim/simulation.h"
@@ -31,6 +32,7 @@ class SimulatedNodes final : public NodeInspector {
   [[nodiscard]] const SimulatedNode& operator[](NodeIndex node) const { return nodes_[node]; }
   [[nodiscard]] sim::Node& machine(NodeIndex node) const { return *nodes_[node].machine; }
   [[nodiscard]] MessageLog& message_log() { return messages_; }
+  [[nodiscard]] RequestFaults& request_faults() { return request_faults_; }
   [[nodiscard]] std::unique_ptr<ClusterView> make_view(const TargetSetup& setup) const;
 
   // Passes a server's event to the invariant checks.
@@ -56,6 +58,7 @@ class SimulatedNodes final : public NodeInspector {
   std::unique_ptr<ClusterInvariants> invariants_;  // null if they are not checked
   std::deque<SimulatedNode> nodes_;                // running processes refer to the elements
   MessageLog messages_;
+  RequestFaults request_faults_;
   std::shared_ptr<sim::SharedCores> shared_cores_;  // null if each server has its own machine
 };
 

@@ -58,7 +58,7 @@ class SimulatorTarget : public Target {
   const RunOptions& options_;
   std::optional<TargetSetup> setup_;
   SimulatedNodes nodes_;
-  ExchangeTap tap_{nodes_.message_log()};
+  ExchangeTap tap_{nodes_.message_log(), &nodes_.request_faults()};
   std::unique_ptr<ClusterView> view_;
   sim::Simulation simulation_;
   SimulatedFaults faults_{simulation_, nodes_};

@@ -1,12 +1,21 @@
 // The effects of faults that delay or fail a share of a node's operations.
 #include <fmt/format.h>
 
+#include "harness/language/client_apis.h"
 #include "harness/targets/sim/simulated_faults.h"
 
 namespace squall::scenarios {
 namespace {
 
 using sim::TimedFaultKind;
+
+AppliedFault inject_timed(sim::Node& node, TimedFaultKind kind, const sim::TimedFaultOptions& options,
+                          std::string description) {
+  return {.lasts = options.duration,
+          .id = node.inject(kind, options),
+          .description = std::move(description),
+          .cancel = [&node, kind] { node.end_timed_fault(kind); }};
+}
 
 // `operations` and `effect` complete the description: "5% of its <operations> <effect>".
 AppliedFault affect_share(const FaultSpec& spec, sim::Node& node, Random& random, TimedFaultKind kind,
@@ -17,9 +26,10 @@ AppliedFault affect_share(const FaultSpec& spec, sim::Node& node, Random& random
     options.delay_max = spec.value("max").draw_duration(random);
     effect = "delayed by up to " + show(options.delay_max);
   }
-  return {options.duration, node.inject(kind, options),
-          fmt::format("{} has {} of its {} {} for {}", node.name(), show_quantity(options.per_million, Unit::probability),
-                      operations, effect, show(options.duration))};
+  return inject_timed(
+      node, kind, options,
+      fmt::format("{} has {} of its {} {} for {}", node.name(), show_quantity(options.per_million, Unit::probability),
+                  operations, effect, show(options.duration)));
 }
 
 AppliedFault disturb_look_ups(const FaultSpec& spec, sim::Node& node, Random& random) {
@@ -27,8 +37,8 @@ AppliedFault disturb_look_ups(const FaultSpec& spec, sim::Node& node, Random& ra
   options.delay_max = spec.value("max").draw_duration(random);
   const std::string mode = spec.value("mode").draw_word(random);
   const auto inject = [&](TimedFaultKind kind, std::string_view effect) {
-    return AppliedFault{options.duration, node.inject(kind, options),
-                        fmt::format("the name look-ups of {} {} for {}", node.name(), effect, show(options.duration))};
+    return inject_timed(node, kind, options,
+                        fmt::format("the name look-ups of {} {} for {}", node.name(), effect, show(options.duration)));
   };
   if (mode == "slow") return inject(TimedFaultKind::dns_slow, "take up to " + show(options.delay_max));
   if (mode == "fail") return inject(TimedFaultKind::dns_failure, "fail");
@@ -40,20 +50,25 @@ AppliedFault delay_requests(const FaultSpec& spec, sim::Node& node, Random& rand
   options.per_million = static_cast<std::uint32_t>(sample_count(spec, "rate", random));
   options.delay_max = spec.value("by").draw_duration(random);
   const std::string api = spec.value("api").draw_word(random);
-  for (std::size_t at = 1; at < delayed_api_names.size(); ++at) {
-    if (api == "any" || api == delayed_api_names[at]) options.api_keys |= std::uint64_t{1} << delayed_api_keys[at];
+  if (const auto key = api_key_named(api)) {
+    options.api_keys.set(static_cast<std::size_t>(*key));
+  } else {
+    for (const std::size_t one : {0U, 22U, 24U, 25U, 26U, 27U, 28U}) options.api_keys.set(one);  // Produce and transactions
   }
-  return {options.duration, node.inject(TimedFaultKind::request_delay, options),
-          fmt::format("{} has {} of its {} requests delayed by {} for {}", node.name(),
-                      show_quantity(options.per_million, Unit::probability), api == "any" ? "Produce and transaction" : api,
-                      show(options.delay_max), show(options.duration))};
+  return inject_timed(
+      node, TimedFaultKind::request_delay, options,
+      fmt::format("{} has {} of its {} requests delayed by {} for {}", node.name(),
+                  show_quantity(options.per_million, Unit::probability), api == "any" ? "Produce and transaction" : api,
+                  show(options.delay_max), show(options.duration)));
 }
 
 AppliedFault limit_descriptors(const FaultSpec& spec, sim::Node& node, Random& random) {
   const Duration lasts = spec.value("for").draw_duration(random);
   const std::uint64_t spare = sample_count(spec, "spare", random);
-  return {lasts, node.limit_descriptors(spare, lasts),
-          fmt::format("{} has {} spare file descriptors for {}", node.name(), spare, show(lasts))};
+  return {.lasts = lasts,
+          .id = node.limit_descriptors(spare, lasts),
+          .description = fmt::format("{} has {} spare file descriptors for {}", node.name(), spare, show(lasts)),
+          .cancel = [&node] { node.end_timed_fault(TimedFaultKind::descriptor_limit); }};
 }
 
 // Every node of a swizzle is clogged in the first half of the duration, and unclogged in the second.

@@ -1,0 +1,39 @@
+#include "harness/language/client_apis.h"
+
+#include <vector>
+
+#include "protocol/api.h"
+#include "protocol/error_code.h"
+
+namespace squall::scenarios {
+
+std::optional<std::int16_t> api_key_named(std::string_view name) {
+  for (const protocol::ApiInfo& api : protocol::all_apis()) {
+    if (api.name == name) return static_cast<std::int16_t>(api.key);
+  }
+  return std::nullopt;
+}
+
+std::span<const std::string_view> injectable_error_names() {
+  static const std::vector<std::string_view> names = [] {
+    std::vector<std::string_view> list{retriable_error_word};
+    for (std::int16_t wire = -1; wire <= protocol::error_code_max; ++wire) {
+      const protocol::ErrorCode code = protocol::error_from_wire(wire);
+      // Producers take DUPLICATE_SEQUENCE_NUMBER as an acknowledgement.
+      if (code != protocol::ErrorCode::none && code != protocol::ErrorCode::duplicate_sequence_number) {
+        list.push_back(protocol::to_string(code));
+      }
+    }
+    return list;
+  }();
+  return names;
+}
+
+std::optional<std::int16_t> error_code_named(std::string_view name) {
+  for (std::int16_t wire = -1; wire <= protocol::error_code_max; ++wire) {
+    if (protocol::to_string(protocol::error_from_wire(wire)) == name) return wire;
+  }
+  return std::nullopt;
+}
+
+}  // namespace squall::scenarios

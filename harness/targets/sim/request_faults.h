@@ -1,0 +1,63 @@
+// Faults of single client requests: request_error, response_delay and response_drop.
+//
+// They act between a broker's connection and its request handlers, so they see whole requests and their client ids.
+// Invariant: no delay outlasts its fault, the heal, or the start of the broker's controlled shutdown, by more than `recheck`.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "harness/targets/fault_injector.h"
+
+namespace squall::broker {
+enum class Disposition : std::uint8_t;
+struct ApiHandler;
+struct RequestContext;
+}  // namespace squall::broker
+
+namespace squall::sim {
+class Node;
+class Simulation;
+}  // namespace squall::sim
+
+namespace squall::scenarios {
+
+// Whether `text` matches `pattern`, in which `*` stands for any characters.
+[[nodiscard]] bool matches_wildcards(std::string_view pattern, std::string_view text);
+
+class RequestFaults {
+ public:
+  static constexpr Duration recheck = std::chrono::milliseconds{10};
+
+  [[nodiscard]] AppliedFault inject(const FaultSpec& spec, RequestScope scope, sim::Simulation& simulation, Random& random);
+  void heal();
+
+  // Handles one request to a client listener of `server`, on its connection's fiber. May wait.
+  [[nodiscard]] broker::Disposition handle(sim::Node& server, broker::RequestContext& context,
+                                           const broker::ApiHandler& handler);
+  // Whether a fault has replaced this response. True only once.
+  [[nodiscard]] bool take_replaced(NodeIndex client, NodeIndex server, std::int16_t api_key, std::int32_t correlation_id);
+
+ private:
+  struct Rule;
+  struct Replaced {
+    NodeIndex client = 0;
+    NodeIndex server = 0;
+    std::int16_t api_key = 0;
+    std::int32_t correlation_id = 0;
+    bool operator==(const Replaced&) const = default;
+  };
+
+  // Counts the request in each rule that it matches. Returns the oldest rule that affects it, or null.
+  [[nodiscard]] std::shared_ptr<Rule> select(sim::Node& server, NodeIndex client, const broker::RequestContext& context);
+
+  std::vector<std::shared_ptr<Rule>> rules_;  // a request that waits keeps its rule alive
+  std::vector<Replaced> replaced_;
+};
+
+}  // namespace squall::scenarios

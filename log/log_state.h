@@ -71,6 +71,8 @@ struct LogState {
   int moves_in_progress = 0;          // to another directory; see log/log_move.h
   std::uint64_t swaps = 0;            // a read that was begun before one starts again
   std::uint32_t cleaning_pauses = 0;  // see CleaningPause
+  // The target of a truncation that corruption has prevented: see `finish_truncation`.
+  Offset blocked_truncation = no_offset;
   std::int64_t segment_created_ms = 0;
   std::int64_t segment_jitter_ms = 0;
   std::unique_ptr<Random> jitter;  // from the first draw on
@@ -126,7 +128,8 @@ struct LogState {
 };
 
 // Rebuilds the producer state if a corrupt batch kept a truncation from doing so, and has since been repaired or deleted. Until
-// then the log accepts no append, takes no producer snapshot, and has no stable record. May wait.
+// then the log accepts no append, takes no producer snapshot, and has no stable record. Also clears `blocked_truncation` if its
+// cause is gone. May wait.
 void finish_truncation(LogState& log);
 
 // Puts the end of a closed or deleted log into effect: flush, indexes, snapshot. See LogManager::shutdown.

@@ -1,11 +1,14 @@
 // Moving the log's ends: truncation, DeleteRecords, retention.
 #include <algorithm>
 #include <mutex>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/reached.h"
 #include "log/log_state.h"
 #include "log/recovery.h"
+#include "log/transaction_check.h"
+#include "log/truncation_point.h"
 #include "runtime/events.h"
 
 namespace squall::log {
@@ -52,6 +55,28 @@ void wait_for_repair(LogState& log) {
        {"reason", "corrupt-batch"},
        {"remedy",
         "this replica accepts no records until the scrubber has repaired it; to replace it sooner, restart the broker"}});
+}
+
+// The log is unchanged. Removing the whole corrupt range could remove committed records from a replica that is in the ISR.
+void block_truncation(LogState& log, const Segment& segment, Offset offset) {
+  if (is_metadata_log(log.partition) || std::exchange(log.blocked_truncation, offset) != no_offset) return;
+  log.world.emit(EventName::log_damaged,
+                 {{"partition", log.name()},
+                  {"from", segment.base_offset().value()},
+                  {"to", end_of_segment(log, segment).value()},
+                  {"reason", "corrupt-batch"},
+                  {"remedy",
+                   "this replica cannot truncate its log until the scrubber has repaired or replaced it; to replace it sooner, "
+                   "stop the broker and move the partition's directory away"}});
+}
+
+// Whether `blocked_truncation` would still fail.
+bool is_truncation_blocked(LogState& log) {
+  const Offset offset = log.blocked_truncation;
+  const std::shared_ptr<Segment> segment = offset < log.log_end ? log.segment_of(offset) : nullptr;
+  if (segment == nullptr) return false;
+  const auto point = find_truncation_point(log, *segment, offset);
+  return !point && log.failed(point.error(), "truncate").error() == LogError::corrupt_message;
 }
 
 // Everything that depends on the log end is brought down to it. First the recovery point, on disk too: what will be written
@@ -114,21 +139,17 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
     if (auto done = truncate_fully_and_start_at(offset); !done) return std::unexpected(done.error());
     return offset;
   }
-  const auto found = segment->find(offset);
-  if (!found) return log.failed(found.error(), "truncate");
-  const std::uint64_t position = *found ? (*found)->position : segment->size();
-  Offset end = *found ? std::min(offset, (*found)->base_offset) : offset;
-  // The log must not end in a gap: the next start would find less than its recovery point. If the gap comes from a corrupt
-  // base offset, the follower would also never fetch the records that it removes here.
-  const bool shows_gap = position == 0 || !*found || (*found)->base_offset > offset;
-  if (shows_gap || log.config->cleanup_compact || log.dir->cleaned_end(log.partition)) {
-    const auto kept_end = segment->end_offset_before(position);
-    if (!kept_end) return log.failed(kept_end.error(), "truncate");
-    if (*kept_end < end) reached<"cleaner: a log is truncated in a gap">();
-    end = std::min(end, *kept_end);
+  const auto point = find_truncation_point(log, *segment, offset);
+  if (!point && point.error().code == LogError::corrupt_message) block_truncation(log, *segment, offset);
+  if (!point) return log.failed(point.error(), "truncate");
+  // The log must not end in a gap: the next start would find less than its recovery point.
+  const std::uint64_t position = point->position;
+  const Offset end = point->end;
+  if (end < offset && log.config->cleanup_compact) reached<"cleaner: a log is truncated in a gap">();
+  // A voter may have acknowledged all records below `offset`, and no peer repairs its log in place.
+  if ((end != offset || point->keeps_corruption) && is_metadata_log(log.partition)) {
+    return std::unexpected(LogError::corrupt_message);
   }
-  // A voter may have acknowledged all records below `offset`, so it must not remove one because of a corrupt base offset.
-  if (end != offset && is_metadata_log(log.partition)) return std::unexpected(LogError::corrupt_message);
   const auto at = std::ranges::find(log.segments, segment);
   const auto index = static_cast<std::size_t>(at - log.segments.begin());
   const Bounds before{log};
@@ -160,9 +181,10 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
 }
 
 void finish_truncation(LogState& log) {
-  if (!log.needs_replay) return;
+  if (!log.needs_replay && log.blocked_truncation == no_offset) return;
   const std::lock_guard turn{log.writing};
   const std::lock_guard no_swap{log.swapping};
+  if (log.usable() && !is_truncation_blocked(log)) log.blocked_truncation = no_offset;
   if (!log.needs_replay || !log.usable()) return;
   // This removes no record, but reads the segment's end again.
   if (auto scanned = log.active().truncate_to(log.active().size(), log.log_end); !scanned) {

@@ -270,7 +270,7 @@ bool needs_whole_log(const Log& log, const ScrubFinding& finding) {
 
 std::optional<Damage> damage_blocking_appends(const Log& log) {
   const LogState& state = log.state();
-  if (!state.needs_replay || !state.usable()) return std::nullopt;
+  if ((!state.needs_replay && state.blocked_truncation == no_offset) || !state.usable()) return std::nullopt;
   return Damage{.kind = DamageKind::corrupt_batch, .from = state.segments.front()->base_offset(), .to = state.log_end};
 }
 

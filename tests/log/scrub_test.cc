@@ -151,6 +151,55 @@ TEST_F(CorruptTruncationTest, RestartBeforeTheRepairFindsTheLogDamaged) {
   boot([&](LogManager& manager) { EXPECT_TRUE(damage_of(*manager.find(orders)).has_value()); });
 }
 
+class OldBatchTruncationTest : public ScrubTest {
+ protected:
+  // More batches than a segment remembers, so that a truncation near the start reads their headers.
+  ByteBuffer& fill_long(Log& log) {
+    for (int i = 0; i < 70; ++i) EXPECT_TRUE(append(log, {.records = 2}).has_value());
+    return disk_.file(segment(0))->cached;
+  }
+};
+
+TEST_F(OldBatchTruncationTest, NoFlippedHeaderBitMovesOrPreventsTheCut) {
+  constexpr std::size_t bits_up_to_last_offset_delta = std::size_t{27} * 8;
+  // The cut is before batch 5. One flipped bit turns the base offset of batch 4 into that of batch 5.
+  for (const std::size_t batch : {4U, 5U}) {
+    for (std::size_t bit = 0; bit < bits_up_to_last_offset_delta && !HasFailure(); ++bit) {
+      SCOPED_TRACE(testing::Message() << "batch " << batch << " bit " << bit);
+      disk_ = {};
+      with_log([&](Log& log) {
+        ByteBuffer& stored = fill_long(log);
+        stored[(batch * batch_bytes_) + (bit / 8)] ^= static_cast<std::uint8_t>(1U << (bit % 8));
+        const bool is_complete = log.truncate_to(Offset{10}).has_value();
+        EXPECT_TRUE(is_complete || batch == 4);
+        EXPECT_EQ(log.log_end_offset(), Offset{10});
+        EXPECT_EQ(stored.size(), 5 * batch_bytes_);
+        EXPECT_EQ(scrub(log).size(), batch == 4 ? 1U : 0U);
+      });
+    }
+  }
+}
+
+TEST_F(OldBatchTruncationTest, CorruptRangeAroundTheCutCallsForAReplacementUntilItIsRepaired) {
+  with_log([&](Log& log) {
+    ByteBuffer& stored = fill_long(log);
+    const ByteBuffer intact = stored;
+    std::fill_n(&stored[4 * batch_bytes_], 2 * batch_bytes_, 0);
+    for (int attempt = 0; attempt < 2; ++attempt) {
+      EXPECT_EQ(log.truncate_to(Offset{10}), std::unexpected(LogError::corrupt_message));
+    }
+    EXPECT_EQ(world_->count(runtime::EventName::log_damaged), 1U);
+    EXPECT_EQ(log.log_end_offset(), Offset{140});
+    const std::vector<ScrubFinding> findings = scrub(log);
+    EXPECT_TRUE(damage_blocking_appends(log).has_value());
+    ASSERT_EQ(findings.size(), 1U);
+    ASSERT_TRUE(overwrite_flaw(log, findings[0], ByteView{intact}.subspan(4 * batch_bytes_, 2 * batch_bytes_)));
+    EXPECT_TRUE(scrub(log).empty());
+    EXPECT_EQ(damage_blocking_appends(log), std::nullopt);
+    EXPECT_EQ(log.truncate_to(Offset{10}), Offset{10});
+  });
+}
+
 TEST_F(ScrubTest, FollowerRejectsBatchesThatNoSegmentCanHold) {
   with_log([&](Log& log) {
     const auto replicate = [&](std::int64_t first, std::int64_t second) {

@@ -36,7 +36,7 @@ std::string_view kind_of_file(std::string_view path) {
   if (has(log::log_suffix)) return path.contains(raft::metadata_log_name) ? "metadata log" : "log segment";
   if (has(log::index_suffix) || has(log::time_index_suffix)) return "index";
   if (has(log::snapshot_suffix)) return "producer snapshot";
-  if (has("-checkpoint")) return "checkpoint";  // of offsets and epochs
+  if (has("-checkpoint") || has("flushed-offset")) return "checkpoint";  // of offsets and epochs
   if (!name.contains('.')) return "directory";
   return "other file";  // properties, locks, marks
 }

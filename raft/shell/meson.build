@@ -1,6 +1,7 @@
 raft_shell_lib = static_library('squall_raft_shell',
   files(
     'controller_node.cc',
+    'flushed_offset.cc',
     'format.cc',
     'log_follower.cc',
     'metadata_loader.cc',

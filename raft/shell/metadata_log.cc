@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <mutex>
 #include <utility>
 
 #include "base/assert.h"
@@ -80,15 +81,25 @@ MetadataLogResult<std::unique_ptr<MetadataLog>> MetadataLog::open(runtime::World
   SQUALL_ASSERT(log != nullptr, "a metadata log has a log");
   auto found = restore(world, *log, options);
   if (!found) return std::unexpected(std::move(found.error()));
+  auto flushed = FlushedOffset::read(world, options.dir);
+  if (!flushed) return std::unexpected(std::move(flushed.error()));
+  if (const auto acknowledged = flushed->value(); acknowledged && *acknowledged > found->restored.log.last()) {
+    return std::unexpected(
+        fmt::format("{}: the metadata log ends at offset {}, but this voter had synced it up to {} in epoch {}; restore the "
+                    "directory from a backup, or see `squall-broker repair-metadata --help`",
+                    options.dir, log->log_end_offset(), acknowledged->offset, acknowledged->epoch));
+  }
   auto keeper = std::make_shared<RecoveryPointKeeper>(world, log);
   keep_recovery_point(keeper);
-  return std::unique_ptr<MetadataLog>{new MetadataLog{std::unique_ptr<State>{new State{.world = world,
-                                                                                       .log = std::move(log),
-                                                                                       .options = std::move(options),
-                                                                                       .restored = std::move(found->restored),
-                                                                                       .snapshots = std::move(found->snapshots),
-                                                                                       .parts = {},
-                                                                                       .keeper = std::move(keeper)}}}};
+  return std::unique_ptr<MetadataLog>{
+      new MetadataLog{std::unique_ptr<State>{new State{.world = world,
+                                                       .log = std::move(log),
+                                                       .options = std::move(options),
+                                                       .restored = std::move(found->restored),
+                                                       .snapshots = std::move(found->snapshots),
+                                                       .parts = {},
+                                                       .keeper = std::move(keeper),
+                                                       .flushed_offset = std::move(*flushed)}}}};
 }
 
 const Restored& MetadataLog::restored() const { return state_->restored; }
@@ -149,9 +160,19 @@ MetadataLogResult<std::size_t> MetadataLog::append(MutableBytes batches) {
   return in_log;
 }
 
+MetadataLogResult<void> MetadataLog::store_flushed_offset() {
+  State& state = *state_;
+  const std::lock_guard turn{state.moving_end};
+  const Offset end = state.log->recovery_point();
+  if (end <= log_start()) return {};
+  return state.flushed_offset.raise_to(state.with_epoch(end));
+}
+
 MetadataLogResult<void> MetadataLog::truncate(Offset end) {
   State& state = *state_;
   SQUALL_ASSERT(end >= log_start() && end <= log_end(), "a log is cut within itself");
+  const std::lock_guard turn{state.moving_end};
+  if (auto lowered = state.flushed_offset.lower_to(state.with_epoch(end)); !lowered) return lowered;
   const auto cut = state.log->truncate_to(end);
   if (cut == end) return {};
   if (!cut && cut.error() != log::LogError::corrupt_message) return state.failed("truncate", cut.error());

@@ -12,8 +12,8 @@
 //
 // The recovery point, below which a damaged record is refused and not cut off as a torn tail, is checkpointed in the background
 // within `recovery_point_interval` of a flush that moved it, and by the clean stop of the LogManager: a checkpoint costs two
-// more syncs, so not with each flush. What a voter cuts off, it fetches again; a lone voter has nobody to fetch from, so for it
-// the checkpoint is part of the flush of what must not be cut off (IfDamaged).
+// more syncs, so not with each flush. A voter with peers detects a loss above it with `flushed-offset` (flushed_offset.h). A
+// lone voter has nobody to fetch from, so for it the checkpoint is part of the flush of what must not be cut off (IfDamaged).
 #pragma once
 
 #include <cstdint>
@@ -92,6 +92,8 @@ class MetadataLog {
   // (unless the disk is full: then the older recovery point stays).
   enum class RecoveryPoint : std::uint8_t { soon, now };
   MetadataLogResult<Offset> flush(RecoveryPoint recovery_point = RecoveryPoint::soon);
+  // Stores how far the log is durable, so that a later start refuses a shorter log. A voter calls it before it acknowledges.
+  MetadataLogResult<void> store_flushed_offset();
   // Position 0 begins anew; every other piece goes behind the last.
   MetadataLogResult<void> write_part(OffsetAndEpoch id, std::int64_t position, ByteView bytes);
   // Reads the whole `.part` and checks every batch of it: header first, footer last, nothing behind. No head: it came

@@ -10,9 +10,11 @@
 #include <vector>
 
 #include "log/files.h"
+#include "raft/shell/flushed_offset.h"
 #include "raft/shell/metadata_log.h"
 #include "raft/shell/restore.h"
 #include "runtime/condition.h"
+#include "runtime/mutex.h"
 
 namespace squall::raft {
 
@@ -46,6 +48,8 @@ struct MetadataLog::State {
   std::vector<StoredSnapshot> snapshots;  // by offset
   std::map<OffsetAndEpoch, Part> parts;
   std::shared_ptr<RecoveryPointKeeper> keeper;
+  FlushedOffset flushed_offset;
+  runtime::Mutex moving_end{world};  // held while `flushed_offset` is written, and through a truncation
   std::optional<Offset> corrupt_below{};
   std::optional<OffsetAndEpoch> corrupt_snapshot{};  // the newest
   std::uint64_t unrepaired_findings = 0;
@@ -57,6 +61,7 @@ struct MetadataLog::State {
   [[nodiscard]] std::unexpected<std::string> failed(std::string_view verb, log::LogError error) const {
     return std::unexpected(log_failure(options.dir, verb, error));
   }
+  [[nodiscard]] OffsetAndEpoch with_epoch(Offset end) const { return {.epoch = log->epoch_at(end - 1), .offset = end}; }
   [[nodiscard]] const StoredSnapshot* find(OffsetAndEpoch id) const {
     const auto found = std::ranges::find(snapshots, id, [](const StoredSnapshot& one) { return one.snapshot.id; });
     return found == snapshots.end() ? nullptr : &*found;

@@ -1,6 +1,7 @@
 // The snapshots of the metadata log: fetched ones, its own, and freeing what lies behind them.
 #include <fmt/format.h>
 
+#include <mutex>
 #include <utility>
 
 #include "base/assert.h"
@@ -66,6 +67,8 @@ MetadataLogResult<void> MetadataLog::install(OffsetAndEpoch id) {
   const Snapshot snapshot{.id = id, .size_bytes = part->second.size};
   const std::int64_t last_timestamp_ms = part->second.head->last_timestamp_ms;
   state.parts.erase(part);
+  const std::lock_guard turn{state.moving_end};
+  if (auto lowered = state.flushed_offset.lower_to(id); !lowered) return lowered;
   // From the first name on a start does the rest; with the second there is nothing left to do.
   if (auto named = rename_durably(state.world, state.path(id, part_suffix), state.path(id, install_suffix)); !named)
     return named;

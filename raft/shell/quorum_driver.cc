@@ -157,6 +157,8 @@ void QuorumNode::State::start_fibers() {
 }
 
 void QuorumNode::State::drive() {
+  // Recovery has synced the tail that it kept, and the first request acknowledges it.
+  if (!succeeded(store_flushed_offset())) return;
   while (!ended()) {
     if (!has_work()) {
       work.wait();
@@ -189,6 +191,7 @@ void QuorumNode::State::keep_flushing() {
     const Flush wish = *std::exchange(flush_wish, std::nullopt);
     flushing = true;
     const auto durable = flush(wish.end);
+    if (durable && !ended()) (void)succeeded(store_flushed_offset());
     flushing = false;
     wishes.notify_all();
     if (ended()) return;
@@ -218,6 +221,12 @@ MetadataLogResult<Offset> QuorumNode::State::flush(Offset end) {
     owed->first = std::max(owed->first, *durable + 1);
   }
   return durable;
+}
+
+// An observer acknowledges nothing that counts, and a sole voter checkpoints its recovery point instead.
+MetadataLogResult<void> QuorumNode::State::store_flushed_offset() {
+  if (!(options.quorum.may_vote || core.is_voter()) || core.voters().is_only_voter(options.quorum.local)) return {};
+  return log.store_flushed_offset();
 }
 
 // ---- effects ----

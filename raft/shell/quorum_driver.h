@@ -76,6 +76,7 @@ struct QuorumNode::State : std::enable_shared_from_this<State> {
   bool finish_snapshot(const FinishSnapshot& finish);
   void owe_recovery_point(Offset end);
   [[nodiscard]] MetadataLogResult<Offset> flush(Offset end);
+  [[nodiscard]] MetadataLogResult<void> store_flushed_offset();
   bool finish_repair();
   bool succeeded(const MetadataLogResult<void>& result);
   void send(OutboundRequest request);

@@ -24,6 +24,7 @@ TEST(Struck, FilesAreCalledWhatTheyAreForWhateverHappensToThem) {
       {"/data1/audit.log-0", "directory"},
       {"/data1", "directory"},
       {"/data1/meta.properties", "other file"},
+      {"/data1/__cluster_metadata-0/flushed-offset", "checkpoint"},
       {"/data1/__cluster_metadata-0/00000000000000000000.log", "metadata log"},
       {"/data1/__cluster_metadata-0/00000000000000000042-0000000003.checkpoint.part", "metadata snapshot"},
       {"/data1/__cluster_metadata-0/quorum-state", "quorum state"}};

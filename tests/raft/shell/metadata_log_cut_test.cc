@@ -29,7 +29,7 @@ class MetadataLogCutTest : public MetadataLogFixture {
   bool flush(MetadataLog& log, Story& story) {
     const auto flushed = log.flush();
     if (flushed) story.flushed = *flushed;
-    return flushed.has_value();
+    return flushed && log.store_flushed_offset();
   }
   bool cut_log(MetadataLog& log, Story& story, Offset end) {
     story.flushed = std::min(story.flushed, end);

@@ -37,6 +37,7 @@ subdir('generator')
 
 # These folders use the host and reports/. commands/meson.build makes one library of them.
 command_sources = []
+subdir('targets/process')
 subdir('host')
 subdir('sweep')
 subdir('fuzz')

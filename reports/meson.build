@@ -17,6 +17,7 @@ reports_sources = files(
   'run/impact_text.cc',
   'run/json.cc',
   'run/perfetto.cc',
+  'run/real_run_report.cc',
   'run/seeds_impact.cc',
   'run/text.cc',
   'run_page/run_page.cc',

@@ -21,6 +21,8 @@ struct RunArguments {
   std::string trace;   // a file for Perfetto
   std::string bundle;  // a file for the replay bundle
   std::string page;    // an HTML file
+  std::string target;  // the value of --target
+  std::string keep;    // a directory for the logs and data of a real target
   std::string until;
   std::string break_on;
   std::string back;                             // stops so long before the run fails, or at the last such event before

@@ -12,6 +12,8 @@
 #include "base/text.h"
 #include "harness/generator/generator.h"
 #include "harness/host/library.h"
+#include "harness/plan/real_run_id.h"
+#include "reports/run/real_run_report.h"
 
 namespace squall::tools {
 namespace {
@@ -74,10 +76,16 @@ std::expected<ReplaySource, std::string> regenerate(const scenarios::RunId& id) 
 
 std::expected<ReplaySource, std::string> load_replay_source(const std::string& id_or_file) {
   const auto id = scenarios::RunId::parse(id_or_file);
+  std::error_code ignored;
+  if (id && !scenarios::real_target_of(id_or_file).empty() && !std::filesystem::exists(id_or_file, ignored)) {
+    return std::unexpected(fmt::format(
+        "{} ran on real processes, so it cannot be replayed or shrunk; repeat it with `{}`, or try the same seed on the "
+        "simulator",
+        id_or_file, scenarios::repeat_command("squall", id->name, id->seed, scenarios::real_target_option_of(id_or_file))));
+  }
   if (id && std::ranges::count(generator::scenario_names(), id->name) > 0) return regenerate(*id);
   const auto scenario = load_replayed(id_or_file);
   if (id && scenario) return ReplaySource{*scenario, *id, scenario->file, std::nullopt};
-  std::error_code ignored;
   if (std::filesystem::exists(id_or_file, ignored)) return load_bundle(id_or_file);
   return std::unexpected(id ? scenario.error() : scenario.error() + ", and no bundle file has that name");
 }

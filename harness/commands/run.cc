@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <sstream>
 
 #include "base/text.h"
 #include "harness/commands/commands.h"
@@ -14,7 +15,7 @@
 #include "harness/host/assert_report.h"
 #include "harness/host/library.h"
 #include "harness/host/output_paths.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "harness/targets/process/target_choice.h"
 #include "reports/run/seeds_impact.h"
 #include "runtime/events.h"
 
@@ -63,8 +64,8 @@ class ProgressLine {
 
 class Session {
  public:
-  Session(const RunArguments& arguments, const Scenario& scenario)
-      : arguments_{arguments}, scenario_{scenario}, progress_{!arguments.json} {}
+  Session(const RunArguments& arguments, const Scenario& scenario, const scenarios::TargetChoice& target)
+      : arguments_{arguments}, scenario_{scenario}, target_{target}, progress_{!arguments.json} {}
 
   int run_all(SeedRange seeds) {
     const bool many = seeds.first != seeds.last;
@@ -138,7 +139,7 @@ class Session {
         (void)std::fwrite(line.data(), 1, line.size(), stdout);
       };
     }
-    auto result = scenarios::run_scenario(scenario_, options);
+    auto result = scenarios::run_scenario_on(target_, scenario_, options);
     const double wall = stopwatch.seconds();
     watch_asserts(nullptr);
     progress_.clear();
@@ -152,7 +153,7 @@ class Session {
     if (arguments_.verify) record = [&](sim::Simulation& simulation) { comparison.record_first(simulation); };
     RunOptions options = options_for(seed);
     const auto first = run_once(options, true, record);
-    if (!first) return complain(first.error(), arguments_.json, exit_usage);
+    if (!first) return report_error(first.error());
     if (arguments_.verify) {
       options.branches = scenarios::RunId::parse(first->result.id)->branches;
       const auto second = run_once(options, false, [&](sim::Simulation& simulation) { comparison.compare_second(simulation); });
@@ -166,6 +167,14 @@ class Session {
     if (arguments_.on_end) arguments_.on_end(first->result.events);
     impact_.add(seed, first->result.impact);
     return report(*first, many);
+  }
+
+  // The error of a real target may end with the lines of a server's log.
+  [[nodiscard]] int report_error(const std::string& what) const {
+    if (arguments_.json || !target_.is_real()) return complain(what, arguments_.json, exit_usage);
+    std::istringstream lines{what};
+    for (std::string line; std::getline(lines, line);) (void)complain(line, false, exit_usage);
+    return exit_usage;
   }
 
   int report(const TimedRun& run, bool many) {
@@ -189,6 +198,7 @@ class Session {
 
   const RunArguments& arguments_;
   const Scenario& scenario_;
+  const scenarios::TargetChoice& target_;
   ProgressLine progress_;
   std::optional<Duration> until_;
   std::optional<runtime::EventName> break_on_;
@@ -200,6 +210,17 @@ std::string nearest_event(const std::string& name) {
   std::vector<std::string_view> names;
   for (const runtime::EventName event : runtime::all_events()) names.push_back(runtime::to_string(event));
   return scenarios::suggestion(name, names);
+}
+
+std::expected<scenarios::TargetChoice, std::string> target_of(const RunArguments& arguments) {
+  auto target = scenarios::parse_target(arguments.target, arguments.keep);
+  if (!target || !target->is_real()) return target;
+  if (arguments.verify || !arguments.bundle.empty()) {
+    return std::unexpected(fmt::format("{} needs the simulator, because a run on real processes cannot be replayed",
+                                       arguments.verify ? "--verify" : "--bundle"));
+  }
+  if (!arguments.break_on.empty()) return std::unexpected("--break-on needs the simulator, which observes server events");
+  return target;
 }
 
 }  // namespace
@@ -215,7 +236,9 @@ int run_command(const RunArguments& arguments) {
       check_output_paths({input, {"the properties file", scenario->properties_file}},
                          {{"--trace", arguments.trace}, {"--bundle", arguments.bundle}, {"--page", arguments.page}});
   if (!writable) return complain(writable.error(), arguments.json, exit_usage);
-  Session session{arguments, *scenario};
+  const auto target = target_of(arguments);
+  if (!target) return complain(target.error(), arguments.json, exit_usage);
+  Session session{arguments, *scenario, *target};
   if (!arguments.back.empty()) {
     RunOptions start;
     start.seed = seeds->first;

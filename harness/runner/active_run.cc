@@ -19,15 +19,14 @@ ActiveRun::ActiveRun(const Scenario& scenario, Target& target, const RunnerOptio
   if (context.inspector != nullptr) start_invariant_checks(context);
   if (context.plan.migration) migration.emplace(context);
   context.checks.on_first_finding([this] { driver.stop(); });
-  target.attach(
-      {.scenario = scenario,
-       .plan = context.plan,
-       .processes = supervisor,
-       .on_event = [this](const runtime::ProductEvent& event) { on_event(event); },
-       .on_branch = [this](std::uint64_t step) { faults.branch(step); },
-       .observe_groups = [this](NodeIndex node) { return coordinators.process_started(node); },
-       .on_violation = [this](std::string_view check,
-                              const std::string& what) { context.checks.report({std::string{check}, what, context.now()}); }});
+  target.attach({.scenario = scenario,
+                 .plan = context.plan,
+                 .processes = supervisor,
+                 .on_event = [this](const runtime::ProductEvent& event) { on_event(event); },
+                 .on_branch = [this](std::uint64_t step) { faults.branch(step); },
+                 .observe_groups = [this](NodeIndex node) { return coordinators.process_started(node); },
+                 .on_violation = [this](std::string_view check,
+                                        const std::string& what) { context.checks.report({check, what, context.now()}); }});
 }
 
 ActiveRun::~ActiveRun() {

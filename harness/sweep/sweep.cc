@@ -8,6 +8,7 @@
 #include "harness/sweep/scenario_runs.h"
 #include "harness/sweep/sweep_loop.h"
 #include "harness/sweep/sweep_variants.h"
+#include "harness/targets/process/target_choice.h"
 
 namespace squall::tools {
 namespace {
@@ -24,6 +25,32 @@ void describe_sweep(const SweepArguments& arguments, SweepSettings& settings) {
   if (!arguments.seeds.empty()) description += ", seeds " + arguments.seeds;
 }
 
+// Which faults a run has may depend on its seed. A later seed that the target cannot run ends with an error.
+constexpr std::uint64_t seeds_checked_for_target = 16;
+
+std::expected<void, std::string> choose_target(const SweepArguments& arguments, SweepSettings& settings) {
+  const auto target = scenarios::parse_target(arguments.target, arguments.keep);
+  if (!target) return std::unexpected(target.error());
+  if (!target->is_real()) return {};
+  if (settings.verify > 0)
+    return std::unexpected("--verify needs the simulator, because a run on real processes cannot be replayed");
+  if (arguments.explore || settings.reach > 0) {
+    return std::unexpected(
+        fmt::format("{} needs the simulator, which observes coverage probes", arguments.explore ? "--explore" : "--reach"));
+  }
+  for (const SweepScenario& one : settings.scenarios) {
+    for (std::uint64_t nth = 0; nth < seeds_checked_for_target && nth <= one.seeds.last - one.seeds.first; ++nth) {
+      const auto possible = scenarios::check_target(*target, one.scenario, one.seeds.first + nth);
+      if (!possible) return std::unexpected(possible.error().to_string());
+    }
+  }
+  settings.real_target = target->label();
+  settings.identity += settings.real_target;
+  settings.description += ", on " + settings.real_target;
+  if (arguments.jobs == 0) settings.jobs = 1;  // parallel clusters would disturb each other's timing
+  return {};
+}
+
 std::expected<SweepSettings, std::string> settings_of(const SweepArguments& arguments) {
   std::optional<scenarios::SeedRange> seeds;
   if (!arguments.seeds.empty()) {
@@ -37,6 +64,7 @@ std::expected<SweepSettings, std::string> settings_of(const SweepArguments& argu
   if (!settings) return settings;
   settings->scenarios = std::move(*found);
   describe_sweep(arguments, *settings);
+  if (auto chosen = choose_target(arguments, *settings); !chosen) return std::unexpected(chosen.error());
   return settings;
 }
 

@@ -16,6 +16,8 @@ FindingsCollector::FindingsCollector(SweepResults& results, const SweepSettings&
       bundle_folder_{arguments.out.empty() ? std::filesystem::path{arguments.results}.parent_path() / "squall-bundles"
                                            : std::filesystem::path{arguments.out}},
       findings_{summarize(results.runs()), Json::array(), reports::group_failures(results.runs()), arguments.command, {}} {
+  findings_.real_target = settings.real_target;
+  findings_.target_option = arguments.target;
   std::map<std::int64_t, std::string> worst_bundles;
   for (const SweepScenario& one : settings.scenarios) {
     const auto own = std::ranges::equal_range(results.runs(), one.scenario.name, {},
@@ -28,6 +30,10 @@ FindingsCollector::FindingsCollector(SweepResults& results, const SweepSettings&
     for (const reports::RunRow& run : own) {
       if (settings.generated) {
         if (!run.held()) write_generated_failure(run);
+        continue;
+      }
+      if (!settings.real_target.empty()) {
+        if (one.variant && !run.held()) write_scenario_file(run, one.scenario.text);
         continue;
       }
       if (worst != 0 && run.number == worst) worst_bundles[worst] = bundle_of(one.scenario, run);
@@ -60,8 +66,12 @@ void FindingsCollector::write_generated_failure(const reports::RunRow& run) {
   const auto bundle = parse_bundle(stored);
   if (!bundle) return;  // the run was lost, or the database failed; both are reported
   write_bundle_file(run, stored);
+  write_scenario_file(run, bundle->scenario_text);
+}
+
+void FindingsCollector::write_scenario_file(const reports::RunRow& run, const std::string& text) {
   const std::string name = std::filesystem::path{reports::bundle_file_name(run.key)}.replace_extension(".toml");
-  if (auto path = write_file(name, bundle->scenario_text)) findings_.scenario_files[run.key.id] = std::move(*path);
+  if (auto path = write_file(name, text)) findings_.scenario_files[run.key.id] = std::move(*path);
 }
 
 std::optional<std::string> FindingsCollector::write_file(const std::string& name, const std::string& text) {

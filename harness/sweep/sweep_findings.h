@@ -31,6 +31,7 @@ class FindingsCollector {
   [[nodiscard]] Json summarize(std::span<const reports::RunRow> runs);
   [[nodiscard]] std::string bundle_of(const scenarios::Scenario& scenario, const reports::RunRow& run);
   void write_bundle_file(const reports::RunRow& run, const std::string& bundle);
+  void write_scenario_file(const reports::RunRow& run, const std::string& text);
   void write_generated_failure(const reports::RunRow& run);
   // Returns the file's path, or nothing after an error.
   std::optional<std::string> write_file(const std::string& name, const std::string& text);

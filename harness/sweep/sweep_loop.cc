@@ -23,6 +23,7 @@
 #include "harness/host/child_runs.h"
 #include "harness/host/freed_memory.h"
 #include "harness/host/whole_file.h"
+#include "harness/plan/real_run_id.h"
 #include "harness/runner/runner.h"
 #include "harness/sweep/explorer.h"
 #include "harness/sweep/fault_ledger.h"
@@ -125,7 +126,9 @@ class Sweep {
   }
   [[nodiscard]] reports::RunKey key_of(const PlannedRun& run) const {
     const scenarios::Scenario& scenario = scenario_of(run);
-    return {scenarios::RunId{scenario.name, run.seed, scenario.digest}.to_string(), scenario.name, run.seed};
+    const std::string id = scenarios::RunId{scenario.name, run.seed, scenario.digest}.to_string();
+    return {settings_.real_target.empty() ? id : scenarios::id_on_real_target(id, settings_.real_target), scenario.name,
+            run.seed};
   }
 
   // Every hundredth run with 1 %, whoever runs it.
@@ -186,6 +189,8 @@ class Sweep {
     run.seed = job.seed;
     run.verify = verifies(job);
     run.json = true;
+    run.target = arguments_.target;
+    run.keep = arguments_.keep;
     run.on_state = [&coverage](std::uint64_t state, Duration at) { coverage.state(state, at); };
     run.on_end = [&coverage](std::uint64_t steps) { coverage.ended(steps); };
     if (explorer_) run.on_reached = explore({listed.name, job.seed, listed.digest});
@@ -340,7 +345,10 @@ int run_sweep(const SweepArguments& arguments, const SweepSettings& settings, Ru
   if (would_overwrite(arguments.junit, arguments.results)) return reject("--results and --junit name the same file");
   if (!arguments.junit.empty() && !can_be_written(arguments.junit)) return reject(arguments.junit + " cannot be written");
   // Opened last, because opening creates or upgrades the file.
-  auto results = reports::Database::open(arguments.results, program_digest(), arguments.label);
+  // Each target counts as a build of its own, so that reports do not mix their figures.
+  const std::string program =
+      settings.real_target.empty() ? program_digest() : scenarios::id_on_real_target(program_digest(), settings.real_target);
+  auto results = reports::Database::open(arguments.results, program, arguments.label);
   if (!results) return reject(results.error());
   std::signal(SIGINT, [](int signal) { interrupted = signal; });
   std::signal(SIGTERM, [](int signal) { interrupted = signal; });

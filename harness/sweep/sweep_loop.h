@@ -20,6 +20,7 @@ struct SweepSettings {
   bool generated = false;
   std::string identity;     // the same in all shards of a sweep
   std::string description;  // of the sweep, for reports
+  std::string real_target;  // its label; empty: the simulator
   Shard shard;
   std::size_t jobs = 1;
   std::uint64_t failures_max = 0;  // 0: no limit

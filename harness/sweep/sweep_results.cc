@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "harness/host/bundle.h"
+#include "harness/plan/real_run_id.h"
 #include "harness/plan/run_id.h"
 #include "reports/database/reader.h"
 #include "reports/run/report.h"
@@ -54,7 +55,8 @@ void SweepResults::take_line(const scenarios::Scenario& scenario, const reports:
   if (id && !id->branches.empty())
     key.id = scenarios::RunId{scenario.name, run.seed, scenario.digest, id->branches}.to_string();
   if (verdict == "lost") return note({key, "lost", 0, 0, "process_ends", reports::text_of(finding, "what")});
-  const std::string bundle = verdict == "held" ? "" : bundle_text(scenario, key.id, reports::text_of(head, "trace"));
+  const bool needs_bundle = verdict != "held" && scenarios::real_target_of(key.id).empty();
+  const std::string bundle = !needs_bundle ? "" : bundle_text(scenario, key.id, reports::text_of(head, "trace"));
   if (error_.empty() && works(database_.add(key, said, timelines_, bundle))) {
     if (key.id == run.id) ++stored_;
     if (auto row = database_.find(key); works(row)) return note(std::move(**row));

@@ -13,6 +13,7 @@
 #include "harness/checks/check_set.h"
 #include "harness/impact/explain.h"
 #include "reports/run/impact_report.h"
+#include "reports/run/real_run_report.h"
 #include "reports/run/report.h"
 
 namespace squall::scenarios {
@@ -134,6 +135,14 @@ std::string command_line(std::string_view verb, const RunResult& result, const R
                      shell_quoted(target));
 }
 
+std::string real_run_ending(const Scenario& scenario, const RunResult& result, const RealRun& real,
+                            const ReportOptions& options) {
+  std::string text = fmt::format("{}\nid {}  (a real run cannot be replayed)\n", headline(result), printable(result.id));
+  if (result.verdict == Verdict::held) return text;
+  return text + fmt::format("repeat: {}{}\n", repeat_command(options.command, scenario.name, result.seed, real.option),
+                            real.kept_directory.empty() ? "  # --keep DIRECTORY keeps the logs" : "");
+}
+
 std::string share(Duration part, Duration whole) {
   const std::int64_t tenths = whole.count() == 0 ? 0 : part.count() * 1'000 / whole.count();
   return fmt::format("{}.{} %", tenths / 10, tenths % 10);
@@ -195,12 +204,14 @@ std::string counts_text(const RunResult& result, const ReportOptions& options) {
       text += fmt::format("    {:<25} {:>9}  {}\n", check.name, check.compared, check.property);
     }
     text += struck_table(sum_up(result.faults));
-    text += "server events\n";
+    if (!result.real) text += "server events\n";
     for (const auto& [name, count] : result.event_counts) text += fmt::format("  {:<24} {:>10}\n", name, count);
   }
   const auto virtual_seconds = static_cast<double>(result.virtual_time.count()) / 1e9;
-  text += fmt::format("  time           {:.3f} virtual seconds in {:.3f} s; {} events\n", virtual_seconds, options.wall_seconds,
-                      result.events);
+  text += result.real ? fmt::format("  time           {:.3f} s; {:.3f} s with start and clean-up\n", virtual_seconds,
+                                    options.wall_seconds)
+                      : fmt::format("  time           {:.3f} virtual seconds in {:.3f} s; {} events\n", virtual_seconds,
+                                    options.wall_seconds, result.events);
   if (!result.groups.empty()) text += "\n" + groups_text(result.groups);
   return text;
 }
@@ -262,10 +273,11 @@ std::string text_report(const Scenario& scenario, const RunResult& result, const
     text += fault_summary(result);
   } else {
     text += timeline(result, options.verbose) + "\n" + counts_text(result, options) + "\n";
-    if (result.verdict == Verdict::failed || result.verdict == Verdict::interrupted) {
+    if (!result.real && (result.verdict == Verdict::failed || result.verdict == Verdict::interrupted)) {
       text += last_events(result) + states(result, options.verbose) + "\n";
     }
   }
+  text += real_target_text(result, options.brief);
   text += impact_text(result.impact, options.brief ? Detail::brief : options.verbose ? Detail::full : Detail::normal);
   for (const Explanation& explanation : result.explanations) {
     if (options.brief && explanation.steps.back().kind == "outage") break;
@@ -274,6 +286,7 @@ std::string text_report(const Scenario& scenario, const RunResult& result, const
   }
   if (result.verdict == Verdict::failed) text += failure(result);
   for (const std::string& gate : result.gates) text += "requirement not met: " + printable(gate) + "\n";
+  if (result.real) return text + real_run_ending(scenario, result, *result.real, options);
   text += fmt::format("{}\nid {}  trace {}\n", headline(result), printable(result.id), result.trace);
   if (result.verdict != Verdict::held) text += command_line("replay", result, options);
   if (result.verdict == Verdict::failed) text += command_line("shrink", result, options);

@@ -59,6 +59,22 @@ function replaySection(run, seed, bundleText) {
     make("details", {}, make("summary", {}, "Scenario"), make("pre", {class: "code"}, scenario.replace(/[^\r\n\t]+/g, plain)))));
 }
 
+function targetSection(run, seed, bundleText) {
+  const {name, option, ignored} = run.target;
+  return section("replay", "Target", make("div", {class: "card"},
+    make("p", {}, `This run used real processes (${plain(name)}), so it cannot be replayed. Only the checks on client history ran.`),
+    make("p", {}, `Ignored: ${["the hardware profile", "its link latency", ...ignored].join(", ")}.`),
+    make("p", {}, "To repeat it, run the scenario with ", make("code", {}, `--seed ${seed} --target ${plain(option)}`), "."),
+    make("p", {class: "soft"}, `Run id ${plain(run.id)}`),
+    make("details", {}, make("summary", {}, "Scenario"), make("pre", {class: "code"}, JSON.parse(bundleText).scenario.replace(/[^\r\n\t]+/g, plain)))));
+}
+
+function summaryLine(run, seed) {
+  if (run.target) return make("p", {class: "soft"}, `Run of ${plain(run.scenario)} on ${plain(run.target.name)}, seed ${seed}: ${duration(run.virtual_s)} of real time.`);
+  return make("p", {class: "soft"}, `Squall simulation of ${plain(run.scenario)}, seed ${seed}: ${duration(run.virtual_s)} of virtual time in ${duration(run.wall_s)}. `,
+    make("a", {href: "#replay"}, "Replay this run"));
+}
+
 function showRun() {
   const run = JSON.parse(document.getElementById("run-data").textContent);
   const [, seed] = /@(\d+)[^@]*$/.exec(run.id);  // run.seed is rounded above 2^53
@@ -67,8 +83,7 @@ function showRun() {
   document.title = `${title} - Squall`;
   document.querySelector("main").append(
     make("h1", {}, title),
-    make("p", {class: "soft"}, `Squall simulation of ${plain(run.scenario)}, seed ${seed}: ${duration(run.virtual_s)} of virtual time in ${duration(run.wall_s)}. `,
-      make("a", {href: "#replay"}, "Replay this run")),
+    summaryLine(run, seed),
     verdictCard(run),
     impactFigures(run.impact),
     explanationsSection(run.explanations),
@@ -76,7 +91,7 @@ function showRun() {
     chartsSection(run, faults),
     impactSection(run.impact),
     checksSection(run.checks),
-    replaySection(run, seed, document.getElementById("bundle-data").textContent));
+    (run.target ? targetSection : replaySection)(run, seed, document.getElementById("bundle-data").textContent));
 }
 
 showRun();

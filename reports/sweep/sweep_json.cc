@@ -45,27 +45,28 @@ std::string sweep_json(const SweepOutcome& outcome, const SweepFindings& finding
   Json gates = Json::array();
   if (!outcome.reached_enough()) gates.push_back(outcome.coverage_shortfall());
   if (!outcome.mostly_conclusive()) gates.push_back("most generated runs were inconclusive");
-  const Json json = Json::object({{"verdict", verdict},
-                                  {"scenarios", outcome.scenarios},
-                                  {"runs", outcome.runs.size()},
-                                  {"held", outcome.runs.size() - failed.size()},
-                                  {"branches", outcome.branches},
-                                  {"known", outcome.known},
-                                  {"verified", outcome.verified},
-                                  {"not_run", outcome.left},
-                                  {"wall_s", std::round(outcome.wall.count() * 1e6) / 1e6},
-                                  {"cpu_s", std::round(outcome.cpu.count() * 1e3) / 1e3},
-                                  {"states", outcome.states},
-                                  {"inconclusive_skipped", outcome.inconclusive},
-                                  {"failures", Json::array(failed, failure)},
-                                  {"gates", std::move(gates)},
-                                  {"points", outcome.reached.points},
-                                  {"never_reached", Json::array(outcome.reached.never)},
-                                  {"faults", Json::array(outcome.faults.struck, fault_statistics_json)},
-                                  {"never_effective", Json::array(outcome.faults.never)},
-                                  {"failure_groups", Json::array(findings.groups, failure_group)},
-                                  {"impact", findings.total},
-                                  {"impact_by_scenario", findings.by_scenario}});
+  Json json = Json::object({{"verdict", verdict},
+                            {"scenarios", outcome.scenarios},
+                            {"runs", outcome.runs.size()},
+                            {"held", outcome.runs.size() - failed.size()},
+                            {"branches", outcome.branches},
+                            {"known", outcome.known},
+                            {"verified", outcome.verified},
+                            {"not_run", outcome.left},
+                            {"wall_s", std::round(outcome.wall.count() * 1e6) / 1e6},
+                            {"cpu_s", std::round(outcome.cpu.count() * 1e3) / 1e3},
+                            {"states", outcome.states},
+                            {"inconclusive_skipped", outcome.inconclusive},
+                            {"failures", Json::array(failed, failure)},
+                            {"gates", std::move(gates)},
+                            {"points", outcome.reached.points},
+                            {"never_reached", Json::array(outcome.reached.never)},
+                            {"faults", Json::array(outcome.faults.struck, fault_statistics_json)},
+                            {"never_effective", Json::array(outcome.faults.never)},
+                            {"failure_groups", Json::array(findings.groups, failure_group)},
+                            {"impact", findings.total},
+                            {"impact_by_scenario", findings.by_scenario}});
+  if (!findings.real_target.empty()) json.add("target", findings.real_target);
   return json_line(json) + "\n";
 }
 

@@ -8,6 +8,7 @@
 #include "base/plural.h"
 #include "base/text.h"
 #include "harness/language/value.h"
+#include "reports/run/real_run_report.h"
 #include "reports/run/report.h"
 #include "reports/sweep/impact_summary.h"
 #include "reports/sweep/impact_text.h"
@@ -43,12 +44,13 @@ std::string failure_group_text(const FailureGroup& group, const SweepFindings& f
       text += fmt::format("  reason: {}\n", printable(text_of(gate, "what")));
     }
   }
-  text += fmt::format("{}  replay: {}\n", explanation_lines(stored_explanations(reader, first.number)),
-                      findings.command("replay", first));
+  text += fmt::format("{}  {}: {}\n", explanation_lines(stored_explanations(reader, first.number)),
+                      findings.real_target.empty() ? "replay" : "repeat", findings.command("replay", first));
   if (const auto file = findings.scenario_files.find(first.key.id); file != findings.scenario_files.end()) {
     text += fmt::format("  scenario: {}\n", printable(file->second));
   }
-  if (first.verdict == "failed") text += fmt::format("  shrink: {}\n", findings.command("shrink", first));
+  if (first.verdict == "failed" && findings.real_target.empty())
+    text += fmt::format("  shrink: {}\n", findings.command("shrink", first));
   if (!annotations) return text;
   for (const RunRow* run : group) {
     text += fmt::format("::error title={} seed {}::{}\n", annotation_text(run->key.scenario, "%:,"), run->key.seed,
@@ -74,6 +76,19 @@ std::string sweep_verdict_line(const SweepOutcome& outcome, JsonView impact, boo
                      part(outcome.known, "already in the database"), part(outcome.verified, "verified"),
                      part(outcome.left, "not run"), outcome.interrupted && !only_interrupted ? ", interrupted" : "",
                      outcome.generated ? "" : loss_clause(impact));
+}
+
+std::string sweep_effort_line(const SweepOutcome& outcome, const SweepFindings& findings, bool explored) {
+  if (!findings.real_target.empty()) {
+    return fmt::format("{:.1f} s on the target {}, with the checks on client history only\n", outcome.wall.count(),
+                       printable(findings.real_target));
+  }
+  double virtual_s = 0;
+  for (const RunRow& run : outcome.runs) virtual_s += run.virtual_s;
+  return fmt::format(
+      "{:.1f} s, {:.1f} runs/s, {}; {} of {} coverage probes reached{}\n", outcome.wall.count(), outcome.runs_a_second,
+      virtual_time_text(virtual_s), outcome.reached.points - outcome.reached.never.size(), outcome.reached.points,
+      outcome.states > 0 && (outcome.generated || explored) ? fmt::format(", {} cluster states", outcome.states) : "");
 }
 
 // Empty if every scenario had a run.
@@ -125,6 +140,11 @@ JsonView SweepFindings::variant_of(const RunRow& run) const {
 }
 
 std::string SweepFindings::command(std::string_view subcommand, const RunRow& run) const {
+  if (!real_target.empty()) {
+    const auto scenario = scenario_files.find(run.key.id);
+    return scenarios::repeat_command(program, scenario == scenario_files.end() ? run.key.scenario : scenario->second,
+                                     run.key.seed, target_option);
+  }
   const auto file = bundle_files.find(run.key.id);
   return command_line(program, subcommand, file == bundle_files.end() ? run.key.id : file->second);
 }
@@ -151,12 +171,7 @@ std::string sweep_text(const SweepOutcome& outcome, const SweepFindings& finding
     if (!part.empty() && !outcome.runs.empty() && !outcome.generated) text += fmt::format("{}\n", part);
   }
   text += sweep_verdict_line(outcome, impact, options.varied);
-  double virtual_s = 0;
-  for (const RunRow& run : outcome.runs) virtual_s += run.virtual_s;
-  text += fmt::format(
-      "{:.1f} s, {:.1f} runs/s, {}; {} of {} coverage probes reached{}\n", outcome.wall.count(), outcome.runs_a_second,
-      virtual_time_text(virtual_s), outcome.reached.points - outcome.reached.never.size(), outcome.reached.points,
-      outcome.states > 0 && (outcome.generated || options.explored) ? fmt::format(", {} cluster states", outcome.states) : "");
+  text += sweep_effort_line(outcome, findings, options.explored);
   if (options.fault_statistics) text += scenarios::struck_table(outcome.faults.struck);
   // A short search has not generated every kind yet, so the list would only bury its failure.
   const bool names_unused_faults = !outcome.generated || options.fault_statistics;

@@ -65,10 +65,12 @@ struct SweepFindings {
   std::string program;                                  // how `squall` was called
   std::map<std::string, std::string> bundle_files;      // by run id
   std::map<std::string, std::string> scenario_files{};  // of generated runs that failed, by run id
+  std::string real_target{};                            // its label; empty: the simulator
+  std::string target_option{};                          // the value of --target
 
   // The values of --vary as an object; missing if the run is not of a variant.
   [[nodiscard]] JsonView variant_of(const RunRow& run) const;
-  // The shell line for `replay` or `shrink`.
+  // The shell line for `replay` or `shrink`. A run on a real target can only be repeated with `run`.
   [[nodiscard]] std::string command(std::string_view subcommand, const RunRow& run) const;
 };
 

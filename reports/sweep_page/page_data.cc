@@ -9,8 +9,10 @@
 
 #include "base/plural.h"
 #include "base/text.h"
+#include "harness/plan/real_run_id.h"
 #include "reports/database/failure_groups.h"
 #include "reports/database/impact_schema.h"
+#include "reports/run/real_run_report.h"
 #include "reports/sweep/impact_summary.h"
 #include "reports/sweep/impact_text.h"
 #include "reports/sweep/shards.h"
@@ -58,6 +60,10 @@ class PageRuns {
     run.set("file", bundle_file_name(key));
     const bool has_scenario_file = run["base"].is_null() && !key.scenario.starts_with("fuzz:");
     run.set("replay", command_line("squall", "replay", has_scenario_file ? key.id : bundle_file_name(key)));
+    if (const std::string_view target = scenarios::real_target_option_of(key.id); !target.empty()) {
+      run.set("replay", scenarios::repeat_command("squall", key.scenario, key.seed, target));
+      run.set("target", std::string{scenarios::real_target_of(key.id)});
+    }
     run.set("reasons", Json::array(reader_.rows("SELECT what FROM gate WHERE run = ?1 ORDER BY nth", parameter)));
     const std::string bundle = stored_bundle(reader_, number);
     run.set("bundle_stored", !bundle.empty());

@@ -21,6 +21,7 @@ function selectable(cells, number) {
 }
 
 function bundleLink(run) {
+  if (run.target) return make("span", {class: "soft"}, "a real run cannot be replayed");
   if (!run.bundle) return make("span", {class: "soft"}, run.bundle_stored ? "bundle is in the database" : "no bundle stored");
   const link = make("a", {download: run.file, href: `data:application/json;charset=utf-8,${encodeURIComponent(run.bundle)}`}, "Download bundle");
   for (const event of ["click", "keydown"]) link.addEventListener(event, one => one.stopPropagation());

@@ -105,6 +105,11 @@ Result<std::unique_ptr<Connection>> LinuxWorld::connect(const Endpoint& endpoint
   return connect_to(core_, endpoint, deadline);
 }
 
+Result<std::unique_ptr<Connection>> LinuxWorld::connect_from(const std::string& source_host, const Endpoint& endpoint,
+                                                             Instant deadline) {
+  return connect_to(core_, endpoint, deadline, source_host);
+}
+
 void LinuxWorld::emit(EventName name, EventFields fields) {
   if (events_.wants(name)) events_.add(wall_now(), name, fields);
 }

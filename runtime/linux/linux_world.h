@@ -64,6 +64,8 @@ class LinuxWorld : public World {
   Result<DiskSpace> space(const std::string& path) override;
   Result<std::unique_ptr<Listener>> listen(const Endpoint& endpoint) override;
   Result<std::unique_ptr<Connection>> connect(const Endpoint& endpoint, Instant deadline) override;
+  // Like `connect`, from the given local IP address. If that is empty, the kernel chooses.
+  Result<std::unique_ptr<Connection>> connect_from(const std::string& source_host, const Endpoint& endpoint, Instant deadline);
 
   void emit(EventName name, EventFields fields) override;
   Metrics& metrics() override { return core_.metrics; }

@@ -1,5 +1,6 @@
 #include "runtime/linux/socket.h"
 
+#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/sendfile.h>
@@ -22,6 +23,14 @@ void set_option(int fd, int level, int option, int value = 1) {
 
 // A reset or a time-out of an established stream are one to its user.
 IoError stream_error(int error) { return error == ETIMEDOUT ? IoError::connection_reset : io_error_of(error); }
+
+// Sets errno on failure.
+bool bind_source(int fd, const std::string& host) {
+  if (host.empty()) return true;
+  const auto source = look_up(Endpoint{.host = host, .port = 0}, AI_NUMERICHOST);
+  errno = EINVAL;
+  return source && ::bind(fd, source->front().get(), source->front().length) == 0;
+}
 
 }  // namespace
 
@@ -143,7 +152,8 @@ Result<void> LinuxConnection::connect(const SocketAddress& address, Instant dead
   return {};
 }
 
-Result<std::unique_ptr<Connection>> connect_to(Core& core, const Endpoint& endpoint, Instant deadline) {
+Result<std::unique_ptr<Connection>> connect_to(Core& core, const Endpoint& endpoint, Instant deadline,
+                                               const std::string& source_host) {
   const auto addresses = resolve(core, endpoint, Purpose::connect, deadline);
   if (!addresses) return std::unexpected{addresses.error()};
   IoError error = IoError::unreachable;
@@ -154,7 +164,7 @@ Result<std::unique_ptr<Connection>> connect_to(Core& core, const Endpoint& endpo
     const Instant until = deadline == end_of_time ? deadline : now + (deadline - now) / left;
     --left;
     UniqueFd fd{::socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
-    if (!fd) {
+    if (!fd || !bind_source(fd.get(), source_host)) {
       error = io_error_of(errno);
       continue;
     }

@@ -73,6 +73,7 @@ class LinuxListener final : public Listener {
 
 // May wait.
 Result<std::unique_ptr<Listener>> listen_on(Core& core, const Endpoint& endpoint);
-Result<std::unique_ptr<Connection>> connect_to(Core& core, const Endpoint& endpoint, Instant deadline);
+Result<std::unique_ptr<Connection>> connect_to(Core& core, const Endpoint& endpoint, Instant deadline,
+                                               const std::string& source_host = {});
 
 }  // namespace squall::runtime

@@ -70,6 +70,13 @@ void add_run_options(CLI::App& command, RunArguments& arguments, CLI::Option* se
   command.add_flag("--brief", arguments.brief, "print one screen: faults, impact and verdict")->excludes("--verbose");
 }
 
+void add_target_options(CLI::App& command, std::string& target, std::string& keep) {
+  command.add_option("--target", target, "simulator (default), or real processes: squall or kafka:PATH")
+      ->check([](const std::string& text) { return text.empty() ? "needs simulator, squall or kafka:PATH" : ""; });
+  command.add_option("--keep", keep, "with a real target, keep the servers' logs and data in this directory")
+      ->check(CLI::Validator{output_file()}.description("DIRECTORY"));
+}
+
 // The options of both `sweep` and `fuzz`.
 void add_search_options(CLI::App& command, squall::tools::SweepArguments& sweep, const std::string& failures_default) {
   command.add_option("--jobs,-j", sweep.jobs, "parallel runs (default: one per core)")->check(CLI::Range(1, 4096));
@@ -101,6 +108,7 @@ void add_sweep_options(CLI::App& command, squall::tools::SweepArguments& sweep) 
                    "spend the budget on scenarios that reach new states, and fork runs at rare coverage probes");
   command.add_option("--vary", sweep.vary, "KEY=a,b,c: run with each value and compare the impact; may be repeated")
       ->allow_extra_args(false);
+  add_target_options(command, sweep.target, sweep.keep);
   add_search_options(command, sweep, "1; with --vary 0, counted per variant");
 }
 
@@ -225,6 +233,7 @@ int main(int argc, char** argv) {
   run_app->add_option("scenario", run.scenario, "a file, or the name of a shipped scenario")->required();
   auto* seed = run_app->add_option("--seed", run.seed, "the seed (default: the scenario's first)")->check(check_seed);
   auto* seeds = run_app->add_option("--seeds", run.seeds, "a range A..B; stops at the first seed that fails")->excludes(seed);
+  add_target_options(*run_app, run.target, run.keep);
   add_run_options(*run_app, run, seeds);
 
   RunArguments replay;

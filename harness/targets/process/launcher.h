@@ -1,5 +1,5 @@
-// A launcher knows one kind of server software: which files and command lines start a node, and when the node is ready.
-// It starts nothing itself, and keeps no state between calls. The process target owns every process and directory.
+// A launcher knows one kind of server software: which files and command lines start a node. `PolledView` tells when it is
+// ready. It starts nothing itself, and keeps no state between calls. The process target owns every process and directory.
 #pragma once
 
 #include <expected>
@@ -51,9 +51,6 @@ class Launcher {
   [[nodiscard]] virtual LaunchSteps launch_server(const NodeStart& start) const = 0;
   // The target has already written `myid` into `dataDir`.
   [[nodiscard]] virtual LaunchSteps launch_zookeeper(const NodeStart& start) const = 0;
-  // Polled after a start until it is true. May wait until `deadline`. By default, a broker or controller is ready when it
-  // responds to ApiVersions, and a ZooKeeper server when it accepts a connection.
-  [[nodiscard]] virtual bool is_ready(runtime::World& world, const NodeLayout& node, Instant deadline) const;
   // Whether the exit code is that of a failed assertion, which fails the run. A fatal signal always does.
   [[nodiscard]] virtual bool is_assertion_exit(int /*code*/) const { return false; }
   // Whether the exit code says that the metadata log is corrupt.

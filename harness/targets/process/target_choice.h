@@ -23,8 +23,9 @@ struct TargetChoice {
   [[nodiscard]] std::string label() const;
 };
 
-// Also checks the installation. An empty text means the simulator. The error is a whole message that starts with "--target".
-[[nodiscard]] std::expected<TargetChoice, std::string> parse_target(std::string_view text);
+// Also checks the installation. An empty text means the simulator. The error is a whole message.
+[[nodiscard]] std::expected<TargetChoice, std::string> parse_target(std::string_view text,
+                                                                    const std::string& keep_directory = {});
 
 // What `run_scenario_on` would reject before it starts anything: a fault, trigger or cluster that the target cannot do.
 [[nodiscard]] std::expected<void, LanguageError> check_target(const TargetChoice& target, const Scenario& scenario,

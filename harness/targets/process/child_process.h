@@ -1,0 +1,58 @@
+// A process that the harness started. It cannot outlive the harness: the kernel kills it, even if it is paused.
+#pragma once
+
+#include <sys/types.h>
+
+#include <expected>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace squall::scenarios {
+
+struct ChildOptions {
+  std::vector<std::string> command;
+  std::string directory;       // the working directory
+  std::string output;          // a file; standard output and standard error are appended to it
+  int network_namespace = -1;  // a descriptor; -1: that of the harness
+};
+
+struct ExitStatus {
+  int code = 0;
+  int signal = 0;  // not 0 if a signal ended the process
+
+  [[nodiscard]] bool succeeded() const { return code == 0 && signal == 0; }
+  // "exited with code 2", "was killed by SIGSEGV"
+  [[nodiscard]] std::string to_string() const;
+};
+
+class ChildProcess {
+ public:
+  // Call it on the main thread: the kernel kills the child when the calling thread ends. The child has its own process group,
+  // so Ctrl-C reaches only the harness. Variables that would override a broker's settings are removed from its environment.
+  [[nodiscard]] static std::expected<ChildProcess, std::string> start(const ChildOptions& options);
+  ChildProcess(ChildProcess&& other) noexcept;
+  ChildProcess& operator=(ChildProcess&&) = delete;
+  ChildProcess(const ChildProcess&) = delete;
+  ChildProcess& operator=(const ChildProcess&) = delete;
+  // Kills the process group, and blocks until the process is gone.
+  ~ChildProcess();
+
+  // To the whole process group. Does nothing once the process has exited.
+  void send(int signal) const;
+  // Empty while the process exists. Does not block.
+  [[nodiscard]] std::optional<ExitStatus> exit_status();
+
+ private:
+  explicit ChildProcess(pid_t pid) : pid_{pid} {}
+
+  pid_t pid_;  // 0 once the process is reaped
+  std::optional<ExitStatus> status_;
+};
+
+// The path of an executable file in PATH or an sbin directory. A name with a slash is only checked.
+[[nodiscard]] std::optional<std::string> find_executable(const std::string& name);
+// The last lines of a text file, each indented and preceded by a newline.
+[[nodiscard]] std::string last_lines_of(const std::string& path, std::size_t count);
+
+}  // namespace squall::scenarios

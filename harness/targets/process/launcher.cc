@@ -1,0 +1,58 @@
+#include "harness/targets/process/launcher.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/uuid.h"
+
+namespace squall::scenarios {
+namespace {
+
+std::string escaped_property_value(std::string_view value) {
+  std::string text;
+  for (const char one : value) {
+    if (one == '\n' || one == '\r') {
+      text += one == '\n' ? "\\n" : "\\r";
+      continue;
+    }
+    if (one == '\\') text += '\\';
+    text += one;
+  }
+  return text;
+}
+
+std::string initial_controllers_of(const NodeStart& start) {
+  std::string list;
+  for (const ServerPlan* voter : start.plan.first_voters()) {
+    const Uuid directory{0x53'5155'414c'4c4d, static_cast<std::uint64_t>(voter->id.value())};
+    list += fmt::format("{}{}@{}:{}", list.empty() ? "" : ",", voter->id.value(),
+                        runtime::to_string(start.cluster.find(voter->name)->endpoint(ListenerKind::controller)),
+                        directory.to_string());
+  }
+  return list;
+}
+
+}  // namespace
+
+std::string properties_file_text(const NodeProperties& properties) {
+  std::string text;
+  for (const auto& [key, value] : properties) text += fmt::format("{}={}\n", key, escaped_property_value(value));
+  return text;
+}
+
+CommandLine storage_format_options(const NodeStart& start) {
+  CommandLine options{"--cluster-id", start.cluster_id};
+  if (start.plan.transaction_version) {
+    options.insert(options.end(), {"--feature", fmt::format("transaction.version={}", *start.plan.transaction_version)});
+  }
+  if (!start.plan.dynamic_voters || !start.node.server->is_controller) return options;
+  if (start.was_wiped || std::ranges::count(start.plan.first_voters(), start.node.server) == 0) {
+    options.emplace_back("--no-initial-controllers");
+  } else {
+    options.insert(options.end(), {"--initial-controllers", initial_controllers_of(start)});
+  }
+  return options;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,61 @@
+#include "harness/targets/process/layout.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <sstream>
+
+#include "harness/plan/ensemble_config.h"
+#include "harness/plan/node_config.h"
+
+namespace squall::scenarios {
+namespace {
+
+void replace_planned_address(std::string& text, const runtime::Endpoint& planned, const runtime::Endpoint& real) {
+  const std::string from = runtime::to_string(planned);
+  const std::string to = runtime::to_string(real);
+  for (std::size_t at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size())) {
+    text.replace(at, from.size(), to);
+  }
+}
+
+// A path cannot leave `root`, whatever the scenario says.
+std::string paths_below(const std::string& root, const std::string& paths) {
+  std::string moved;
+  std::istringstream list{paths};
+  for (std::string path; std::getline(list >> std::ws, path, ',');) {
+    if (!moved.empty()) moved += ',';
+    moved += root + (std::filesystem::path{"/"} / path).lexically_normal().string();
+  }
+  return moved;
+}
+
+}  // namespace
+
+const NodeLayout* ClusterLayout::find(std::string_view name) const {
+  const auto found = std::ranges::find(nodes, name, &NodeLayout::name);
+  return found == nodes.end() ? nullptr : &*found;
+}
+
+runtime::Endpoint ClusterLayout::resolve(const runtime::Endpoint& endpoint) const {
+  const NodeLayout* node = find(endpoint.host);
+  if (node == nullptr) return endpoint;
+  return node->endpoint(endpoint.port == controller_port ? ListenerKind::controller : ListenerKind::client);
+}
+
+NodeProperties ClusterLayout::localize(NodeProperties properties, const NodeLayout& node) const {
+  for (auto& [key, value] : properties) {
+    if (key == "log.dirs" || key == "log.dir" || key == "metadata.log.dir") {
+      value = paths_below(node.data_directory(), value);
+      continue;
+    }
+    for (const NodeLayout& other : nodes) {
+      for (const std::uint16_t port : {broker_port, controller_port, zookeeper_port}) {
+        const runtime::Endpoint planned{.host = other.name, .port = port};
+        replace_planned_address(value, planned, resolve(planned));
+      }
+    }
+  }
+  return properties;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,16 @@
+command_sources += files(
+  'child_process.cc',
+  'client_world.cc',
+  'launcher.cc',
+  'layout.cc',
+  'private_network.cc',
+  'process_faults.cc',
+  'process_target.cc',
+  'real_client.cc',
+  'real_server.cc',
+  'reserved_port.cc',
+  'run_directory.cc',
+  'squall_launcher.cc',
+  'stop_signal.cc',
+  'target_choice.cc',
+)

@@ -1,0 +1,73 @@
+// Starts `squall-broker` as a broker, a controller or a ZooKeeper server.
+#include <fmt/format.h>
+
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "base/assert.h"
+#include "harness/targets/process/child_process.h"
+#include "harness/targets/process/launcher.h"
+
+namespace squall::scenarios {
+namespace {
+
+class SquallLauncher final : public Launcher {
+ public:
+  explicit SquallLauncher(std::string program) : program_{std::move(program)} {}
+
+  [[nodiscard]] std::string label() const override { return "squall"; }
+  [[nodiscard]] std::optional<LanguageError> find_unsupported(const Scenario& /*scenario*/,
+                                                              const Plan& /*plan*/) const override {
+    return std::nullopt;
+  }
+
+  [[nodiscard]] LaunchSteps launch_server(const NodeStart& start) const override {
+    const std::string config = start.node.directory + "/server.properties";
+    LaunchSteps steps{.files = {{.path = "server.properties", .text = properties_file_text(start.properties)}},
+                      .setup = {},
+                      .server = {program_, "--config", config}};
+    // A single node formats itself.
+    if (start.needs_format && (start.plan.is_cluster() || start.plan.transaction_version)) {
+      CommandLine& format = steps.setup.emplace_back(CommandLine{program_, "format", "--config", config});
+      for (std::string& option : storage_format_options(start)) format.push_back(std::move(option));
+    }
+    if (start.repairs_metadata || is_wiped_static_voter(start)) {
+      steps.setup.push_back({program_, "repair-metadata", "--config", config});
+    }
+    return steps;
+  }
+
+  [[nodiscard]] LaunchSteps launch_zookeeper(const NodeStart& start) const override {
+    return {.files = {{.path = "zoo.cfg", .text = properties_file_text(start.properties)}},
+            .setup = {},
+            .server = {program_, "zookeeper", "--config", start.node.directory + "/zoo.cfg"}};
+  }
+
+  [[nodiscard]] bool is_assertion_exit(int code) const override { return code == static_cast<int>(ExitCode::internal_error); }
+  [[nodiscard]] bool is_corrupt_metadata_exit(int code) const override {
+    return code == static_cast<int>(ExitCode::corrupt_metadata);
+  }
+
+ private:
+  // With an empty log, such a voter could elect a leader that lacks committed records. After the repair it abstains until it
+  // has caught up.
+  static bool is_wiped_static_voter(const NodeStart& start) {
+    return start.needs_format && start.was_wiped && start.node.server->is_controller && !start.plan.dynamic_voters &&
+           !start.plan.migration && start.plan.controller_count() >= 3;
+  }
+
+  std::string program_;
+};
+
+}  // namespace
+
+FoundLauncher find_squall_launcher() {
+  std::error_code error;
+  const std::string program = (std::filesystem::read_symlink("/proc/self/exe", error).parent_path() / "squall-broker").string();
+  if (!error && find_executable(program)) return std::make_shared<const SquallLauncher>(program);
+  return std::unexpected(
+      fmt::format("{} is missing or not executable; build or install squall-broker in the same directory as squall", program));
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,176 @@
+#include "harness/targets/process/target_choice.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "harness/plan/real_run_id.h"
+#include "harness/plan/server_config.h"
+#include "harness/runner/capabilities.h"
+#include "harness/targets/process/process_target.h"
+#include "harness/targets/process/reserved_port.h"
+#include "harness/targets/process/run_directory.h"
+#include "harness/targets/process/stop_signal.h"
+
+namespace squall::scenarios {
+namespace {
+
+// A restarted JVM needs longer than the time that most scenarios allow for the heal.
+constexpr Duration real_restart_limit = std::chrono::seconds{60};
+
+bool needs_private_network(const Plan& plan) {
+  return plan.core_first || std::ranges::count(plan.faults, FaultKind::partition, &FaultSpec::kind) > 0;
+}
+
+std::vector<std::string> settings_ignored_by_real_targets(const ClusterSpec& cluster) {
+  std::vector<std::string> keys;
+  if (cluster.hardware != ClusterSpec{}.hardware) keys.emplace_back("cluster.hardware");
+  if (!cluster.costs.empty()) keys.emplace_back("cluster.costs");
+  if (cluster.shared_cores > 0) keys.emplace_back("cluster.shared_cores");
+  if (cluster.disk_size) keys.emplace_back("cluster.disk_size");
+  if (cluster.page_cache) keys.emplace_back("cluster.page_cache");
+  if (cluster.clock_skew) keys.emplace_back("cluster.clock_skew");
+  return keys;
+}
+
+// What a run takes from the host. It is released in the reverse order.
+struct HostResources {
+  std::unique_ptr<RunDirectory> directory;
+  std::unique_ptr<PrivateNetwork> network;
+  std::vector<ReservedPort> ports;
+  ClusterLayout layout;
+};
+
+std::expected<void, std::string> assign_addresses(HostResources& host) {
+  for (std::size_t at = 0; at < host.layout.nodes.size(); ++at) {
+    NodeLayout& node = host.layout.nodes[at];
+    node.directory = host.directory->path() + "/" + node.name;
+    node.host = host.network ? PrivateNetwork::server_address(at) : "127.0.0.1";
+    std::uint16_t next_private_port = 9092;
+    for (std::uint16_t* port : {&node.client_port, &node.quorum_port, &node.election_port}) {
+      if (host.network) {
+        *port = next_private_port++;
+        continue;
+      }
+      auto reserved = reserve_loopback_port();
+      if (!reserved) return std::unexpected(reserved.error());
+      *port = host.ports.emplace_back(std::move(*reserved)).number;
+    }
+  }
+  return {};
+}
+
+std::expected<HostResources, std::string> acquire_host(const TargetChoice& target, const Plan& plan, std::uint64_t seed) {
+  HostResources host;
+  auto directory = RunDirectory::create(target.keep_directory, fmt::format("squall-seed{}", seed));
+  if (!directory) return std::unexpected(directory.error());
+  host.directory = std::move(*directory);
+  for (const ServerPlan& server : plan.servers) {
+    NodeLayout& node = host.layout.nodes.emplace_back();
+    node.name = server.name;
+    node.server = &server;
+  }
+  for (std::int64_t id = 1; id <= plan.ensemble; ++id) {
+    NodeLayout& node = host.layout.nodes.emplace_back();
+    node.name = fmt::format("zookeeper-{}", id);
+    node.zookeeper_id = id;
+  }
+  if (needs_private_network(plan)) {
+    auto network = PrivateNetwork::create(host.layout.nodes.size(), host.directory->path());
+    if (!network) return std::unexpected(network.error());
+    host.network = std::move(*network);
+  }
+  if (auto assigned = assign_addresses(host); !assigned) return std::unexpected(assigned.error());
+  return host;
+}
+
+std::expected<RunResult, LanguageError> run_on_processes(runtime::LinuxWorld& world, const TargetChoice& choice,
+                                                         const Scenario& scenario, const RunnerOptions& given,
+                                                         const HostResources& host) {
+  const auto failure = [&](std::string why) { return std::unexpected(LanguageError{scenario.file, {}, "", std::move(why)}); };
+  if (host.network) {
+    if (auto connected = host.network->connect_nodes(world); !connected) return failure(connected.error());
+  }
+  RunnerOptions options = given;
+  options.ends_process = false;
+  ProcessTarget target{{.world = world,
+                        .launcher = *choice.launcher,
+                        .layout = host.layout,
+                        .network = host.network.get(),
+                        .seed = options.seed,
+                        .is_interrupted = &DeferredStopSignal::has_come,
+                        .on_abort = [&options] { options.until = Duration{}; }}};
+  // The caller may set `until` while the run goes on.
+  options.progress = [&](const Progress& progress) {
+    if (given.progress) given.progress(progress);
+    if (target.failure().empty()) options.until = given.until;
+  };
+  options.after_final_read = [&] {
+    target.await_restarts(std::max(scenario.run.heal, real_restart_limit));
+    if (given.after_final_read) given.after_final_read();
+  };
+  const auto labelled = [&](RunResult result) {
+    result.id = id_on_real_target(result.id, choice.label());
+    result.real = RealRun{.target = choice.label(),
+                          .option = choice.name,
+                          .ignored_settings = settings_ignored_by_real_targets(scenario.cluster),
+                          .kept_directory = choice.keep_directory.empty() ? "" : host.directory->path()};
+    return result;
+  };
+  options.on_assert = [&](const std::function<RunResult(const std::string&)>& end) {
+    if (given.on_assert) given.on_assert([&labelled, end](const std::string& what) { return labelled(end(what)); });
+  };
+  auto result = run_on_target(scenario, target, options);
+  if (!target.failure().empty()) return failure(target.failure());
+  if (!result) return result;
+  return labelled(std::move(*result));
+}
+
+}  // namespace
+
+std::string TargetChoice::label() const { return is_real() ? launcher->label() : "simulator"; }
+
+std::expected<TargetChoice, std::string> parse_target(std::string_view text, const std::string& keep_directory) {
+  if (text.empty() || text == "simulator") {
+    if (keep_directory.empty()) return TargetChoice{};
+    return std::unexpected("--keep needs a real target, such as --target squall");
+  }
+  FoundLauncher launcher = std::unexpected("no such target; use simulator, squall or kafka:PATH");
+  if (text == "squall") launcher = find_squall_launcher();
+  if (!launcher) return std::unexpected(fmt::format("--target {}: {}", text, launcher.error()));
+  return TargetChoice{.name = std::string{text}, .launcher = *launcher, .keep_directory = keep_directory};
+}
+
+std::expected<void, LanguageError> check_target(const TargetChoice& target, const Scenario& scenario, std::uint64_t seed) {
+  if (!target.is_real()) return {};
+  const Plan plan = make_plan(scenario, seed);
+  const ClusterLayout no_layout;
+  runtime::LinuxWorld idle_world{{.seed = seed, .helper_threads = 1}};
+  ProcessTarget idle{
+      {.world = idle_world, .launcher = *target.launcher, .layout = no_layout, .is_interrupted = {}, .on_abort = {}}};
+  if (auto missing = find_missing_capability(scenario, plan, idle)) return std::unexpected(std::move(*missing));
+  if (auto unsupported = target.launcher->find_unsupported(scenario, plan)) return std::unexpected(std::move(*unsupported));
+  if (auto configs = configure_servers(scenario, plan); !configs) return std::unexpected(std::move(configs.error()));
+  return {};
+}
+
+std::expected<RunResult, LanguageError> run_scenario_on(const TargetChoice& target, const Scenario& scenario,
+                                                        const RunOptions& options) {
+  if (!target.is_real()) return run_scenario(scenario, options);
+  if (auto possible = check_target(target, scenario, options.seed); !possible) return std::unexpected(possible.error());
+  const DeferredStopSignal signal;
+  const Plan plan = make_plan(scenario, options.seed);
+  const auto host = acquire_host(target, plan, options.seed);
+  if (!host) return std::unexpected(LanguageError{scenario.file, {}, "", host.error()});
+  std::expected<RunResult, LanguageError> result;
+  runtime::LinuxWorld world{{.seed = options.seed, .helper_threads = 1}};
+  world.run([&] { result = run_on_processes(world, target, scenario, options, *host); });
+  if (!result && !target.keep_directory.empty())
+    result.error().message += "\nthe logs and data are in " + host->directory->path();
+  return result;
+}
+
+}  // namespace squall::scenarios

@@ -39,6 +39,7 @@ subdir('generator')
 command_sources = []
 subdir('targets/process')
 subdir('host')
+subdir('serve')
 subdir('sweep')
 subdir('fuzz')
 subdir('compare')

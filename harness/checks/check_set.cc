@@ -32,6 +32,7 @@ constexpr auto other_checks = std::to_array<CheckInfo>({
     {"steps_finish", "Every operator step that starts also finishes."},
     {"core_recovers", "The cluster recovers while one redundant server is isolated."},
     {"time_moves", "The cluster never livelocks: virtual time always advances."},
+    {"command_succeeds", "The command of `squall serve` exits with code 0, and the session stays within its limits."},
     {"nothing_asserts", "No assertion fails."},
     {"run_did_something",
      "The run meets its minimum-activity requirements; otherwise it is inconclusive. Results call this check gate."},

@@ -5,6 +5,8 @@ command_sources += files(
   'report.cc',
   'run.cc',
   'run_output.cc',
+  'serve.cc',
+  'serve_extensions.cc',
   'shrink.cc',
   'step_back.cc',
   'trial.cc',

@@ -13,6 +13,7 @@
 #include "harness/generator/generator.h"
 #include "harness/host/library.h"
 #include "harness/plan/real_run_id.h"
+#include "harness/serve/input.h"
 #include "reports/run/real_run_report.h"
 
 namespace squall::tools {
@@ -31,7 +32,7 @@ std::expected<std::string, std::string> read_bundle_file(const std::string& path
   std::ifstream file{path, std::ios::binary};
   std::string text;
   std::array<char, 4096> block{};
-  while (file && text.size() <= bundle_bytes_max) {
+  while (file && text.size() <= bundle_size_limit(text)) {
     file.read(block.data(), std::ssize(block));
     text.append(block.data(), static_cast<std::size_t>(file.gcount()));
   }
@@ -44,7 +45,13 @@ std::expected<ReplaySource, std::string> load_bundle(const std::string& path) {
   if (!text) return std::unexpected(fmt::format("{}: {}", path, text.error()));
   const auto bundle = parse_bundle(*text);
   if (!bundle) return std::unexpected(fmt::format("{}: {}", path, bundle.error()));
-  auto scenario = scenarios::parse_scenario(bundle->scenario_text, path + " (scenario)", bundle->id.name);
+  if (bundle->recording) {
+    if (const auto valid = scenarios::check_inputs(bundle->recording->blocks); !valid) {
+      return std::unexpected(fmt::format("{}: corrupt bundle: in the recorded input, {}; copy it again", path, valid.error()));
+    }
+  }
+  auto scenario = scenarios::parse_scenario(bundle->scenario_text, path + " (scenario)", bundle->id.name,
+                                            bundle->recording ? scenarios::Clients::outside : scenarios::Clients::simulated);
   if (!scenario) {
     const std::string difference = build_difference(bundle->build, this_build());
     return std::unexpected(

@@ -10,6 +10,7 @@
 #include "harness/commands/commands.h"
 #include "harness/commands/replay_source.h"
 #include "harness/commands/run_output.h"
+#include "harness/commands/serve.h"
 #include "harness/commands/step_back.h"
 #include "harness/commands/verify.h"
 #include "harness/host/assert_report.h"
@@ -34,6 +35,11 @@ std::expected<SeedRange, std::string> seeds_of(const RunArguments& arguments, co
   const auto range = scenarios::parse_seed_range(arguments.seeds);
   if (!range) return std::unexpected(fmt::format("--seeds: \"{}\" is not a range such as 1..200", arguments.seeds));
   return *range;
+}
+
+const Recording* recording_of(const RunArguments& arguments) {
+  const ReplaySource* source = arguments.replayed;
+  return source != nullptr && source->bundle && source->bundle->recording ? &*source->bundle->recording : nullptr;
 }
 
 // On a terminal one line that is written over; in a pipe nothing.
@@ -119,11 +125,17 @@ class Session {
   std::expected<TimedRun, std::string> run_once(RunOptions options, bool explores,
                                                 const std::function<void(sim::Simulation&)>& watch) {
     Stopwatch stopwatch;
+    std::optional<ServedReplay> served;
+    if (const Recording* recording = recording_of(arguments_)) served.emplace(*recording);
+    const auto timed = [&served](RunResult result, double wall) {
+      const auto output = served ? std::make_shared<const ServedOutput>(served->conclude(result)) : nullptr;
+      return TimedRun{std::move(result), wall, output};
+    };
     options.ready = watch;
     options.on_assert = [&](std::function<RunResult(const std::string&)> end) {
-      watch_asserts([this, &stopwatch, end = std::move(end)](const std::string& what) {
+      watch_asserts([this, &stopwatch, &timed, end = std::move(end)](const std::string& what) {
         progress_.clear();
-        std::_Exit(report({end(what), stopwatch.seconds()}, false));
+        std::_Exit(report(timed(end(what), stopwatch.seconds()), false));
       });
     };
     if (explores && arguments_.on_reached) {
@@ -131,20 +143,13 @@ class Session {
         return stopwatch.around([&] { return arguments_.on_reached(step, points); });
       };
     }
-    if (arguments_.verbose && !arguments_.json) {
-      options.on_event = [](const sim::ProductEvent& event) {
-        // Without a throw, which would end the run: the end tells that it could not be written.
-        const std::string line = fmt::format("{:>14}  {}  {}\n", scenarios::show_time(event.at), printable(event.node_name),
-                                             printable(sim::to_string(event)));
-        (void)std::fwrite(line.data(), 1, line.size(), stdout);
-      };
-    }
-    auto result = scenarios::run_scenario_on(target_, scenario_, options);
+    if (arguments_.verbose && !arguments_.json) options.on_event = print_server_event;
+    auto result = served ? served->run(scenario_, options) : scenarios::run_scenario_on(target_, scenario_, options);
     const double wall = stopwatch.seconds();
     watch_asserts(nullptr);
     progress_.clear();
     if (!result) return std::unexpected(result.error().to_string());
-    return TimedRun{std::move(*result), wall};
+    return timed(std::move(*result), wall);
   }
 
   int run_seed(std::uint64_t seed, bool many) {
@@ -240,6 +245,9 @@ int run_command(const RunArguments& arguments) {
   if (!target) return complain(target.error(), arguments.json, exit_usage);
   Session session{arguments, *scenario, *target};
   if (!arguments.back.empty()) {
+    if (recording_of(arguments) != nullptr) {
+      return complain("--back is not available for a bundle of `squall serve`; use --until", arguments.json, exit_usage);
+    }
     RunOptions start;
     start.seed = seeds->first;
     start.branches = arguments.branches;

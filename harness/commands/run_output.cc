@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "harness/commands/replay_source.h"
+#include "harness/commands/serve.h"
 #include "harness/host/output_paths.h"
 #include "harness/host/whole_file.h"
 #include "reports/run/report.h"
@@ -30,7 +31,12 @@ class RunOutput {
   void write_files() {
     if (!arguments_.trace.empty()) write(arguments_.trace, scenarios::trace_report(run_.result));
     if (arguments_.bundle.empty() && arguments_.page.empty()) return;
-    const std::string bundle = bundle_text(scenario_, run_.result.id, whole_trace());
+    const Recording* recording = run_.served ? run_.served->recording : nullptr;
+    if (run_.served && recording == nullptr) {
+      unwritten_ = arguments_.bundle.empty() ? arguments_.page : arguments_.bundle;
+      return;
+    }
+    const std::string bundle = bundle_text(scenario_, run_.result.id, whole_trace(), recording);
     wrote_bundle_ = !arguments_.bundle.empty() && write(arguments_.bundle, bundle);
     if (arguments_.page.empty()) return;
     wrote_page_ =
@@ -88,6 +94,14 @@ class RunOutput {
   [[nodiscard]] scenarios::ReportOptions report_options() const {
     scenarios::ReportOptions options{run_.wall_seconds, arguments_.verbose, arguments_.command, arguments_.brief,
                                      path_as_operand(replay_target())};
+    if (run_.served) {
+      options.can_replay = replay_target() != run_.result.id;
+      options.can_shrink = false;
+      for (const scenarios::ExtensionReport& report : run_.served->reports) {
+        if (!report.text.empty()) options.more_text += report.text + "\n";
+        if (!report.json_key.empty()) options.more_json.emplace_back(report.json_key, report.json);
+      }
+    }
     if (check_) {
       const Bundle& bundle = *arguments_.replayed->bundle;
       options.replay = {check_->result, check_->message, bundle.trace, bundle.build.commit, bundle.build == this_build()};
@@ -105,6 +119,13 @@ class RunOutput {
 };
 
 }  // namespace
+
+void print_server_event(const runtime::ProductEvent& event) {
+  // Without a throw, which would end the run: the end tells that it could not be written.
+  const std::string line = fmt::format("{:>14}  {}  {}\n", scenarios::show_time(event.at), printable(event.node_name),
+                                       printable(runtime::to_string(event)));
+  (void)std::fwrite(line.data(), 1, line.size(), stdout);
+}
 
 int output_run(const RunArguments& arguments, const scenarios::Scenario& scenario, const TimedRun& run, bool one_of_many) {
   RunOutput output{arguments, scenario, run};

@@ -121,7 +121,12 @@ int write_out(const reports::ShrinkOutcome& outcome, const ShrinkArguments& argu
 
 // A scenario file stands for the run that `squall run` makes of it.
 std::expected<ReplaySource, std::string> load_run_to_shrink(const std::string& argument) {
-  if (!argument.ends_with(".toml")) return load_replay_source(argument);
+  if (!argument.ends_with(".toml")) {
+    auto source = load_replay_source(argument);
+    if (!source || !source->bundle || !source->bundle->recording) return source;
+    return std::unexpected(
+        argument + " was written by `squall serve`; it cannot be shrunk, because its recorded requests fit only this run");
+  }
   const auto scenario = load_scenario(argument);
   if (!scenario) return std::unexpected(scenario.error());
   return ReplaySource{*scenario, {scenario->name, scenario->run.first_seed, scenario->digest}, scenario->file, std::nullopt};

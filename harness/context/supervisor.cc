@@ -171,7 +171,10 @@ void start_again(RunContext& run, NodeIndex node) {
     server->wanted = true;
   }
   if (EnsembleNode* server = run.ensemble_at(node)) server->wanted = true;
-  if (ClientNode* client = run.client_at(node)) client->keep_down = false;
+  if (ClientNode* client = run.client_at(node)) {
+    if (run.plan.outside_clients && run.target.incarnation(node) == 0) return;  // it stands for clients yet to connect
+    client->keep_down = false;
+  }
   run.target.restart(node);
 }
 

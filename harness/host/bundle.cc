@@ -5,13 +5,16 @@
 #include <stdexcept>
 
 #include "base/assert.h"
+#include "base/crc32c.h"
 #include "base/json.h"
+#include "harness/host/base64.h"
 
 namespace squall::tools {
 namespace {
 
 constexpr const char* bundle_format = "squall-bundle";
 constexpr std::uint64_t bundle_version = 1;
+constexpr std::uint64_t served_bundle_version = 2;  // an older reader would ignore the recording
 constexpr std::size_t bundle_depth_max = 16;
 constexpr std::size_t bundle_elements_max = 10'000;
 constexpr std::size_t bundle_id_bytes_max = std::size_t{64} << 10U;
@@ -102,15 +105,35 @@ void check_bundle_format(JsonView json) {
   if (json["format"].string() != bundle_format) throw not_a_bundle();
   const auto version = *bundle_field(json, "format_version", &JsonView::unsigned_integer);
   if (version == 0) throw corrupt_bundle("\"format_version\" is 0");
-  if (version > bundle_version) {
+  if (version > served_bundle_version) {
     throw InvalidBundle{fmt::format("the bundle has format version {}, and this build reads up to {}; use a newer squall",
-                                    version, bundle_version)};
+                                    version, served_bundle_version)};
   }
+}
+
+Recording read_bundle_recording(JsonView json) {
+  constexpr std::int64_t year_2200_ms = 7'258'118'400'000;
+  bundle_field(json, "input", &JsonView::is_object);
+  const JsonView input = json["input"];
+  const std::int64_t wall_start_ms = *bundle_field(input, "wall_start_ms", &JsonView::integer);
+  if (wall_start_ms < 0 || wall_start_ms > year_2200_ms) throw corrupt_bundle(R"("wall_start_ms" is out of range)");
+  auto blocks = from_base64(*bundle_field(input, "data", &JsonView::string));
+  if (!blocks) throw corrupt_bundle("the recorded input is not Base64");
+  if (crc32c(*blocks) != *bundle_field(input, "crc32c", &JsonView::unsigned_integer)) {
+    throw corrupt_bundle("the recorded input does not match its checksum");
+  }
+  return {wall_start_ms, std::move(*blocks)};
 }
 
 }  // namespace
 
-std::string bundle_text(const scenarios::Scenario& scenario, std::string_view run_id, std::string_view trace) {
+std::size_t bundle_size_limit(std::string_view head) {
+  const bool is_served = head.substr(0, 128).contains(fmt::format("\"format_version\": {},", served_bundle_version));
+  return bundle_bytes_max + (is_served ? recording_bytes_max / 2 * 3 : 0);
+}
+
+std::string bundle_text(const scenarios::Scenario& scenario, std::string_view run_id, std::string_view trace,
+                        const Recording* recording) {
   const auto id = scenarios::RunId::parse(run_id);
   SQUALL_ASSERT(id.has_value(), "a bundle needs a valid run id");
   const BuildInfo build = this_build();
@@ -118,22 +141,26 @@ std::string bundle_text(const scenarios::Scenario& scenario, std::string_view ru
   const auto branch_json = [](const scenarios::Branch& branch) {
     return Json::object({{"step", branch.step}, {"seed", branch.seed}});
   };
-  const Json json =
-      Json::object({{"format", bundle_format},
-                    {"format_version", bundle_version},
-                    {"id", run_id},
-                    {"seed", id->seed},
-                    {"branches", Json::array(id->branches, branch_json)},
-                    {"build", Json::object({{"version", build.version}, {"commit", build.commit}, {"dirty", dirty}})},
-                    {"trace", trace},
-                    {"scenario", scenario.text}});
+  Json json = Json::object({{"format", bundle_format},
+                            {"format_version", recording == nullptr ? bundle_version : served_bundle_version},
+                            {"id", run_id},
+                            {"seed", id->seed},
+                            {"branches", Json::array(id->branches, branch_json)},
+                            {"build", Json::object({{"version", build.version}, {"commit", build.commit}, {"dirty", dirty}})},
+                            {"trace", trace},
+                            {"scenario", scenario.text}});
+  if (recording != nullptr) {
+    json.add("input", Json::object({{"wall_start_ms", recording->wall_start_ms},
+                                    {"crc32c", crc32c(recording->blocks)},
+                                    {"data", to_base64(recording->blocks)}}));
+  }
   return json.dump({.ascii = true, .indent = 2}) + "\n";
 }
 
 std::expected<Bundle, std::string> parse_bundle(std::string_view text) {
-  if (text.size() > bundle_bytes_max) {
+  if (text.size() > bundle_size_limit(text)) {
     return std::unexpected(
-        fmt::format("too large for a replay bundle (over {} MiB); check the file name", bundle_bytes_max >> 20U));
+        fmt::format("too large for a replay bundle (over {} MiB); check the file name", bundle_size_limit(text) >> 20U));
   }
   try {
     const Json json = parse_bundle_json(without_windows_encoding(text));
@@ -144,6 +171,7 @@ std::expected<Bundle, std::string> parse_bundle(std::string_view text) {
     bundle_field(json, "build", &JsonView::is_object);
     bundle.build = read_bundle_build(json["build"]);
     bundle.trace = bundle_hash(json, "trace", 32, 32);
+    if (json["format_version"].unsigned_integer() == served_bundle_version) bundle.recording = read_bundle_recording(json);
     return bundle;
   } catch (const InvalidBundle& error) {
     return std::unexpected(error.what());

@@ -1,5 +1,6 @@
 command_sources += files(
   'assert_report.cc',
+  'base64.cc',
   'bundle.cc',
   'child_runs.cc',
   'exit_codes.cc',

@@ -225,6 +225,12 @@ struct Plan {
   [[nodiscard]] std::int32_t transaction_state_partitions() const;
   [[nodiscard]] std::int32_t transaction_state_partition_of(std::string_view transactional_id) const;
 
+  // Whether the declared topic exists only for outside clients. The harness then neither writes nor reads it.
+  [[nodiscard]] bool is_outside_topic(std::string_view topic) const {
+    return outside_clients && std::ranges::none_of(workloads, [topic](const WorkloadPlan& one) {
+             return one.topic == topic || one.transactions.input == topic || one.kind == WorkloadKind::admin;
+           });
+  }
   // Whether a table workload uses the topic.
   [[nodiscard]] bool is_table(std::string_view topic) const;
   // Whether the topic's old records are deleted by themselves, as far as the scenario says.

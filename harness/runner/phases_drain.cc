@@ -124,7 +124,7 @@ void final_read(ActiveRun& run) {
   const bool finished = run.driver.run_control_task(
       "final read", final_read_limit,
       [&context](runtime::World& world, Instant deadline) { sweep_partitions(context, world, deadline); });
-  if (!finished && !run.stopped()) {
+  if (!finished && !run.stopped() && !context.partitions.empty()) {
     context.checks.availability().never_worked(context.checks.history().partition(context.partitions.front()), context.now());
   }
 }

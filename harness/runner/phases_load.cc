@@ -34,8 +34,9 @@ void track_partitions(ActiveRun& run) {
   History& history = context.checks.history();
   for (const TopicPlan& topic : context.plan.topics) {
     for (std::int32_t index = 0; index < topic.partitions; ++index) {
-      context.partitions.push_back(history.partition_id(topic.name, index));
-      run.tracked_partitions.set(topic.name, PartitionIndex{index}, context.partitions.back());
+      const PartitionId id = history.partition_id(topic.name, index);
+      if (!context.plan.is_outside_topic(topic.name)) context.partitions.push_back(id);
+      run.tracked_partitions.set(topic.name, PartitionIndex{index}, id);
     }
   }
   // Faults affect a group's partition of the offsets topic like any other partition.

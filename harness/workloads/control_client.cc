@@ -225,7 +225,8 @@ void share_out(Partitions all, runtime::World& world, std::string_view name, con
 
 void await_brokers(const RunContext& run, runtime::World& world, Instant deadline) {
   const auto leaves_one_out = [&](const TopicPlan& topic) { return topic.replication < run.plan.broker_count(); };
-  if (std::ranges::none_of(run.plan.topics, leaves_one_out)) return;  // such a topic is refused until all are there
+  // Any other topic is refused until all are there.
+  if (!run.plan.outside_clients && std::ranges::none_of(run.plan.topics, leaves_one_out)) return;
   const auto is_missing = [](const ServerNode& one) { return one.is_current_broker() && !one.serving; };
   while (std::ranges::any_of(run.servers, is_missing) && world.now() < deadline) world.sleep_until(world.now() + rest);
   world.sleep_until(world.now() + rest);  // until the others have heard of the last
@@ -266,6 +267,7 @@ void sweep_partitions(RunContext& run, runtime::World& world, Instant deadline) 
   }
   if (listed) {
     for (const TopicPlan& topic : run.plan.topics) {
+      if (run.plan.is_outside_topic(topic.name)) continue;  // the application may delete or widen it
       const auto found = std::ranges::find(*listed, topic.name, &client::TopicInfo::name);
       std::optional<std::int32_t> partitions;
       if (found != listed->end()) partitions = static_cast<std::int32_t>(found->partitions.size());

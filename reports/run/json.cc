@@ -195,6 +195,7 @@ std::string json_report(const Scenario& scenario, const RunResult& result, const
                                      {"bundle_commit", replay->bundle_commit},
                                      {"same_build", replay->same_build}}));
   }
+  for (const auto& [key, value] : options.more_json) json.add(key, value);
   if (!options.bundle_file.empty()) json.add("bundle", options.bundle_file);
   if (!options.page_file.empty()) json.add("page", options.page_file);
   return json.dump() + "\n";

@@ -4,7 +4,10 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
+#include <vector>
 
+#include "base/json.h"
 #include "harness/faults/struck.h"
 #include "harness/runner/runner.h"
 
@@ -29,6 +32,11 @@ struct ReportOptions {
   std::optional<ReplayComparison> replay{};
   std::string bundle_file{};  // files that were written
   std::string page_file{};
+  // For a run with outside clients:
+  bool can_replay = true;
+  bool can_shrink = true;
+  std::string more_text{};  // before the verdict
+  std::vector<std::pair<std::string, JsonView>> more_json{};
 };
 
 // Verdict, timeline, counts; for a failure what broke, when, the id, the replay command and the last events before it.

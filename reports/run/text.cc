@@ -273,7 +273,8 @@ std::string text_report(const Scenario& scenario, const RunResult& result, const
     text += fault_summary(result);
   } else {
     text += timeline(result, options.verbose) + "\n" + counts_text(result, options) + "\n";
-    if (!result.real && (result.verdict == Verdict::failed || result.verdict == Verdict::interrupted)) {
+    const bool has_state = options.can_shrink || !result.last_events.empty();  // not if only the application failed
+    if (!result.real && (result.verdict == Verdict::failed || result.verdict == Verdict::interrupted) && has_state) {
       text += last_events(result) + states(result, options.verbose) + "\n";
     }
   }
@@ -284,12 +285,13 @@ std::string text_report(const Scenario& scenario, const RunResult& result, const
     text += explanation_text(explanation);
     if (!options.verbose) break;
   }
+  text += options.more_text;
   if (result.verdict == Verdict::failed) text += failure(result);
   for (const std::string& gate : result.gates) text += "requirement not met: " + printable(gate) + "\n";
   if (result.real) return text + real_run_ending(scenario, result, *result.real, options);
   text += fmt::format("{}\nid {}  trace {}\n", headline(result), printable(result.id), result.trace);
-  if (result.verdict != Verdict::held) text += command_line("replay", result, options);
-  if (result.verdict == Verdict::failed) text += command_line("shrink", result, options);
+  if (result.verdict != Verdict::held && options.can_replay) text += command_line("replay", result, options);
+  if (result.verdict == Verdict::failed && options.can_shrink) text += command_line("shrink", result, options);
   return text;
 }
 

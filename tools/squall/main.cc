@@ -13,6 +13,7 @@
 #include "base/version.h"
 #include "harness/calibrate/calibrate.h"
 #include "harness/commands/commands.h"
+#include "harness/commands/serve.h"
 #include "harness/compare/compare.h"
 #include "harness/compare/grid.h"
 #include "harness/fuzz/fuzz.h"
@@ -75,6 +76,40 @@ void add_target_options(CLI::App& command, std::string& target, std::string& kee
       ->check([](const std::string& text) { return text.empty() ? "needs simulator, squall or kafka:PATH" : ""; });
   command.add_option("--keep", keep, "with a real target, keep the servers' logs and data in this directory")
       ->check(CLI::Validator{output_file()}.description("DIRECTORY"));
+}
+
+// Moves the words after `--` into `command`, and returns how many arguments are left. CLI11 would split a word like [a,b].
+int take_served_command(int argc, char** argv, std::vector<std::string>& command) {
+  char** const dashes = std::find(argv, argv + argc, std::string_view{"--"});
+  if (dashes == argv + argc || std::string_view{argv[1]} != "serve") return argc;
+  command.assign(dashes + 1, argv + argc);
+  return static_cast<int>(dashes - argv);
+}
+
+CLI::App* add_serve_command(CLI::App& app, squall::tools::ServeArguments& serve) {
+  CLI::App* command = app.add_subcommand("serve", "serve the simulated cluster to real clients, on loopback ports");
+  command->footer(
+      "squall serve SCENARIO -- COMMAND... runs the command with BOOTSTRAP_SERVERS set, and ends when it exits.\nWithout a "
+      "command, it serves until SIGINT or SIGTERM.\n\nExit codes: 0 passed; 1 the command or a check failed, or the run was "
+      "inconclusive; 2 bad usage or scenario, a taken port, or a command that cannot be started; 3 internal error.");
+  command->add_option("scenario", serve.run.scenario, "a file, or the name of a shipped scenario")->required();
+  command->add_option("--seed", serve.run.seed, "the seed (default: the scenario's first)")->check(check_seed);
+  command->add_option("--port", serve.first_port, "the first broker's port; the others follow it (default: free ports)")
+      ->check(CLI::Range(1, 65535));
+  command->add_option("--timeout", serve.timeout,
+                      "stop after this wall-clock time; a running command fails (default: 10m with a command)");
+  command->add_option("--memory-limit", serve.memory_limit, "stop and fail when squall uses more memory than this")
+      ->capture_default_str();
+  command->add_option("--ready-file", serve.ready_file, "write the addresses to this JSON file when the cluster is ready")
+      ->check(output_file());
+  command->add_option("--bundle", serve.run.bundle, "record the clients' requests in a file that replays the cluster's side")
+      ->check(output_file());
+  command->add_option("--page", serve.run.page, "write an HTML report of this run")->check(output_file());
+  command->add_option("--trace", serve.run.trace, "write a trace file for Perfetto or chrome://tracing");
+  command->add_flag("--json", serve.run.json, "print JSON on standard output, and the command's output on standard error");
+  command->add_flag("--verbose,-v", serve.run.verbose, "print every server event, check, impact row and fault target");
+  command->add_flag("--brief", serve.run.brief, "print one screen: faults, impact and verdict")->excludes("--verbose");
+  return command;
 }
 
 // The options of both `sweep` and `fuzz`.
@@ -246,6 +281,11 @@ int main(int argc, char** argv) {
   add_run_options(*replay_app, replay, nullptr);
   for (const char* other : {"--until", "--break-on"}) back->excludes(replay_app->get_option(other));
 
+  squall::tools::ServeArguments serve;
+  serve.run.command = argv[0];
+  const CLI::App* serve_app = add_serve_command(app, serve);
+  argc = take_served_command(argc, argv, serve.command);
+
   squall::tools::SweepArguments sweep;
   sweep.command = argv[0];
   CLI::App* sweep_app = app.add_subcommand("sweep", "run many scenarios with many seeds, on all cores");
@@ -293,6 +333,7 @@ int main(int argc, char** argv) {
     if (kind->count() > 0) check_list_kind(what);
     const int code = run_app->parsed()         ? squall::tools::run_command(run)
                      : replay_app->parsed()    ? squall::tools::replay_command(id, std::move(replay))
+                     : serve_app->parsed()     ? squall::tools::serve_command(serve)
                      : sweep_app->parsed()     ? squall::tools::sweep_command(sweep)
                      : fuzz_app->parsed()      ? squall::tools::fuzz_command(fuzz)
                      : compare_app->parsed()   ? squall::tools::compare_command(compare)

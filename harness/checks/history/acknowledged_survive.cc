@@ -35,10 +35,12 @@ class AcknowledgedSurvive final : public Check {
       const Slot* slot = partition.slot(record.offset);
       if (slot == nullptr || (slot->flags & Slot::acknowledged) == 0) continue;
       count();
-      if (record.state == TagState::damaged || slot->same(record.tag.client, record.tag.sequence)) continue;
+      const bool is_outside = record.state == TagState::outside;
+      if (record.state == TagState::damaged || (!is_outside && slot->same(record.tag.client, record.tag.sequence))) continue;
       violated(batch.at, fmt::format("{} was acknowledged, but a consumer found {} there",
                                      describe(partition, slot->client, slot->sequence, record.offset),
-                                     describe(partition, record.tag.client, record.tag.sequence, record.offset)));
+                                     is_outside ? "a record that no workload sent"
+                                                : describe(partition, record.tag.client, record.tag.sequence, record.offset)));
       return;
     }
   }

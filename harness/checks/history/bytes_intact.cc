@@ -12,7 +12,7 @@ class BytesIntact final : public Check {
   void on_read(const History& history, const ReadBatch& batch) override {
     count(batch.records.size());
     for (const ObservedRecord& record : batch.records) {
-      if (record.state == TagState::intact) continue;
+      if (record.state != TagState::damaged) continue;
       violated(batch.at, fmt::format("the record at offset {} of {} was read with bytes that no producer sent", record.offset,
                                      history.partition(batch.partition).name()));
       return;

@@ -33,6 +33,7 @@ struct AckedBatch {
 enum class TagState : std::uint8_t {
   intact,
   damaged,  // not the bytes that any workload wrote
+  outside,  // likewise, but a client outside the harness may have written them
 };
 
 struct ObservedRecord {

@@ -218,7 +218,17 @@ class History {
   // then, and ignore members that joined earlier, whose state may come from records that are gone.
   [[nodiscard]] Instant group_intact_since(std::string_view group) const;
 
+  // From now on, any partition may hold records and transaction markers of clients outside the harness.
+  void allow_outside_records() {
+    if (!has_outside_records_) {
+      for (const auto& partition : partitions_) partition->allow_gaps();
+    }
+    has_outside_records_ = true;
+  }
+  [[nodiscard]] bool has_outside_records() const { return has_outside_records_; }
+
  private:
+  bool has_outside_records_ = false;
   std::vector<std::unique_ptr<PartitionHistory>> partitions_;  // references to them stay valid
   PartitionMap<std::string, std::optional<PartitionId>> ids_;
   std::map<std::string, PartitionId, std::less<>> groups_;

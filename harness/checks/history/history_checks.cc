@@ -65,9 +65,12 @@ void HistoryChecks::identify(PartitionId partition, ByteView value, ObservedReco
   const auto tag = read_payload(value);
   record.state = tag ? TagState::intact : TagState::damaged;
   record.foreign = false;
-  if (!tag) return;
-  record.tag = *tag;
-  record.foreign = tag->partition != partition || tag->sequence >= history_.partition(partition).sent(tag->client);
+  if (tag) {
+    record.tag = *tag;
+    record.foreign = tag->partition != partition || tag->sequence >= history_.partition(partition).sent(tag->client);
+  }
+  // An application may also copy a workload's records to another topic.
+  if (history_.has_outside_records() && (!tag || record.foreign)) record.state = TagState::outside;
 }
 
 void HistoryChecks::read(ReadBatch batch) {

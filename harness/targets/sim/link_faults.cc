@@ -72,6 +72,13 @@ struct TimedLinkFault {
 }  // namespace
 
 AppliedFault SimulatedFaults::inject_on_link(const FaultSpec& spec, NodeIndex from, NodeIndex to, Random& random) {
+  const Random before = random;
+  AppliedFault fault = apply_link_fault(spec, from, to, random);
+  if (link_observer_ != nullptr) link_observer_->injected(spec, from, to, before, fault);
+  return fault;
+}
+
+AppliedFault SimulatedFaults::apply_link_fault(const FaultSpec& spec, NodeIndex from, NodeIndex to, Random& random) {
   sim::Network& network = simulation_.network();
   sim::Node& one = nodes_.machine(from);
   sim::Node& other = nodes_.machine(to);
@@ -108,6 +115,7 @@ void SimulatedFaults::isolate(NodeIndex node) {
 
 void SimulatedFaults::heal_network() {
   simulation_.network().heal_all();
+  if (link_observer_ != nullptr) link_observer_->healed();
   nodes_.request_faults().heal();
 }
 

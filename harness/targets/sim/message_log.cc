@@ -133,7 +133,8 @@ class MessageLog::Conversation final : public sim::ConnectionObserver {
 };
 
 std::unique_ptr<sim::ConnectionObserver> MessageLog::connected(std::uint32_t from, std::uint32_t to) {
-  if (std::max(from, to) >= foreign_from_) return nullptr;
+  const auto is_foreign = [this](std::uint32_t node) { return node >= foreign_from_ && node < foreign_until_; };
+  if (is_foreign(from) || is_foreign(to)) return nullptr;
   return std::make_unique<Conversation>(*this, from, to);
 }
 

@@ -21,6 +21,8 @@ class MessageLog final : public sim::TrafficObserver {
 
   // Nodes from this index on speak another protocol, among each other and with everybody.
   void leave_out_from(std::uint32_t node) { foreign_from_ = node; }
+  // Nodes from this index on speak Kafka's protocol again.
+  void leave_out_until(std::uint32_t node) { foreign_until_ = node; }
 
   std::unique_ptr<sim::ConnectionObserver> connected(std::uint32_t from, std::uint32_t to) override;
 
@@ -39,6 +41,7 @@ class MessageLog final : public sim::TrafficObserver {
   std::size_t kept_;
   std::size_t mask_;
   std::uint32_t foreign_from_ = UINT32_MAX;
+  std::uint32_t foreign_until_ = UINT32_MAX;
   std::vector<Message> messages_;  // a ring: number n is at n & mask_
   std::uint64_t count_ = 0;        // of all messages
   std::list<const Conversation*> conversations_;

@@ -8,6 +8,16 @@
 
 namespace squall::scenarios {
 
+class LinkFaultObserver {
+ public:
+  // `random` is a copy from before the fault sampled its parameters. The observer may extend the fault's `undo` and `cancel`.
+  virtual void injected(const FaultSpec& spec, NodeIndex from, NodeIndex to, const Random& random, AppliedFault& fault) = 0;
+  virtual void healed() = 0;
+
+ protected:
+  ~LinkFaultObserver() = default;
+};
+
 class SimulatedFaults final : public FaultInjector {
  public:
   SimulatedFaults(sim::Simulation& simulation, SimulatedNodes& nodes) : simulation_{simulation}, nodes_{nodes} {}
@@ -29,8 +39,13 @@ class SimulatedFaults final : public FaultInjector {
 
   // A coverage probe was hit for the first time in the run.
   void probe_hit(std::string_view name);
+  // At most one, which must outlive the run.
+  void observe_link_faults(LinkFaultObserver* observer) { link_observer_ = observer; }
 
  private:
+  [[nodiscard]] AppliedFault apply_link_fault(const FaultSpec& spec, NodeIndex from, NodeIndex to, Random& random);
+
+  LinkFaultObserver* link_observer_ = nullptr;
   sim::Simulation& simulation_;
   SimulatedNodes& nodes_;
   std::function<void(const NodeActivity&)> probe_observer_;

@@ -49,6 +49,7 @@ class SimulatorTarget : public Target {
 
  protected:
   [[nodiscard]] sim::Simulation& simulation() { return simulation_; }
+  [[nodiscard]] SimulatedFaults& simulated_faults() { return faults_; }
 
  private:
   // Repeats `run` for as long as it returns only because the run branches, or might have.

@@ -1,0 +1,277 @@
+#include "harness/serve/live_outside.h"
+
+#include <fmt/format.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cctype>
+#include <csignal>
+#include <cstdio>
+#include <cstring>
+#include <fstream>
+#include <utility>
+
+#include "base/text.h"
+#include "harness/host/whole_file.h"
+#include "harness/runner/active_run.h"
+
+namespace squall::scenarios {
+namespace {
+
+// The cluster keeps serving meanwhile, so that the application can leave its groups.
+constexpr Duration command_stop_grace = std::chrono::seconds{5};
+// The last requests of a command that has exited may still be in a socket.
+constexpr Duration command_drain = std::chrono::milliseconds{50};
+constexpr Duration lag_warning_interval = std::chrono::seconds{10};
+constexpr std::size_t distinct_warnings_max = 20;
+
+std::uint64_t serve_resident_bytes() {
+  std::uint64_t size_pages = 0;
+  std::uint64_t resident_pages = 0;
+  std::ifstream{"/proc/self/statm"} >> size_pages >> resident_pages;
+  return resident_pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+}
+
+// Never throws, even if nobody reads standard error any more.
+void print_serve_line(std::string_view prefix, std::string_view text) {
+  const std::string line = fmt::format("{}: {}\n", prefix, printable(text));
+  static_cast<void>(std::fwrite(line.data(), 1, line.size(), stderr));
+}
+
+double serve_seconds(Duration duration) { return std::chrono::duration<double>{duration}.count(); }
+
+Json broker_port_json(const BrokerPort& broker) {
+  return Json::object({{"id", broker.id}, {"host", serve_host}, {"port", broker.port}});
+}
+
+}  // namespace
+
+std::expected<void, std::string> LiveOutside::open(const Plan& plan) {
+  static_cast<void>(std::signal(SIGCHLD, SIG_DFL));  // if it is ignored, the command's status is lost
+  if (!options_.command.empty()) {
+    if (auto prepared = command_.prepare(); !prepared) return prepared;
+  }
+  sigset_t handled;
+  sigemptyset(&handled);
+  for (const int signal : {SIGINT, SIGTERM, SIGCHLD}) sigaddset(&handled, signal);
+  pthread_sigmask(SIG_BLOCK, &handled, nullptr);
+  signals_.reset(signalfd(-1, &handled, SFD_NONBLOCK | SFD_CLOEXEC));
+  if (!signals_ || control_.descriptor() < 0) return std::unexpected("too many files are open; raise `ulimit -n`");
+  std::uint32_t port = options_.first_port;
+  for (const ServerPlan& server : plan.servers) {
+    if (!server.is_broker) break;
+    if (port > UINT16_MAX)
+      return std::unexpected(fmt::format("--port: {} would need port {}; choose a lower one", server.name, port));
+    if (const auto added = ports_.add(server.id, server.name, static_cast<std::uint16_t>(port)); !added) {
+      return std::unexpected(added.error() + (port == 0 ? "" : "; choose another --port, or omit it to use free ports"));
+    }
+    if (port != 0) ++port;
+  }
+  for (const auto& extension : extensions_) {
+    const auto variables = extension->open(control_);
+    if (!variables) return std::unexpected(variables.error());
+    ++open_extensions_;
+    variables_.insert(variables_.end(), variables->begin(), variables->end());
+  }
+  if (options_.recording_bytes_max > 0) recording_.emplace();
+  return {};
+}
+
+std::expected<void, std::string> LiveOutside::announce(RunContext& run) {
+  std::string bootstrap;
+  for (std::size_t at = 0; at < ports_.brokers().size(); ++at) {
+    if (run.servers[at].absent) continue;
+    bootstrap += fmt::format("{}{}:{}", bootstrap.empty() ? "" : ",", serve_host, ports_.brokers()[at].port);
+  }
+  variables_.insert(variables_.begin(), {"BOOTSTRAP_SERVERS", bootstrap});
+  Json ready = Json::object();
+  std::string line;
+  for (auto [name, value] : variables_) {
+    line += fmt::format("{}{}={}", line.empty() ? "" : " ", name, value);
+    for (char& letter : name) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+    ready.add(name, value);
+  }
+  ready.add({{"brokers", Json::array(ports_.brokers(), broker_port_json)}, {"pid", getpid()}});
+  if (!options_.ready_file.empty() && !tools::write_whole(options_.ready_file, ready.dump() + "\n")) {
+    return std::unexpected(options_.ready_file + " cannot be written");
+  }
+  print_serve_line("ready", line);
+  if (options_.command.empty()) return {};
+  return command_.start(options_.command, variables_, options_.command_output_to_stderr);
+}
+
+void LiveOutside::start_serving(ServedCluster& cluster) {
+  cluster_ = &cluster;
+  RunContext& run = cluster.run().context;
+  if (const auto listening = ports_.follow(cluster); !listening) warn(listening.error());
+  if (const auto announced = announce(run); !announced) {
+    start_error_ = announced.error();
+    stop_at_ = Clock::now();
+  }
+  ready_at_ = Clock::now();
+  pacer_ = Pacer{ready_at_, run.now()};
+  horizon_ = run.now();
+}
+
+void LiveOutside::stop_serving() {
+  cluster_ = nullptr;
+  release();
+  // Ctrl-C now ends the program at once.
+  signalfd_siginfo ignored{};
+  while (read(signals_.get(), &ignored, sizeof ignored) > 0) {
+  }
+  sigset_t interrupt;
+  sigemptyset(&interrupt);
+  sigaddset(&interrupt, SIGINT);
+  pthread_sigmask(SIG_UNBLOCK, &interrupt, nullptr);
+}
+
+void LiveOutside::release() {
+  command_.kill_group();
+  ports_.close();
+  control_.close();
+  for (ControlQueue::Call& call : std::exchange(commands_, {})) call.reply.set_value(std::nullopt);
+  while (open_extensions_ > 0) extensions_[--open_extensions_]->close();
+}
+
+Instant LiveOutside::wait(Instant now, Instant limit) {
+  if (const Clock::time_point host = Clock::now(); pacer_.note_lag(host, limit) && host >= next_lag_warning_) {
+    next_lag_warning_ = host + lag_warning_interval;
+    print_serve_line("warning",
+                     fmt::format("the simulation cannot keep pace, and is {:.1f} s behind the wall clock; clients see "
+                                 "a slower cluster; reduce the load or free a CPU core",
+                                 serve_seconds(pacer_.slipped())));
+  }
+  while (inputs_.empty()) {
+    poll_host(std::max(Duration{}, limit - pacer_.virtual_time(Clock::now())));
+    const Clock::time_point host = Clock::now();
+    check_limits(host);
+    const Instant at = std::clamp(pacer_.virtual_time(host), now + Duration{1}, limit);
+    for (Input& input : inputs_) input.at = at;
+    if (at == limit) break;
+  }
+  horizon_ = inputs_.empty() ? limit : std::min(limit, inputs_.front().at);
+  return horizon_;
+}
+
+void LiveOutside::poll_host(Duration timeout) {
+  if (const auto listening = ports_.follow(*cluster_); !listening) warn(listening.error());
+  polled_ = {{signals_.get(), POLLIN, 0}, {control_.descriptor(), POLLIN, 0}};
+  ports_.watch(*cluster_, polled_);
+  const auto seconds = std::chrono::floor<std::chrono::seconds>(timeout);
+  const timespec span{.tv_sec = seconds.count(), .tv_nsec = (timeout - seconds).count()};
+  if (ppoll(polled_.data(), polled_.size(), &span, nullptr) <= 0) return;
+  if (const auto handled = ports_.handle(std::span{polled_}.subspan(2), inputs_); !handled) warn(handled.error());
+  if (polled_[0].revents != 0) handle_signals();
+  if (polled_[1].revents != 0) handle_control_calls();
+}
+
+void LiveOutside::handle_signals() {
+  signalfd_siginfo info{};
+  while (read(signals_.get(), &info, sizeof info) > 0) {
+    const auto signal = static_cast<int>(info.ssi_signo);
+    if (signal != SIGCHLD) {
+      begin_stop(fmt::format("the command was stopped, because squall received {}", signal == SIGINT ? "SIGINT" : "SIGTERM"),
+                 signal);
+    }
+  }
+  const std::optional<int> status = command_.reap();
+  if (!status) return;
+  stop_at_ = Clock::now() + command_drain;
+  if (WIFEXITED(*status)) exit_code_ = WEXITSTATUS(*status);
+  if (!failure_.empty() || exit_code_ == 0) return;
+  failure_ = exit_code_
+                 ? fmt::format("the command exited with code {}", *exit_code_)
+                 : fmt::format("the command was killed by signal {} ({})", WTERMSIG(*status), strsignal(WTERMSIG(*status)));
+}
+
+void LiveOutside::handle_control_calls() {
+  for (ControlQueue::Call& call : control_.take()) {
+    if (call.query) {
+      call.reply.set_value(call.query(cluster_->run()));
+    } else {
+      inputs_.push_back({.kind = InputKind::command, .data = {call.command.begin(), call.command.end()}});
+      commands_.push_back(std::move(call));
+    }
+  }
+  if (control_.stop_requested()) begin_stop("the command was stopped through the control API", SIGTERM);
+}
+
+void LiveOutside::begin_stop(std::string failure, int signal) {
+  if (stop_at_) return;
+  stop_at_ = Clock::now();
+  if (!command_.running()) return;
+  failure_ = std::move(failure);
+  command_.signal_group(signal);
+  *stop_at_ += command_stop_grace;
+}
+
+void LiveOutside::check_limits(Clock::time_point host) {
+  if (options_.timeout && !stop_at_ && host - ready_at_ >= *options_.timeout) {
+    begin_stop(
+        fmt::format("the command did not exit within {}; if it needs more time, raise --timeout", show(*options_.timeout)),
+        SIGTERM);
+  }
+  if (!stop_at_ && host >= next_memory_check_) {
+    next_memory_check_ = host + RunDriver::step;
+    if (serve_resident_bytes() > options_.memory_limit_bytes) {
+      stop_at_ = host;
+      failure_ = fmt::format(
+          "serving ended, because squall uses more than {} of memory; simulated disks are in memory, so write less, set "
+          "retention.bytes and segment.bytes, or raise --memory-limit",
+          show_quantity(static_cast<std::int64_t>(options_.memory_limit_bytes), Unit::bytes));
+    }
+  }
+  if (stop_at_ && host >= *stop_at_) inputs_.push_back({.kind = InputKind::stop, .data = {failure_.begin(), failure_.end()}});
+}
+
+std::optional<Input> LiveOutside::take(Instant now) {
+  if (inputs_.empty() || inputs_.front().at > now) return std::nullopt;
+  Input input = std::move(inputs_.front());
+  inputs_.pop_front();
+  stop_taken_ = input.kind == InputKind::stop;
+  record(input);
+  return input;
+}
+
+void LiveOutside::record(const Input& input) {
+  if (!recording_) return;
+  recording_->add(input);
+  if (recording_->size() <= options_.recording_bytes_max) return;
+  recording_.reset();
+  warn(fmt::format("the recording exceeds {} MiB, so no bundle will be written", options_.recording_bytes_max >> 20U));
+}
+
+std::optional<ByteBuffer> LiveOutside::finish_recording() {
+  if (!recording_) return std::nullopt;
+  // A violation has ended the run. A replay with the bug fixed must end too, and the last slice must keep its end.
+  if (!stop_taken_) recording_->add({.at = horizon_ + Duration{1}, .kind = InputKind::stop});
+  return recording_->finish();
+}
+
+void LiveOutside::reply(const std::string& text) {
+  commands_.front().reply.set_value(text);
+  commands_.pop_front();
+}
+
+void LiveOutside::warn(std::string_view message) {
+  if (warnings_.size() < distinct_warnings_max && warnings_.emplace(message).second) print_serve_line("warning", message);
+}
+
+ExtensionReport LiveOutside::report() const {
+  ExtensionReport report;
+  report.json_key = "serve";
+  report.json = Json::object({{"brokers", Json::array(ports_.brokers(), broker_port_json)},
+                              {"command_exit_code", exit_code_ ? Json{*exit_code_} : Json{}},
+                              {"lag_max_s", serve_seconds(pacer_.lag_max())},
+                              {"slipped_s", serve_seconds(pacer_.slipped())}});
+  if (pacer_.slipped() > Duration{}) {
+    report.text = fmt::format("the simulation did not keep pace: it fell {:.1f} s behind the wall clock\n",
+                              serve_seconds(pacer_.slipped()));
+  }
+  return report;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,12 @@
+command_sources += files(
+  'addresses.cc',
+  'child_command.cc',
+  'control_queue.cc',
+  'gateway.cc',
+  'input.cc',
+  'live_outside.cc',
+  'outside_nodes.cc',
+  'pacer.cc',
+  'ports.cc',
+  'session.cc',
+)

@@ -1,0 +1,171 @@
+#include "harness/serve/ports.h"
+
+#include <fmt/format.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+namespace squall::scenarios {
+namespace {
+
+// A client that leaves this much unread is not read from either.
+constexpr std::size_t unread_responses_max = std::size_t{16} << 20U;
+
+// Sets `port` if it is 0. The error is an errno.
+std::expected<runtime::UniqueFd, int> bind_broker_port(std::uint16_t& port, bool listens) {
+  runtime::UniqueFd socket{::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_port = htons(port);
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  auto* const generic = reinterpret_cast<sockaddr*>(&address);
+  socklen_t size = sizeof address;
+  const int on = 1;
+  if (!socket || setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
+      bind(socket.get(), generic, size) != 0 || getsockname(socket.get(), generic, &size) != 0 ||
+      (listens && listen(socket.get(), SOMAXCONN) != 0)) {
+    return std::unexpected(errno);
+  }
+  port = ntohs(address.sin_port);
+  return socket;
+}
+
+std::string broker_port_error(const BrokerPort& broker, int error) {
+  return fmt::format("{} cannot listen on {}:{}: {}", broker.name, serve_host, broker.port, std::strerror(error));
+}
+
+bool socket_would_block() { return errno == EAGAIN || errno == EINTR; }
+
+}  // namespace
+
+std::expected<void, std::string> BrokerPorts::add(NodeId id, std::string name, std::uint16_t port) {
+  BrokerPort broker{id, std::move(name), port};
+  auto reservation = bind_broker_port(broker.port, false);
+  if (!reservation) return std::unexpected(broker_port_error(broker, reservation.error()));
+  auto listener = bind_broker_port(broker.port, true);
+  if (!listener) return std::unexpected(broker_port_error(broker, listener.error()));
+  ports_.push_back({.reservation = std::move(*reservation), .listener = std::move(*listener)});
+  brokers_.push_back(std::move(broker));
+  return {};
+}
+
+std::expected<void, std::string> BrokerPorts::follow(ServedCluster& cluster) {
+  for (NodeIndex broker = 0; broker < ports_.size(); ++broker) {
+    Port& port = ports_[broker];
+    if (cluster.refuses_connections(broker)) {
+      port.listener.reset();
+    } else if (!port.listener) {
+      auto listener = bind_broker_port(brokers_[broker].port, true);
+      const bool was_failing = std::exchange(port.failing, !listener);
+      if (listener) {
+        port.listener = std::move(*listener);
+      } else if (!was_failing) {
+        return std::unexpected(broker_port_error(brokers_[broker], listener.error()));
+      }
+    }
+  }
+  return {};
+}
+
+void BrokerPorts::watch(const ServedCluster& cluster, std::vector<pollfd>& polled) {
+  for (const Port& port : ports_) polled.push_back({out_of_descriptors_ ? -1 : port.listener.get(), POLLIN, 0});
+  watched_.clear();
+  for (const auto& [connection, client] : clients_) {
+    const bool reads = client.ending || (client.output.size() < unread_responses_max && !cluster.is_congested(connection));
+    const int events = (reads ? POLLIN : 0) | (client.output.empty() ? 0 : POLLOUT);
+    polled.push_back({client.socket.get(), static_cast<std::int16_t>(events), 0});
+    watched_.push_back(connection);
+  }
+}
+
+std::expected<void, std::string> BrokerPorts::handle(std::span<const pollfd> polled, std::deque<Input>& inputs) {
+  for (std::size_t at = 0; at < watched_.size(); ++at) {
+    const int events = polled[ports_.size() + at].revents;
+    if (events == 0) continue;
+    Client& client = clients_.at(watched_[at]);
+    flush(client);
+    if (client.ending && client.output.empty()) {
+      disconnect(watched_[at]);
+    } else if (events != POLLOUT) {
+      read_client(watched_[at], inputs);
+    }
+  }
+  for (NodeIndex broker = 0; broker < ports_.size(); ++broker) {
+    if (polled[broker].revents == 0) continue;
+    if (auto accepted = accept_clients(broker, inputs); !accepted) return accepted;
+  }
+  return {};
+}
+
+std::expected<void, std::string> BrokerPorts::accept_clients(NodeIndex broker, std::deque<Input>& inputs) {
+  while (true) {
+    runtime::UniqueFd socket{accept4(ports_[broker].listener.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC)};
+    if (!socket) {
+      if (errno != EMFILE && errno != ENFILE) return {};
+      out_of_descriptors_ = !clients_.empty();
+      return std::unexpected("new connections wait, because too many files are open; raise `ulimit -n`");
+    }
+    const int on = 1;
+    setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    clients_[++last_connection_].socket = std::move(socket);
+    inputs.push_back({.kind = InputKind::open, .connection = last_connection_, .broker = broker});
+  }
+}
+
+void BrokerPorts::read_client(std::uint64_t connection, std::deque<Input>& inputs) {
+  const ssize_t count = recv(clients_.at(connection).socket.get(), buffer_.data(), buffer_.size(), 0);
+  if (count > 0) {
+    inputs.push_back({.kind = InputKind::bytes, .connection = connection, .data = {buffer_.data(), buffer_.data() + count}});
+  } else if (count == 0 || !socket_would_block()) {
+    inputs.push_back({.kind = InputKind::close, .connection = connection});
+    clients_.erase(connection);
+    out_of_descriptors_ = false;
+  }
+}
+
+// After a failure the output is dropped. The next read reports the end of the connection.
+void BrokerPorts::flush(Client& client) {
+  while (client.written < client.output.size()) {
+    const ByteView rest = ByteView{client.output}.subspan(client.written);
+    const ssize_t count = send(client.socket.get(), rest.data(), rest.size(), MSG_NOSIGNAL);
+    if (count < 0 && socket_would_block()) return;
+    if (count < 0) break;
+    client.written += static_cast<std::size_t>(count);
+  }
+  client.output.clear();
+  client.written = 0;
+}
+
+void BrokerPorts::respond(std::uint64_t connection, const OutsideResponse& response) {
+  const auto found = clients_.find(connection);
+  if (found == clients_.end()) return;
+  const std::optional<ByteBuffer> changed = with_loopback_addresses(response.request.frame, response.frame, brokers_);
+  const ByteView frame = changed ? ByteView{*changed} : response.frame;
+  std::array<std::uint8_t, sizeof(std::uint32_t)> size{};
+  store_be(size.data(), static_cast<std::uint32_t>(frame.size()));
+  ByteBuffer& output = found->second.output;
+  output.insert(output.end(), size.begin(), size.end());
+  output.insert(output.end(), frame.begin(), frame.end());
+  flush(found->second);
+}
+
+void BrokerPorts::disconnect(std::uint64_t connection) {
+  const auto found = clients_.find(connection);
+  if (found == clients_.end()) return;
+  found->second.ending = true;
+  if (!found->second.output.empty()) return;
+  clients_.erase(found);
+  out_of_descriptors_ = false;
+}
+
+void BrokerPorts::close() {
+  clients_.clear();
+  ports_.clear();
+}
+
+}  // namespace squall::scenarios

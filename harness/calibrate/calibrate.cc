@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "harness/calibrate/calibrate_target.h"
 #include "harness/calibrate/calibration.h"
 #include "harness/host/exit_codes.h"
 #include "harness/language/value.h"
@@ -79,6 +80,7 @@ void warn_of_unknown(const std::vector<reports::CalibratedCost>& costs) {
 }  // namespace
 
 int calibrate_command(const CalibrateArguments& arguments) {
+  if (!arguments.target.empty() || !arguments.from.empty()) return calibrate_target_command(arguments);
   const auto measured = measured_in(arguments.folder);
   if (!measured) return complain(measured.error(), arguments.json, exit_usage);
   const std::vector<reports::CalibratedCost> costs = costs_of(*measured);

@@ -238,7 +238,7 @@ int run_command(const RunArguments& arguments) {
   const NamedPath input =
       arguments.replayed != nullptr ? arguments.replayed->input() : NamedPath{"the scenario", scenario->file};
   const auto writable =
-      check_output_paths({input, {"the properties file", scenario->properties_file}},
+      check_output_paths({input, {"the properties file", scenario->properties_file}, {"the profile", scenario->profile_file}},
                          {{"--trace", arguments.trace}, {"--bundle", arguments.bundle}, {"--page", arguments.page}});
   if (!writable) return complain(writable.error(), arguments.json, exit_usage);
   const auto target = target_of(arguments);

@@ -17,8 +17,10 @@
 #include <utility>
 
 #include "base/text.h"
+#include "harness/compare/compare_grid.h"
 #include "harness/compare/compare_run.h"
 #include "harness/compare/compare_setup.h"
+#include "harness/compare/compare_targets.h"
 #include "harness/compare/grid.h"
 #include "harness/host/child_runs.h"
 #include "harness/host/exit_codes.h"
@@ -35,11 +37,6 @@ using scenarios::GridPoint;
 
 // Of processor time, for a run: a million partitions take minutes.
 constexpr std::chrono::seconds compared_limit{1'800};
-
-struct Grid {
-  std::vector<GridPoint> points;
-  scenarios::SeedRange seeds;
-};
 
 // Those that were asked for by name, in the order of `all`; everything if none were.
 template <class One>
@@ -92,6 +89,31 @@ std::expected<void, std::string> check_profile(const Grid& grid, const std::stri
   return std::unexpected(fmt::format("--profile: {}: {}{}{}", profile, key, key.empty() ? "" : ": ", scenario.error().message));
 }
 
+// A run lasts ten minutes, of which recovery may take five.
+constexpr Duration warm_up_max = std::chrono::minutes{4};
+
+std::expected<void, std::string> apply_host_options(const CompareArguments& arguments, Grid& grid) {
+  std::optional<Duration> warm_up;
+  if (!arguments.warm_up.empty()) {
+    const auto nanoseconds = scenarios::parse_quantity(arguments.warm_up, scenarios::Unit::duration);
+    if (!nanoseconds) return std::unexpected("--warm-up: " + nanoseconds.error());
+    warm_up = Duration{*nanoseconds};
+    if (*warm_up < std::chrono::seconds{1} || *warm_up > warm_up_max)
+      return std::unexpected("--warm-up: must be from 1s to 4m");
+  }
+  for (GridPoint& point : grid.points) {
+    point.warm_up = warm_up;
+    // Kafka creates every replica's files at once, and the producer must reach each partition before the fault.
+    if (!warm_up && !arguments.targets.empty()) {
+      point.warm_up = std::min<Duration>(std::chrono::seconds{10 + point.partitions / 100}, warm_up_max);
+    }
+    if (arguments.shared_cores) point.overrides.push_back({"cluster.shared_cores", std::to_string(*arguments.shared_cores)});
+  }
+  return {};
+}
+
+}  // namespace
+
 std::expected<Grid, std::string> grid_of(const CompareArguments& arguments) {
   const auto planes = named(scenarios::control_planes(), arguments.planes);
   if (!planes) return std::unexpected("--planes: " + planes.error());
@@ -121,8 +143,11 @@ std::expected<Grid, std::string> grid_of(const CompareArguments& arguments) {
     if (auto checked = point.check(); !checked) return std::unexpected(checked.error());
   }
   if (auto checked = check_profile(grid, arguments.profile); !checked) return std::unexpected(checked.error());
+  if (auto applied = apply_host_options(arguments, grid); !applied) return std::unexpected(applied.error());
   return grid;
 }
+
+namespace {
 
 class Comparison {
  public:
@@ -238,23 +263,29 @@ int compare_command(const CompareArguments& arguments) {
   if (!grid) return complain(grid.error(), arguments.json, exit_usage);
   const auto setup = set_up_comparison(arguments, grid->seeds, grid->points);
   if (!setup) return complain(setup.error(), arguments.json, exit_usage);
+  const auto targets = real_targets_of(arguments, *grid);
+  if (!targets) return complain(targets.error(), arguments.json, exit_usage);
   if (!arguments.write.empty()) return write_scenarios(*grid, arguments);
   const NamedPath profile{"the profile", setup->profile == setup->hardware ? "" : setup->profile};
   const auto writable = check_output_paths({profile}, {{"--csv", arguments.csv}, {"--page", arguments.page}});
   if (!writable) return complain(writable.error(), arguments.json, exit_usage);
   const auto begun = std::chrono::steady_clock::now();
   const std::size_t jobs = arguments.jobs != 0 ? arguments.jobs : std::max(1U, std::thread::hardware_concurrency());
-  Comparison comparison{std::move(*grid), jobs, !arguments.json && isatty(STDERR_FILENO) == 1};
+  Comparison comparison{*grid, jobs, !arguments.json && isatty(STDERR_FILENO) == 1};
   if (!comparison.go()) return complain("cannot start a process; lower --jobs", arguments.json, exit_usage);
+  auto clients = compare_on_targets(arguments, *grid, *targets);
+  if (!clients) return complain(clients.error(), arguments.json, exit_usage);
+  clients->failures.insert(comparison.failures().begin(), comparison.failures().end());
   const std::chrono::duration<double> wall = std::chrono::steady_clock::now() - begun;
   const std::vector<ComparedPoint> points = comparison.points();
   for (const auto& [path, text] : {std::pair{arguments.csv, reports::comparison_csv(points)},
-                                   {arguments.page, reports::comparison_page(*setup, points)}}) {
+                                   {arguments.page, reports::comparison_page(*setup, points, clients->times)}}) {
     if (!path.empty() && !write_whole(path, text)) return complain(path + " cannot be written", arguments.json, exit_usage);
   }
-  const reports::ComparisonOutcome outcome{*setup, points, comparison.runs(), wall.count(), comparison.failures()};
+  const reports::ComparisonOutcome outcome{
+      *setup, points, comparison.runs() + clients->runs, wall.count(), clients->failures, clients->times};
   fmt::print("{}", arguments.json ? reports::comparison_json(outcome) : reports::comparison_text(outcome, arguments.page));
-  return comparison.failures().empty() ? exit_held : exit_failed;
+  return clients->failures.empty() ? exit_held : exit_failed;
 }
 
 }  // namespace squall::tools

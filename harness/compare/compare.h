@@ -22,6 +22,9 @@ struct CompareArguments {
   std::string write;                          // a folder for the scenarios, which are not run then
   std::vector<std::string> timeouts;          // KEY=TIME
   std::optional<std::string> equal_timeouts;  // a time; empty: the default
+  std::vector<std::string> targets;
+  std::optional<std::int64_t> shared_cores;  // none: the profile's
+  std::string warm_up;                       // a time; empty: by the number of partitions
   bool json = false;
 };
 

@@ -52,6 +52,7 @@ std::expected<reports::ComparisonSetup, std::string> set_up_comparison(const Com
     if (setup.timeouts.contains(mode)) continue;
     if (auto valid = effective_timeouts(first, seeds.first); !valid) return std::unexpected(profile_option + valid.error());
     setup.hardware = first.parsed()->cluster.hardware;
+    setup.shared_cores = first.parsed()->cluster.shared_cores;
     const auto overrides = timeout_overrides(first, *requested, seeds.first);
     if (!overrides) return std::unexpected(option + overrides.error());
     for (scenarios::GridPoint& point : points) {

@@ -87,7 +87,11 @@ std::string GridPoint::upkeep_text() const {
 
 std::string GridPoint::scenario() const {
   // By then every broker has made its logs.
-  const std::int64_t settled_s = 10 + partitions / 10'000;
+  const Duration settled = warm_up.value_or(std::chrono::seconds{10 + partitions / 10'000});
+  const auto time_text = [](Duration time) {
+    const std::int64_t ms = to_ms(time);
+    return ms % 1'000 == 0 ? fmt::format("{}s", ms / 1'000) : fmt::format("{}ms", ms);
+  };
   std::string text = fmt::format(
       R"(title = "{}: {} brokers, {} partitions, {}"
 
@@ -114,13 +118,13 @@ produce = "topic-0"
 rate    = "200/s"
 
 [[fault]]
-at = "uniform({}s, {}s)"
+at = "uniform({}, {})"
 {}
 
 [run]
 duration = "10m"
 )toml",
-                    settled_s, settled_s + 2, fault_text());
+                    time_text(settled), time_text(settled + std::chrono::seconds{2}), fault_text());
 }
 
 std::expected<Scenario, std::string> GridPoint::parsed() const {

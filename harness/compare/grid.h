@@ -53,6 +53,7 @@ struct GridPoint {
   std::string hardware = R"(hardware    = "nvme-10g")";  // lines of its [cluster]
   std::optional<std::int64_t> topics = std::nullopt;     // that share the partitions; nothing: one for each 5,000
   std::vector<Override> overrides{};                     // the timeouts that the user set
+  std::optional<Duration> warm_up = std::nullopt;        // of writes before the fault; nothing: enough for the simulator
 
   // Fails, naming the option, if so many brokers and topics cannot share the partitions. The others need it to succeed.
   [[nodiscard]] std::expected<void, std::string> check() const;

@@ -10,6 +10,7 @@
 
 #include "base/text.h"
 #include "harness/language/limits.h"
+#include "harness/language/profile_file.h"
 #include "harness/language/properties.h"
 #include "harness/runner/runner.h"
 
@@ -103,6 +104,10 @@ std::string name_for_message(std::string_view name) {
 
 }  // namespace
 
+std::expected<std::string, std::string> read_input_file(const std::string& path, std::size_t limit) {
+  return read_scenario_input(path, limit);
+}
+
 std::expected<FoundScenario, std::string> find_scenario(const std::string& asked) {
   for (const std::string& candidate : {asked, asked + ".toml"}) {
     if (is_file(candidate)) return FoundScenario{candidate, name_of(candidate, asked)};
@@ -140,7 +145,10 @@ std::expected<scenarios::Scenario, std::string> load_scenario(const std::string&
     return std::unexpected(
         fmt::format("{} cannot be read: {}; name a file relative to the scenario file", path, content.error()));
   };
-  auto loaded = scenarios::parse_with_properties(*text, file, found->name, read, clients);
+  const auto embedded = scenarios::embed_profile(*text, file, read);
+  const std::string profile_path = std::exchange(path, "");
+  auto loaded = embedded ? scenarios::parse_with_properties(*embedded, file, found->name, read, clients)
+                         : std::unexpected(embedded.error());
   if (!loaded && text->starts_with('{'))
     return std::unexpected(name_for_message(file) + " is JSON, not a TOML scenario; run a bundle with `squall replay`");
   if (!loaded) return std::unexpected(loaded.error().to_string());
@@ -148,6 +156,7 @@ std::expected<scenarios::Scenario, std::string> load_scenario(const std::string&
   if (!loaded->note.empty() && asked != library_folder() / (found->name + ".toml"))
     fmt::print(stderr, "note: {}\n", loaded->note);
   loaded->scenario.properties_file = path;
+  loaded->scenario.profile_file = profile_path;
   return std::move(loaded->scenario);
 }
 

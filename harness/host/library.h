@@ -25,4 +25,7 @@ struct FoundScenario {
 // The shipped ones, by name.
 [[nodiscard]] std::vector<FoundScenario> shipped_scenarios();
 
+// Reads a regular file, and stops soon after `limit` bytes. The error is the reason alone.
+[[nodiscard]] std::expected<std::string, std::string> read_input_file(const std::string& path, std::size_t limit);
+
 }  // namespace squall::tools

@@ -178,6 +178,7 @@ ImpactMeter::Stream ImpactMeter::open_stream(PartitionId partition, ClientId cli
 void ImpactMeter::sent(const Stream& stream) {
   stream.sender->records.push_back({.sent = run_.now()});
   stream.sender->outages.sent(run_.now());
+  if (on_write_) on_write_({WriteEvent::Kind::sent, stream.partition->name, run_.now() - run_.begun});
 }
 
 void ImpactMeter::acknowledged(const Stream& stream, std::uint64_t sequence, std::int64_t bytes, const Acknowledgement& ack) {
@@ -185,6 +186,7 @@ void ImpactMeter::acknowledged(const Stream& stream, std::uint64_t sequence, std
   stream.partition->ledger.acknowledged(records[sequence], ack);
   stream.partition->acked_end = ack.offset + 1;
   stream.sender->outages.acknowledged(ack.at, sequence + 1 < records.size() ? records[sequence + 1].sent : ack.at);
+  if (on_write_) on_write_({WriteEvent::Kind::acknowledged, stream.partition->name, ack.at - run_.begun, ack.broker});
   recent_latency_ = std::max(recent_latency_, ack.at - records[sequence].sent);
   for (Load* const load : {&stream.partition->load, &broker_load_[ack.broker]}) {
     ++load->records;
@@ -195,6 +197,7 @@ void ImpactMeter::acknowledged(const Stream& stream, std::uint64_t sequence, std
 void ImpactMeter::failed(const Stream& stream) {
   ++failed_;
   stream.sender->outages.failed(run_.now());
+  if (on_write_) on_write_({WriteEvent::Kind::failed, stream.partition->name, run_.now() - run_.begun});
 }
 
 ConsumerMeter& ImpactMeter::consumer(const WorkloadPlan& workload) { return *by_workload_.at(workload.index); }

@@ -15,6 +15,7 @@
 #include "harness/context/series.h"
 #include "harness/impact/consumer_meter.h"
 #include "harness/impact/journal.h"
+#include "harness/impact/write_event.h"
 
 namespace squall::scenarios {
 
@@ -33,6 +34,7 @@ class ImpactMeter {
 
   // ---- the runner ----
   void event(const runtime::ProductEvent& event);
+  void observe_writes(WriteObserver observer) { on_write_ = std::move(observer); }
   // The topics exist, and the workloads start now.
   void start();
   // Called about every 100 virtual milliseconds until the clients stop.
@@ -92,6 +94,7 @@ class ImpactMeter {
   RunContext& run_;
   Journal journal_;
   std::function<void(Impact&)> add_outside_clients_;
+  WriteObserver on_write_;  // may be empty
   std::deque<MeteredPartition> partitions_;
   std::map<std::string, MeteredPartition*, std::less<>> by_directory_;  // "orders-0", as events name them
   std::vector<MeteredPartition*> by_id_;                                // null: no workload uses it

@@ -15,6 +15,7 @@ harness_sources += files(
   'parse_transactions.cc',
   'parse_workload.cc',
   'print.cc',
+  'profile_file.cc',
   'properties.cc',
   'properties_filter.cc',
   'quantity.cc',

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "harness/language/parse_internal.h"
+#include "harness/language/profile_file.h"
 #include "runtime/events.h"
 #include "sim/prices.h"
 
@@ -219,11 +220,7 @@ void parse_cluster(Section section, ClusterSpec& into) {
   parse_nodes(section, into);
   parse_voters(section, into);
   into.first_broker_id = section.integer("first_broker_id", {0, 1}).value_or(1);
-  if (const auto hardware = section.value("hardware", Unit::word, {}, hardware_profile_names())) {
-    into.hardware = hardware->to_string();
-  }
-  into.costs = parse_costs(section);
-  into.shared_cores = section.integer("shared_cores", {0, 4096}).value_or(0);
+  parse_hardware(section, into);
   section.read("disks", Unit::count, into.disks, {1, 16});
   into.log_dir_depth = section.integer("log_dir_depth", {0, 8}).value_or(0);
   section.read("disk_size", Unit::bytes, into.disk_size, {1 << 20, INT64_MAX});

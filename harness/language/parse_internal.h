@@ -8,6 +8,8 @@ namespace squall::scenarios {
 
 inline constexpr std::array<std::string_view, 5> codec_names{"none", "gzip", "snappy", "lz4", "zstd"};
 
+[[nodiscard]] ConfigEntries parse_costs(Section& owner);
+[[nodiscard]] std::size_t byte_offset_of(std::string_view text, toml::source_position position);
 void parse_cluster(Section section, ClusterSpec& into);
 [[nodiscard]] TopicSpec parse_topic(Section section);
 [[nodiscard]] WorkloadSpec parse_workload(Section section);

@@ -14,17 +14,6 @@
 namespace squall::scenarios {
 namespace {
 
-// toml++ counts columns in code points, after a byte order mark.
-std::size_t byte_offset_of(std::string_view text, toml::source_position position) {
-  std::size_t at = text.starts_with("\xEF\xBB\xBF") ? 3 : 0;
-  for (std::uint32_t line = 1; line < position.line; ++line) at = text.find('\n', at) + 1;
-  for (std::uint32_t column = 1; column < position.column && at < text.size(); ++column) {
-    ++at;
-    while (at < text.size() && (static_cast<unsigned char>(text[at]) & 0xC0U) == 0x80U) ++at;
-  }
-  return at;
-}
-
 // A role's table wins for an equal key anyway. Its log.retention.hours would lose to a file's log.retention.ms.
 bool scenario_sets(const ClusterSpec& cluster, std::string_view key) {
   const auto same = [&](const auto& entry) { return is_same_setting(entry.first, key); };
@@ -97,6 +86,17 @@ std::expected<EmbeddedText, LanguageError> embed_properties(std::string_view tex
 }
 
 }  // namespace
+
+// toml++ counts columns in code points, after a byte order mark.
+std::size_t byte_offset_of(std::string_view text, toml::source_position position) {
+  std::size_t at = text.starts_with("\xEF\xBB\xBF") ? 3 : 0;
+  for (std::uint32_t line = 1; line < position.line; ++line) at = text.find('\n', at) + 1;
+  for (std::uint32_t column = 1; column < position.column && at < text.size(); ++column) {
+    ++at;
+    while (at < text.size() && (static_cast<unsigned char>(text[at]) & 0xC0U) == 0x80U) ++at;
+  }
+  return at;
+}
 
 std::expected<LoadedScenario, LanguageError> parse_with_properties(std::string_view text, const std::string& file,
                                                                    const std::string& name, const PropertiesReader& read,

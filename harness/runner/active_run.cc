@@ -14,6 +14,7 @@ ActiveRun::ActiveRun(const Scenario& scenario, Target& target, const RunnerOptio
       driver{context, options, [this] { sample(); }},
       faults{context, options.on_fault} {
   context.impact = std::make_shared<ImpactMeter>(context);
+  context.impact->observe_writes(options.on_write);
   if (context.inspector != nullptr && context.plan.has_brokers()) cluster.emplace(context);
   if (context.inspector != nullptr && context.plan.ensemble > 0) ensemble.emplace(context);
   if (context.inspector != nullptr) start_invariant_checks(context);

@@ -19,6 +19,7 @@
 #include "harness/faults/firing.h"
 #include "harness/impact/impact.h"
 #include "harness/impact/journal.h"
+#include "harness/impact/write_event.h"
 #include "harness/inspection/node_states.h"
 #include "harness/language/scenario.h"
 #include "harness/plan/run_id.h"
@@ -48,6 +49,7 @@ struct RunnerOptions {
   std::function<void(const Progress&)> progress;  // about every 100 virtual milliseconds
   std::function<void(const runtime::ProductEvent&)> on_event;
   std::function<void(const Firing&)> on_fault;  // one that struck something
+  WriteObserver on_write;
   // Receives each abstract cluster state (abstract_state.h) under faults, with the time since the workloads started.
   std::function<void(std::uint64_t state, Duration at)> on_state;
   std::function<void()> after_final_read;  // the servers still run

@@ -23,18 +23,13 @@ std::vector<Spread> spreads_of(const ComparedPoint& point) {
   return spreads;
 }
 
+}  // namespace
+
 std::string as_element_text(std::string_view text) {
   std::string html;
   for (const char c : text) html += c == '<' ? "&lt;" : c == '&' ? "&amp;" : std::string(1, c);
   return html;
 }
-
-std::string show_seconds(double seconds) {
-  if (seconds <= 0) return "-";
-  return seconds < 1 ? fmt::format("{:.1f} ms", seconds * 1'000) : fmt::format("{:.2f} s", seconds);
-}
-
-}  // namespace
 
 ComparedPhase compared_phase(std::string_view name, std::vector<double> seconds) {
   SQUALL_ASSERT(!seconds.empty(), "something was measured");
@@ -46,6 +41,9 @@ ComparedPhase compared_phase(std::string_view name, std::vector<double> seconds)
 std::string comparison_header(const ComparisonSetup& setup, std::span<const ComparedPoint> points) {
   std::string text = fmt::format("hardware profile: {}{}\n", printable(setup.profile),
                                  setup.profile == setup.hardware ? "" : ", based on " + setup.hardware);
+  if (setup.shared_cores > 0) {
+    text += fmt::format("simulated servers share {}\n", counted(static_cast<std::uint64_t>(setup.shared_cores), "core"));
+  }
   for (const auto& [mode, timeouts] : setup.timeouts) {
     text += mode + " timeouts:\n";
     for (const auto& [key, value] : timeouts) text += fmt::format("  {}={}\n", key, value ? std::to_string(*value) : "random");
@@ -79,7 +77,7 @@ std::string comparison_table(std::span<const ComparedPoint> points) {
     for (std::size_t line = 0; line < spreads.size(); ++line) {
       const auto& [spread, member] = spreads[line];
       text += fmt::format("  {:<23}{:<6}", names[line], spread);
-      for (const ComparedPhase& phase : point.phases) text += fmt::format("{:>12}", show_seconds(phase.*member));
+      for (const ComparedPhase& phase : point.phases) text += fmt::format("{:>12}", show_failover_time(phase.*member));
       text += '\n';
     }
     if (spreads.size() < names.size()) text += fmt::format("  {}\n", names.back());
@@ -92,8 +90,9 @@ std::string comparison_table(std::span<const ComparedPoint> points) {
 }
 
 std::string comparison_text(const ComparisonOutcome& outcome, std::string_view page_file) {
-  std::string text = fmt::format("{}\n{}\n{} in {:.0f} s\n", comparison_header(outcome.setup, outcome.points),
-                                 comparison_table(outcome.points), counted(outcome.runs, "run"), outcome.wall_s);
+  std::string text = fmt::format("{}\n{}\n{}{} in {:.0f} s\n", comparison_header(outcome.setup, outcome.points),
+                                 comparison_table(outcome.points), client_times_text(outcome.client_times),
+                                 counted(outcome.runs, "run"), outcome.wall_s);
   for (const auto& [run, why] : outcome.failures) text += fmt::format("not measured: {}: {}\n", run, printable(why));
   if (!page_file.empty()) text += fmt::format("page: {}\n", printable(page_file));
   if (!outcome.failures.empty()) {
@@ -115,8 +114,10 @@ std::string comparison_csv(std::span<const ComparedPoint> points) {
 }
 
 // The page reads what anybody else would.
-std::string comparison_page(const ComparisonSetup& setup, std::span<const ComparedPoint> points) {
+std::string comparison_page(const ComparisonSetup& setup, std::span<const ComparedPoint> points,
+                            std::span<const ClientTimes> client_times) {
   return fill_template(comparison_template(), {{"@SETUP@", as_element_text(comparison_header(setup, points))},
+                                               {"@TARGETS@", client_times_html(client_times)},
                                                {"@DATA@", comparison_csv(points)},
                                                {"@CHART_JS@", chart_js()},
                                                {"@P99_RUNS_MIN@", std::to_string(p99_runs_min)}});

@@ -9,6 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "reports/compare/client_times.h"
+
 namespace squall::reports {
 
 // Of the runs of one point, in seconds.
@@ -45,6 +47,7 @@ struct ComparisonSetup {
   std::string hardware;  // the built-in profile that it is based on
   bool equal_timeouts = false;
   std::map<std::string, ComparedTimeouts> timeouts;  // by metadata mode
+  std::int64_t shared_cores = 0;
 };
 
 struct ComparisonOutcome {
@@ -53,6 +56,7 @@ struct ComparisonOutcome {
   std::size_t runs = 0;
   double wall_s = 0;
   const std::map<std::string, std::string>& failures;  // why a run was not measured, by the arguments that repeat it
+  std::span<const ClientTimes> client_times{};         // only with --target
 };
 
 // Everything that the command prints. `page_file` is empty if no HTML report was written.
@@ -64,6 +68,9 @@ struct ComparisonOutcome {
 [[nodiscard]] std::string comparison_table(std::span<const ComparedPoint> points);
 // A line for each phase of each point, behind one with their names.
 [[nodiscard]] std::string comparison_csv(std::span<const ComparedPoint> points);
-[[nodiscard]] std::string comparison_page(const ComparisonSetup& setup, std::span<const ComparedPoint> points);
+[[nodiscard]] std::string comparison_page(const ComparisonSetup& setup, std::span<const ComparedPoint> points,
+                                          std::span<const ClientTimes> client_times = {});
+// Escapes the content of an HTML element.
+[[nodiscard]] std::string as_element_text(std::string_view text);
 
 }  // namespace squall::reports

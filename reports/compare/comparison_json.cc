@@ -51,7 +51,9 @@ std::string comparison_json(const ComparisonOutcome& outcome) {
                                   {"hardware", outcome.setup.hardware},
                                   {"equal_timeouts", outcome.setup.equal_timeouts},
                                   {"timeouts", compared_timeouts_json(outcome.setup)},
-                                  {"p99_runs_min", p99_runs_min}});
+                                  {"p99_runs_min", p99_runs_min},
+                                  {"shared_cores", outcome.setup.shared_cores},
+                                  {"client_times", client_times_json(outcome.client_times)}});
   return json.dump() + "\n";
 }
 

@@ -1,9 +1,11 @@
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <initializer_list>
 #include <string>
 #include <vector>
 
+#include "harness/compare/client_failover.h"
 #include "harness/compare/grid.h"
 #include "harness/compare/phases.h"
 #include "harness/language/scenario.h"
@@ -188,6 +190,59 @@ TEST(FailoverGrid, EveryPointIsAScenario) {
       EXPECT_EQ(partitions, 12'000);
     }
   }
+}
+
+// A producer whose partitions t/1 and t/2 are led by brokers 1 and 2.
+class WatchedProducer {
+ public:
+  explicit WatchedProducer(std::string_view fault) : watch{*std::ranges::find(compared_faults(), fault, &ComparedFault::name)} {
+    write("t/1", 0, 1);
+    write("t/2", 0, 2);
+  }
+
+  void report(WriteEvent::Kind kind, std::string_view partition, int ms, int broker = -1) {
+    watch.write({.kind = kind, .partition = partition, .at = milliseconds{ms}, .broker = NodeId{broker}});
+  }
+  void write(std::string_view partition, int ms, int broker) {
+    report(WriteEvent::Kind::sent, partition, ms);
+    report(WriteEvent::Kind::acknowledged, partition, ms + 1, broker);
+  }
+
+  ClientFailoverWatch watch;
+};
+
+TEST(ClientFailover, AnOutageLastsThroughFailedRecords) {
+  WatchedProducer producer{"broker-loss"};
+  producer.watch.injected(seconds{10}, seconds{3600});
+  producer.report(WriteEvent::Kind::sent, "t/1", 10'200);
+  producer.report(WriteEvent::Kind::failed, "t/1", 40'200);
+  producer.write("t/2", 41'000, 2);
+  EXPECT_FALSE(producer.watch.is_over());
+  producer.write("t/1", 41'999, 2);
+  producer.write("t/2", 45'000, 2);
+  const auto measured = producer.watch.measured();
+  ASSERT_TRUE(measured) << measured.error();
+  EXPECT_EQ(measured->first_write, seconds{32});
+  EXPECT_EQ(measured->outage, milliseconds{31'800});
+}
+
+TEST(ClientFailover, AShutdownIsNotOverBeforeALeaderChanges) {
+  WatchedProducer producer{"broker-shutdown"};
+  producer.watch.injected(seconds{10}, seconds{3600});
+  producer.write("t/1", 20'000, 1);
+  EXPECT_FALSE(producer.watch.is_over());
+  EXPECT_FALSE(producer.watch.is_overdue());
+  producer.write("t/1", 311'000, 1);
+  EXPECT_TRUE(producer.watch.is_overdue());
+  EXPECT_TRUE(producer.watch.measured().error().contains("did not recover"));
+}
+
+TEST(ClientFailover, AClusterThatWasStillStartingIsNotMeasured) {
+  WatchedProducer producer{"broker-loss"};
+  producer.report(WriteEvent::Kind::sent, "t/2", 6'000);
+  producer.watch.injected(seconds{10}, seconds{3600});
+  EXPECT_TRUE(producer.watch.is_overdue());
+  EXPECT_TRUE(producer.watch.measured().error().contains("--warm-up"));
 }
 
 }  // namespace

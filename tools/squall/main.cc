@@ -199,18 +199,69 @@ void add_compare_options(CLI::App& command, squall::tools::CompareArguments& com
           "give both modes the same failure-detection timeout (without a value: 9s)")
       ->expected(0, 1)
       ->excludes("--timeout");
+  command.add_option("--target", compare.targets,
+                     "also measure what clients see on squall, kafka:PATH or simulator; may be repeated");
+  command
+      .add_option("--shared-cores", compare.shared_cores,
+                  "simulate one host with this many cores for all servers; 0: one machine each")
+      ->check(CLI::Range(0, 4096));
+  command.add_option("--warm-up", compare.warm_up, "time of writes before the fault (default: 10s, more with many partitions)");
   command.add_option("--csv", compare.csv, "write the results as CSV");
   command.add_option("--page", compare.page, "write an HTML report with charts");
   command.add_option("--write", compare.write, "write the scenarios into this directory, and run nothing");
   command.add_flag("--json", compare.json, "print JSON on standard output");
 }
 
+void add_fit_options(CLI::App& command, squall::tools::CalibrateArguments& calibrate) {
+  CLI::Option* target =
+      command.add_option("--target", calibrate.target, "fit a profile to failovers of squall, kafka:PATH or simulator")
+          ->excludes("--dir");
+  CLI::Option* from =
+      command.add_option("--from", calibrate.from, "fit a profile to measurements from --save")->excludes("--dir", target);
+  for (CLI::Option* list :
+       {command.add_option("--planes", calibrate.planes, "metadata modes"),
+        command.add_option("--faults", calibrate.faults, "faults to check the fit on, besides broker-shutdown"),
+        command.add_option("--partitions", calibrate.partitions, "partition counts to fit on"),
+        command.add_option("--check-partitions", calibrate.check_partitions, "other counts to check the fit on")}) {
+    list->delimiter(',')->capture_default_str()->needs(target);
+  }
+  command.add_option("--brokers", calibrate.brokers, "number of brokers")
+      ->check(CLI::Range(2, 64))
+      ->capture_default_str()
+      ->needs(target);
+  command.add_option("--seeds", calibrate.seeds, "a range A..B, run for every combination")
+      ->capture_default_str()
+      ->needs(target);
+  command.add_option("--timeout", calibrate.timeouts, "KEY=TIME, as for `squall compare`")->delimiter(',')->needs(target);
+  command.add_option("--warm-up", calibrate.warm_up, "time of writes before the fault")->needs(target);
+  command.add_option("--save", calibrate.save, "write the measurements as JSON, after each run")->needs(target);
+  const std::array fit_only{
+      command.add_option("--profile", calibrate.profile,
+                         "the profile to start from (default: kafka-jvm for Kafka, else squall)"),
+      command.add_option("--shared-cores", calibrate.shared_cores, "cores that the servers share (default: this machine's)")
+          ->check(CLI::Range(0, 4096)),
+      command.add_option("--jobs,-j", calibrate.jobs, "parallel simulations (default: one per core)")
+          ->check(CLI::Range(1, 4096))};
+  command.callback([fit_only, target, from, &calibrate] {
+    if (!calibrate.target.empty() || !calibrate.from.empty()) return;
+    for (const CLI::Option* option : {target, from}) {
+      if (option->count() > 0) throw CLI::ValidationError{option->get_name(), "must not be empty"};
+    }
+    for (const CLI::Option* option : fit_only) {
+      if (option->count() > 0) throw CLI::RequiresError{option->get_name(), "--target or --from"};
+    }
+  });
+}
+
 void add_calibrate_options(CLI::App& command, squall::tools::CalibrateArguments& calibrate) {
-  command.footer("Exit codes: 0 the machine was measured; 2 bad usage, or a measurement or write failed; 3 internal error.");
+  command.footer(
+      "Exit codes: 0 the machine was measured; 1 a run on the target or the fit failed; 2 bad usage, or a measurement or write "
+      "failed; 3 internal error.");
   command.add_option("--dir", calibrate.folder, "a directory on the disk to measure")->capture_default_str();
   command.add_option("--write", calibrate.write,
-                     "write the costs as a file for `squall compare --profile` or the [cluster] table of a scenario");
+                     "write a profile file for `squall compare --profile` or a scenario's `hardware`");
   command.add_flag("--json", calibrate.json, "print JSON on standard output");
+  add_fit_options(command, calibrate);
 }
 
 void add_shrink_options(CLI::App& command, squall::tools::ShrinkArguments& arguments) {
@@ -301,7 +352,7 @@ int main(int argc, char** argv) {
   add_compare_options(*compare_app, compare);
 
   squall::tools::CalibrateArguments calibrate;
-  CLI::App* calibrate_app = app.add_subcommand("calibrate", "measure this machine and compare it with the profile `squall`");
+  CLI::App* calibrate_app = app.add_subcommand("calibrate", "measure this machine's costs, or fit a profile to a real cluster");
   add_calibrate_options(*calibrate_app, calibrate);
 
   std::vector<std::string> databases;

@@ -46,3 +46,5 @@ foreach measure : ['rate', 'memory', 'offsets']
   benchmark('compaction ' + measure, python, args: [files('compaction.py'), squall_broker, '--measure', measure], suite: 'kafka', timeout: 900,
     env: {'SQUALL_BUILD': meson.project_build_root()})
 endforeach
+benchmark('incidents', python, args: [files('incidents.py'), '--runs', '1', '--kafka', meson.project_build_root() / 'kafka/4.4.0'],
+  suite: 'kafka', timeout: 3600, depends: [squall_broker, squall], env: {'SQUALL_BUILD': meson.project_build_root()})

@@ -7,10 +7,11 @@ kafka_tests = [
   'properties',
   'reassignment',
   'stored_settings',
+  'target',
   'transactions',
   'verify',
 ]
 foreach name : kafka_tests
   test('kafka ' + name, python, args: files(name + '_test.py'), suite: 'kafka', env: client_environment, timeout: 1500,
-    depends: client_programs, is_parallel: false)
+    depends: client_programs + [squall], is_parallel: false)
 endforeach

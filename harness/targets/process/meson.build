@@ -1,6 +1,8 @@
 command_sources += files(
   'child_process.cc',
   'client_world.cc',
+  'kafka_installation.cc',
+  'kafka_launcher.cc',
   'launcher.cc',
   'layout.cc',
   'private_network.cc',

@@ -10,6 +10,7 @@
 #include "harness/plan/real_run_id.h"
 #include "harness/plan/server_config.h"
 #include "harness/runner/capabilities.h"
+#include "harness/targets/process/kafka_launcher.h"
 #include "harness/targets/process/process_target.h"
 #include "harness/targets/process/reserved_port.h"
 #include "harness/targets/process/run_directory.h"
@@ -140,6 +141,7 @@ std::expected<TargetChoice, std::string> parse_target(std::string_view text, con
   }
   FoundLauncher launcher = std::unexpected("no such target; use simulator, squall or kafka:PATH");
   if (text == "squall") launcher = find_squall_launcher();
+  if (text.starts_with("kafka:")) launcher = find_kafka_launcher(std::string{text.substr(text.find(':') + 1)});
   if (!launcher) return std::unexpected(fmt::format("--target {}: {}", text, launcher.error()));
   return TargetChoice{.name = std::string{text}, .launcher = *launcher, .keep_directory = keep_directory};
 }

@@ -1,0 +1,99 @@
+#!/usr/bin/python3
+"""Tests what `--target kafka:PATH` rejects before it starts a server: kafka_target_test.py SQUALL
+
+The jars are empty files and Java is a shell script. tests/kafka/target_test.py runs Apache Kafka itself.
+"""
+
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+SQUALL = pathlib.Path(sys.argv.pop(1)).resolve()
+WORKLOAD = '[[topic]]\nname = "orders"\n[[workload]]\nproduce = "orders"\n'
+SETTINGS = """echo '<a id="brokerconfigs_node.id"></a> <a id="brokerconfigs_num.replica.fetchers"></a>'"""
+
+
+class KafkaTarget(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.environment = {"PATH": str(self.folder / "jdk/bin"), "TMPDIR": str(self.folder)}
+
+    def add_kafka(self, version, directory="kafka/libs"):
+        (self.folder / directory).mkdir(parents=True, exist_ok=True)
+        for suffix in ("", "-sources"):
+            (self.folder / directory / f"kafka_2.13-{version}{suffix}.jar").touch()
+
+    def add_java(self, version="17.0.15", main=SETTINGS):
+        program = self.folder / "jdk/bin/java"
+        program.parent.mkdir(parents=True, exist_ok=True)
+        program.write_text(f"""#!/bin/sh\nif [ "$1" = -version ]; then echo 'openjdk version "{version}"' >&2; exit; fi\n{main}\n""")
+        program.chmod(0o755)
+
+    def rejects(self, *expected, text=WORKLOAD, path="kafka"):
+        (self.folder / "s.toml").write_text('title = "t"\n' + text)
+        done = subprocess.run([SQUALL, "run", "s.toml", "--target", f"kafka:{path}"], cwd=self.folder, env=self.environment,
+                              capture_output=True, text=True, timeout=120, check=False)
+        self.assertEqual(done.returncode, 2, done.stdout + done.stderr)
+        for part in expected:
+            self.assertIn(part, done.stderr)
+
+    def test_a_path_without_kafka(self):
+        self.add_java()
+        self.rejects("--target", 'cannot read "kafka"', "No such file")
+        self.rejects('cannot read "s.toml"', "unpacked", path="s.toml")
+        self.rejects("kafka_*.jar", path="jdk")
+        self.add_kafka("4.4.0", "a:b")
+        self.rejects("colon", path="a:b")
+
+    def test_an_unsupported_or_ambiguous_release(self):
+        self.add_java()
+        self.add_kafka("3.8.1", "kafka")
+        self.rejects("has Kafka 3.8.1; use Kafka 3.9 or 4.x")
+        self.add_kafka("4.4.0", "kafka")
+        self.rejects("several Kafka releases (3.8.1, 4.4.0)")
+
+    def test_java_is_missing(self):
+        self.add_kafka("4.4.0")
+        self.rejects("no java in PATH", "install Java 17 or later")
+        self.add_java()
+        self.environment["JAVA_HOME"] = str(self.folder / "other")
+        self.rejects("other/bin/java (from JAVA_HOME)")
+
+    def test_java_is_too_old(self):
+        self.add_kafka("4.4.0")
+        for version, release in (("11.0.2", 11), ("1.8.0_412", 8)):
+            self.add_java(version)
+            self.rejects(f"Kafka 4.4.0 cannot run on Java {release} ", "install Java 17 or later")
+
+    def test_the_users_options_replace_the_defaults_and_javas_error_is_shown(self):
+        self.add_kafka("4.4.0")
+        self.add_java(main='echo "rejected: $*"; exit 1')
+        self.rejects("Java cannot run Kafka 4.4.0: rejected: ", " -Xms64m -Xmx512m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp ")
+        self.environment |= {"KAFKA_HEAP_OPTS": "-Xmx2g", "KAFKA_JVM_PERFORMANCE_OPTS": "-XX:+UseG1GC", "KAFKA_OPTS": "-Da=1  -Db=2"}
+        self.rejects("=true -Xmx2g -XX:+UseG1GC -Da=1 -Db=2 -cp ")
+
+    def test_zookeeper_mode_on_kafka_4(self):
+        self.add_kafka("4.4.0")
+        self.add_java()
+        self.rejects("Kafka 4.4.0 has no ZooKeeper mode; use Kafka 3.9", text="cluster = { brokers = 1, ensemble = 1 }\n" + WORKLOAD)
+
+    def test_newer_features_on_kafka_3(self):
+        self.add_kafka("3.9.1")
+        self.add_java("1.8.0_412")
+        self.rejects("cluster.transaction_version: Kafka 3.9.1 has no", text="cluster = { transaction_version = 2 }\n" + WORKLOAD)
+        self.rejects("KIP-848", text=WORKLOAD + '[[workload]]\nconsume = "orders"\ngroup = "g"\nprotocol = "consumer"\n')
+
+    def test_a_setting_that_this_kafka_lacks(self):
+        self.add_kafka("4.4.0")
+        self.add_java()
+        settings = "num.replica.fetchers = 2\nsquall.shutdown.grace.ms = 5\n"
+        self.rejects("s.toml:4:", "cluster.config.squall.shutdown.grace.ms: Kafka 4.4.0 has no such setting",
+                     text="[cluster.config]\n" + settings + WORKLOAD)
+        self.rejects("config.squall.shutdown.grace.ms: Kafka 4.4.0 has no such setting",
+                     text=WORKLOAD + '[[fault]]\nat = "1s"\n[fault.rolling_restart.config]\n' + settings)
+
+
+if __name__ == "__main__":
+    unittest.main()

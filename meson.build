@@ -55,6 +55,7 @@ tomlplusplus = dependency('tomlplusplus')
 sqlite = dependency('sqlite3')
 nlohmann_json = dependency('nlohmann_json')
 re2 = dependency('re2')
+cpp_httplib = dependency('cpp-httplib')
 threads = dependency('threads')
 python = import('python').find_installation('/usr/bin/python3')
 

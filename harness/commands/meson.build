@@ -15,6 +15,6 @@ command_sources += files(
 )
 # Everything of `squall` except main() and the build stamp, so that tests can supply their own.
 commands_lib = static_library('squall_commands', command_sources, override_options: cold_options,
-  implicit_include_directories: false, include_directories: root, dependencies: [harness, generator, reports, runtime_linux, fmt])
+  implicit_include_directories: false, include_directories: root, dependencies: [harness, generator, reports, runtime_linux, fmt, cpp_httplib, threads])
 commands = declare_dependency(link_with: commands_lib, include_directories: root,
-  dependencies: [harness, generator, reports, runtime_linux, fmt])
+  dependencies: [harness, generator, reports, runtime_linux, fmt, cpp_httplib, threads])

@@ -6,6 +6,7 @@
 #include "harness/context/supervisor.h"
 #include "harness/faults/fault_scheduler.h"
 #include "harness/faults/power_cut_survey.h"
+#include "harness/language/client_apis.h"
 #include "harness/targets/node_inspector.h"
 
 namespace squall::scenarios {
@@ -123,14 +124,18 @@ void FaultScheduler::inject_on_requests(const FaultSpec& spec, Random& random, I
   RequestScope scope;
   scope.servers = roles_.select(*spec.to, random, firing_.to);
   const std::vector<NodeIndex> clients = roles_.select(*spec.from, random, firing_.from);
-  const bool all_clients = spec.from->kind == Selector::Kind::all_clients;  // including those that connect later
+  // These also match the outside clients that connect later.
+  const bool all_clients = spec.from->kind == Selector::Kind::all_clients;
+  const bool by_prefix =
+      run_.plan.outside_clients && spec.from->kind == Selector::Kind::workload_clients && spec.from->topic.ends_with('*');
   if (scope.servers.empty() || (clients.empty() && !all_clients)) return;
-  scope.has_client = [this, clients, all_clients, kind = spec.kind](NodeIndex node) {
-    if (kind == FaultKind::request_error && runs_admin_workload(run_, node)) return false;
+  scope.has_client = [this, clients, all_clients, by_prefix, &spec](NodeIndex node) {
+    if (spec.kind == FaultKind::request_error && runs_admin_workload(run_, node)) return false;
+    if (by_prefix) return matches_wildcards(fmt::format("client({})", spec.from->topic), run_.node_names[node]);
     if (!all_clients) return std::ranges::count(clients, node) > 0;
     return node != run_.control && run_.server_at(node) == nullptr && run_.ensemble_at(node) == nullptr;
   };
-  scope.from = !all_clients && clients.size() == 1 ? firing_.from.front() : "clients";
+  scope.from = by_prefix ? spec.from->to_string() : !all_clients && clients.size() == 1 ? firing_.from.front() : "clients";
   scope.to = scope.servers.size() == 1 ? firing_.to.front() : "brokers";
   scope.on_effect = [this, name = spec.name, shown = std::size_t{0}](NodeIndex client, NodeIndex server,
                                                                      std::optional<protocol::ErrorCode> error,
@@ -143,7 +148,13 @@ void FaultScheduler::inject_on_requests(const FaultSpec& spec, Random& random, I
 }
 
 void FaultScheduler::add_injected(AppliedFault fault, Injected& into) {
-  if (fault.undo) later(fault.lasts, std::exchange(fault.undo, nullptr));
+  if (fault.undo) {
+    // It runs once: when the fault's time is over, or when it is healed earlier.
+    fault.cancel = [undo = std::make_shared<std::function<void()>>(std::exchange(fault.undo, nullptr))] {
+      if (*undo) std::exchange(*undo, nullptr)();
+    };
+    later(fault.lasts, fault.cancel);
+  }
   into.push_back(std::move(fault));
 }
 
@@ -235,7 +246,9 @@ void FaultScheduler::storm(const FaultSpec& spec, Random& random, Injected& into
   if (struck.empty()) return;
   const FaultId fault =
       run_.target.record_fault("reconnect-storm", struck.size() == 1 ? run_.node_names[struck.front()] : "clients");
-  const auto reset_all = [this, struck, fault] {
+  const auto cancelled = std::make_shared<bool>(false);
+  const auto reset_all = [this, struck, fault, cancelled] {
+    if (*cancelled) return;
     for (const NodeIndex client : struck) {
       for (const ServerNode& server : run_.servers) injector_->reset_connections(client, server.node, fault);
       for (const EnsembleNode& server : run_.ensemble) injector_->reset_connections(client, server.node, fault);
@@ -244,6 +257,7 @@ void FaultScheduler::storm(const FaultSpec& spec, Random& random, Injected& into
   reset_all();
   constexpr Duration pause = std::chrono::milliseconds{100};
   into.push_back({pause * (rounds - 1), fault, fmt::format("{} clients reconnect at once, {} times", struck.size(), rounds)});
+  into.back().cancel = [cancelled] { *cancelled = true; };
   for (std::int64_t round = 1; round < rounds; ++round) later(pause * round, reset_all);
 }
 

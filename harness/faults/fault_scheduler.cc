@@ -11,12 +11,15 @@ namespace squall::scenarios {
 
 FaultScheduler::FaultScheduler(RunContext& run, std::function<void(const Firing&)> on_fire)
     : run_{run}, on_fire_{std::move(on_fire)} {
-  for (const FaultSpec& spec : run.plan.faults) {
-    Armed armed{.spec = &spec, .random = run.target.fork_random("fault " + spec.name)};
-    const bool again = spec.every.has_value() || spec.trigger != TriggerKind::at_time;
-    armed.left = spec.times ? spec.times->draw(armed.random) : spec.every && again ? INT64_MAX : 1;
-    armed_.push_back(armed);
-  }
+  if (run.plan.outside_clients) run.plan.faults.reserve(run.plan.faults.size() + added_faults_max);
+  for (const FaultSpec& spec : run.plan.faults) arm(spec, "fault " + spec.name);
+}
+
+void FaultScheduler::arm(const FaultSpec& spec, const std::string& stream) {
+  Armed armed{.spec = &spec, .random = run_.target.fork_random(stream)};
+  const bool again = spec.every.has_value() || spec.trigger != TriggerKind::at_time;
+  armed.left = spec.times ? spec.times->draw(armed.random) : spec.every && again ? INT64_MAX : 1;
+  armed_.push_back(armed);
 }
 
 void FaultScheduler::branch(std::uint64_t step) {
@@ -36,42 +39,51 @@ void FaultScheduler::branch(std::uint64_t step) {
 
 void FaultScheduler::start() {
   started_ = true;
-  for (std::size_t index = 0; index < armed_.size(); ++index) {
-    Armed& armed = armed_[index];
-    if (armed.spec->trigger == TriggerKind::on_event) {
-      armed.events_needed = armed.spec->event_count.draw(armed.random);
-      if (armed.spec->source == TriggerSource::event) {
-        awaits_events_ = true;
-      } else {
-        injector_->observe(armed.spec->source, [this](const NodeActivity& activity) { count(activity); });
-      }
+  for (std::size_t index = 0; index < armed_.size(); ++index) await_trigger(index);
+}
+
+void FaultScheduler::await_trigger(std::size_t index) {
+  Armed& armed = armed_[index];
+  if (armed.spec->trigger == TriggerKind::on_event) {
+    armed.events_needed = armed.spec->event_count.draw(armed.random);
+    if (armed.spec->source == TriggerSource::event) {
+      awaits_events_ = true;
+    } else {
+      injector_->observe(armed.spec->source, [this](const NodeActivity& activity) { count(activity); });
     }
-    if (armed.spec->trigger != TriggerKind::at_time) continue;
-    Duration first = armed.spec->at.draw_duration(armed.random);
-    if (armed.spec->every && first.count() == 0) first = armed.spec->every->draw_duration(armed.random);
-    schedule(index, first);
   }
+  if (armed.spec->trigger != TriggerKind::at_time) return;
+  Duration first = armed.spec->at.draw_duration(armed.random);
+  if (armed.spec->every && first.count() == 0) first = armed.spec->every->draw_duration(armed.random);
+  schedule(index, first);
 }
 
 void FaultScheduler::schedule(std::size_t index, Duration delay, EventNode event_node) {
   Armed& armed = armed_[index];
-  if (over_ || armed.left <= 0) return;
+  if (over_ || armed.left <= 0 || armed.withdrawn) return;
   if (armed.left != INT64_MAX) --armed.left;
   delay += armed.spec->delay.draw_duration(armed.random);
-  const auto action = [this, index, event_node] { fire(index, event_node); };
+  ++armed.scheduled;
+  const auto action = [this, index, event_node] {
+    --armed_[index].scheduled;
+    fire(index, event_node);
+  };
   if (event_node && delay == Duration{} && injector_ != nullptr) return injector_->interrupt(action);
   run_.target.after(delay, action);
 }
 
-void FaultScheduler::fire(std::size_t index, EventNode event_node) {
-  if (over_) return;
+bool FaultScheduler::fire(std::size_t index, EventNode event_node) {
+  if (over_ || armed_[index].withdrawn) return false;
   roles_.set_event_node(event_node);
   Armed& armed = armed_[index];
   const FaultSpec& spec = *armed.spec;
   firing_ = {};
   firing_.fault = index;
   firing_.at = run_.now() - run_.begun;
-  if (is_operator_step(spec.kind)) return start_step(index);
+  if (is_operator_step(spec.kind)) {
+    start_step(index);
+    return true;
+  }
   const std::size_t injected = run_.target.fault_statistics().injected();
   const Injected strikes = inject(spec, armed.random);
   run_.target.fault_statistics().name_after(injected, fault_info(spec.kind).name);
@@ -81,12 +93,16 @@ void FaultScheduler::fire(std::size_t index, EventNode event_node) {
     longest = std::max(longest, one.lasts);
     run_.quiet.fault(spec.kind, run_.now(), one.lasts);
     run_.timeline.add(run_.now(), EntryKind::fault, fmt::format("{}: {}", spec.name, one.description), {}, one.lasts, one.id);
+    note_active(index, one);
   }
   firing_.lasts = longest;
   if (on_fire_ && !strikes.empty()) on_fire_(firing_);
   follow(spec.name, false);
-  run_.target.after(longest, [this, name = spec.name] { follow(name, true); });
+  run_.target.after(longest, [this, &armed] {
+    if (!armed.withdrawn) follow(armed.spec->name, true);
+  });
   if (spec.every) schedule(index, spec.every->draw_duration(armed.random), event_node);
+  return !strikes.empty();
 }
 
 // `every` counts from the end of a step, so that a step never overlaps itself.
@@ -140,6 +156,10 @@ void FaultScheduler::later(Duration lasts, std::function<void()> undo) {
 
 void FaultScheduler::heal() {
   over_ = true;
+  restore_cluster();
+}
+
+void FaultScheduler::restore_cluster() {
   run_.quiet.healed(run_.now());
   if (injector_ != nullptr) injector_->heal_network();
   const auto revive = [this](NodeIndex node) {

@@ -3,6 +3,7 @@ harness_sources += files(
   'fault_scheduler.cc',
   'liveness_core.cc',
   'node_roles.cc',
+  'on_demand.cc',
   'power_cut_survey.cc',
   'struck.cc',
   'trigger_filter.cc',

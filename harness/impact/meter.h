@@ -45,6 +45,8 @@ class ImpactMeter {
   [[nodiscard]] bool all_committed() const;
   // Called once, at the end of the run.
   [[nodiscard]] Impact finish();
+  // The record counts, longest outages and errors until now, and the impact on outside clients. Changes nothing.
+  [[nodiscard]] Impact so_far() const;
   [[nodiscard]] Journal& journal() { return journal_; }
   // `finish` calls `add` last, to add the impact on outside clients.
   void add_outside_clients(std::function<void(Impact&)> add) { add_outside_clients_ = std::move(add); }

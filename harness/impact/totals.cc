@@ -171,6 +171,24 @@ void ImpactMeter::add_brokers(Impact& impact) const {
   }
 }
 
+Impact ImpactMeter::so_far() const {
+  Impact impact;
+  impact.records_failed = failed_;
+  for (const MeteredPartition& partition : partitions_) {
+    impact.records_acked += partition.load.records;
+    impact.records_lost += partition.ledger.lost();
+    impact.records_duplicated += partition.ledger.duplicated();
+    impact.read_outage = std::max(impact.read_outage, partition.read_outages.longest);
+    for (const auto& [client, sender] : partition.ledger.senders()) {
+      impact.write_outage = std::max(impact.write_outage, sender.outages.longest(run_.now()));
+    }
+  }
+  for (const auto& [key, count] : errors_) impact.errors.push_back({std::string{key.second}, std::string{key.first}, count});
+  stable_sort_by(impact.errors, &ClientErrorCount::count, std::greater{});
+  if (add_outside_clients_) add_outside_clients_(impact);
+  return impact;
+}
+
 Impact ImpactMeter::finish() {
   Impact impact;
   impact.complete = true;

@@ -56,7 +56,8 @@ void start_invariant_checks(RunContext& run) {
                           .is_overdue = is_overdue,
                           .deletable_below = deletable_below,
                           .compaction_times = [&run](std::string_view topic) { return compaction_times(run.plan, topic); },
-                          .steps_clocks = steps_clocks(run.plan),
+                          // A control command may add a clock fault at any time.
+                          .steps_clocks = steps_clocks(run.plan) || run.plan.outside_clients,
                           .migrates = run.plan.migration.has_value()});
 }
 

@@ -1,4 +1,4 @@
-// The Kafka APIs and error codes that request-level faults can name.
+// The Kafka APIs, error codes and client ids that request-level faults can name.
 #pragma once
 
 #include <array>
@@ -67,5 +67,8 @@ inline constexpr std::string_view retriable_error_word = "retriable";
 [[nodiscard]] std::span<const std::string_view> injectable_error_names();
 // Empty for `retriable_error_word`.
 [[nodiscard]] std::optional<std::int16_t> error_code_named(std::string_view name);
+
+// Whether `text` matches `pattern`, in which `*` stands for any characters.
+[[nodiscard]] bool matches_wildcards(std::string_view pattern, std::string_view text);
 
 }  // namespace squall::scenarios

@@ -1,4 +1,5 @@
 harness_sources += files(
+  'added_fault.cc',
   'client_apis.cc',
   'document.cc',
   'error.cc',

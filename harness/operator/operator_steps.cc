@@ -44,6 +44,10 @@ void OperatorSteps::start(const FaultSpec& spec, std::vector<NodeIndex> targets,
 
 bool OperatorSteps::idle() const { return state_->running.empty(); }
 
+bool OperatorSteps::is_running(std::string_view name) const {
+  return std::ranges::any_of(state_->running, [name](const auto& one) { return one.second.name == name; });
+}
+
 Duration OperatorSteps::time_limit() const { return std::max<Duration>(run_.scenario.run.heal, std::chrono::minutes{2}); }
 
 std::vector<std::string> OperatorSteps::conclude() {

@@ -20,6 +20,9 @@ class OperatorSteps {
   // `targets` are the nodes that the step's selector named. `on_done` is called only if the step succeeds.
   void start(const FaultSpec& spec, std::vector<NodeIndex> targets, Random& random, std::function<void()> on_done);
   [[nodiscard]] bool idle() const;
+  [[nodiscard]] bool is_running(std::string_view name) const;
+  // The run is conclusive even if this step never starts.
+  void make_optional(const std::string& name) { accounted_.insert(name); }
   // The time that running steps get after the heal.
   [[nodiscard]] Duration time_limit() const;
   // Reports each unfinished step as a violation. Returns one line for each step that was rejected or never started and that no

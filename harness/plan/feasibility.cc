@@ -157,12 +157,17 @@ std::optional<LanguageError> find_impossible_setting(const Scenario& scenario, c
     }
   }
   for (const FaultSpec& fault : plan.faults) {
-    if (const auto obstacle = step_obstacle(plan, fault, configs.front())) {
-      return LanguageError{scenario.file, find_place(fault.step.config_places, obstacle->key, fault.place),
-                           fmt::format("fault \"{}\".{}", fault.name, obstacle->key), obstacle->message};
-    }
+    if (auto error = find_impossible_step(scenario, plan, fault, configs.front())) return error;
   }
   return {};
+}
+
+std::optional<LanguageError> find_impossible_step(const Scenario& scenario, const Plan& plan, const FaultSpec& fault,
+                                                  const broker::BrokerConfig& config) {
+  const auto obstacle = step_obstacle(plan, fault, config);
+  if (!obstacle) return {};
+  return LanguageError{scenario.file, find_place(fault.step.config_places, obstacle->key, fault.place),
+                       fmt::format("fault \"{}\".{}", fault.name, obstacle->key), obstacle->message};
 }
 
 }  // namespace squall::scenarios

@@ -12,5 +12,8 @@ namespace squall::scenarios {
 // `configs` holds the initial configuration of each server of `plan`.
 [[nodiscard]] std::optional<LanguageError> find_impossible_setting(const Scenario& scenario, const Plan& plan,
                                                                    std::span<const broker::BrokerConfig> configs);
+// The same for one fault. `config` is that of the first server.
+[[nodiscard]] std::optional<LanguageError> find_impossible_step(const Scenario& scenario, const Plan& plan,
+                                                                const FaultSpec& fault, const broker::BrokerConfig& config);
 
 }  // namespace squall::scenarios

@@ -192,6 +192,7 @@ struct Plan {
   std::vector<WorkloadPlan> workloads;
   std::optional<MigrationPlan> migration;
   std::vector<FaultSpec> faults;  // those that are in this run, the swarm's included
+  std::size_t added_faults = 0;   // the last of `faults`, which a control command has added
   bool core_first = false;        // a core must work before all is healed
   bool outside_clients = false;   // `squall serve`: the harness does not know all traffic
 

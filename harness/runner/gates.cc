@@ -15,9 +15,9 @@ std::vector<std::string> gates_closed_by(const RunResult& result, const ExpectSp
   std::vector<std::string> closed =
       closed_gates({.acked_min = has(WorkloadKind::produce) || has(WorkloadKind::table) ? expect.acked_min : 0,
                     .read_min = has(WorkloadKind::consume) ? expect.read_min : 0,
-                    .faults_min = expect.faults_min >= 0 ? expect.faults_min
-                                  : plan.faults.empty()  ? 0
-                                                         : 1,
+                    .faults_min = expect.faults_min >= 0                    ? expect.faults_min
+                                  : plan.faults.size() == plan.added_faults ? 0
+                                                                            : 1,
                     .operations_min = has(WorkloadKind::admin) || has(WorkloadKind::znodes)
                                           ? std::max<std::int64_t>(1, expect.operations_min)
                                           : expect.operations_min},

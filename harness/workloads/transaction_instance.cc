@@ -19,7 +19,7 @@ Duration safe_duration(const Plan& plan, Duration timeout) {
   const bool moves_clocks = std::ranges::any_of(plan.faults, [](const FaultSpec& fault) {
     return fault.kind == FaultKind::clock_jump || fault.kind == FaultKind::clock_drift;
   });
-  if (moves_clocks) return {};
+  if (moves_clocks || plan.outside_clients) return {};  // a control command may add a clock fault at any time
   return timeout - timeout / 10 - 2 * std::chrono::abs(plan.clock_skew);
 }
 

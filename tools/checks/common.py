@@ -7,7 +7,7 @@ FOLDERS = ("base", "runtime", "protocol", "log", "raft", "zookeeper", "client", 
            "tools", "tests")
 # The commands of `squall`. Like tools/, they run outside a simulation and may use the host.
 COMMAND_FOLDERS = ("harness/host/", "harness/commands/", "harness/sweep/", "harness/fuzz/", "harness/compare/", "harness/calibrate/", "harness/serve/",
-                   "harness/targets/process/")
+                   "harness/targets/process/", "harness/control/")
 CODE = {".h", ".cc"}
 SKIPPED_DIRECTORIES = {".git", "subprojects", "node_modules", "__pycache__"}
 

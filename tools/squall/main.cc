@@ -16,6 +16,7 @@
 #include "harness/commands/serve.h"
 #include "harness/compare/compare.h"
 #include "harness/compare/grid.h"
+#include "harness/control/ctl.h"
 #include "harness/fuzz/fuzz.h"
 #include "harness/host/out_of_memory.h"
 #include "harness/language/error.h"
@@ -285,6 +286,18 @@ void check_list_kind(const std::string& what) {
   throw CLI::ValidationError{fmt::format("cannot list \"{}\"{}", what, squall::scenarios::suggestion(what, kinds))};
 }
 
+CLI::App* add_ctl_command(CLI::App& app, squall::tools::CtlArguments& ctl) {
+  CLI::App* command = app.add_subcommand("ctl", "inject and heal faults in a running `squall serve`, and read its state");
+  command->add_option("action", ctl.words, "inject FAULT [KEY=VALUE...], heal [NAME], state, impact or stop")
+      ->allow_extra_args();
+  command->add_option("--url", ctl.url, "the control URL that `squall serve` prints (default: SQUALL_CONTROL)");
+  command->add_flag("--json", ctl.json, "print JSON on standard output");
+  command->footer(
+      "Example: squall ctl inject crash 'node=leader(orders/0)' for=2s\n"
+      "Exit codes: 0 done; 1 the cluster cannot do it now, or does not respond; 2 bad usage or fault.");
+  return command;
+}
+
 // Names an unknown command, and points to the help of the command that was given.
 std::string usage_error(const CLI::App& app, const CLI::ParseError& error, std::string_view first_argument) {
   const std::vector<CLI::App*> given = app.get_subcommands();
@@ -371,6 +384,9 @@ int main(int argc, char** argv) {
       "Exit codes: 0 found a smaller scenario; 1 found none; 2 bad usage, or the run does not fail a check within --seconds; "
       "3 internal error.");
 
+  squall::tools::CtlArguments ctl;
+  const CLI::App* ctl_app = add_ctl_command(app, ctl);
+
   std::string what;
   bool list_json = false;
   CLI::App* list_app = app.add_subcommand("list", "list scenarios, faults, checks, profiles, costs, events, keys or selectors");
@@ -389,6 +405,7 @@ int main(int argc, char** argv) {
                      : fuzz_app->parsed()      ? squall::tools::fuzz_command(fuzz)
                      : compare_app->parsed()   ? squall::tools::compare_command(compare)
                      : calibrate_app->parsed() ? squall::tools::calibrate_command(calibrate)
+                     : ctl_app->parsed()       ? squall::tools::ctl_command(ctl)
                      : report_app->parsed()    ? squall::tools::report_command(databases, page)
                      : shrink_app->parsed()    ? squall::tools::shrink_command(shrink)
                                                : squall::tools::list_command(what, list_json);

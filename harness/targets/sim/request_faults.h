@@ -27,9 +27,6 @@ class Simulation;
 
 namespace squall::scenarios {
 
-// Whether `text` matches `pattern`, in which `*` stands for any characters.
-[[nodiscard]] bool matches_wildcards(std::string_view pattern, std::string_view text);
-
 class RequestFaults {
  public:
   static constexpr Duration recheck = std::chrono::milliseconds{10};

@@ -1,0 +1,15 @@
+// The control API of `squall serve`: injects and heals faults, and reports state and impact.
+#pragma once
+
+#include <memory>
+
+#include "harness/serve/extension.h"
+
+namespace squall::scenarios {
+
+// The environment variable that holds the API's URL.
+inline constexpr const char* control_url_variable = "SQUALL_CONTROL";
+
+[[nodiscard]] std::unique_ptr<ServeExtension> make_control_extension();
+
+}  // namespace squall::scenarios

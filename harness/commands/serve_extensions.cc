@@ -1,9 +1,11 @@
 #include "harness/commands/serve.h"
+#include "harness/control/control_extension.h"
 
 namespace squall::tools {
 
 scenarios::ServeExtensions serve_extensions() {
   scenarios::ServeExtensions extensions;
+  extensions.push_back(scenarios::make_control_extension());
   return extensions;
 }
 

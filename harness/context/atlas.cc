@@ -244,7 +244,8 @@ void Atlas::look(Instant now) {
   });
   std::erase_if(unclean_elections_, [&](PartitionId id) {
     PartitionHistory& history = checks_.history().partition(id);
-    if (may_serve_lost_records(id) || may_have_unseen_unclean_election(id)) return false;
+    if (may_serve_lost_records(id) || may_have_unseen_unclean_election(id) || unseen_lossy_elections_.contains(id))
+      return false;
     const auto waits = [&](const auto& one) { return one.second.contains(id); };
     if (!damaged_.contains(id) && std::ranges::none_of(excused_until_, waits)) history.end_excuse(now);
     return true;

@@ -79,6 +79,10 @@ class Atlas {
   void starts_epoch(PartitionId partition, LeaderEpoch epoch);
   // Takes note of who is in sync again. Called often.
   void look(Instant now);
+  // Whether a broker serves, and no fault affects it or its links to other servers.
+  using HealthTest = std::function<bool(NodeId)>;
+  // Replaces `leads` on a target without server events. Call it before each `look`.
+  void waive_unseen_lossy_elections(const HealthTest& is_healthy);
   // Whether a fault of this harm would take the last clean copy of acknowledged records with it, or a majority's metadata.
   [[nodiscard]] bool has_last_copy(Harm harm, const ServerPlan& server, Instant now);
   // A server goes down now by a fault of this harm. What that may cost is excused until it is `recovered`.
@@ -163,6 +167,8 @@ class Atlas {
   void review_damage(Instant now);
   [[nodiscard]] bool may_have_unseen_unclean_election(PartitionId id);
   void waive_unseen_unclean_elections();
+  [[nodiscard]] bool may_elect_wiped_replica(PartitionId id, const PartitionView& partition,
+                                             const HealthTest& is_healthy) const;
   void damaged_replica_leads(PartitionId id, NodeId leader, bool unclean, Instant now);
   void give_up_repair(const DamagedLog& log, std::string_view reason);
 
@@ -200,6 +206,7 @@ class Atlas {
   std::map<PartitionId, LeaderEpoch> started_epochs_;
   std::map<PartitionId, LeaderEpoch> lossy_epochs_;        // of the newest election that was permitted to lose records
   std::set<PartitionId> unclean_elections_;                // excused until the leader of before knows
+  std::set<PartitionId> unseen_lossy_elections_;           // those of them that are waived until they are fully replicated
   std::map<NodeId, std::set<PartitionId>> excused_until_;  // whose return ends the excuse
   std::map<std::string, std::int64_t> flush_policy_from_;  // by partition name
   std::set<NodeId> lost_controllers_;

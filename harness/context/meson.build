@@ -1,6 +1,7 @@
 harness_sources += files(
   'atlas.cc',
   'atlas_damage.cc',
+  'atlas_polled.cc',
   'cluster_status.cc',
   'context.cc',
   'quiet_periods.cc',

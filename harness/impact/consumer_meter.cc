@@ -109,7 +109,7 @@ void ConsumerMeter::sample_lag(Instant now) {
     if (cursor.lag.records > std::exchange(highest, std::max(highest, cursor.lag.records))) most_lagging_ = &partition;
     lag_.add(cursor.lag);
     partition.lag.keep_max(cursor.lag);
-    by_leader[partition.ledger.leader()].add(cursor.lag);
+    by_leader[partition.leader()].add(cursor.lag);
   }
   max_lag_.keep_max(lag_);
   for (const auto& [leader, lag] : by_leader) max_lag_by_leader_[leader].keep_max(lag);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <set>
 
 namespace squall::scenarios {
@@ -49,6 +50,19 @@ LossCause cause_of(const LostRange& range, std::span<const FaultEntry> faults) {
     if (anywhere.contains(cause)) return cause;
   }
   return LossCause::unexplained;
+}
+
+void explain_by_polled_elections(LostRange range, std::span<const LeaderChange> elections, std::span<const FaultEntry> faults,
+                                 Loss& loss) {
+  for (const LeaderChange& election : elections) {
+    if (election.at < range.first_sent) continue;
+    range.election = election;
+    const LossCause cause = cause_of(range, faults);
+    if (cause == LossCause::unexplained) continue;
+    loss.cause = cause;
+    loss.at = std::max(election.at, loss.last_acked);
+    return;
+  }
 }
 
 }  // namespace squall::scenarios

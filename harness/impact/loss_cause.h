@@ -9,5 +9,9 @@
 namespace squall::scenarios {
 
 [[nodiscard]] LossCause cause_of(const LostRange& range, std::span<const FaultEntry> faults);
+// For a target without server events, where a loss shows only in the final read. If one of the elections that a polled view has
+// shown explains it, sets the cause and the time of `loss`.
+void explain_by_polled_elections(LostRange range, std::span<const LeaderChange> elections, std::span<const FaultEntry> faults,
+                                 Loss& loss);
 
 }  // namespace squall::scenarios

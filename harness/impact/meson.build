@@ -6,6 +6,7 @@ harness_sources += files(
   'journal.cc',
   'loss_cause.cc',
   'meter.cc',
+  'polled.cc',
   'record_ledger.cc',
   'totals.cc',
   'waivers.cc',

@@ -62,6 +62,7 @@ void ImpactMeter::start() {
                                   workload.from_earliest});
     }
   }
+  if (run_.inspector == nullptr) poll_leaders();
   for (const auto& client : run_.clients) {
     const WorkloadPlan& workload = run_.plan.workloads[client->workload];
     members_.push_back(workload.kind == WorkloadKind::consume ? &consumer(workload).member(client->name) : nullptr);
@@ -154,6 +155,7 @@ bool ImpactMeter::journal_isr(const runtime::ProductEvent& event) {
 
 void ImpactMeter::sample(SeriesSet& series) {
   const Instant now = run_.now();
+  if (run_.inspector == nullptr) poll_leaders();
   for (std::size_t at = 0; at < members_.size(); ++at) {
     if (members_[at] != nullptr) members_[at]->paused = run_.target.state(run_.clients[at]->node) == ProcessState::paused;
   }
@@ -185,6 +187,7 @@ void ImpactMeter::acknowledged(const Stream& stream, std::uint64_t sequence, std
   std::vector<RecordLedger::Record>& records = stream.sender->records;
   stream.partition->ledger.acknowledged(records[sequence], ack);
   stream.partition->acked_end = ack.offset + 1;
+  if (run_.inspector == nullptr) commit_on_acknowledgement(stream, ack);
   stream.sender->outages.acknowledged(ack.at, sequence + 1 < records.size() ? records[sequence + 1].sent : ack.at);
   if (on_write_) on_write_({WriteEvent::Kind::acknowledged, stream.partition->name, ack.at - run_.begun, ack.broker});
   recent_latency_ = std::max(recent_latency_, ack.at - records[sequence].sent);
@@ -241,6 +244,7 @@ bool ImpactMeter::all_committed() const {
 }
 
 void ImpactMeter::fully_read(PartitionId id, std::int64_t log_start, std::int64_t end) {
+  saw_log_start(id, log_start);
   MeteredPartition* const partition = find(id);
   // Records above the high watermark cannot be read, but are not lost.
   if (partition == nullptr || end < partition->ledger.leader_log_end()) return;

@@ -19,6 +19,7 @@
 
 namespace squall::scenarios {
 
+struct PartitionView;
 struct RunContext;
 struct WorkloadPlan;
 
@@ -67,6 +68,9 @@ class ImpactMeter {
   // The highest log start offset of any replica of the partition.
   [[nodiscard]] std::int64_t log_start(PartitionId id) const;
 
+  // A client has learned the partition's log start offset. It matters only on a target without server events.
+  void saw_log_start(PartitionId id, std::int64_t offset);
+
   // `client` is a literal: "producer" or "consumer".
   void error(std::string_view client, const client::Error& error);
 
@@ -79,6 +83,11 @@ class ImpactMeter {
   [[nodiscard]] bool journal_isr(const runtime::ProductEvent& event);
   void replica_event(const runtime::ProductEvent& event);
   void elected(MeteredPartition& partition, NodeId leader, const runtime::ProductEvent& event);
+
+  // polled.cc
+  void poll_leaders();
+  void poll_leader(const std::string& directory, MeteredPartition& partition, const PartitionView& view);
+  void commit_on_acknowledgement(const Stream& stream, const Acknowledgement& ack);
 
   // bounds.cc
   void check_loss();
@@ -106,6 +115,8 @@ class ImpactMeter {
   std::map<NodeId, Load> broker_load_;
   LatencySamples end_to_end_;
   std::map<std::pair<std::string_view, std::string_view>, std::int64_t> errors_;  // by client and name
+  Offset polled_version_ = no_offset;
+  std::size_t polled_timeline_entries_ = 0;
   std::int64_t failed_ = 0;
   Duration recent_latency_{};  // the highest since the last sample
   std::int64_t recent_errors_ = 0;

@@ -53,6 +53,12 @@ struct MeteredPartition {
   Load load{};
   Lag lag{};  // the highest of any consumer
   OutageLog read_outages{};
+  // Only on a target without server events:
+  NodeId polled_leader = no_node;
+  std::vector<LeaderChange> polled_elections{};
+  std::int64_t acked_in_epoch = -1;  // `leader_epoch` at the last acknowledgement by `polled_leader`
+
+  [[nodiscard]] NodeId leader() const { return ledger.leader() == no_node ? polled_leader : ledger.leader(); }
 };
 
 }  // namespace squall::scenarios

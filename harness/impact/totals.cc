@@ -147,6 +147,8 @@ void ImpactMeter::add_partition(MeteredPartition& partition, Impact& impact) {
     Loss& loss = impact.losses.emplace_back(range.loss);
     loss.partition = partition.name;
     loss.cause = cause_of(range, run_.target.fault_statistics().entries());
+    if (run_.inspector == nullptr)
+      explain_by_polled_elections(range, partition.polled_elections, run_.target.fault_statistics().entries(), loss);
   }
   impact.complete &= ledger.is_fully_read();
   impact.records_acked += partition.load.records;
@@ -209,7 +211,7 @@ Impact ImpactMeter::finish() {
   stable_sort_by(impact.outages, &Outage::begin);
   impact.rebalances = journal_.rebalances();
   impact.waived = waivers_of(run_);
-  if (impact.tables && impact.tables->complete) add_compaction_notes(run_, impact.notes);
+  if (impact.tables && impact.tables->complete && run_.inspector != nullptr) add_compaction_notes(run_, impact.notes);
   add_scenario_notes(run_.plan, impact.notes);
   if (undecided > 0) {
     impact.notes.push_back(

@@ -7,6 +7,17 @@
 #include "runtime/events.h"
 
 namespace squall::scenarios {
+namespace {
+
+bool is_healthy_broker(const RunContext& context, NodeId id) {
+  const FaultInjector* injector = context.target.fault_injector();
+  return std::ranges::any_of(context.servers, [&](const ServerNode& server) {
+    return server.plan->id == id && server.serving && context.is_up(server) &&
+           (injector == nullptr || !injector->is_cut_from_servers(server.node));
+  });
+}
+
+}  // namespace
 
 ActiveRun::ActiveRun(const Scenario& scenario, Target& target, const RunnerOptions& run_options)
     : options{run_options},
@@ -116,6 +127,8 @@ void ActiveRun::sample() {
   if (is_set_up && context.plan.is_cluster()) {
     StaysAvailable& availability = context.checks.availability();
     availability.possible(context.could_serve(), context.now());
+    if (context.inspector == nullptr)
+      context.atlas.waive_unseen_lossy_elections([this](NodeId id) { return is_healthy_broker(context, id); });
     context.atlas.look(context.now());
     if (under_faults) availability.controlled(context.has_active_controller(), context.controllers_suffice(), context.now());
   }

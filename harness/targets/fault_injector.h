@@ -88,6 +88,9 @@ class FaultInjector {
   // Whether the node's process is in a controlled shutdown.
   [[nodiscard]] virtual bool is_stopping(NodeIndex node) const = 0;
 
+  // Whether a fault cuts a link between the node and a server. Only a target without an inspector must know.
+  [[nodiscard]] virtual bool is_cut_from_servers(NodeIndex /*node*/) const { return false; }
+
   virtual void heal_network() = 0;
   // Ends the node's pause, and its CPU, clock, disk and delay faults. Does not start its process.
   virtual void heal_node(NodeIndex node) = 0;

@@ -293,7 +293,11 @@ class AdminClient {
   // As in Kafka, DeleteRecords does not wait for a fenced replica, which may later serve the deleted records.
   [[nodiscard]] bool has_replica_before(const PartitionHistory& history, Offset start) const {
     const auto partition = run_.view().partition(history.topic(), history.partition());
-    if (run_.inspector == nullptr || (partition && partition->replicas.size() == 1)) return false;
+    if (partition && partition->replicas.size() == 1) return false;
+    if (run_.inspector == nullptr) {
+      return !partition || partition->in_sync.size() < partition->replicas.size() ||
+             std::ranges::any_of(run_.servers, [](const ServerNode& one) { return one.is_current_broker() && !one.serving; });
+    }
     return !partition || std::ranges::any_of(run_.servers, [&](const ServerNode& server) {
       if (std::ranges::count(partition->replicas, server.plan->id) == 0) return false;
       const ServerInspector* process = run_.inspect(server);
@@ -325,7 +329,7 @@ class AdminClient {
       const std::int64_t below = std::min(start->value(), before);
       if (run_.quiet.covers(sent) || !has_replica_before(history, *start)) {
         history.note_deletion({below, sent, run_.now()});
-      } else if (has_one_source) {
+      } else if (has_one_source && run_.inspector != nullptr) {
         history.note_deletion_by_leader({below, sent, run_.now()}, led->leader_epoch.value());
       }
       succeeded();

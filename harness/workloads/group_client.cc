@@ -385,6 +385,7 @@ class GroupClient final : public client::RebalanceListener {
     checks_.delivered->begins(group_.name, id(partition), found->value());
     // Only what a broker really deleted is waived, whatever offset the lookup returned.
     PartitionHistory& history = run_.checks.history().partition(id(partition));
+    run_.impact->saw_log_start(id(partition), found->value());
     const std::int64_t deleted = std::min(found->value(), run_.impact->log_start(id(partition)));
     if (run_.plan.has_retention(partition.topic)) history.allow_deletion_below(deleted);
     checks_.delivered->deleted_below(group_.name, id(partition), std::min(deleted, history.deletable_below()));

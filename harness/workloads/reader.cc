@@ -46,6 +46,7 @@ void Reader::thrown_out(const client::TopicPartition& partition) {
   if (got_injected(protocol::ErrorCode::offset_out_of_range)) return moved(partition);
   Watched& watched = watched_.at(partition);
   const auto start = consumer_.position(partition);
+  if (start) run_.impact->saw_log_start(watched.id, start->value());
   run_.checks.thrown_out({.partition = watched.id,
                           .position = watched.session.position,
                           .log_start = start ? start->value() : -1,
@@ -101,6 +102,7 @@ void Reader::observe_run(std::span<const client::ConsumedRecord> records) {
     watched.session.log_start = -1;
   }
   watched.told_in = news.leader_epoch;
+  if (news.log_start) run_.impact->saw_log_start(watched.id, news.log_start->value());
   run_.checks.read({.partition = watched.id,
                     .records = batch_,
                     .session = &watched.session,

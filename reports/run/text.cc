@@ -27,7 +27,7 @@ std::string headline(const RunResult& result) {
   const std::string cost = impact.partitions.empty() && !impact.transactions && !impact.tables ? "" : "; " + summary_of(impact);
   const auto is_cleaning = [](const auto& event) { return event.first == "log-cleaned"; };
   const bool is_uncompacted =
-      impact.tables && impact.tables->complete && std::ranges::none_of(result.event_counts, is_cleaning);
+      !result.real && impact.tables && impact.tables->complete && std::ranges::none_of(result.event_counts, is_cleaning);
   switch (result.verdict) {
     case Verdict::held:
       return impact.records_lost > 0 || (impact.tables && impact.tables->keys_lost > 0)

@@ -26,6 +26,7 @@ struct LinkCut {
   std::string to;
   bool both_ways = true;
   bool refuses = false;  // responds with a reset
+  bool between_servers = false;
 };
 
 class PrivateNetwork {

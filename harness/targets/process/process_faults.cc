@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
@@ -60,7 +61,8 @@ FaultId ProcessFaults::cut(NodeIndex from, NodeIndex to, bool both_ways, bool re
                    .from = target_.address_of(from),
                    .to = target_.address_of(to),
                    .both_ways = both_ways,
-                   .refuses = refuses});
+                   .refuses = refuses,
+                   .between_servers = target_.is_server(from) && target_.is_server(to)});
   cuts_changed_ = true;
   return fault;
 }
@@ -87,6 +89,12 @@ void ProcessFaults::isolate(NodeIndex node) {
   for (NodeIndex other = 0; other < target_.node_count(); ++other) {
     if (other != node) (void)cut(node, other, true, false);
   }
+}
+
+bool ProcessFaults::is_cut_from_servers(NodeIndex node) const {
+  const std::string& address = target_.address_of(node);
+  return std::ranges::any_of(
+      cuts_, [&](const LinkCut& one) { return one.between_servers && (one.from == address || one.to == address); });
 }
 
 void ProcessFaults::heal_network() {

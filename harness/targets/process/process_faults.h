@@ -29,6 +29,7 @@ class ProcessFaults final : public FaultInjector {
   void observe(TriggerSource source, std::function<void(const NodeActivity&)> observer) override;
   void interrupt(std::move_only_function<void()> callback) override;
   [[nodiscard]] bool is_stopping(NodeIndex node) const override;
+  [[nodiscard]] bool is_cut_from_servers(NodeIndex node) const override;
   void heal_network() override;
   void heal_node(NodeIndex node) override;
 

@@ -37,6 +37,7 @@ class ProcessTarget final : public Target {
 
   [[nodiscard]] std::size_t node_count() const { return nodes_.size(); }
   [[nodiscard]] RealNode& node(NodeIndex index) const { return *nodes_.at(index).process; }
+  [[nodiscard]] bool is_server(NodeIndex index) const { return servers_.contains(index); }
   [[nodiscard]] const std::string& name_of(NodeIndex index) const { return nodes_.at(index).name; }
   [[nodiscard]] const std::string& address_of(NodeIndex index) const { return nodes_.at(index).address; }
 

@@ -15,6 +15,7 @@ reports_sources = files(
   'database/schema.cc',
   'database/statement.cc',
   'html/templates.cc',
+  'run/application_output.cc',
   'run/impact_json.cc',
   'run/impact_text.cc',
   'run/json.cc',

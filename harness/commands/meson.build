@@ -1,4 +1,5 @@
 command_sources += files(
+  'application_extension.cc',
   'chain_run.cc',
   'list.cc',
   'replay_source.cc',

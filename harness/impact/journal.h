@@ -19,6 +19,7 @@ class Journal {
     ExplanationStep step;
   };
   static constexpr std::size_t entries_max = 50'000;  // the oldest are dropped
+  static constexpr std::string_view unclean_election_text = " by an unclean election";
 
   void add(std::string subject, ExplanationStep step);
   void event(const runtime::ProductEvent& event);

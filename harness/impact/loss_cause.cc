@@ -20,6 +20,12 @@ std::optional<LossCause> storage_harm_of(const FaultEntry& fault) {
 
 }  // namespace
 
+LossCause latest_storage_harm(std::span<const FaultEntry> faults) {
+  LossCause cause = LossCause::unexplained;
+  for (const FaultEntry& fault : faults) cause = storage_harm_of(fault).value_or(cause);
+  return cause;
+}
+
 LossCause cause_of(const LostRange& range, std::span<const FaultEntry> faults) {
   if (range.acks == AcksMode::none) return LossCause::acks0;
   // The question is why this broker led without the records.

@@ -13,5 +13,7 @@ namespace squall::scenarios {
 // shown explains it, sets the cause and the time of `loss`.
 void explain_by_polled_elections(LostRange range, std::span<const LeaderChange> elections, std::span<const FaultEntry> faults,
                                  Loss& loss);
+// What the last fault that destroys stored data does; `unexplained` if there is none.
+[[nodiscard]] LossCause latest_storage_harm(std::span<const FaultEntry> faults);
 
 }  // namespace squall::scenarios

@@ -1,0 +1,15 @@
+// The findings about outside clients, as text and as JSON. docs/reference/findings.md describes both.
+#pragma once
+
+#include <string>
+
+#include "base/json.h"
+#include "harness/application/application_report.h"
+
+namespace squall::scenarios {
+
+// Empty if no outside client sent a request.
+[[nodiscard]] std::string application_text(const ApplicationReport& report);
+[[nodiscard]] Json application_json(const ApplicationReport& report, const ImpactBounds& bounds);
+
+}  // namespace squall::scenarios

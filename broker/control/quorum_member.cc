@@ -116,8 +116,8 @@ raft::MetadataLoaderOptions loader_options(const ControlPlaneSetup& state) {
 }
 
 std::unexpected<StartError> metadata_log_error(const std::string& message) {
-  // A failed disk call says nothing about the data, which an operator might otherwise discard. See raft::disk_failure.
-  if (message.ends_with("check the disk, then restart the node")) return cannot_start(ExitCode::storage_failed, message);
+  // A failed disk call says nothing about the data, which an operator might otherwise discard.
+  if (raft::reports_disk_failure(message)) return cannot_start(ExitCode::storage_failed, message);
   return std::unexpected(StartError{
       .code = ExitCode::corrupt_metadata, .message = message, .is_corrupt_metadata_log = raft::reports_corruption(message)});
 }

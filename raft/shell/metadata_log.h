@@ -42,6 +42,9 @@ inline constexpr Duration recovery_point_interval = std::chrono::seconds{1};
   return error.contains("see `squall-broker repair-metadata --help`");
 }
 
+// Whether it means that a disk call or the log's directory has failed.
+[[nodiscard]] inline bool reports_disk_failure(std::string_view error) { return error.ends_with(", then restart the node"); }
+
 // An empty file in the log's directory, present while Restored::is_repairing holds.
 inline constexpr std::string_view repair_marker_name = "repair-pending";
 

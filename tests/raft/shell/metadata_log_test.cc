@@ -444,7 +444,8 @@ TEST_F(MetadataLogTest, ADiskThatFailsIsToldWithTheFileAndTheRemedy) {
         const auto appended = log.append(bytes);
         ASSERT_FALSE(appended.has_value());
         EXPECT_THAT(appended.error(), HasSubstr("cannot append to the metadata log: storage error"));
-        EXPECT_FALSE(log.flush().has_value());
+        EXPECT_TRUE(reports_disk_failure(stored.error()));
+        EXPECT_TRUE(reports_disk_failure(log.flush().error_or("")));
         EXPECT_FALSE(log.write_part(at(10, 1), 0, bytes).has_value());
       },
       End::crash);

@@ -279,7 +279,9 @@ void PartitionTable::begin_replacement(Partition& partition, const TopicImage& t
     return;
   const PartitionImage& state = topic.partitions[index];
   if (state.leader == no_node || state.leader == setup_.self) return;
-  if (state.in_sync_replicas.contains(setup_.self) && state.directory_of(setup_.self) != lost_directory) return;
+  // The leader may be adding this replica to the ISR right now. The controller rejects that only once the replica is lost.
+  const Uuid directory = state.directory_of(setup_.self).value_or(Uuid{});
+  if (directory.is_zero() ? state.in_sync_replicas.contains(setup_.self) : directory != lost_directory) return;
   reached<"broker: a replica that cannot be repaired in place is replaced">();
   found->second.has_begun = true;
   log::list_damage(partition.log(), log::Damage{found->second.flaw});

@@ -15,6 +15,8 @@ using Request = protocol::AlterPartitionRequest;
 using Wanted = Request::PartitionData;
 using Answer = protocol::AlterPartitionResponse::PartitionData;
 
+constexpr Uuid lost_directory{0, 2};  // Kafka's DirectoryId.LOST
+
 // Version 2 names members, version 3 their epochs too.
 std::vector<Request::BrokerState> members(const Wanted& wanted) {
   if (!wanted.new_isr_with_epochs.empty()) return wanted.new_isr_with_epochs;
@@ -27,6 +29,11 @@ bool is_eligible(const MetadataImage& image, const Request::BrokerState& member)
   const BrokerImage* broker = image.brokers.get(NodeId{member.broker_id});
   if (broker == nullptr || !broker->is_active()) return false;
   return member.broker_epoch == -1 || member.broker_epoch == broker->epoch;
+}
+
+// A broker reports a replica as lost before it replaces the log, and the leader may not have noticed.
+bool joins_while_lost(const PartitionImage& partition, NodeId replica) {
+  return partition.directory_of(replica) == lost_directory && !partition.in_sync_replicas.contains(replica);
 }
 
 bool is_valid_isr(const PartitionImage& partition, const std::vector<Request::BrokerState>& isr) {
@@ -60,7 +67,9 @@ ErrorCode check(const MetadataImage& image, NodeId sender, const PartitionImage&
   if (partition.recovery == LeaderRecovery::recovered && recovery == LeaderRecovery::recovering) {
     return ErrorCode::invalid_request;
   }
-  const bool eligible = std::ranges::all_of(isr, [&](const auto& member) { return is_eligible(image, member); });
+  const bool eligible = std::ranges::all_of(isr, [&](const auto& member) {
+    return is_eligible(image, member) && !joins_while_lost(partition, NodeId{member.broker_id});
+  });
   if (!eligible) reached<"controller: AlterPartition is refused, for a replica may not join">();
   return eligible ? ErrorCode::none : ErrorCode::ineligible_replica;
 }

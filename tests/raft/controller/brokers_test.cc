@@ -385,6 +385,15 @@ ErrorCode answered(Cluster& cluster, const protocol::AssignReplicasToDirsRequest
   return code(cluster.submit(request).directories.at(0).topics.at(0).partitions.at(0).error_code);
 }
 
+TEST(Directories, LostReplicaJoinsTheIsrOnlyOnceItHasADirectoryAgain) {
+  Cluster cluster;
+  start_with_two_directories(cluster);
+  ASSERT_EQ(answered(cluster, assign(cluster, Uuid{0, 2}, cluster.id_of("t"), 0)), ErrorCode::none);
+  EXPECT_EQ(code(cluster.change_isr("t", {0, 2}).error_code), ErrorCode::ineligible_replica);
+  ASSERT_EQ(answered(cluster, assign(cluster, Uuid{600, 1}, cluster.id_of("t"), 0)), ErrorCode::none);
+  EXPECT_EQ(code(cluster.change_isr("t", {0, 2}).error_code), ErrorCode::none);
+}
+
 // A heartbeat of broker 2 says that one of its directories has failed.
 void tell_failed(Cluster& cluster) {
   protocol::BrokerHeartbeatRequest beat;

@@ -353,6 +353,7 @@ void Atlas::reports_damage(PartitionId id, NodeId server) {
 }
 
 void Atlas::recovered(NodeId server, Instant now) {
+  starting_.erase(server);
   for (DamagedLog& log : damaged_logs_) {
     if (log.server == server && log.was_restarted) log.served = now;
   }

@@ -213,6 +213,7 @@ class Atlas {
   std::set<NodeId> damaged_servers_;
   std::set<NodeId> unlocated_damage_;
   std::set<NodeId> metadata_damaged_;
+  std::set<NodeId> starting_;             // launched, and not serving yet
   std::vector<DamagedLog> damaged_logs_;  // until they are repaired
   std::map<std::string, Offset> compacted_ends_;
   std::set<PartitionId> was_damaged_;

@@ -28,6 +28,7 @@ std::optional<Duration> Atlas::scrub_interval() const {
 void Atlas::damaged_at(NodeId server, StoredDamage damage, Offset committed, Instant now) {
   damaged_servers_.insert(server);
   DamagedLog log{.server = server, .damage = std::move(damage)};
+  log.was_restarted = starting_.contains(server);  // the start may not have read this log yet
   if (log.damage.log == raft::metadata_log_name) {
     controller_corrupted_ = controller_corrupted_ || is_controller(server);
     forgetful_servers_.insert(server);
@@ -72,6 +73,7 @@ std::string_view Atlas::harm_if_served(const DamagedLog& log) const {
 }
 
 void Atlas::launched(NodeId server) {
+  starting_.insert(server);
   for (DamagedLog& log : damaged_logs_) {
     if (log.server != server) continue;
     log.was_restarted = true;

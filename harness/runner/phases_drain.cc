@@ -42,7 +42,11 @@ void await_producers(ActiveRun& run) {
 Duration producer_stop_limit(const RunContext& context) {
   Duration expiry{};
   if (!context.atlas.lost_partitions().empty()) {
-    for (const WorkloadPlan& workload : context.plan.workloads) expiry = std::max(expiry, workload.delivery_timeout);
+    for (const WorkloadPlan& workload : context.plan.workloads) {
+      // A transactional writer flushes, ends its transaction, and initialises a new producer. Each call can time out.
+      const std::int64_t calls = workload.table && workload.table->is_transactional() ? 3 : 1;
+      expiry = std::max(expiry, calls * workload.delivery_timeout);
+    }
   }
   return stop_limit + expiry;
 }

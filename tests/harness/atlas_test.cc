@@ -184,6 +184,21 @@ TEST_F(ScrubbedAtlasTest, ReplicaWhoseStartRemovedTheCorruptionIsNotIntactYet) {
   EXPECT_FALSE(demanded());
 }
 
+TEST_F(ScrubbedAtlasTest, OnlyAStartInProgressCanRemoveLaterCorruption) {
+  atlas.launched(NodeId{1});
+  atlas.launched(NodeId{2});
+  atlas.recovered(NodeId{2}, at_second(1));
+  corrupt(1);
+  corrupt(2);
+  is_on_disk = false;
+  view.view->in_sync = {NodeId{1}, NodeId{2}};
+  atlas.look(at_second(3));
+  EXPECT_TRUE(demanded());
+  view.view->in_sync = {NodeId{1}};
+  atlas.look(at_second(4));
+  EXPECT_FALSE(demanded());
+}
+
 TEST_F(ScrubbedAtlasTest, CorruptBaseOffsetIsWaivedOnlyOnceItCanBeServed) {
   corrupt(2, StoredDamage::Kind::offset_or_epoch);
   EXPECT_TRUE(demanded());

@@ -42,6 +42,7 @@ SegmentResult<bool> should_roll(LogState& log, std::uint64_t bytes, std::int64_t
   std::int64_t newest_ms = -1;
   for (const BatchInfo& batch : log.appending->batches) newest_ms = std::max(newest_ms, batch.max_timestamp_ms);
   const auto first_ms = active.first_timestamp();
+  if (!first_ms && first_ms.error().code == LogError::corrupt_message) return true;  // a new segment is not affected
   if (!first_ms) return std::unexpected(first_ms.error());
   const std::int64_t age_ms = *first_ms >= 0 ? newest_ms - *first_ms : now_ms - log.segment_created_ms;
   if (log.config->cleanup_compact && age_ms > log.config->max_compaction_lag_ms) return true;

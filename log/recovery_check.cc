@@ -103,10 +103,8 @@ class HeaderCheck {
   [[nodiscard]] bool has_unknown_epoch(const protocol::RecordBatchView& batch) const {
     return has_checkpoint_ && batch.partition_leader_epoch() > latest_;
   }
-  // Whether the batch lies in the gap before the previous one, whose base offset must then be too high.
-  [[nodiscard]] bool refutes_gap(const protocol::RecordBatchView& batch) const {
-    return last_gap_ && batch.base_offset() > last_gap_->from && batch.base_offset() < last_gap_->to;
-  }
+  // If an intact batch does not fit after a batch that follows a gap, the base offset of either may be corrupt.
+  [[nodiscard]] bool follows_gap() const { return last_gap_.has_value(); }
   void accept(const BatchInfo& batch, Offset expected) {
     last_gap_.reset();
     if (gaps_) gaps_->to = batch.next_offset();
@@ -149,7 +147,7 @@ std::expected<Found, LogError> check_segment(LogState& log, Segment& segment, Of
       const auto valid = batch.validate();
       const bool flushed = batch.last_offset() < recovery_point;
       good = batch.base_offset() >= next && batch.last_offset_delta() >= 0 && segment.fits(batch.last_offset());
-      if (valid && headers.refutes_gap(batch)) return Found::broken;
+      if (valid && !good && headers.follows_gap()) return Found::broken;
       const bool has_bad_epoch = headers.has_unknown_epoch(batch);
       if (good && (!valid || has_bad_epoch)) {
         good = flushed;

@@ -265,13 +265,27 @@ bool restore_segment(Log& log, const ScrubFinding& finding, const BatchSource& s
 bool needs_whole_log(const Log& log, const ScrubFinding& finding) {
   // A read error may pass.
   return is_still_stored(log.state(), finding) && !finding.is_read_error &&
-         (may_be_compacted(log.state()) || finding.flaw.kind == FlawKind::offsets_missing);
+         (may_be_compacted(log.state()) || finding.flaw.kind == FlawKind::offsets_missing ||
+          finding.flaw.from < log.log_start_offset());
 }
 
 std::optional<Damage> damage_blocking_appends(const Log& log) {
   const LogState& state = log.state();
   if ((!state.needs_replay && state.blocked_truncation == no_offset) || !state.usable()) return std::nullopt;
   return Damage{.kind = DamageKind::corrupt_batch, .from = state.segments.front()->base_offset(), .to = state.log_end};
+}
+
+std::optional<Damage> damage_hiding_log_start(Log& log) {
+  LogState& state = log.state();
+  const Offset start = state.log_start;
+  const std::uint64_t truncations = state.truncations;
+  if (!state.usable() || state.truncating || start == state.log_end) return std::nullopt;
+  const std::shared_ptr<Segment> segment = state.segment_of(start);
+  if (segment == nullptr || segment->base_offset() == start) return std::nullopt;
+  const auto found = segment->find(start);
+  if (found || found.error().code != LogError::corrupt_message) return std::nullopt;
+  if (state.log_start != start || state.truncations != truncations || state.segment_of(start) != segment) return std::nullopt;
+  return Damage{.kind = DamageKind::corrupt_batch, .from = segment->base_offset(), .to = start + 1};
 }
 
 bool is_in_active_segment(const Log& log, const ScrubFinding& finding) {

@@ -46,11 +46,14 @@ using BatchSource = std::function<std::optional<ByteBuffer>(Offset from)>;
 [[nodiscard]] bool restore_segment(Log& log, const ScrubFinding& finding, const BatchSource& source);
 
 // Whether the finding still applies, and only a copy of the whole log can repair it: replicas store a compacted range
-// differently, and a missing segment has lost its transaction index.
+// differently, a missing segment has lost its transaction index, and no peer serves batches below the log start.
 [[nodiscard]] bool needs_whole_log(const Log& log, const ScrubFinding& finding);
 
 // The log's range, if a truncation has met a corrupt batch and the log still accepts no records.
 [[nodiscard]] std::optional<Damage> damage_blocking_appends(const Log& log);
+
+// Corruption that fails a read of the first record. A scrub does not report it if it lies below the log start. May wait.
+[[nodiscard]] std::optional<Damage> damage_hiding_log_start(Log& log);
 
 [[nodiscard]] bool is_in_active_segment(const Log& log, const ScrubFinding& finding);
 // The base offset of the next segment, or else the log end.

@@ -116,10 +116,13 @@ void Scrubber::scrub_all() {
     const log::RelinkResult relinked = log::relink_segments(*log);
     findings_.add(relinked.found);
     repairs_.add(relinked.restored);
+    const std::uint64_t findings_before = findings_.value;
     log::scrub_log(*log, {.on_read = [this](std::uint64_t bytes) { pace(bytes); },
                           .on_finding = [&](const log::ScrubFinding& finding) { repair(*log, finding); }});
     // The corrupt batch may lie below the log start here or on the peers, where no repair reaches it.
     if (const auto blocking = log::damage_blocking_appends(*log)) on_unrepairable_(*log, *blocking);
+    if (findings_.value != findings_before) continue;
+    if (const auto hiding = log::damage_hiding_log_start(*log)) on_unrepairable_(*log, *hiding);
   }
 }
 
@@ -168,7 +171,7 @@ bool Scrubber::repair(log::Log& log, const log::ScrubFinding& finding) {
 bool Scrubber::has_intact_range(NodeId peer, const log::Log& log, const log::SegmentFlaw& flaw) {
   const std::shared_ptr<client::Connection> connection = connect(peer);
   if (connection == nullptr) return false;
-  for (Offset next = flaw.from; next < flaw.to;) {
+  for (Offset next = std::max(flaw.from, log.log_start_offset()); next < flaw.to;) {
     const auto records = fetch_from_peer(*connection, log, next, copy_piece_bytes);
     if (!records) return false;
     const Offset before = next;
@@ -213,7 +216,8 @@ std::optional<ByteBuffer> Scrubber::fetch_copy(client::Connection& peer, const l
   ByteBuffer copy;
   Offset next = flaw.from;
   while (copy.size() < wanted) {
-    const auto records = fetch_from_peer(peer, log, next, wanted - copy.size());
+    // The peer serves no offset below the log start, but the whole batch that contains it.
+    const auto records = fetch_from_peer(peer, log, std::max(next, log.log_start_offset()), wanted - copy.size());
     if (!records) return std::nullopt;
     protocol::BatchCursor cursor{*records};
     protocol::RecordBatchView batch;

@@ -93,7 +93,9 @@ class SegmentSwap {
       const bool is_inner_snapshot = name->suffix == snapshot_suffix && name->base != cleaned_->base_offset();
       if (!is_inner_snapshot && !is_segment_suffix(name->suffix)) continue;
       const std::string path = log_.path + "/" + entry.name;
-      std::string deleted = path + std::string{deleted_suffix};
+      // With the usual name, a start would take a loss of the new segment for an unfinished deletion.
+      const bool has_successor = name->suffix == log_suffix && name->base == cleaned_->base_offset();
+      std::string deleted = path + (has_successor ? ".old" : "") + std::string{deleted_suffix};
       if (auto renamed = log_.world.rename(path, deleted); !renamed) return renamed;
       log_.dir->delete_later({std::move(deleted)}, log_.config->file_delete_delay_ms);
     }

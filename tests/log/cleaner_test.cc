@@ -2,6 +2,7 @@
 
 #include "log/cleaner/pause.h"
 #include "log/cleaner/plan.h"
+#include "log/damage.h"
 #include "log/headroom.h"
 #include "log/log_move.h"
 #include "runtime/events.h"
@@ -49,6 +50,18 @@ TEST_F(CleanerTest, IndexesOfAPassCountAgainstTheDedupeBuffer) {
     const std::uint64_t budget = offset_map_budget(plan_cleaning(log.state()).value(), 8 * mib);
     EXPECT_LE(budget + (batches * (OffsetIndex::entry_bytes + TimeIndex::entry_bytes)), small_budget);
   });
+}
+
+TEST_F(CleanerTest, StartFindsACleanedSegmentLostWhileTheOldOneAwaitsDeletion) {
+  config_.file_delete_delay_ms = 60'000;
+  with_table(
+      [&](Log& log) {
+        put_two_versions(log);
+        EXPECT_TRUE(clean());
+      },
+      End::crash);
+  disk_.erase(path(segment_file_name(Offset{0}, log_suffix)));
+  with_table([&](Log& log) { EXPECT_EQ(damage_of(log).value_or(Damage{}).kind, DamageKind::start_missing); });
 }
 
 TEST_F(CleanerTest, ReadsALargeBatchInChunks) {

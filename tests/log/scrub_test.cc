@@ -392,17 +392,56 @@ TEST_F(ScrubTest, GapAtTheEndIsFoundAfterAStopThatPrecedesItsCheck) {
   });
 }
 
-TEST_F(ScrubTest, TruncationAtACorruptBaseOffsetLeavesNoHole) {
-  with_log(fill);
+TEST_F(ScrubTest, TruncationAfterACorruptBaseOffsetKeepsTheBatchForItsRepair) {
   for (const std::int64_t batch : {1, 0}) {
+    disk_ = {};
+    with_log(fill);
     with_log([&](Log& log) {
       const std::int64_t base = 6 * batch;
       disk_.file(segment(base))->cached[(static_cast<std::size_t>(batch) * batch_bytes_) + 6] ^= 1U;
       const Offset intact_end{base + (2 * batch)};
-      EXPECT_EQ(log.truncate_to(intact_end + 2), intact_end);
-      EXPECT_EQ(log.log_end_offset(), intact_end);
+      EXPECT_EQ(log.truncate_to(intact_end + 2), std::unexpected(LogError::corrupt_message));
+      EXPECT_EQ(log.log_end_offset(), intact_end + 2);
+      const std::vector<ScrubFinding> findings = scrub(log);
+      ASSERT_EQ(findings.size(), 1U);
+      EXPECT_EQ(findings[0].flaw.from, intact_end);
     });
   }
+}
+
+TEST_F(ScrubTest, IntactBatchThatDoesNotFitAfterAGapIsNoTornWrite) {
+  config_.cleanup_compact = true;
+  with_log(fill, End::crash);
+  ByteBuffer& stored = disk_.file(segment(12))->cached;
+  stored[batch_bytes_ + 7] ^= 1U;
+  stored[(2 * batch_bytes_) + 1] ^= 1U;
+  boot([&](LogManager& manager) { EXPECT_TRUE(damage_of(*manager.find(orders)).has_value()); });
+}
+
+TEST_F(ScrubTest, UnparsableFirstBatchOfTheActiveSegmentDoesNotStopAppends) {
+  config_.index_interval_bytes = 0;  // so that the start reads only the last batch
+  with_log(fill);
+  disk_.file(segment(12))->cached[8] ^= 1U;
+  with_log([&](Log& log) {
+    EXPECT_TRUE(append(log, {.records = 2}, AppendOrigin::client, 3).has_value());
+    EXPECT_EQ(scrub(log).size(), 1U);
+  });
+}
+
+TEST_F(ScrubTest, CorruptionThatReachesBelowTheLogStartCallsForAReplacement) {
+  with_log(fill);
+  with_log([&](Log& log) {
+    ASSERT_TRUE(log.delete_records_before(Offset{9}).has_value());
+    EXPECT_EQ(damage_hiding_log_start(log), std::nullopt);
+    ByteBuffer& stored = disk_.file(segment(6))->cached;
+    stored[16] ^= 1U;
+    EXPECT_TRUE(scrub(log).empty());
+    EXPECT_EQ(damage_hiding_log_start(log), (Damage{.kind = DamageKind::corrupt_batch, .from = Offset{6}, .to = Offset{10}}));
+    stored[batch_bytes_ + 16] ^= 1U;
+    const std::vector<ScrubFinding> findings = scrub(log);
+    ASSERT_EQ(findings.size(), 1U);
+    EXPECT_TRUE(needs_whole_log(log, findings[0]));
+  });
 }
 
 TEST_F(ScrubTest, IndexesOfADeletedSegmentAreNoDamage) {

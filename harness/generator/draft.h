@@ -51,6 +51,8 @@ struct Draft {
   bool calm = false;
   // In some calm scenarios, faults only stop servers. No request is then delayed for long, and no disk loses data.
   bool only_stops = false;
+  // A delayed request matters only if it arrives in a later transaction. Such a scenario is long, and its senders retry early.
+  bool has_late_requests = false;
   bool damages_storage = false;  // faults corrupt or remove data, so topics have at least three replicas
   bool producer_ids_expire = false;
   bool followers_wait_for_bytes = false;  // replica.fetch.min.bytes is set

@@ -64,6 +64,8 @@ void sample_time_scale(Draft& draft, const Choices& choices) {
   draft.only_stops = draft.calm && choices.percent("only stops", 45);
   draft.producer_ids_expire = draft.only_stops && choices.percent("producer ids expire", 50);
   draft.duration = draft.unit * choices.scaled("duration", draft.calm ? 10 : 5, draft.mode == Mode::migration ? 30 : 16);
+  draft.has_late_requests = draft.focus == Focus::transactions && !draft.calm && choices.percent("late requests", 35);
+  if (draft.has_late_requests) draft.duration = draft.unit * choices.between("long duration", 25, 40);
   const Duration heal = seconds{40} + draft.unit * 40;
   draft.run.time("duration", draft.duration).time("heal", heal);
   // A fault may find no target, or have no effect.

@@ -55,21 +55,25 @@ Topic sample_transaction_topic(const Draft& draft, std::string name, const Choic
   return topic;
 }
 
+// The request timeout of clients and brokers in a scenario with late requests.
+Duration early_retry_timeout(const Draft& draft) { return draft.unit; }
+
 Table sample_transactional_clients(Draft& draft, const std::string& topic, const Choices& choices) {
   draft.topics.push_back(sample_transaction_topic(draft, topic, choices.in("topic")));
   const std::string name = topic + "-writers";
   Table clients;
   clients.word("transactions", topic).word("name", name).number("clients", choices.one_of("clients", {1, 2, 2, 3}));
   clients.word("rate", std::to_string(choices.scaled("rate", 2, 6)) + "/" + time_text(draft.unit));
-  clients.time("transaction_timeout", draft.timeout(choices, "transaction timeout", 100, 600));
-  const Duration request_timeout = draft.timeout(choices, "request timeout", 80, 300);
+  const bool is_late = draft.has_late_requests;
+  clients.time("transaction_timeout", draft.timeout(choices, "transaction timeout", is_late ? 250 : 100, 600));
+  const Duration request_timeout = is_late ? early_retry_timeout(draft) : draft.timeout(choices, "request timeout", 80, 300);
   const Duration delivery_timeout =
       draft.producer_ids_expire ? draft.share(300) : draft.timer(choices, "delivery timeout", 300, 1500);
   // Without a retry, a delayed Produce is no duplicate, and arrives after its transaction was aborted (KAFKA-14402).
   clients.time("request_timeout", request_timeout)
       .time("delivery_timeout", choices.percent("no retry", 30) ? request_timeout : delivery_timeout);
   clients.word("record_size", "uniform(40, 200)").number("batch_size", choices.scaled("batch size", 64, 1024));
-  if (choices.percent("old client", 20)) clients.word("transaction_protocol", "old");
+  if (choices.percent("old client", is_late ? 5 : 20)) clients.word("transaction_protocol", "old");
   if (choices.percent("works", 45)) clients.word("work", "exponential(" + time_text(draft.timer(choices, "work", 5, 80)) + ")");
   const auto maybe = [&](std::string_view key, std::int64_t percent, std::int64_t low, std::int64_t high) {
     if (choices.in(key).percent("present", percent)) clients.word(key, std::to_string(choices.scaled(key, low, high)) + "%");
@@ -77,7 +81,7 @@ Table sample_transactional_clients(Draft& draft, const std::string& topic, const
   maybe("abort", 85, 10, 50);
   maybe("abandon", 45, 3, 15);
   maybe("zombie", 55, 3, 20);
-  maybe("hold", 70, 50, 100);
+  maybe("hold", is_late ? 100 : 70, 50, 100);
   if (choices.percent("lingers", 25)) clients.time("linger", draft.timer(choices, "linger", 1, 20));
   if (choices.percent("compresses", 15))
     clients.word("compression", choices.one_of("codec", {"gzip", "snappy", "lz4", "zstd"}));
@@ -119,20 +123,34 @@ void add_pipeline(Draft& draft, const Choices& choices) {
 }
 
 // A request that outlasts its sender's timeout arrives after the retry, and often in a later transaction.
-void add_delayed_requests(Draft& draft, bool has_version_2, const Choices& choices) {
-  if (draft.calm || !choices.percent("present", 55)) return;
-  // Under the old protocol, a late marker ends the producer's next transaction, in Kafka too.
-  const bool from_brokers = has_version_2 && draft.brokers > 1 && choices.percent("from brokers", 35);
+void add_request_delay(Draft& draft, std::string_view senders, std::string_view api, const Choices& choices) {
+  const bool is_late = draft.has_late_requests;
   Table delay;
-  delay.word("node", from_brokers ? "all.brokers" : "all.clients");
-  delay.word("api", from_brokers ? choices.one_of("broker API", {"WriteTxnMarkers", "WriteTxnMarkers", "AddPartitionsToTxn"})
-                                 : choices.one_of("API", {"any", "EndTxn", "EndTxn", "Produce", "Produce", "InitProducerId",
-                                                          "AddPartitionsToTxn", "TxnOffsetCommit"}));
-  delay.word("rate", std::to_string(choices.scaled("rate", 5, 30)) + "%").time("by", draft.timer(choices, "by", 100, 600));
-  delay.time("for", draft.duration * choices.between("for", 20, 60) / 100);
+  delay.word("node", "all." + std::string{senders}).word("api", api);
+  delay.word("rate", std::to_string(choices.scaled("rate", is_late && api != "any" ? 15 : 5, 30)) + "%");
+  delay.time("by", is_late ? early_retry_timeout(draft) * choices.between("by", 120, 200) / 100
+                           : draft.timer(choices, "by", 100, 600));
+  delay.time("for", draft.duration * (is_late ? 90 : choices.between("for", 20, 60)) / 100);
   Table fault;
-  fault.word("name", "delayed-requests").time("at", draft.duration * choices.between("at", 5, 40) / 100);
+  fault.word("name", "delayed-requests-of-" + std::string{senders});
+  fault.time("at", draft.duration * choices.between("at", 5, is_late ? 10 : 40) / 100);
   draft.faults.push_back(fault.table("request_delay", delay));
+}
+
+void add_delayed_requests(Draft& draft, bool has_version_2, const Choices& choices) {
+  if (draft.calm || !(draft.has_late_requests || choices.percent("present", 40))) return;
+  // Under the old protocol, a late marker ends the producer's next transaction, in Kafka too.
+  if (has_version_2 && draft.brokers > 1 && choices.percent("from brokers", 50)) {
+    if (draft.has_late_requests) draft.config.millis("request.timeout.ms", early_retry_timeout(draft));
+    const std::string_view api =
+        choices.one_of("broker API", {"WriteTxnMarkers", "WriteTxnMarkers", "WriteTxnMarkers", "AddPartitionsToTxn"});
+    add_request_delay(draft, "brokers", api, choices.in("brokers"));
+    if (!choices.percent("also from clients", 40)) return;
+  }
+  // Under version 2, clients send no AddPartitionsToTxn.
+  const std::string_view api = choices.one_of("API", {"any", "EndTxn", "EndTxn", "Produce", "Produce", "InitProducerId",
+                                                      "TxnOffsetCommit", has_version_2 ? "EndTxn" : "AddPartitionsToTxn"});
+  add_request_delay(draft, "clients", api, choices);
 }
 
 }  // namespace

@@ -14,15 +14,16 @@ FIXTURES = Path(__file__).resolve().parent / "fixtures"
 # microseconds, and counts. A node now has one core and four threads for blocking calls, as on Linux, and a ZooKeeper-mode broker
 # reads its dynamic settings before it serves, and syncs with ZooKeeper before it reads the config of a new topic.
 # ApiVersions responses list more APIs, and a new KRaft cluster writes a record for transaction.version.
+# A KRaft node reads the file flushed-offset at startup, and a voter with peers syncs it after each metadata flush.
 CHANGES = {
-    "own/failed.toml@1#b2371be9": {"end": -160, "findings": -41, "counts": {"records_acked": 51, "records_read": 54}},
-    "own/inconclusive.toml@1#e4917a86": {"end": 188, "counts": {"batches_acked": 109}},
-    "own/passed.toml@1#9f9316cf": {"end": 188, "counts": {"batches_acked": 109}},
-    "dense/dedicated_controllers@1#e66d50ae": {"end": 177},
+    "own/failed.toml@1#b2371be9": {"end": -156, "findings": -36, "counts": {"records_acked": 51, "records_read": 50}},
+    "own/inconclusive.toml@1#e4917a86": {"end": 159, "counts": {"batches_acked": 109}},
+    "own/passed.toml@1#9f9316cf": {"end": 159, "counts": {"batches_acked": 109}},
+    "dense/dedicated_controllers@1#e66d50ae": {"end": 2129},
     "dense/ensemble@1#427c6240": {"end": 4},
-    "dense/group@1#c38e2994": {"end": 465},
-    "dense/one_node@1#3feb40c5": {"end": 158},
-    "dense/three_nodes@1#3d686361": {"end": -2},
+    "dense/group@1#c38e2994": {"end": 1354},
+    "dense/one_node@1#3feb40c5": {"end": 165},
+    "dense/three_nodes@1#3d686361": {"end": 1300},
     "dense/zookeeper_mode@1#d69d0073": {"end": 644, "faults": 505},
 }
 

@@ -158,6 +158,7 @@ class ProducerClient final : public client::DeliveryListener {
 
   // Only the permitted loss of the last acknowledged batch explains it, or its deletion before a change of leader.
   void sequence_lost(PartitionIndex index, const client::Error& error) {
+    if (run_.quiet.had_injected_error(node_.node, error.code)) return;
     const auto at = static_cast<std::size_t>(index.value());
     const PartitionHistory& history = run_.checks.history().partition(partitions_[at]);
     const auto [sent, offset] = last_acknowledged_[at];

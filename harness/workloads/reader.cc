@@ -38,12 +38,8 @@ void Reader::moved(const client::TopicPartition& partition) {
   if (meter_ != nullptr && position) meter_->seeked(partition, position->value(), run_.now());
 }
 
-bool Reader::got_injected(protocol::ErrorCode code) const {
-  return node_ != nullptr && run_.quiet.had_injected_error(node_->node, code);
-}
-
 void Reader::thrown_out(const client::TopicPartition& partition) {
-  if (got_injected(protocol::ErrorCode::offset_out_of_range)) return moved(partition);
+  if (!sweep_ && run_.quiet.had_injected_error(node_->node, protocol::ErrorCode::offset_out_of_range)) return moved(partition);
   Watched& watched = watched_.at(partition);
   const auto start = consumer_.position(partition);
   if (start) run_.impact->saw_log_start(watched.id, start->value());
@@ -62,7 +58,6 @@ void Reader::met_corruption(const client::TopicPartition& partition) {
   const Watched& watched = watched_.at(partition);
   const PartitionHistory& history = run_.checks.history().partition(watched.id);
   const bool explained = run_.quiet.had_data_destroyed() || run_.quiet.had_disk_errors() ||
-                         got_injected(protocol::ErrorCode::corrupt_message) ||
                          (!sweep_ && history.excused(watched.session.begun, INT64_MAX - 1));
   run_.checks.service().responses->expect(explained, run_.now(), [&] {
     return fmt::format("a consumer received a corrupt batch of {}, but no fault has corrupted a disk", history.name());

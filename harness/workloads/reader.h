@@ -43,7 +43,6 @@ class Reader {
     ReadSession session;
     std::uint64_t seen = 0;
   };
-  [[nodiscard]] bool got_injected(protocol::ErrorCode code) const;
   void observe_run(std::span<const client::ConsumedRecord> records);
 
   RunContext& run_;

@@ -96,6 +96,7 @@ class TableClient final : public client::DeliveryListener {
 
   // Compaction keeps a producer's state, so only a permitted loss or retention explains it.
   void sequence_lost(PartitionIndex index, const client::Error& error) {
+    if (run_.quiet.had_injected_error(node_.node, error.code)) return;
     const auto at = static_cast<std::size_t>(index.value());
     const PartitionHistory& history = run_.checks.history().partition(partitions_[at]);
     const auto [sent, offset] = last_acknowledged_[at];

@@ -119,7 +119,12 @@ class TransactionClient final : public client::RebalanceListener {
     options.consumer.isolation = client::IsolationLevel::read_committed;
     options.consumer.request_timeout = std::max<Duration>(plan_->request_timeout, 2 * options.consumer.fetch_wait_max);
     options.consumer.poll_records_max = std::min(poll_records_, static_cast<std::size_t>(group.poll_records));
-    options.consumer.on_error = [run = run_](const client::Error& error) { run->impact->error("consumer", error); };
+    options.consumer.on_error = [this](const client::Error& error) {
+      run_->impact->error("consumer", error);
+      if (error.code == protocol::ErrorCode::offset_out_of_range && run_->quiet.had_injected_error(node_->node, error.code))
+        was_misled_ = true;
+    };
+    was_misled_ = false;
     options.group = group.name;
     options.protocol = group.protocol == "consumer" ? client::GroupProtocol::consumer : client::GroupProtocol::classic;
     if (group.protocol == "cooperative") options.assignors = {client::Assignor::cooperative_sticky};
@@ -136,6 +141,7 @@ class TransactionClient final : public client::RebalanceListener {
     const auto polled = consumer.poll(world_->now() + transaction_client_tick);
     // Without a generation, the coordinator would accept the offsets of a member that has lost its partitions.
     if (!polled || (!polled->empty() && consumer.membership().generation <= 0)) return std::nullopt;
+    if (was_misled_) return std::nullopt;
     ReadPositions unknown;
     report_committed(*run_, *polled, unknown, false);
     TransactionContent content;
@@ -301,6 +307,7 @@ class TransactionClient final : public client::RebalanceListener {
   std::uint32_t renames_ = 0;
   std::int32_t generation_ = -1;
   Instant given_at_{};
+  bool was_misled_ = false;  // an injected OFFSET_OUT_OF_RANGE has reset the consumer to input that is already processed
   std::unique_ptr<TransactionInstance> instance_;
   std::unique_ptr<TransactionInstance> successor_;
   std::optional<client::GroupConsumer> consumer_;

@@ -4,10 +4,12 @@ source_root = meson.project_source_root()
 data_dir = 'share/squall'
 
 foreach suite : ['benchmarks', 'broker', 'compaction', 'compare', 'dense', 'examples', 'grey', 'groups', 'incidents', 'migration', 'quorum',
-    'replication', 'transactions', 'zookeeper', 'zookeeper_mode']
+    'replication', 'requests', 'transactions', 'zookeeper', 'zookeeper_mode']
   install_subdir(source_root / 'scenarios' / suite, install_dir: data_dir / 'scenarios')
 endforeach
 install_subdir(source_root / 'tools/schedulers', install_dir: data_dir)
+install_subdir(source_root / 'examples', install_dir: get_option('datadir') / 'doc/squall',
+  exclude_directories: ['junit/target', 'pytest/__pycache__', 'pytest/.pytest_cache'])
 install_subdir(source_root / 'docs', install_dir: get_option('datadir') / 'doc/squall')
 install_data(source_root / 'README.md', install_dir: get_option('datadir') / 'doc/squall')
 

@@ -7,6 +7,7 @@
 namespace squall::scenarios {
 
 class ActiveRun;
+class ServeExtension;
 
 // ---- control_commands.cc: these change the run ----
 [[nodiscard]] HttpReply inject_on_request(ActiveRun& run, JsonView fault);
@@ -14,6 +15,6 @@ class ActiveRun;
 
 // ---- control_queries.cc: these change nothing ----
 [[nodiscard]] Json cluster_state_json(ActiveRun& run);
-[[nodiscard]] Json impact_so_far_json(ActiveRun& run);
+[[nodiscard]] Json impact_so_far_json(ActiveRun& run, ServeExtension& application);
 
 }  // namespace squall::scenarios

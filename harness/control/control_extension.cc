@@ -29,7 +29,7 @@ HttpReply invalid_json_reply(const JsonError& error) {
 }
 
 // A bundle stores each command as its path, a space and its body. A reply crosses the channel as its status, then its body.
-HttpReply route_control_call(ControlChannel& channel, const HttpCall& call) {
+HttpReply route_control_call(ControlChannel& channel, ServeExtension& application, const HttpCall& call) {
   const auto* const route = std::ranges::find(control_routes, call.path, &ControlRoute::path);
   if (route == control_routes.end()) {
     return http_error(404, "no such path; use POST /inject, /heal or /stop, or GET /state or /impact");
@@ -37,8 +37,9 @@ HttpReply route_control_call(ControlChannel& channel, const HttpCall& call) {
   if (route->method != call.method) return http_error(405, fmt::format("{} needs the method {}", route->path, route->method));
   const auto ended = [] { return http_error(503, "the cluster is no longer served"); };
   if (call.method == "GET") {
-    const auto read = call.path == "/state" ? cluster_state_json : impact_so_far_json;
-    const auto reply = channel.query([read](ActiveRun& run) { return read(run).dump(); });
+    const auto reply = channel.query([&](ActiveRun& run) {
+      return (call.path == "/state" ? cluster_state_json(run) : impact_so_far_json(run, application)).dump();
+    });
     return reply ? HttpReply{.body = *reply} : ended();
   }
   const auto body = Json::parse(call.body.empty() ? "{}" : call.body, control_json_limits);
@@ -53,9 +54,12 @@ HttpReply route_control_call(ControlChannel& channel, const HttpCall& call) {
 
 class ControlExtension final : public ServeExtension {
  public:
+  explicit ControlExtension(ServeExtension& application) : application_{application} {}
+
   std::expected<std::vector<ServeVariable>, std::string> open(ControlChannel& channel) override {
     server_ = std::make_unique<LoopbackHttpServer>();
-    const auto url = server_->start([&channel](const HttpCall& call) { return route_control_call(channel, call); });
+    const auto url =
+        server_->start([this, &channel](const HttpCall& call) { return route_control_call(channel, application_, call); });
     if (!url) return std::unexpected(url.error());
     return std::vector<ServeVariable>{{control_url_variable, *url}};
   }
@@ -71,11 +75,14 @@ class ControlExtension final : public ServeExtension {
   }
 
  private:
+  ServeExtension& application_;
   std::unique_ptr<LoopbackHttpServer> server_;
 };
 
 }  // namespace
 
-std::unique_ptr<ServeExtension> make_control_extension() { return std::make_unique<ControlExtension>(); }
+std::unique_ptr<ServeExtension> make_control_extension(ServeExtension& application) {
+  return std::make_unique<ControlExtension>(application);
+}
 
 }  // namespace squall::scenarios

@@ -10,6 +10,7 @@ namespace squall::scenarios {
 // The environment variable that holds the API's URL.
 inline constexpr const char* control_url_variable = "SQUALL_CONTROL";
 
-[[nodiscard]] std::unique_ptr<ServeExtension> make_control_extension();
+// The report of `application` becomes part of each reply to GET /impact. It must be valid after each `ImpactMeter::so_far`.
+[[nodiscard]] std::unique_ptr<ServeExtension> make_control_extension(ServeExtension& application);
 
 }  // namespace squall::scenarios

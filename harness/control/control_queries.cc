@@ -7,6 +7,7 @@
 #include "harness/control/control_commands.h"
 #include "harness/impact/meter.h"
 #include "harness/runner/active_run.h"
+#include "harness/serve/extension.h"
 #include "raft/metadata/metadata_image.h"
 #include "reports/run/impact_report.h"
 #include "reports/run/json.h"
@@ -107,13 +108,13 @@ Json cluster_state_json(ActiveRun& run) {
                        {"clients", state_clients_json(context)}});
 }
 
-Json impact_so_far_json(ActiveRun& run) {
+Json impact_so_far_json(ActiveRun& run, ServeExtension& application) {
   const RunContext& context = run.context;
   const Json impact = impact_json(context.impact->so_far());
   Json reply = Json::object({{"at_s", seconds_json(context.now())}});
   // The other figures of a report are known only at the end of the run.
-  for (const std::string_view key : {"records_acked", "records_lost", "records_duplicated", "records_failed", "outage_s",
-                                     "read_outage_s", "errors", "application"}) {
+  for (const std::string_view key :
+       {"records_acked", "records_lost", "records_duplicated", "records_failed", "outage_s", "read_outage_s", "errors"}) {
     if (impact[key].exists()) reply.add(key, impact[key]);
   }
   reply.add("faults", Json::array(context.target.fault_statistics().entries(), [](const FaultEntry& fault) {
@@ -122,6 +123,8 @@ Json impact_so_far_json(ActiveRun& run) {
                                    {"at_s", seconds_json(fault.injected_at)},
                                    {"effects", fault.effects}});
             }));
+  const ExtensionReport findings = application.report();
+  reply.add({{"application", findings.json}, {"application_text", findings.text}});
   return reply;
 }
 

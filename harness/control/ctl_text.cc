@@ -57,7 +57,7 @@ std::string ctl_impact_text(JsonView impact) {
   std::string text = fmt::format("at {:.3f} s\n", impact["at_s"].real().value_or(0));
   if (impact["records_acked"].integer() != 0 || impact["records_failed"].integer() != 0) {
     text +=
-        fmt::format("workloads  {} records acknowledged, {} lost, {} duplicated, {} failed; longest write outage {:.3f} s\n",
+        fmt::format("records    {} acknowledged, {} lost, {} duplicated, {} failed; longest write outage {:.3f} s\n",
                     ctl_cell(impact["records_acked"]), ctl_cell(impact["records_lost"]), ctl_cell(impact["records_duplicated"]),
                     ctl_cell(impact["records_failed"]), impact["outage_s"].real().value_or(0));
   }
@@ -65,7 +65,7 @@ std::string ctl_impact_text(JsonView impact) {
     text += fmt::format("fault      {} on {} at {:.3f} s; operations affected: {}\n", ctl_cell(fault["kind"]),
                         ctl_cell(fault["target"]), fault["at_s"].real().value_or(0), ctl_cell(fault["effects"]));
   }
-  return text;
+  return text + std::string{impact["application_text"].string().value_or("")};
 }
 
 }  // namespace

@@ -15,7 +15,9 @@ std::optional<CompactionTimes> compaction_times(const Plan& plan, std::string_vi
     });
   };
   const bool is_known = topic.starts_with("__") || std::ranges::count(plan.topics, topic, &TopicPlan::name) > 0;
-  if (!is_known || std::ranges::any_of(plan.faults, changes_times)) return std::nullopt;
+  if (!is_known || (!topic.starts_with("__") && plan.is_outside_topic(topic)) ||
+      std::ranges::any_of(plan.faults, changes_times))
+    return std::nullopt;
   const auto setting = [&](const std::string& key, std::int64_t otherwise) {
     return parse_quantity(plan.topic_value(topic, key, "log.cleaner." + key).value_or(""), Unit::count).value_or(otherwise);
   };
@@ -45,6 +47,7 @@ void start_invariant_checks(RunContext& run) {
   };
   const auto deletable_below = [&run, changes_retention](std::string_view topic, std::int32_t partition) {
     const PartitionHistory* const history = run.checks.history().find(topic, partition);
+    if (!topic.starts_with("__") && run.plan.is_outside_topic(topic)) return std::optional<Offset>{};
     const bool is_known = history != nullptr && std::ranges::none_of(run.plan.faults, changes_retention);
     return is_known ? std::optional{Offset{history->deletable_below()}} : std::nullopt;
   };

@@ -44,6 +44,7 @@ bool create_topic(RunContext& run, client::Admin& admin, const TopicPlan& topic,
     if (is_final(outcome.code)) refused = true;
     return false;
   }
+  if (run.plan.is_outside_topic(topic.name)) return true;  // the application may delete or widen it
   // After the heal, an existing topic may have been widened.
   outcome.done() ? run.checks.metadata().created(topic.name, topic.partitions)
                  : run.checks.metadata().widened(topic.name, topic.partitions);
@@ -267,7 +268,7 @@ void sweep_partitions(RunContext& run, runtime::World& world, Instant deadline) 
   }
   if (listed) {
     for (const TopicPlan& topic : run.plan.topics) {
-      if (run.plan.is_outside_topic(topic.name)) continue;  // the application may delete or widen it
+      if (run.plan.is_outside_topic(topic.name)) continue;
       const auto found = std::ranges::find(*listed, topic.name, &client::TopicInfo::name);
       std::optional<std::int32_t> partitions;
       if (found != listed->end()) partitions = static_cast<std::int32_t>(found->partitions.size());

@@ -48,3 +48,4 @@ foreach measure : ['rate', 'memory', 'offsets']
 endforeach
 benchmark('incidents', python, args: [files('incidents.py'), '--runs', '1', '--kafka', meson.project_build_root() / 'kafka/4.4.0'],
   suite: 'kafka', timeout: 3600, depends: [squall_broker, squall], env: {'SQUALL_BUILD': meson.project_build_root()})
+benchmark('serve', python, args: [files('serve_pace.py'), squall], timeout: 300)

@@ -251,6 +251,21 @@ TEST_F(ChecksTest, OneChangedByteIsCaught) {
   EXPECT_THAT(broken(), ElementsAre("bytes_intact"));
 }
 
+TEST_F(ChecksTest, AnOutsideRecordMayLieBetweenAcknowledgedRecordsButNotReplaceOne) {
+  checks.history().allow_outside_records();
+  const auto outside = [this](std::int64_t offset) {
+    ObservedRecord observed{.offset = offset, .timestamp_ms = 5, .tag = {}};
+    checks.identify(partition, as_bytes("from an application"), observed);
+    return observed;
+  };
+  send(2);
+  ack(1, 1, 3);
+  read({outside(0), outside(2)}, reader);
+  EXPECT_THAT(broken(), IsEmpty());
+  read({outside(3)}, reader);
+  EXPECT_THAT(broken(), ElementsAre("acknowledged_survive"));
+}
+
 TEST_F(ChecksTest, WhateverADiskHasLostNobodyIsServedWrongBytes) {
   send(1);
   history().excuse(0, end_of_time);

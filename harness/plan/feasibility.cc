@@ -138,7 +138,7 @@ std::optional<LanguageError> find_impossible_setting(const Scenario& scenario, c
                                                      std::span<const broker::BrokerConfig> configs) {
   if (configs.empty()) return {};
   for (const TopicSpec& topic : scenario.topics) {
-    if (plan.is_table(topic.name)) continue;
+    if (plan.is_table(topic.name) || plan.is_outside_topic(topic.name)) continue;
     const auto writes_unique_keys = [&](const WorkloadPlan& one) {
       return one.kind == WorkloadKind::transactions && one.topic == topic.name;
     };

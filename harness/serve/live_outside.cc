@@ -24,6 +24,9 @@ namespace {
 constexpr Duration command_stop_grace = std::chrono::seconds{5};
 // The last requests of a command that has exited may still be in a socket.
 constexpr Duration command_drain = std::chrono::milliseconds{50};
+// A simulation that is behind catches up before it takes more input, for at most this long. Otherwise a client that sends as
+// fast as it can would keep virtual time, and with it all faults and timeouts, almost still.
+constexpr Duration poll_interval_max = std::chrono::milliseconds{100};
 constexpr Duration lag_warning_interval = std::chrono::seconds{10};
 constexpr std::size_t distinct_warnings_max = 20;
 
@@ -144,9 +147,13 @@ Instant LiveOutside::wait(Instant now, Instant limit) {
                                  "a slower cluster; reduce the load or free a CPU core",
                                  serve_seconds(pacer_.slipped())));
   }
+  if (const auto listening = ports_.follow(*cluster_); !listening) warn(listening.error());
   while (inputs_.empty()) {
-    poll_host(std::max(Duration{}, limit - pacer_.virtual_time(Clock::now())));
+    const Duration ahead = limit - pacer_.virtual_time(Clock::now());
+    if (ahead <= Duration{} && Clock::now() < last_poll_ + poll_interval_max) break;
+    poll_host(std::max(Duration{}, ahead));
     const Clock::time_point host = Clock::now();
+    last_poll_ = host;
     check_limits(host);
     const Instant at = std::clamp(pacer_.virtual_time(host), now + Duration{1}, limit);
     for (Input& input : inputs_) input.at = at;
@@ -157,7 +164,6 @@ Instant LiveOutside::wait(Instant now, Instant limit) {
 }
 
 void LiveOutside::poll_host(Duration timeout) {
-  if (const auto listening = ports_.follow(*cluster_); !listening) warn(listening.error());
   polled_ = {{signals_.get(), POLLIN, 0}, {control_.descriptor(), POLLIN, 0}};
   ports_.watch(*cluster_, polled_);
   const auto seconds = std::chrono::floor<std::chrono::seconds>(timeout);

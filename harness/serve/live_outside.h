@@ -89,6 +89,7 @@ class LiveOutside final : public Outside {
   bool stop_taken_ = false;
 
   Clock::time_point ready_at_;
+  Clock::time_point last_poll_;
   Clock::time_point next_memory_check_;
   Clock::time_point next_lag_warning_;
   std::optional<Clock::time_point> stop_at_;

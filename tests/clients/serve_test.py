@@ -175,9 +175,9 @@ class ServeTest(ServeCase):
         self.assertEqual(self.connect(1, api_versions(b"victim")).recv(100), b"")
         self.stop_and_replay()
 
-    def test_records_without_acks_arrive_although_the_client_closes_at_once(self):
-        self.start(CLUSTER + ORDERS)
-        subprocess.run(["kcat", "-b", self.bootstrap, "-P", "-t", "orders", "-X", "acks=0"], input=b"a\nb\n", check=True, timeout=120)
+    def test_records_without_acks_reach_a_compacted_topic_although_the_client_closes_at_once(self):
+        self.start(CLUSTER + ORDERS.replace("min.insync.replicas = 2", 'cleanup.policy = "compact"'))
+        subprocess.run(["kcat", "-b", self.bootstrap, "-P", "-t", "orders", "-K:", "-X", "acks=0"], input=b"1:a\n2:b\n", check=True, timeout=120)
         self.assertEqual(self.consume("orders", 2), [b"a", b"b"])
         self.stop()
 

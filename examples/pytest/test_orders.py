@@ -1,0 +1,74 @@
+"""Tests an order service against faults. Run: pytest examples/pytest"""
+
+import time
+
+import pytest
+from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition  # type: ignore[import]
+from conftest import Cluster
+
+
+class OrderService:
+    """Stands for your application."""
+
+    def __init__(self, bootstrap_servers: str) -> None:
+        self._producer = Producer({"bootstrap.servers": bootstrap_servers, "client.id": "orders", "enable.idempotence": True})
+
+    def place(self, order: str) -> None:
+        """Returns when the order is stored."""
+        errors: list[KafkaError | None] = []
+        self._producer.produce("orders", order, on_delivery=lambda error, _: errors.append(error))
+        self._producer.flush(60)
+        if errors != [None]:
+            raise RuntimeError(f"order {order} was not stored: {errors}")
+
+
+def stored_orders(kafka: Cluster) -> list[str]:
+    consumer = Consumer({"bootstrap.servers": kafka.bootstrap_servers, "client.id": "test", "group.id": "test",
+                         "enable.auto.commit": False, "enable.partition.eof": True, "fetch.wait.max.ms": 10})
+    consumer.assign([TopicPartition("orders", 0, 0)])
+    orders: list[str] = []
+    deadline = time.monotonic() + 60
+    try:
+        while time.monotonic() < deadline:
+            message = consumer.poll(1)
+            if message is None:
+                continue
+            if message.error() is None:
+                orders.append(message.value().decode())
+            elif message.error().code() == KafkaError._PARTITION_EOF:  # noqa: SLF001
+                return orders
+    finally:
+        consumer.close()
+    pytest.fail("the end of the topic was not reached")
+
+
+def test_orders_survive_a_restart_of_the_leader(kafka: Cluster) -> None:
+    service = OrderService(kafka.bootstrap_servers)
+    service.place("1")
+    old_leader = kafka.state()["partitions"][0]["leader"]
+    fault = kafka.inject(restart={"node": "leader(orders/0)", "for": "10m"})
+    while kafka.state()["partitions"][0]["leader"] == old_leader:
+        time.sleep(0.05)
+    service.place("2")
+    kafka.heal(fault["name"])
+    assert stored_orders(kafka) == ["1", "2"]
+
+
+def test_a_lost_response_does_not_duplicate_an_order(kafka: Cluster) -> None:
+    service = OrderService(kafka.bootstrap_servers)
+    kafka.inject(response_drop={"client_id": "orders", "api": "Produce", "nth": 2})
+    for order in "123":
+        service.place(order)
+    impact = kafka.impact()
+    assert impact["faults"][0]["effects"] == 1
+    assert impact["application"]["findings"] == []
+    assert stored_orders(kafka) == ["1", "2", "3"]
+
+
+def test_a_rejected_order_is_reported(kafka: Cluster) -> None:
+    service = OrderService(kafka.bootstrap_servers)
+    kafka.inject(request_error={"api": "Produce", "error": "MESSAGE_TOO_LARGE"})
+    with pytest.raises(RuntimeError, match="MSG_SIZE_TOO_LARGE"):
+        service.place("1")
+    service.place("2")
+    assert stored_orders(kafka) == ["2"]

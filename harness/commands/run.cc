@@ -148,6 +148,7 @@ class Session {
     const double wall = stopwatch.seconds();
     watch_asserts(nullptr);
     progress_.clear();
+    if (!result && target_.is_real()) return std::unexpected(scenarios::target_error_text(result.error()));
     if (!result) return std::unexpected(result.error().to_string());
     return timed(std::move(*result), wall);
   }

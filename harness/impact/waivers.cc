@@ -122,7 +122,10 @@ void waive_for_servers(RunContext& run, std::vector<Waiver>& into) {
     if (!names.empty()) into.push_back({std::move(checks), fmt::format("{}", fmt::join(names, ", ")), std::move(reason)});
   };
   waive(run.atlas.unlocated_damage(), {"replicas_equal", "log_matching", "recovers"}, "a fault corrupted the disk");
-  waive(run.atlas.forgetful_servers(), {"committed_never_truncated"}, "a power cut or wipe may shorten the local metadata log");
+  if (run.target.inspector() != nullptr) {
+    waive(run.atlas.forgetful_servers(), {"committed_never_truncated"},
+          "a power cut or wipe may shorten the local metadata log");
+  }
   if (!run.atlas.beyond_repair().empty()) {
     into.push_back({{"replicas_equal", "recovers"},
                     fmt::format("{}", fmt::join(run.atlas.beyond_repair(), ", ")),

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "harness/plan/real_run_id.h"
 #include "harness/plan/server_config.h"
 #include "harness/runner/capabilities.h"
@@ -171,8 +172,15 @@ std::expected<RunResult, LanguageError> run_scenario_on(const TargetChoice& targ
   runtime::LinuxWorld world{{.seed = options.seed, .helper_threads = 1}};
   world.run([&] { result = run_on_processes(world, target, scenario, options, *host); });
   if (!result && !target.keep_directory.empty())
-    result.error().message += "\nthe logs and data are in " + host->directory->path();
+    result.error().message += "\nthe logs and data are in " + printable(host->directory->path());
   return result;
+}
+
+std::string target_error_text(LanguageError error) {
+  const std::size_t first_line = std::min(error.message.find('\n'), error.message.size());
+  const std::string rest = error.message.substr(first_line);
+  error.message.resize(first_line);
+  return error.to_string() + rest;
 }
 
 }  // namespace squall::scenarios

@@ -38,4 +38,7 @@ struct TargetChoice {
 [[nodiscard]] std::expected<RunResult, LanguageError> run_scenario_on(const TargetChoice& target, const Scenario& scenario,
                                                                       const RunOptions& options);
 
+// Like `LanguageError::to_string`, but the lines after the first are kept whole. They are printable.
+[[nodiscard]] std::string target_error_text(LanguageError error);
+
 }  // namespace squall::scenarios

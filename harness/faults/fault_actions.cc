@@ -69,6 +69,14 @@ bool delays_flushes(FaultKind kind, bool on_kafka_server) {
   return kind == disk_stall || kind == disk_slow || kind == disk_limit || kind == disk_hang || kind == disk_delay;
 }
 
+// A placeholder stands for outside clients that have yet to connect. Only faults on links and requests apply to it.
+std::vector<NodeIndex> without_placeholders(const RunContext& run, std::vector<NodeIndex> nodes) {
+  for (const auto& client : run.outside_clients) {
+    if (client->finished) std::erase(nodes, client->node);
+  }
+  return nodes;
+}
+
 // Each node with probability 1/2, and at least one.
 std::vector<NodeIndex> random_subset(const std::vector<NodeIndex>& nodes, Random& random) {
   std::vector<NodeIndex> subset;
@@ -108,7 +116,7 @@ FaultScheduler::Injected FaultScheduler::inject(const FaultSpec& spec, Random& r
     return injected;
   }
   if (!spec.from) {
-    std::vector<NodeIndex> nodes = roles_.select(*spec.node, random, firing_.node);
+    std::vector<NodeIndex> nodes = without_placeholders(run_, roles_.select(*spec.node, random, firing_.node));
     if (spec.kind == FaultKind::swizzle) nodes = random_subset(nodes, random);
     for (const NodeIndex node : nodes) inject_on_node(spec, node, random, injected);
     return injected;
@@ -241,7 +249,7 @@ void FaultScheduler::go_down(const FaultSpec& spec, NodeIndex node, Random& rand
 }
 
 void FaultScheduler::storm(const FaultSpec& spec, Random& random, Injected& into) {
-  const std::vector<NodeIndex> struck = roles_.select(*spec.node, random, firing_.node);
+  const std::vector<NodeIndex> struck = without_placeholders(run_, roles_.select(*spec.node, random, firing_.node));
   const auto rounds = static_cast<std::int64_t>(sample_count(spec, "rounds", random));
   if (struck.empty()) return;
   const FaultId fault =

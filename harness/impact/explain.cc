@@ -145,6 +145,7 @@ std::string list_variants(std::vector<std::string_view> words) {
   }
   for (const char mark : std::string_view{",:;)"}) {
     if (!std::ranges::all_of(words, [mark](std::string_view word) { return word.ends_with(mark); })) continue;
+    if (mark == ')' && words.front().contains('(')) continue;  // it is part of a name such as client(app)
     closing.insert(closing.begin(), mark);
     for (std::string_view& word : words) word.remove_suffix(1);
   }

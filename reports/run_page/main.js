@@ -50,7 +50,7 @@ function replaySection(run, seed, bundleText) {
   const words = run.scenario.split("/").pop().replace(/\.toml$/, "").slice(0, 60).match(/\w+/g) ?? ["run"];
   const file = `${words.join("-")}-${seed}.bundle.json`;
   const href = URL.createObjectURL(new Blob([bundleText], {type: "application/json"}));
-  const commands = run.verdict === "failed" ? ["replay", "shrink"] : ["replay"];
+  const commands = run.verdict === "failed" && !run.outside_clients ? ["replay", "shrink"] : ["replay"];
   return section("replay", "Replay", make("div", {class: "card"},
     make("p", {}, make("a", {href, download: file}, "Download the bundle"), " to repeat this run on any machine:"),
     make("pre", {class: "code", id: "commands"}, commands.map(command => `squall ${command} ${file}`).join("\n")),

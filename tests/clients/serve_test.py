@@ -2,6 +2,7 @@
 """Real clients on `squall serve`: addresses, faults, selectors, checks, and the replay of each session."""
 
 import contextlib
+import random
 import socket
 import struct
 import subprocess
@@ -152,7 +153,9 @@ class ServeTest(ServeCase):
             self.assertTrue(is_answered(self.connect(broker, api_versions(name)), 60), (broker, name))
         self.assertEqual([is_answered(connection, 0.1) for connection in silent], [False] * 4)
         self.stop()
-        self.assertIn("a fault names client(misspelt), but no client used that client.id", self.squall(0, "replay", "b.json").stdout)
+        report = self.squall(0, "replay", "b.json", "--brief").stdout
+        self.assertIn("a fault names client(misspelt), but no client used that client.id", report)
+        self.assertIn("broker-3 and [client(app), clients(*)] partitioned", report)
 
     def test_a_request_is_answered_when_an_inherited_partition_ends(self):
         self.start(CLUSTER + fault('partition = { from = "all.clients", to = "broker.1", for = "1s" }') + "[expect]\nfaults_min = 0\n")
@@ -180,6 +183,28 @@ class ServeTest(ServeCase):
         subprocess.run(["kcat", "-b", self.bootstrap, "-P", "-t", "orders", "-K:", "-X", "acks=0"], input=b"1:a\n2:b\n", check=True, timeout=120)
         self.assertEqual(self.consume("orders", 2), [b"a", b"b"])
         self.stop()
+
+    def test_more_data_than_the_buffers_hold_arrives_whole_and_is_replayed(self):
+        self.start('title = "served"\n[cluster]\nconfig = { offsets.topic.num.partitions = 1, group.initial.rebalance.delay.ms = 0 }\n')
+        source = random.Random(1)
+        values = [source.randbytes(900_000) for _ in range(15)]
+        producer = Producer(self.settings("writer", enable_idempotence=True))
+        for value in values:
+            producer.produce("large", value)
+        self.assertEqual(producer.flush(120), 0)
+        self.assertTrue(self.consume("large", len(values)) == values)
+        self.stop_and_replay()
+        self.assertGreater((self.folder / "b.json").stat().st_size, 16 << 20)  # the limit of other bundles
+
+    def test_a_client_is_slowed_down_while_its_requests_cannot_leave(self):
+        self.start(CLUSTER + fault('partition = { from = "client(flood)", to = "broker.1", for = "1h" }') + "[expect]\nfaults_min = 0\n")
+        connection = self.connect(1)
+        connection.settimeout(0.5)
+        request = framed(api_versions(b"flood")[4:] + bytes(1 << 18))
+        with self.assertRaises(TimeoutError):
+            for _ in range(400):
+                connection.sendall(request)
+        self.assertLess(sum(client["request_bytes"] for client in self.stop()["outside_clients"]), 2 << 20)
 
     def test_bad_requests_close_only_their_own_connection(self):
         self.start(CLUSTER)

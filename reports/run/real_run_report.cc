@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <vector>
 
 #include "base/text.h"
@@ -40,6 +41,15 @@ std::string real_target_text(const RunResult& result, bool brief) {
   std::vector<std::string> ignored{"the hardware profile", "its link latency"};
   ignored.insert(ignored.end(), real.ignored_settings.begin(), real.ignored_settings.end());
   text += wrapped_target_row("ignored", ignored);
+  // No check knows whether a fault explains such an exit, so even the brief report shows it.
+  const auto is_exit = [](const TimelineEntry& entry) {
+    return entry.kind == EntryKind::event && entry.text.starts_with("fatal error: ");
+  };
+  if (const auto exit = std::ranges::find_if(result.timeline, is_exit); exit != result.timeline.end()) {
+    text +=
+        fmt::format("  server exits   {} not caused by the harness; the first at {} on {}: {}\n",
+                    std::ranges::count_if(result.timeline, is_exit), show_time(exit->at), exit->node, printable(exit->text));
+  }
   if (!real.kept_directory.empty()) text += fmt::format("  logs and data  {}\n", printable(real.kept_directory));
   return text + "\n";
 }

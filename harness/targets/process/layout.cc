@@ -43,6 +43,7 @@ runtime::Endpoint ClusterLayout::resolve(const runtime::Endpoint& endpoint) cons
 }
 
 NodeProperties ClusterLayout::localize(NodeProperties properties, const NodeLayout& node) const {
+  properties.erase("squall.metrics.port");  // the servers cannot share one
   for (auto& [key, value] : properties) {
     if (key == "log.dirs" || key == "log.dir" || key == "metadata.log.dir") {
       value = paths_below(node.data_directory(), value);

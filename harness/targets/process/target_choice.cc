@@ -1,8 +1,10 @@
 #include "harness/targets/process/target_choice.h"
 
 #include <fmt/format.h>
+#include <sys/resource.h>
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -35,6 +37,10 @@ std::vector<std::string> settings_ignored_by_real_targets(const ClusterSpec& clu
   if (cluster.disk_size) keys.emplace_back("cluster.disk_size");
   if (cluster.page_cache) keys.emplace_back("cluster.page_cache");
   if (cluster.clock_skew) keys.emplace_back("cluster.clock_skew");
+  const auto is_metrics_port = [](const auto& entry) { return entry.first == "squall.metrics.port"; };
+  const auto sets_it = [&](const ConfigEntries* entries) { return std::ranges::any_of(*entries, is_metrics_port); };
+  if (std::ranges::any_of(std::array{&cluster.config, &cluster.broker_config, &cluster.controller_config}, sets_it))
+    keys.emplace_back("squall.metrics.port");
   return keys;
 }
 
@@ -65,7 +71,16 @@ std::expected<void, std::string> assign_addresses(HostResources& host) {
   return {};
 }
 
+// All clients share the harness's descriptors.
+void raise_harness_descriptor_limit() {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  limit.rlim_cur = limit.rlim_max;
+  (void)setrlimit(RLIMIT_NOFILE, &limit);
+}
+
 std::expected<HostResources, std::string> acquire_host(const TargetChoice& target, const Plan& plan, std::uint64_t seed) {
+  raise_harness_descriptor_limit();
   HostResources host;
   auto directory = RunDirectory::create(target.keep_directory, fmt::format("squall-seed{}", seed));
   if (!directory) return std::unexpected(directory.error());

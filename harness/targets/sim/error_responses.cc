@@ -21,6 +21,7 @@
 #include "protocol/messages/describe_producers.h"
 #include "protocol/messages/describe_topic_partitions.h"
 #include "protocol/messages/describe_transactions.h"
+#include "protocol/messages/elect_leaders.h"
 #include "protocol/messages/end_txn.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/find_coordinator.h"
@@ -205,6 +206,23 @@ void fill(const protocol::AlterReplicaLogDirsRequest& request, protocol::AlterRe
   }
 }
 
+void fill(const protocol::DescribeLogDirsRequest& /*request*/, protocol::DescribeLogDirsResponse& response, Injected error) {
+  constexpr std::int16_t first_with_top_level_error = 3;
+  (error.version >= first_with_top_level_error ? response.error_code : response.results.emplace_back().error_code) = error.code;
+}
+
+void fill(const protocol::ElectLeadersRequest& request, protocol::ElectLeadersResponse& response, Injected error) {
+  if (error.version > 0) response.error_code = error.code;
+  if (!request.topic_partitions) return;
+  for (const auto& topic : *request.topic_partitions) {
+    auto& results = add_topic(topic, response.replica_election_results).partition_result;
+    for (const std::int32_t index : topic.partitions) {
+      results.emplace_back().partition_id = index;
+      results.back().error_code = error.code;
+    }
+  }
+}
+
 void fill(const protocol::DescribeProducersRequest& request, protocol::DescribeProducersResponse& response, Injected error) {
   for (const auto& topic : request.topics) {
     auto& results = add_topic(topic, response.topics).partitions;
@@ -369,6 +387,7 @@ ErrorResponse respond_with_error(broker::RequestContext& context, const broker::
     case alter_replica_log_dirs: return respond<protocol::AlterReplicaLogDirsRequest>(context, code);
     case describe_log_dirs: return respond<protocol::DescribeLogDirsRequest>(context, code);
     case delete_groups: return respond<protocol::DeleteGroupsRequest>(context, code);
+    case elect_leaders: return respond<protocol::ElectLeadersRequest>(context, code);
     case offset_delete: return respond<protocol::OffsetDeleteRequest>(context, code);
     case describe_cluster: return respond<protocol::DescribeClusterRequest>(context, code);
     case describe_producers: return respond<protocol::DescribeProducersRequest>(context, code);

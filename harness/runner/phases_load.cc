@@ -2,6 +2,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include "harness/impact/meter.h"
 #include "harness/runner/phases.h"
@@ -49,6 +53,25 @@ void track_partitions(ActiveRun& run) {
   }
 }
 
+// A real broker creates a topic's logs after it has responded, and a JVM loads its classes during the first requests. Without
+// a first write and read on each leader, every run would begin with an outage.
+void warm_up(ActiveRun& run) {
+  RunContext& context = run.context;
+  std::map<std::pair<std::string, NodeId>, PartitionId> last_by_leader;
+  for (const PartitionId id : context.partitions) {
+    const PartitionHistory& history = context.checks.history().partition(id);
+    const auto partition = context.view().partition(history.topic(), history.partition());
+    if (partition) last_by_leader[{history.topic(), partition->leader}] = id;
+  }
+  std::vector<PartitionId> partitions;
+  for (const auto& [leader, id] : last_by_leader) partitions.push_back(id);
+  if (partitions.empty()) return;
+  run.driver.run_control_task("set-up", set_up_limit(context.plan) / 2,
+                              [&context, partitions](runtime::World& world, Instant deadline) {
+                                probe_partitions(context, world, partitions, deadline, [](const PartitionHistory&, bool) {});
+                              });
+}
+
 void check_event_count(ActiveRun& run, const EventExpectation& expected, std::int64_t count) {
   const std::string_view event = runtime::to_string(expected.event);
   if (count > expected.most) {
@@ -80,6 +103,7 @@ std::expected<void, LanguageError> set_up(ActiveRun& run) {
   }
   track_partitions(run);
   track_transactions(run);
+  if (context.inspector == nullptr && !run.stopped()) warm_up(run);
   context.begun = context.now();
   run.is_set_up = !run.stopped();
   return {};

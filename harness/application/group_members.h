@@ -33,7 +33,7 @@ class GroupMembers {
   [[nodiscard]] std::optional<Duration> calling(const GroupMemberName& name, Instant now);
   // The coordinator responded to that request.
   void answered(const GroupMemberName& name, bool is_unknown, std::optional<Duration> silence, Instant now);
-  // The member sends a commit that is ahead of the last one.
+  // The member sends a commit that differs from the last one.
   void progressed(const GroupMemberName& name, Instant now);
   void leaving(const GroupMemberName& name, const std::optional<std::string>& reason, bool has_backlog,
                TrafficConnectionId connection, Instant now);

@@ -94,20 +94,21 @@ void GroupOffsets::listed(const ClientActivity& client, const NamedPartition& pa
 bool GroupOffsets::committing(const Commit& commit) {
   Progress& progress = progress_of(commit.group, commit.partition);
   Tenure& tenure = progress.tenure;
-  const bool advances = commit.offset > progress.committed;
+  const bool moves = commit.offset != progress.committed;
   // An older transactional producer does not name the member.
-  if (tenure.client == nullptr || (commit.member.empty() && !commit.is_transactional)) return advances;
+  if (tenure.client == nullptr || (commit.member.empty() && !commit.is_transactional)) return moves;
   const bool is_owner = commit.member.empty() || commit.member == tenure.member;
   if (!commit.is_transactional) {  // the records of an aborted transaction are processed again by design
     std::int64_t& processed = is_owner ? tenure.processed : progress.earlier_processed;
     processed = std::max(processed, commit.offset);
   }
-  if (!is_owner || (tenure.ahead && tenure.ahead->offset == commit.offset)) return advances;
+  if (!is_owner || (tenure.ahead && tenure.ahead->offset == commit.offset)) return moves;
   report_ahead(progress, findings_);
   tenure.ahead.reset();
   const std::int64_t end = positions_[tenure.client->id()][commit.partition].end;
-  if (advances && commit.offset > std::max(end, progress.earlier_end)) tenure.ahead = {commit.offset, end, commit.sent};
-  return advances;
+  if (commit.offset > std::max({end, progress.earlier_end, progress.committed}))
+    tenure.ahead = {commit.offset, end, commit.sent};
+  return moves;
 }
 
 void GroupOffsets::committed(const Commit& commit) {

@@ -37,7 +37,7 @@ class GroupOffsets {
   void out_of_range(const ClientActivity& client, const NamedPartition& partition);
   // ListOffsets returned `offset`.
   void listed(const ClientActivity& client, const NamedPartition& partition, std::int64_t offset);
-  // Returns whether the commit is ahead of the last one that succeeded.
+  // Returns whether the commit differs from the last one that succeeded.
   bool committing(const Commit& commit);
   void committed(const Commit& commit);
   void topic_deleted(const std::string& topic);

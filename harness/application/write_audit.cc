@@ -106,10 +106,19 @@ std::int64_t WriteLedger::find_unconfirmed_losses(const FinalLog& log, std::span
   return undecided;
 }
 
+// Whether the copy was acknowledged, but to no attempt of the chain.
+bool WriteLedger::is_stranger(const Stored& copy, const RetryChains::Chain& chain) {
+  return copy.is_acked && std::ranges::count(chain.attempts, copy.record->offset.value(), &RetryChains::Attempt::offset) == 0;
+}
+
 // Whether the log has equal records that retries do not account for.
 bool WriteLedger::repeats_content(std::span<const Stored> stored) const {
   std::vector<std::uint64_t> contents;
-  for (const Stored& one : stored) contents.push_back(one.record->content);
+  for (const Stored& one : stored) {
+    const RetryChains::Chain* const chain = by_content_.retried(one.record->content);
+    if (chain != nullptr && is_stranger(one, *chain)) return true;
+    contents.push_back(one.record->content);
+  }
   std::ranges::sort(contents);
   for (auto first = contents.begin(); first != contents.end();) {
     const auto end = std::find_if(first, contents.end(), [&](std::uint64_t one) { return one != *first; });
@@ -131,7 +140,7 @@ std::int64_t WriteLedger::report_duplicates(const std::string& name, std::span<c
   struct Copies {
     const RetryChains::Chain* chain = nullptr;
     std::vector<std::int64_t> offsets{};
-    bool has_stranger = false;  // a copy that was acknowledged to no attempt of the chain
+    bool has_stranger = false;
   };
   std::vector<Copies> all;                                   // in the order of the log
   std::map<const RetryChains::Chain*, std::size_t> indexes;  // only for look-up
@@ -140,9 +149,8 @@ std::int64_t WriteLedger::report_duplicates(const std::string& name, std::span<c
     if (chain == nullptr) continue;
     const auto [index, is_new] = indexes.try_emplace(chain, all.size());
     Copies& copies = is_new ? all.emplace_back(Copies{chain}) : all[index->second];
-    const std::int64_t offset = copies.offsets.emplace_back(one.record->offset.value());
-    if (one.is_acked && std::ranges::count(chain->attempts, offset, &RetryChains::Attempt::offset) == 0)
-      copies.has_stranger = true;
+    copies.offsets.push_back(one.record->offset.value());
+    copies.has_stranger = copies.has_stranger || is_stranger(one, *chain);
   }
   std::int64_t duplicates = 0;
   for (const auto& [chain, offsets, has_stranger] : all) {

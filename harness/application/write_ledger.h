@@ -142,6 +142,7 @@ class WriteLedger {
   // Returns the number of records that retention or compaction leaves undecided.
   std::int64_t find_unconfirmed_losses(const FinalLog& log, std::span<const Stored> stored,
                                        std::vector<WriterLoss>& losses) const;
+  [[nodiscard]] static bool is_stranger(const Stored& copy, const RetryChains::Chain& chain);
   [[nodiscard]] bool repeats_content(std::span<const Stored> stored) const;
   std::int64_t report_duplicates(const std::string& name, std::span<const Stored> stored, FindingLog& findings) const;
   void report_outages(PartitionImpact& partition, Instant now, Impact& impact) const;

@@ -16,6 +16,6 @@ foreach client : [['kcat', 300], ['python_kafka', 120], ['librdkafka', 300], ['k
   test(client[0] == 'cluster' ? 'real cluster' : client[0], python, args: files(client[0] + '_test.py'), suite: 'clients', env: client_environment, timeout: client[1],
     depends: client_programs, is_parallel: client[0] not in needs_quiet_machine)
 endforeach
-foreach name : ['serve', 'serve_command']
+foreach name : ['serve', 'serve_command', 'sample_applications']
   test(name, python, args: files(name + '_test.py'), suite: 'clients', env: client_environment, timeout: 300, depends: [squall])
 endforeach

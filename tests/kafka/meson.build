@@ -6,6 +6,7 @@ kafka_tests = [
   'replacement',
   'properties',
   'reassignment',
+  'served',
   'stored_settings',
   'target',
   'transactions',

@@ -57,6 +57,7 @@ def create_checkout(directory):
     (programs / "squall-broker").write_text(BROKER_WRAPPER)
     (programs / "squall-broker").chmod(0o755)
     (directory / "scenarios").symlink_to(ROOT / "scenarios")
+    (directory / "examples").symlink_to(ROOT / "examples")
     shutil.copytree(ROOT / "tools/lib", directory / "tools/lib")
     shutil.copy(ROOT / "tools/cluster", directory / "tools")
 

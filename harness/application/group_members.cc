@@ -27,13 +27,24 @@ void GroupMembers::joined(const GroupMemberName& name, const ClientActivity& cli
   members_.try_emplace(name, Member{&client, poll_interval, session_timeout, now, now, now}).first->second.heard_at = now;
 }
 
+void GroupMembers::note_silence(Member& member, Instant now) {
+  if (!member.session_timeout) return;
+  member.was_silent = member.was_silent || member.client->undisturbed_for(member.heard_at, now) >= *member.session_timeout;
+}
+
+void GroupMembers::check_silence(const ClientActivity& client, Instant now) {
+  for (auto& [name, member] : members_) {
+    if (member.client == &client) note_silence(member, now);
+  }
+}
+
 std::optional<Duration> GroupMembers::calling(const GroupMemberName& name, Instant now) {
   const auto found = members_.find(name);
   if (found == members_.end()) return std::nullopt;
   Member& member = found->second;
+  note_silence(member, now);
   const Instant since = std::exchange(member.heard_at, now);
-  if (!member.session_timeout || member.client->undisturbed_for(since, now) < *member.session_timeout) return std::nullopt;
-  return now - since;
+  return std::exchange(member.was_silent, false) ? std::optional{now - since} : std::nullopt;
 }
 
 void GroupMembers::answered(const GroupMemberName& name, bool is_unknown, std::optional<Duration> silence, Instant now) {
@@ -41,6 +52,7 @@ void GroupMembers::answered(const GroupMemberName& name, bool is_unknown, std::o
   if (found == members_.end()) return;
   Member& member = found->second;
   member.heard_at = now;
+  member.was_silent = false;
   if (!is_unknown) return;
   if (silence && member.session_timeout) {
     findings_.add(FindingKind::poll_interval_exceeded, member.client->id(), 1, now,

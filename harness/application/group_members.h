@@ -37,6 +37,8 @@ class GroupMembers {
   void progressed(const GroupMemberName& name, Instant now);
   void leaving(const GroupMemberName& name, const std::optional<std::string>& reason, bool has_backlog,
                TrafficConnectionId connection, Instant now);
+  // Call it before anything that disturbs the client, which excuses the silence that follows.
+  void check_silence(const ClientActivity& client, Instant now);
   void disconnected(TrafficConnectionId connection) { departures_.erase(connection); }
 
  private:
@@ -47,6 +49,7 @@ class GroupMembers {
     Instant heard_at{};
     Instant progressed_at{};
     Instant joined_at{};
+    bool was_silent = false;  // for a whole session timeout since `heard_at`
   };
 
   // A member that left while it seemed stuck. If it joins again on the same connection, it did not close.
@@ -56,6 +59,8 @@ class GroupMembers {
     Duration poll_interval{};
     Instant at{};
   };
+
+  static void note_silence(Member& member, Instant now);
 
   FindingLog& findings_;
   std::map<GroupMemberName, Member> members_;

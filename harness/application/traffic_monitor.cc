@@ -99,6 +99,7 @@ void TrafficMonitor::closed(TrafficConnectionId connection, Instant now) {
 
 void TrafficMonitor::disturb(ClientActivity& client, Instant now) {
   transactions_.check_all(now);
+  members_.check_silence(client, now);
   client.disturbed_at = now;
 }
 

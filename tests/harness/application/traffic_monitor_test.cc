@@ -306,6 +306,7 @@ TEST_F(Traffic, ASessionExpiresThroughTheClusterOrThroughTheApplication) {
   EXPECT_EQ(findings(), Names{});
   join();
   now += 7s;
+  metadata();  // comes too late to excuse it
   heartbeat(ErrorCode::unknown_member_id);
   EXPECT_EQ(findings(), Names{"poll_interval_exceeded app 1"});
 }

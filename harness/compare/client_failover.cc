@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "base/assert.h"
 
@@ -47,7 +48,14 @@ void ClientFailoverWatch::acknowledged(Partition& partition, const WriteEvent& e
 void ClientFailoverWatch::injected(Duration at, Duration lasts) {
   injected_ = at;
   last_change_ = fault_.fate == Fate::gone ? at : at + lasts;
-  for (const auto& [name, partition] : partitions_) backlog_ = std::max(backlog_, at - partition.waiting_since.value_or(at));
+  Duration backlog{};
+  std::set<NodeId> leaders;
+  for (const auto& [name, partition] : partitions_) {
+    backlog = std::max(backlog, at - partition.waiting_since.value_or(at));
+    if (partition.leader != no_node) leaders.insert(partition.leader);
+  }
+  if (std::ssize(leaders) < brokers_) not_ready_ = "a broker had acknowledged no write";
+  if (backlog > client_backlog_max) not_ready_ = "a write had waited for " + show_rounded(backlog);
 }
 
 bool ClientFailoverWatch::is_over() const {
@@ -59,15 +67,13 @@ bool ClientFailoverWatch::is_over() const {
 }
 
 bool ClientFailoverWatch::is_overdue() const {
-  return injected_ && (backlog_ > client_backlog_max || now_ > *injected_ + client_recovery_limit);
+  return injected_ && (!not_ready_.empty() || now_ > *injected_ + client_recovery_limit);
 }
 
 std::expected<ClientFailover, std::string> ClientFailoverWatch::measured() const {
   if (!injected_) return std::unexpected("the fault was not injected");
-  if (backlog_ > client_backlog_max) {
-    return std::unexpected(
-        fmt::format("a write had waited for {} before the fault; raise --warm-up, or use fewer partitions or an idle machine",
-                    show_rounded(backlog_)));
+  if (!not_ready_.empty()) {
+    return std::unexpected(not_ready_ + " before the fault; raise --warm-up, or use fewer partitions or an idle machine");
   }
   if (!is_over()) return std::unexpected(fmt::format("the cluster did not recover within {}", show(client_recovery_limit)));
   return ClientFailover{.first_write = first_write_.value_or(Duration{}), .outage = outage_};
@@ -77,7 +83,7 @@ std::expected<ClientFailover, std::string> measure_client_failover(const TargetC
                                                                    std::uint64_t seed) {
   const auto scenario = point.parsed();
   if (!scenario) return std::unexpected(scenario.error());
-  ClientFailoverWatch watch{point.fault};
+  ClientFailoverWatch watch{point.fault, point.brokers};
   bool ended = false;
   RunOptions options;
   options.seed = seed;

@@ -22,7 +22,8 @@ struct ClientFailover {
 // Receives the writes of one idempotent producer, and one fault. All times count from the start of the workloads.
 class ClientFailoverWatch {
  public:
-  explicit ClientFailoverWatch(const ComparedFault& fault) : fault_{fault} {}
+  // Each of the `brokers` leads a partition that the producer writes to.
+  ClientFailoverWatch(const ComparedFault& fault, std::int64_t brokers) : fault_{fault}, brokers_{brokers} {}
 
   void write(const WriteEvent& event);
   void injected(Duration at, Duration lasts);
@@ -43,11 +44,12 @@ class ClientFailoverWatch {
   void acknowledged(Partition& partition, const WriteEvent& event);
 
   ComparedFault fault_;
+  std::int64_t brokers_;
   std::map<std::string, Partition, std::less<>> partitions_;
   Duration now_{};
   std::optional<Duration> injected_;
   Duration last_change_{};  // the end of the fault, or the latest new leader
-  Duration backlog_{};      // the longest wait in progress when the fault was injected
+  std::string not_ready_;   // why the cluster was not healthy when the fault was injected
   std::optional<Duration> first_write_;
   Duration outage_{};
 };

@@ -195,7 +195,8 @@ TEST(FailoverGrid, EveryPointIsAScenario) {
 // A producer whose partitions t/1 and t/2 are led by brokers 1 and 2.
 class WatchedProducer {
  public:
-  explicit WatchedProducer(std::string_view fault) : watch{*std::ranges::find(compared_faults(), fault, &ComparedFault::name)} {
+  explicit WatchedProducer(std::string_view fault, std::int64_t brokers = 2)
+      : watch{*std::ranges::find(compared_faults(), fault, &ComparedFault::name), brokers} {
     write("t/1", 0, 1);
     write("t/2", 0, 2);
   }
@@ -242,7 +243,11 @@ TEST(ClientFailover, AClusterThatWasStillStartingIsNotMeasured) {
   producer.report(WriteEvent::Kind::sent, "t/2", 6'000);
   producer.watch.injected(seconds{10}, seconds{3600});
   EXPECT_TRUE(producer.watch.is_overdue());
-  EXPECT_TRUE(producer.watch.measured().error().contains("--warm-up"));
+  EXPECT_TRUE(producer.watch.measured().error().contains("a write had waited for 4"));
+
+  WatchedProducer third_broker_silent{"broker-loss", 3};
+  third_broker_silent.watch.injected(seconds{10}, seconds{3600});
+  EXPECT_TRUE(third_broker_silent.watch.measured().error().contains("acknowledged no write before the fault; raise --warm-up"));
 }
 
 }  // namespace

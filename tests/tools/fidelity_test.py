@@ -10,7 +10,7 @@ import tempfile
 import unittest
 
 PROGRAM = os.path.abspath(sys.argv.pop(1))
-QUICK = ("--warm-up", "1s", "--seeds", "1..1")
+QUICK = ("--warm-up", "3s", "--seeds", "1..1")
 SHUTDOWN = ("compare", "--planes", "kraft", "--faults", "broker-shutdown", "--partitions", "12", *QUICK)
 SCENARIO = """title = "One slow broker"
 [cluster]
@@ -93,7 +93,7 @@ class CompareTest(Case):
             self.assertAlmostEqual(row["outage"]["median_s"], total, delta=1.5)
 
     def test_real_processes_are_shown_next_to_the_simulator(self):
-        result = self.json(*SHUTDOWN, "--target", "squall", "--page", "page.html")
+        result = self.json(*SHUTDOWN[:-4], "--seeds", "1..1", "--warm-up", "6s", "--target", "squall", "--page", "page.html")
         simulated, real = result["client_times"]
         self.assertEqual((simulated["target"], real["target"], result["runs"]), ("simulator", "squall", 3))
         for measure in ("first_write", "outage"):
@@ -109,15 +109,15 @@ class CompareTest(Case):
 
 
 class CalibrateTest(Case):
-    MEASURE = ("calibrate", "--target", "simulator", "--faults", "broker-shutdown", "--partitions", "12,90", *QUICK)
+    MEASURE = ("calibrate", "--target", "simulator", "--faults", "broker-shutdown", "--partitions", "12,60", *QUICK)
 
     def test_the_fit_recovers_known_costs(self):
         self.write("known.toml", 'hardware = "squall"\ncosts.role_update = "400ms"\ncosts.replica_role = "15ms"\n')
-        self.squall(*self.MEASURE, "--check-partitions", "48", "--profile", "known.toml", "--shared-cores", "2", "--save", "times.json")
+        self.squall(*self.MEASURE, "--check-partitions", "36", "--profile", "known.toml", "--shared-cores", "2", "--save", "times.json")
         fit = self.json("calibrate", "--from", "times.json", "--write", "fitted.toml")
         self.assertAlmostEqual(fit["costs"]["role_update"]["measured_ns"], 400e6, delta=120e6)
         self.assertAlmostEqual(fit["costs"]["replica_role"]["measured_ns"], 15e6, delta=4.5e6)
-        self.assertEqual({one["partitions"]: one["in_fit"] for one in fit["points"]}, {12: True, 48: False, 90: True})
+        self.assertEqual({one["partitions"]: one["in_fit"] for one in fit["points"]}, {12: True, 36: False, 60: True})
         (held_out,) = (one for one in fit["errors"] if not one["in_fit"])
         self.assertGreater(held_out["before"]["median"], 0.7)
         self.assertLess(held_out["fitted"]["median"], 0.25)

@@ -107,7 +107,8 @@ def costs_page(squall: pathlib.Path) -> str:
         by_profile = dict(item.split(" ", 1) for item in entry.details[0].split(", "))
         rows.append([f"`{entry.name}`", entry.help, *(by_profile[profile.name] for profile in profiles)])
     return page("Profiles and costs", "`squall list profiles` and `costs`",
-                "[Failover comparison](compare.md#what-things-cost) explains where the values come from.",
+                "[Failover comparison](compare.md#what-things-cost) explains where the values come from. "
+                "[Calibration](calibration.md) fits a profile to a real cluster.",
                 name_table(["Profile", "Hardware"], profiles),
                 table(["Cost", "Charged for", *(f"`{profile.name}`" for profile in profiles)], rows))
 

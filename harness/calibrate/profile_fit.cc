@@ -27,7 +27,7 @@ bool is_used_in_fit(const Measurements& measurements, const ClientTimes& row) {
 }
 
 std::expected<Grid, std::string> grid_of_rows(const Measurements& measurements, std::span<const ClientTimes> rows) {
-  Grid grid{.points = {}, .seeds = {1, 1}};
+  Grid grid{.points = {}, .seeds = {1, 3}};
   CompareArguments arguments;
   arguments.targets = {std::string{reports::simulator_label}};
   arguments.warm_up = measurements.warm_up;

@@ -20,7 +20,8 @@ struct FittedProfile {
   reports::FitReport report;
 };
 
-// `base` supplies the costs that are not fitted. Each point is simulated with as many seeds as the most often measured one.
+// `base` supplies the costs that are not fitted. Each point is simulated with as many seeds as the most often measured one, and
+// at least three.
 [[nodiscard]] std::expected<FittedProfile, std::string> fit_profile(const Measurements& measurements,
                                                                     const scenarios::ClusterSpec& base, std::size_t jobs);
 

@@ -109,7 +109,7 @@ class CompareTest(Case):
 
 
 class CalibrateTest(Case):
-    MEASURE = ("calibrate", "--target", "simulator", "--faults", "broker-shutdown", "--partitions", "12,60", *QUICK)
+    MEASURE = ("calibrate", "--target", "simulator", "--faults", "broker-shutdown", "--partitions", "12,60", "--warm-up", "3s")
 
     def test_the_fit_recovers_known_costs(self):
         self.write("known.toml", 'hardware = "squall"\ncosts.role_update = "400ms"\ncosts.replica_role = "15ms"\n')
@@ -121,7 +121,7 @@ class CalibrateTest(Case):
         (held_out,) = (one for one in fit["errors"] if not one["in_fit"])
         self.assertGreater(held_out["before"]["median"], 0.7)
         self.assertLess(held_out["fitted"]["median"], 0.25)
-        again = self.json(*SHUTDOWN, "--target", "simulator", "--profile", "fitted.toml")
+        again = self.json(*SHUTDOWN[:-2], "--target", "simulator", "--profile", "fitted.toml")
         self.assertEqual(again["shared_cores"], 2)
         self.assertEqual(again["client_times"][0]["outage"]["median_s"], fit["points"][0]["outage"]["fitted_s"])
 

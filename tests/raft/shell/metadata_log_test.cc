@@ -445,7 +445,8 @@ TEST_F(MetadataLogTest, ADiskThatFailsIsToldWithTheFileAndTheRemedy) {
         ASSERT_FALSE(appended.has_value());
         EXPECT_THAT(appended.error(), HasSubstr("cannot append to the metadata log: storage error"));
         EXPECT_TRUE(reports_disk_failure(stored.error()));
-        EXPECT_TRUE(reports_disk_failure(log.flush().error_or("")));
+        const auto flushed = log.flush();
+        EXPECT_TRUE(!flushed && reports_disk_failure(flushed.error()));
         EXPECT_FALSE(log.write_part(at(10, 1), 0, bytes).has_value());
       },
       End::crash);

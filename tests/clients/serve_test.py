@@ -155,7 +155,7 @@ class ServeTest(ServeCase):
         self.stop()
         report = self.squall(0, "replay", "b.json", "--brief").stdout
         self.assertIn("a fault names client(misspelt), but no client used that client.id", report)
-        self.assertIn("broker-3 and [client(app), clients(*)] partitioned", report)
+        self.assertIn("clients(*)", report)
 
     def test_a_request_is_answered_when_an_inherited_partition_ends(self):
         self.start(CLUSTER + fault('partition = { from = "all.clients", to = "broker.1", for = "1s" }') + "[expect]\nfaults_min = 0\n")

@@ -9,15 +9,24 @@
 namespace squall::scenarios {
 namespace {
 
-LossCause outside_loss_cause(const Loss& loss, std::int16_t acks, const FinalLog* log) {
-  if (acks == 0) return LossCause::acks0;
-  if (log == nullptr) return acks == 1 ? LossCause::acks1_truncation : LossCause::unexplained;
-  for (const FinalLog::Election& election : log->elections) {
-    if (election.at < loss.first_acked) continue;
-    if (election.unclean) return LossCause::unclean_election;
-    if (acks == 1) break;  // the first election took them
+// Sets the cause, and dates the loss from the election that explains it.
+void attribute_outside_loss(Loss& loss, std::int16_t acks, const FinalLog* log) {
+  if (acks == 0) {
+    loss.cause = LossCause::acks0;
+    return;
   }
-  return acks == 1 && log->is_replicated ? LossCause::acks1_truncation : log->storage_fault;
+  if (acks == 1 && (log == nullptr || log->is_replicated)) {
+    loss.cause = LossCause::acks1_truncation;
+  } else if (log != nullptr) {
+    loss.cause = log->storage_fault;
+  }
+  if (log == nullptr) return;
+  // With acks=1 any election is enough.
+  const auto election = std::ranges::find_if(
+      log->elections, [&](const FinalLog::Election& one) { return one.at >= loss.first_acked && (one.unclean || acks == 1); });
+  if (election == log->elections.end()) return;
+  if (election->unclean) loss.cause = LossCause::unclean_election;
+  loss.at = std::max(loss.at, election->at);
 }
 
 std::string_view setting_for_loss(LossCause cause) {
@@ -190,7 +199,7 @@ void WriteLedger::report(const NamedPartition& name, const FinalLog* log, const 
   std::int64_t undecided = undecided_;
   if (log == nullptr) {
     find_losses(INT64_MAX, {}, INT64_MAX, committed, losses);
-    impact.complete = impact.complete && !needs_log();
+    impact.complete = impact.complete && acked_.empty() && unconfirmed_.empty();
   } else {
     std::vector<Stored> stored;
     for (const LoggedBatch& batch : log->batches) {
@@ -204,7 +213,7 @@ void WriteLedger::report(const NamedPartition& name, const FinalLog* log, const 
   }
   for (auto& [writer, loss] : losses) {
     loss.partition = partition.partition;
-    loss.cause = outside_loss_cause(loss, writers_[writer].acks, log);
+    attribute_outside_loss(loss, writers_[writer].acks, log);
     partition.lost += loss.records;
     findings.add(FindingKind::acknowledged_records_lost, writers_[writer].client->id(), loss.records, loss.first_acked,
                  fmt::format("{}: {} ({})", loss.partition, describe(loss), describe(loss.cause)),

@@ -28,6 +28,12 @@ std::vector<std::string> gates_closed_by(const RunResult& result, const ExpectSp
         fmt::format("only {} of at least {} transactions were committed", counts->committed, expect.committed_min));
   }
   if (plan.workloads.empty() && !plan.outside_clients) closed.emplace_back("the scenario has no workload");
+  // The default of 1 does not apply, because an application need not produce.
+  if (plan.outside_clients && !has(WorkloadKind::produce) && expect.acked_min > 1 &&
+      result.impact.records_acked < expect.acked_min) {
+    closed.push_back(
+        fmt::format("only {} of at least {} records were acknowledged", result.impact.records_acked, expect.acked_min));
+  }
   const auto gate = [&](const std::optional<Value>& wanted, Duration had, std::string_view what) {
     if (!wanted || had >= Duration{wanted->least()}) return;
     closed.push_back(fmt::format("{} was {}, but at least {} is expected", what, show_quantity(had.count(), Unit::duration),

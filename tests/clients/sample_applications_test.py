@@ -6,7 +6,7 @@ import pathlib
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from serve_session import ServeCase
+from serve_session import CLUSTER, ORDERS, ServeCase
 
 EXAMPLES = pathlib.Path(__file__).resolve().parents[2] / "examples" / "applications"
 
@@ -58,6 +58,12 @@ class SampleApplications(ServeCase):
                                ('forbid_findings = "offset_rewind"', "must be a list"),
                                ('allow_findings = ["offset_rewind"]\nforbid_findings = ["offset_rewind"]', "in allow_findings too")]:
             self.assertIn(message, self.serve(2, scenario + lines, *command).stderr)
+
+    def test_a_producer_that_exits_after_acks_0_loses_nothing(self):
+        command = ("--json", "--", "sh", "-c", 'seq 500 | kcat -P -b "$BOOTSTRAP_SERVERS" -t orders -X acks=0 -z snappy')
+        result = json.loads(self.serve(1, CLUSTER + ORDERS + "[expect]\nacked_min = 501", *command).stdout)
+        self.assertEqual((result["application"]["findings"], result["impact"]["complete"]), ([], True))
+        self.assertEqual(result["gates"], ["only 500 of at least 501 records were acknowledged"])
 
 
 if __name__ == "__main__":

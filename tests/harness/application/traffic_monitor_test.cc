@@ -18,7 +18,8 @@ TEST_F(Traffic, RecordsThatTheLogReplacedOrLacksAreLost) {
   EXPECT_EQ(findings(), Names{"acknowledged_records_lost app 3"});
   EXPECT_EQ(describe(report().impact.losses.at(0)), "3 acknowledged records lost at offsets 2-4");
   EXPECT_EQ(report().impact.losses.at(0).cause, LossCause::acks1_truncation);
-  log.elections = {{now, true}};
+  log.elections = {{now + 1s, true}};
+  EXPECT_EQ(report().impact.losses.at(0).at, now + 1s);
   EXPECT_EQ(report().impact.losses.at(0).cause, LossCause::unclean_election);
   EXPECT_FALSE(monitor.report(nullptr, now).impact.complete);
 }

@@ -70,7 +70,8 @@ std::string compaction_remedy(const Plan& plan, std::string_view topic, bool has
 
 // Without compaction a table passes its checks, but tests nothing of the cleaner.
 void add_compaction_notes(const RunContext& run, std::vector<std::string>& notes) {
-  const bool has_cleaned = run.timeline.counts().contains(runtime::EventName::log_cleaned);
+  // Without server events a cleaning cannot be seen.
+  const bool has_cleaned = run.target.inspector() == nullptr || run.timeline.counts().contains(runtime::EventName::log_cleaned);
   std::set<std::string_view> seen;
   for (const WorkloadPlan& workload : run.plan.workloads) {
     if (!workload.table || !seen.insert(workload.topic).second) continue;

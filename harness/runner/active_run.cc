@@ -25,6 +25,7 @@ ActiveRun::ActiveRun(const Scenario& scenario, Target& target, const RunnerOptio
       driver{context, options, [this] { sample(); }},
       faults{context, options.on_fault} {
   context.impact = std::make_shared<ImpactMeter>(context);
+  if (options.apache_kafka) context.checks.history().allow_stale_high_watermarks();
   context.impact->observe_writes(options.on_write);
   if (context.inspector != nullptr && context.plan.has_brokers()) cluster.emplace(context);
   if (context.inspector != nullptr && context.plan.ensemble > 0) ensemble.emplace(context);

@@ -55,6 +55,7 @@ struct RunnerOptions {
   std::function<void()> after_final_read;  // the servers still run
   // If set, it advances the run under faults, instead of a wait for `run.duration`.
   std::function<void(ActiveRun&)> serve;
+  bool apache_kafka = false;  // the servers are not Squall's
   // The process ends after this run: the cluster is not taken apart, and nothing is told of how its nodes stand.
   bool ends_process = false;
   // Is given what ends the run from within, for an assert that failed: the result so far, and in it a finding of

@@ -332,6 +332,15 @@ TEST_F(ChecksTest, ReadingAboveTheHighWatermarkIsCaught) {
   EXPECT_THAT(broken(), ElementsAre("watermarks_monotonic"));
 }
 
+TEST_F(ChecksTest, AStaleHighWatermarkMayTrailTheRecordsButNotGoBack) {
+  checks.history().allow_stale_high_watermarks();
+  send(3);
+  read({record(0, 0), record(1, 1)}, reader, 2, false, 1);
+  EXPECT_THAT(broken(), IsEmpty());
+  read({record(2, 2)}, reader, 2, false, 0);
+  EXPECT_THAT(broken(), ElementsAre("watermarks_monotonic"));
+}
+
 TEST_F(ChecksTest, AnotherTimestampIsCaught) {
   send(1);
   ObservedRecord shifted = record(0, 0);

@@ -226,9 +226,13 @@ class History {
     has_outside_records_ = true;
   }
   [[nodiscard]] bool has_outside_records() const { return has_outside_records_; }
+  // Apache Kafka takes a Fetch response's high watermark before it reads the log, so the records may pass it.
+  void allow_stale_high_watermarks() { has_stale_high_watermarks_ = true; }
+  [[nodiscard]] bool has_stale_high_watermarks() const { return has_stale_high_watermarks_; }
 
  private:
   bool has_outside_records_ = false;
+  bool has_stale_high_watermarks_ = false;
   std::vector<std::unique_ptr<PartitionHistory>> partitions_;  // references to them stay valid
   PartitionMap<std::string, std::optional<PartitionId>> ids_;
   std::map<std::string, PartitionId, std::less<>> groups_;

@@ -20,7 +20,8 @@ class WatermarksMonotonic final : public Check {
         violated(batch.at, fmt::format("the high watermark of {} went back from {} to {}", name(), session.high_watermark,
                                        batch.high_watermark));
       }
-      if (!batch.records.empty() && batch.records.back().offset >= batch.high_watermark) {
+      const bool is_above = !batch.records.empty() && batch.records.back().offset >= batch.high_watermark;
+      if (is_above && !history.has_stale_high_watermarks()) {
         violated(batch.at, fmt::format("offset {} of {} was read, but the high watermark is {}", batch.records.back().offset,
                                        name(), batch.high_watermark));
       }

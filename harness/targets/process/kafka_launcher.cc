@@ -85,6 +85,7 @@ class KafkaLauncher final : public Launcher {
   explicit KafkaLauncher(KafkaInstallation kafka) : kafka_{std::move(kafka)} {}
 
   [[nodiscard]] std::string label() const override { return "kafka-" + kafka_.version; }
+  [[nodiscard]] bool is_apache_kafka() const override { return true; }
 
   [[nodiscard]] std::optional<LanguageError> find_unsupported(const Scenario& scenario, const Plan& plan) const override {
     if (auto missing = find_missing_feature(scenario, plan)) return missing;

@@ -46,6 +46,7 @@ class Launcher {
 
   // For results and reports, such as "squall" or "kafka-4.4.0".
   [[nodiscard]] virtual std::string label() const = 0;
+  [[nodiscard]] virtual bool is_apache_kafka() const { return false; }
   // Rejects a cluster or setting that this software lacks. Called before anything is started.
   [[nodiscard]] virtual std::optional<LanguageError> find_unsupported(const Scenario& scenario, const Plan& plan) const = 0;
   [[nodiscard]] virtual LaunchSteps launch_server(const NodeStart& start) const = 0;

@@ -113,6 +113,7 @@ std::expected<RunResult, LanguageError> run_on_processes(runtime::LinuxWorld& wo
   }
   RunnerOptions options = given;
   options.ends_process = false;
+  options.apache_kafka = choice.launcher->is_apache_kafka();
   ProcessTarget target{{.world = world,
                         .launcher = *choice.launcher,
                         .layout = host.layout,

@@ -18,7 +18,7 @@ class OrderService:
         errors: list[KafkaError | None] = []
         self._producer.produce("orders", order, on_delivery=lambda error, _: errors.append(error))
         self._producer.flush(60)
-        if errors != [None]:
+        if not errors or errors[0] is not None:
             raise RuntimeError(f"order {order} was not stored: {errors}")
 
 
@@ -61,7 +61,7 @@ def test_a_lost_response_does_not_duplicate_an_order(kafka: Cluster) -> None:
         service.place(order)
     impact = kafka.impact()
     assert impact["faults"][0]["effects"] == 1
-    assert impact["application"]["findings"] == []
+    assert impact["records_acked"] == 3
     assert stored_orders(kafka) == ["1", "2", "3"]
 
 

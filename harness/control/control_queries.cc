@@ -99,7 +99,7 @@ Json state_clients_json(const RunContext& run) {
 
 Json cluster_state_json(ActiveRun& run) {
   const RunContext& context = run.context;
-  const auto image = context.newest_image();
+  const auto image = context.newest_image([&](const ServerNode& server) { return context.target.has_process(server.node); });
   return Json::object({{"at_s", seconds_json(context.now())},
                        {"controller", context.has_active_controller() ? Json{context.view().active_controller()} : Json{}},
                        {"nodes", state_nodes_json(context, image.get())},

@@ -19,3 +19,10 @@ endforeach
 foreach name : ['serve', 'serve_command', 'sample_applications']
   test(name, python, args: files(name + '_test.py'), suite: 'clients', env: client_environment, timeout: 300, depends: [squall])
 endforeach
+foreach name : ['control_api', 'request_faults']
+  test(name, python, args: files(name + '_test.py'), suite: 'clients', env: client_environment, timeout: 300, depends: [squall])
+endforeach
+foreach name : ['Pytest', 'Junit']
+  test(name.to_lower() + ' example', python, args: [files('examples_test.py'), name], suite: 'clients', env: client_environment, timeout: 600,
+    depends: [squall])
+endforeach

@@ -66,7 +66,7 @@ class OrdersTest {
     }
     var impact = kafka.impact();
     assertEquals(1, impact.at("/faults/0/effects").asInt());
-    assertEquals("[]", impact.at("/application/findings").toString());
+    assertEquals(3, impact.get("records_acked").asInt());
     assertEquals(List.of("1", "2", "3"), storedOrders());
   }
 

@@ -348,14 +348,7 @@ std::expected<void, LogError> LogState::roll(const std::shared_ptr<Log>& self, O
     --state.snapshots_pending;
     if (state.snapshots_dirty) state.flushed.notify_all();
     if (!has_snapshot) return;
-    if (!state.flush_until(std::min(at, state.log_end))) return;
-    if (!sealed->sealed() || sealed->indexes_durable()) return;
-    if (const auto written = sealed->write_indexes(true); !written) {
-      (void)state.failed(written.error(), "flush index");
-      return;
-    }
-    state.names_dirty = true;  // of the index files
-    sealed->drop_indexes();
+    if (state.flush_until(std::min(at, state.log_end))) state.write_rolled_indexes(*sealed);
   });
   return {};
 }

@@ -1,6 +1,7 @@
 // Flushing: what is durable, and the recovery point that says so.
 #include <algorithm>
 #include <mutex>
+#include <optional>
 
 #include "base/assert.h"
 #include "base/reached.h"
@@ -34,6 +35,14 @@ std::expected<void, LogError> sync_names(LogState& log) {
   return {};
 }
 
+// Recovery rebuilds a missing offset or time index, but it cannot tell that a transaction index is missing. So that one must
+// be durable before the recovery point passes its segment. Does not wait: an index that is not durable is in memory.
+bool has_unsaved_aborts(Segment& segment) {
+  if (!segment.is_closing() || !segment.sealed() || segment.indexes_durable()) return false;
+  const auto index = segment.transactions();
+  return index && !(*index)->entries().empty();
+}
+
 // Syncs every segment that reaches above the recovery point.
 std::expected<void, LogError> flush_round(LogState& log) {
   FlushRound round{log};
@@ -42,7 +51,9 @@ std::expected<void, LogError> flush_round(LogState& log) {
   std::vector<std::shared_ptr<Segment>> segments;
   for (std::size_t i = 0; i < log.segments.size(); ++i) {
     const Offset next = i + 1 < log.segments.size() ? log.segments[i + 1]->base_offset() : end + 1;
-    if (next > log.recovery_point) segments.push_back(log.segments[i]);
+    const bool was_flushed_while_active = next == log.recovery_point && has_unsaved_aborts(*log.segments[i]);
+    if (was_flushed_while_active) reached<"log: a flush writes the transaction index of a rolled segment">();
+    if (next > log.recovery_point || was_flushed_while_active) segments.push_back(log.segments[i]);
   }
   for (const auto& segment : segments) {
     if (segment->sealed()) {
@@ -74,6 +85,20 @@ std::expected<void, LogError> LogState::flush_until(Offset end) {
     if (auto done = flush_round(*this); !done) return done;
   }
   return {};
+}
+
+void LogState::write_rolled_indexes(Segment& segment) {
+  // A flush may write the same files.
+  while (flushing && has_unsaved_aborts(segment)) flushed.wait();
+  if (!segment.sealed() || segment.indexes_durable()) return;
+  std::optional<FlushRound> round;
+  if (has_unsaved_aborts(segment)) round.emplace(*this);
+  if (const auto written = segment.write_indexes(true); !written) {
+    (void)failed(written.error(), "flush index");
+    return;
+  }
+  names_dirty = true;  // of the index files
+  segment.drop_indexes();
 }
 
 std::expected<void, LogError> LogState::write_snapshot(Offset at, ByteView bytes) {

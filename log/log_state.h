@@ -120,6 +120,8 @@ struct LogState {
   std::expected<void, LogError> start_segment(Offset base);                           // writing; becomes the active one
   std::expected<void, LogError> roll(const std::shared_ptr<Log>& self, Offset base);  // writing
   std::expected<void, LogError> flush_until(Offset end);
+  // Makes the indexes of a closing segment durable, unless a flush has. An error takes the directory offline.
+  void write_rolled_indexes(Segment& segment);
   std::expected<void, LogError> write_snapshot(Offset at, ByteView bytes);
   // Recovery does not replay segments below the log start, so the snapshots must be durable before it passes one.
   std::expected<void, LogError> sync_snapshots_below(Offset start);                     // writing

@@ -267,6 +267,25 @@ TEST_F(CleanerTest, CommitMarkerIsDurableBeforeItsRecordsReplaceOthers) {
   });
 }
 
+TEST_F(CleanerTest, TransactionIndexIsDurableBeforeTheRecoveryPointPassesItsSegment) {
+  for (std::int64_t pause_ms = 0; pause_ms < 2; ++pause_ms) {
+    disk_ = {};
+    with_table([&](Log& log) {
+      put(log, "a=aborted", by(1, 0));
+      ASSERT_TRUE(append_marker(log, ProducerId{1}, false).has_value());
+      ASSERT_TRUE(log.flush().has_value());
+      close_segment(log);
+      if (pause_ms > 0) wait_ms(pause_ms);
+      put(log, "b=1");
+      ASSERT_TRUE(log.flush().has_value());
+      const auto& files = disk_.directory(log.path())->durable_files;
+      const auto index = files.find(segment_file_name(Offset{0}, transaction_index_suffix));
+      ASSERT_NE(index, files.end());
+      EXPECT_EQ(index->second->durable.size(), TransactionIndex::entry_bytes);
+    });
+  }
+}
+
 TEST_F(CleanerTest, KeepsAMarkerThatAProducerSnapshotNeeds) {
   with_table([&](Log& log) {
     put(log, "a=aborted", by(1, 0));

@@ -41,6 +41,19 @@ void note_leader(History& history, HighWatermarkMonotonic& high_watermarks, cons
   if (epoch(event) != LeaderEpoch{0}) partition.note_leader(event.at, epoch(event).value());
 }
 
+// The old leader may still commit what the new one had fetched and then lost.
+bool is_unclean_beside_old_leader(const RunContext& run, const runtime::ProductEvent& event) {
+  if (number(event, "unclean") != 1) return false;
+  const auto leads = [&](const ReplicaStatus& replica) {
+    return replica.leads && fmt::format("{}-{}", replica.topic, replica.partition) == event.text("partition");
+  };
+  return std::ranges::any_of(run.servers, [&](const ServerNode& server) {
+    if (server.node == event.node || !run.target.has_process(server.node)) return false;
+    const ServerInspector* const process = run.inspect(server);
+    return process != nullptr && std::ranges::any_of(process->replicas(), leads);
+  });
+}
+
 class ImageView final : public MetadataDurable::NodeView {
  public:
   explicit ImageView(const raft::MetadataImage& image) : image_{image} {}
@@ -75,6 +88,9 @@ void ClusterWatch::event(const runtime::ProductEvent& event) {
     case EventName::log_truncated: return log_truncated(event);
     case EventName::leader_elected:
       note_leader(run_.checks.history(), *checks_.high_watermarks, event);
+      if (is_unclean_beside_old_leader(run_, event)) {
+        checks_.high_watermarks->stale_leader_started(event.text("partition").value_or(""));
+      }
       if (metadata_destroyed()) return;
       return checks_.one_leader->partition_leader(event.text("partition").value_or(""), event.text("topic_id").value_or(""),
                                                   epoch(event), leader(event), event.at);
@@ -278,12 +294,14 @@ struct ClusterWatch::Found {
 void ClusterWatch::compare_files(const std::string& partition, const std::vector<Found>& replicas) {
   const ReplicaStatus& first = replicas.front().standing;
   if (cleaned_.contains(fmt::format("{}-{}", first.topic, first.partition))) {
+    const PartitionHistory* const history = run_.checks.history().find(first.topic, first.partition);
     std::vector<CompactedReplica> contents;
     for (const Found& one : replicas) {
       contents.push_back({.node = one.server->name,
                           .log_start = one.standing.log_start,
                           .high_watermark = one.standing.high_watermark,
-                          .batches = run_.inspector->logged_batches(one.server->node, one.standing.path)});
+                          .batches = run_.inspector->logged_batches(one.server->node, one.standing.path),
+                          .follows_loss = history != nullptr && history->excused_until() != Instant{}});
     }
     // A clock may be ahead by hours.
     const auto times = compaction_times(run_.plan, first.topic);

@@ -18,7 +18,8 @@ class CleaningAudit {
         after_{after},
         limits_{limits},
         table_before_{before, limits.high_watermark},
-        table_after_{after, limits.high_watermark} {
+        // A marker that was appended during the swap must not bring later records into the comparison.
+        table_after_{after, table_before_.stable_end()} {
     for (const LoggedBatch& batch : before) {
       if (batch.producer == no_producer) continue;
       const LoggedBatch*& last = producer_state_[batch.producer];
@@ -164,7 +165,7 @@ void compare_compacted_pair(const CompactedReplica& holder, const CompactedRepli
                                                        theirs.is_superseded(record));
       const bool may_expire = batch.is_control() || record.is_tombstone || record.offset < may_have_missed || lags;
       const bool is_undecided = lags && batch.kind == LoggedBatch::Kind::transactional && record.offset >= own.stable_end();
-      if (is_obsolete || is_undecided || (may_expire && horizon_may_have_passed)) continue;
+      if (is_obsolete || is_undecided || other.follows_loss || (may_expire && horizon_may_have_passed)) continue;
       result.difference =
           fmt::format("{} lacks offset {}, which {} has and no cleaner may remove", other.node, record.offset, holder.node);
       return;

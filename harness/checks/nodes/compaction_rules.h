@@ -39,6 +39,8 @@ struct CompactedReplica {
   Offset log_start;
   Offset high_watermark;
   std::vector<LoggedBatch> batches;
+  // After a permitted loss, the record that replaced an older one in this replica may itself be gone.
+  bool follows_loss = false;
 };
 
 // Replicas are cleaned independently. They must have the same record wherever two have one, and a replica may lack only records

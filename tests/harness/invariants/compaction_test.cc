@@ -113,6 +113,23 @@ TEST_F(CompactionRules, TombstoneGoesAfterItsHorizonAndItsValue) {
   EXPECT_THAT(clean({old_value, with_horizon(tombstone, 5000)}, {old_value}), Optional(HasSubstr("still in the log")));
 }
 
+TEST_F(CompactionRules, ACommitDuringTheSwapDoesNotBringADeletedValueBack) {
+  const LoggedBatch expired = with_horizon(tombstone, 5000);
+  const LoggedBatch data = transactional_at(2, "k");
+  const LoggedBatch commit = transactional_at(10, "commit");
+  EXPECT_EQ(clean({old_value, expired, data}, {data, commit}), std::nullopt);
+  EXPECT_THAT(clean({old_value, expired, data}, {old_value, data, commit}), Optional(HasSubstr("still in the log")));
+}
+
+TEST_F(CompactionRules, AfterALossAReplicaMayLackAValueButNotChangeIt) {
+  std::vector<CompactedReplica> replicas{{"a", Offset{0}, Offset{3}, {old_value, last}}, {"b", Offset{0}, Offset{3}, {last}}};
+  EXPECT_THAT(compare_compacted(replicas, false).difference, Optional(HasSubstr("b lacks offset 0")));
+  replicas[1].follows_loss = true;
+  EXPECT_EQ(compare_compacted(replicas, false).difference, std::nullopt);
+  replicas[1].batches = {value_at(0, "k", "x"), last};
+  EXPECT_THAT(compare_compacted(replicas, false).difference, Optional(HasSubstr("different records")));
+}
+
 TEST_F(CompactionRules, HorizonIsSetOnceAndFollowsTheRetention) {
   EXPECT_EQ(clean({tombstone}, {with_horizon(tombstone, 5100)}), std::nullopt);
   EXPECT_THAT(clean({tombstone}, {with_horizon(tombstone, 5101)}), Optional(HasSubstr("a delete horizon in 101 ms")));

@@ -272,7 +272,7 @@ void ClusterWatch::compare_metadata() {
   for (const ServerNode& server : run_.servers) {
     if (server.absent) continue;
     const Image image = image_of(run_, server);
-    images.push_back({server.name, run_.znodes_decide ? at_no_offset(*image) : image});
+    images.push_back({server.name, run_.znodes_decide ? shared_in_zookeeper_mode(*image) : image});
     run_.checks.metadata().replayed(server.name, ImageView{*images.back().image}, run_.now());
     if (run_.znodes_decide) continue;
     const auto standing = run_.inspect(server)->quorum();

@@ -6,6 +6,7 @@
 
 #include "harness/checks/check_set.h"
 #include "harness/checks/nodes/node_checks.h"
+#include "raft/metadata/image_builder.h"
 
 namespace squall::scenarios {
 namespace {
@@ -468,6 +469,25 @@ TEST_F(ClusterChecksTest, ImagesThatDifferAtOneOffsetAreFound) {
   EXPECT_THAT(broken(), IsEmpty()) << what();
   checks.replayed_equally->compare(std::vector<NodeImage>{{"a", shared(one)}, {"b", shared(other)}}, now);
   EXPECT_THAT(broken(), ElementsAre("replayed_equally"));
+}
+
+TEST_F(ClusterChecksTest, InZooKeeperModeOnlyReplicasKnowOfAReassignment) {
+  const auto known_to_all = [](const std::vector<std::int32_t>& adding, std::int32_t leader_epoch) {
+    protocol::PartitionRecord partition;
+    partition.topic_id = Uuid{1, 1};
+    partition.partition_id = 0;
+    partition.replicas = {1, 2};
+    partition.isr = {1};
+    partition.leader = 1;
+    partition.leader_epoch = leader_epoch;
+    partition.adding_replicas = adding;
+    raft::ImageBuilder builder{raft::MetadataImage{}};
+    EXPECT_TRUE(builder.replay(protocol::TopicRecord{"orders", partition.topic_id}, Offset{0}));
+    EXPECT_TRUE(builder.replay(partition, Offset{1}));
+    return shared_in_zookeeper_mode(*builder.finish(Offset{2}));
+  };
+  EXPECT_EQ(raft::difference(*known_to_all({2}, 5), *known_to_all({}, 5)), std::nullopt);
+  EXPECT_EQ(raft::difference(*known_to_all({2}, 5), *known_to_all({}, 4)), "topics");
 }
 
 TEST_F(ClusterChecksTest, AnImageThatContradictsItselfIsFound) {

@@ -2,7 +2,31 @@
 
 #include <fmt/format.h>
 
+#include "base/assert.h"
+#include "raft/metadata/image_builder.h"
+
 namespace squall::scenarios {
+
+std::shared_ptr<const raft::MetadataImage> shared_in_zookeeper_mode(const raft::MetadataImage& image) {
+  raft::ImageBuilder builder{image};
+  for (const auto& [name, topic] : image.topics) {
+    for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
+      const raft::PartitionImage& partition = topic->partitions[index];
+      if (!partition.is_reassigning() && partition.recovery == raft::LeaderRecovery::recovered) continue;
+      protocol::PartitionRecord record;
+      record.topic_id = topic->id;
+      record.partition_id = static_cast<std::int32_t>(index);
+      record.replicas = partition.replicas.ids();
+      record.isr = partition.in_sync_replicas.ids();
+      record.leader = partition.leader.value();
+      record.leader_epoch = partition.leader_epoch.value();
+      record.partition_epoch = partition.partition_epoch;
+      const bool fits = builder.replay(record, image.end_offset);
+      SQUALL_ASSERT(fits, "the record replaces a partition of the image");
+    }
+  }
+  return builder.finish(no_offset);
+}
 
 void ReplayedEqually::compare(std::span<const NodeImage> images, Instant at) {
   for (std::size_t one = 0; one < images.size(); ++one) {

@@ -15,6 +15,10 @@ struct NodeImage {
   std::shared_ptr<const raft::MetadataImage> image;  // not null
 };
 
+// In ZooKeeper mode, only LeaderAndIsr carries a partition's reassignment and recovery state, so only its replicas can know
+// them. Returns `image` without both, and without its offset, which is not comparable there.
+[[nodiscard]] std::shared_ptr<const raft::MetadataImage> shared_in_zookeeper_mode(const raft::MetadataImage& image);
+
 class ReplayedEqually final : public Check {
  public:
   ReplayedEqually()

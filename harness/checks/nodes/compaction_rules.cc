@@ -82,11 +82,22 @@ class CleaningAudit {
     return check_new_horizon(batch);
   }
 
-  // The horizon is delete.retention.ms after the start of a cleaning, which follows the append.
+  // The largest timestamp from `batch` to the end of the segment that it had before the swap.
+  [[nodiscard]] std::int64_t segment_closed_ms(const LoggedBatch& batch) const {
+    std::int64_t newest_ms = batch.max_timestamp_ms;
+    for (const LoggedBatch& later : before_) {
+      if (later.base <= batch.base) continue;
+      if (later.starts_segment) break;
+      newest_ms = std::max(newest_ms, later.max_timestamp_ms);
+    }
+    return newest_ms;
+  }
+
+  // The horizon is delete.retention.ms after the start of a cleaning, which follows the last append to the segment.
   [[nodiscard]] Violation check_new_horizon(const LoggedBatch& batch) const {
     if (!limits_.now_ms || !batch.delete_horizon_ms) return std::nullopt;
     const std::int64_t started_ms = *batch.delete_horizon_ms - limits_.delete_retention_ms;
-    if (started_ms >= batch.max_timestamp_ms && started_ms <= *limits_.now_ms) return std::nullopt;
+    if (started_ms >= segment_closed_ms(batch) && started_ms <= *limits_.now_ms) return std::nullopt;
     return fmt::format("gives the batch at offset {} a delete horizon in {} ms, but delete.retention.ms is {}", batch.base,
                        *batch.delete_horizon_ms - *limits_.now_ms, limits_.delete_retention_ms);
   }

@@ -138,6 +138,16 @@ TEST_F(CompactionRules, HorizonIsSetOnceAndFollowsTheRetention) {
               Optional(HasSubstr("changes the delete horizon")));
 }
 
+TEST_F(CompactionRules, HorizonCountsFromAfterTheSegmentsLastAppend) {
+  LoggedBatch later = last;
+  later.max_timestamp_ms = 3000;
+  later.starts_segment = false;
+  EXPECT_EQ(clean({tombstone, later}, {with_horizon(tombstone, 3100), later}), std::nullopt);
+  EXPECT_THAT(clean({tombstone, later}, {with_horizon(tombstone, 3099), later}), Optional(HasSubstr("a delete horizon")));
+  later.starts_segment = true;
+  EXPECT_EQ(clean({tombstone, later}, {with_horizon(tombstone, 3099), later}), std::nullopt);
+}
+
 TEST_F(CompactionRules, OnlyCommittedTransactionsSupersede) {
   const LoggedBatch data = transactional_at(1, "k");
   const LoggedBatch commit = transactional_at(2, "commit");

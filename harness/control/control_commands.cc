@@ -41,9 +41,10 @@ HttpReply inject_on_request(ActiveRun& run, JsonView fault) {
   if (added->state == Addition::State::no_target) {
     const bool spared = spec->spare_last_copy && added->descriptions.size() > 1;
     return http_error(
-        409, spared ? fmt::format("{}: {}; remove `spare_last_copy` to inject it", kind, added->descriptions.front())
-                    : fmt::format("{}: no running node matches {} now; see the state, and retry or use another selector", kind,
-                                  selectors_text(*spec)));
+        409,
+        spared ? fmt::format("{}: {}; remove `spare_last_copy` to inject it", kind, added->descriptions.front())
+               : fmt::format("{}: {} selects no node that it can affect now; see the state, and retry or use another selector",
+                             kind, selectors_text(*spec)));
   }
   const std::string_view state = added->state == Addition::State::injected    ? "injected"
                                  : added->state == Addition::State::scheduled ? "scheduled"

@@ -286,6 +286,14 @@ void check_list_kind(const std::string& what) {
   throw CLI::ValidationError{fmt::format("cannot list \"{}\"{}", what, squall::scenarios::suggestion(what, kinds))};
 }
 
+CLI::App* add_report_command(CLI::App& app, std::vector<std::string>& databases, std::string& page) {
+  CLI::App* command = app.add_subcommand("report", "write an HTML report of sweep results");
+  command->footer("Exit codes: 0 the report was written, whatever the results; 2 bad usage or database.");
+  command->add_option("databases", databases, "databases from `squall sweep --results`; several are merged")->required();
+  command->add_option("--out,-o", page, "the HTML file to write")->capture_default_str();
+  return command;
+}
+
 CLI::App* add_ctl_command(CLI::App& app, squall::tools::CtlArguments& ctl) {
   CLI::App* command = app.add_subcommand("ctl", "inject and heal faults in a running `squall serve`, and read its state");
   command->add_option("action", ctl.words, "inject FAULT [KEY=VALUE...], heal [NAME], state, impact or stop")
@@ -370,10 +378,7 @@ int main(int argc, char** argv) {
 
   std::vector<std::string> databases;
   std::string page = "squall.html";
-  CLI::App* report_app = app.add_subcommand("report", "write an HTML report of sweep results");
-  report_app->footer("Exit codes: 0 the report was written, whatever the results; 2 bad usage or database.");
-  report_app->add_option("databases", databases, "databases from `squall sweep --results`; several are merged")->required();
-  report_app->add_option("--out,-o", page, "the HTML file to write")->capture_default_str();
+  const CLI::App* report_app = add_report_command(app, databases, page);
 
   squall::tools::ShrinkArguments shrink;
   shrink.command = argv[0];

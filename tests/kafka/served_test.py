@@ -165,9 +165,13 @@ class Served(ServeCase):
         self.begin()
         self.assert_caught(self.java("consumer", "ahead"), "commit_past_fetched")
 
-    def test_a_careless_kafkajs_application(self):
+    def test_a_slow_kafkajs_consumer(self):
+        self.begin()
+        self.assert_caught(self.kafkajs("slow"), "poll_interval_exceeded")
+
+    def test_kafkajs_retries_without_idempotence(self):
         self.begin(LOST_RESPONSES.replace("api =", 'client_id = "kafkajs", api =').replace("count = 6", "count = 1"))
-        self.assert_caught(self.kafkajs("careless"), "poll_interval_exceeded", "retry_duplicates")
+        self.assert_caught(self.kafkajs("careless"), "retry_duplicates")
 
     def test_a_forgotten_commit(self):
         self.begin()

@@ -21,7 +21,7 @@ test('replay', executable('replay_test', files('replay_test.cc'), implicit_inclu
 test('version', python, args: [files('version_test.py'), squall, squall_broker], suite: 'clients', timeout: 120)
 test('replay bundles', python, args: [files('bundle_test.py'), squall], suite: 'clients', timeout: 300)
 test('kafka target errors', python, args: [files('kafka_target_test.py'), squall], suite: 'clients', timeout: 300)
-test('run page', python, args: [files('run_page_test.py'), squall], suite: 'clients', timeout: 300)
+test('run page', python, args: [files('run_page_test.py'), squall], depends: [squall_broker], suite: 'clients', timeout: 300)
 # This test and the Slurm test pick free ephemeral ports, which a parallel test could take before they are bound.
 test('manual', python, args: [files('manual_test.py'), squall, squall_broker], suite: 'clients', timeout: 600, is_parallel: false)
 test('generated reference', python, suite: 'unit', timeout: 120, depends: [squall, squall_broker],

@@ -55,6 +55,7 @@ def succeeds(*command, **options):
 
 HAS_NAMESPACES = succeeds("unshare", "--net", "true") or succeeds("unshare", "--user", "--map-root-user", "--net", "true")
 UNPRIVILEGED = {"user": NOBODY, "group": NOBODY, "extra_groups": []} if os.geteuid() == 0 else {}
+HAS_USER_NAMESPACES = succeeds("unshare", "--user", "--map-root-user", "--net", "true", **UNPRIVILEGED)
 
 
 class Case(unittest.TestCase):
@@ -151,7 +152,7 @@ class Faults(Case):
 
     def test_a_one_way_partition_of_one_client_needs_no_root(self):
         self.install()
-        if not self.needs_namespaces(succeeds("unshare", "--user", "--map-root-user", "--net", "true", **UNPRIVILEGED), **UNPRIVILEGED):
+        if not self.needs_namespaces(HAS_USER_NAMESPACES, **UNPRIVILEGED):
             return
         result = self.result(scenario('at = "1s"\npartition = { from = "broker.1", to = "client.2", one_way = true, for = "4s" }',
                                       duration="6s"), **UNPRIVILEGED)
@@ -160,6 +161,12 @@ class Faults(Case):
         self.assertGreater(impact["read_outage_s"], 3)
         self.assertLess(impact["outage_s"], impact["read_outage_s"])
         self.assertGreater(impact["lag_records"], 20)
+
+    def test_several_seeds_with_partitions_need_no_root(self):
+        self.install()
+        if self.needs_namespaces(HAS_USER_NAMESPACES, **UNPRIVILEGED):
+            text = scenario('at = "100ms"\npartition = { from = "client.1", mode = "refuse", for = "1s" }', duration="2s")
+            self.assertIn("passed with every seed", self.finish(self.start(text, "--seeds", "1..2", **UNPRIVILEGED), 0))
 
     def test_zookeeper_mode(self):
         cluster = "[cluster]\nbrokers = 1\ncontrollers = 0\nensemble = 3\n"

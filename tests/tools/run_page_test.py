@@ -84,6 +84,11 @@ class RunPageTest(unittest.TestCase):
     def text(self, selector):
         return self.all(selector)[0].get_attribute("textContent")
 
+    def test_a_real_run_names_its_target_and_offers_no_replay(self):
+        self.show('title = "t"\ntopic = [{ name = "t" }]\nworkload = [{ produce = "t" }]\nrun = { duration = "1s" }\n', "--target", "squall")
+        self.assertIn("real processes (squall), so it cannot be replayed", self.text("#replay"))
+        self.assertEqual(self.all("a[download]"), [])
+
     def test_a_permitted_loss_is_stated_explained_and_drawn(self):
         run = self.show(LOSSY)
         impact = run["impact"]

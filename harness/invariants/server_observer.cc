@@ -11,7 +11,6 @@
 #include "log/files.h"
 #include "log/log_dir.h"
 #include "protocol/internal_topics.h"
-#include "protocol/record_batch.h"
 #include "raft/metadata/metadata_topic.h"
 #include "runtime/events.h"
 #include "sim/simulation.h"
@@ -326,12 +325,7 @@ void ServerObserver::check_epoch_cache(Replica& replica) {
 void ServerObserver::check_producers(const Replica& replica) const {
   const log::Log& log = replica.partition.log();
   const auto is_compacted_away = [&](Offset offset) {
-    if (!replica.monitor.is_compacted() || offset >= log.log_end_offset()) return false;
-    if (!replica.files.has_batch_at(offset)) return true;
-    // The cleaner leaves an empty batch without a producer at the end of a segment, and at the start of a leader epoch.
-    const ByteBuffer bytes = replica.files.batch_at(offset);
-    protocol::RecordBatchView batch;
-    return protocol::BatchCursor{bytes}.next(batch) && batch.record_count() == 0 && !batch.has_producer_id();
+    return replica.monitor.is_compacted() && offset < log.log_end_offset() && replica.files.lacks_original_at(offset);
   };
   check_producer_state(*cluster_.checks.producer_state,
                        {machine_.name(), log.path(), log.log_start_offset(), replica.files.last_batches(),

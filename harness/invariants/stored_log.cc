@@ -116,6 +116,13 @@ bool StoredLog::has_batch_at(Offset offset) const {
   return batch != batches_.end() && batch->base <= offset;
 }
 
+bool StoredLog::lacks_original_at(Offset offset) const {
+  if (!has_batch_at(offset)) return true;
+  const ByteBuffer bytes = batch_at(offset);
+  protocol::RecordBatchView batch;
+  return protocol::BatchCursor{bytes}.next(batch) && batch.record_count() == 0 && !batch.has_producer_id();
+}
+
 Offset StoredLog::stored_below(Offset offset) const {
   if (!has_gaps_ || has_batch_at(offset - 1)) return offset;
   const auto next = std::ranges::upper_bound(batches_, offset, {}, &Batch::end);

@@ -43,6 +43,9 @@ class StoredLog {
   void allow_gaps() { has_gaps_ = true; }
   // Whether a batch that was read holds `offset`, or has held it before compaction.
   [[nodiscard]] bool has_batch_at(Offset offset) const;
+  // Whether `offset` is in a gap, or in a placeholder: an empty batch without a producer, which the cleaner leaves at the end
+  // of a segment and at the start of a leader epoch.
+  [[nodiscard]] bool lacks_original_at(Offset offset) const;
   // The end of the last batch that ends at or below `offset`. It differs from `offset` only after compaction.
   [[nodiscard]] Offset stored_below(Offset offset) const;
 

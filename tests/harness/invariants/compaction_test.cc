@@ -2,6 +2,7 @@
 #include "harness/invariants/cleaner_observer.h"
 #include "harness/invariants/partition_monitor.h"
 #include "harness/invariants/storage_claims.h"
+#include "log/cleaner/batch_rewrite.h"
 #include "log/files.h"
 #include "protocol/record_batch_builder.h"
 #include "sim/simulation.h"
@@ -236,6 +237,22 @@ TEST_F(CompactionRules, StoredLogReadsAcrossGapsOnlyIfItIsCompacted) {
   EXPECT_FALSE(shape.has(prefix(2, 3)));
   EXPECT_EQ(log.stored_below(Offset{5}), Offset{3});
   EXPECT_TRUE(log.is_durable(Offset{7}));
+}
+
+TEST_F(CompactionRules, APlaceholderReplacesABatchButAProducersEmptyBatchDoesNot) {
+  const auto stored = [](std::int64_t offset) {
+    return encoded_value(offset, "k", "v",
+                         {.producer_id = ProducerId{7}, .producer_epoch = ProducerEpoch{0}, .base_sequence = 0});
+  };
+  log::BatchRewriter rewriter;
+  disk.names().make_durable_path(path);
+  write(0, ".log", stored(0));
+  write(1, ".log", rewriter.with_records(protocol::RecordBatchView{stored(1)}, {}, std::nullopt));
+  write(2, ".log", rewriter.placeholder(protocol::RecordBatchView{stored(3)}));
+  StoredLog log{disk, path};
+  log.allow_gaps();
+  ASSERT_EQ(log.load(Offset{0}, Offset{4}).end, Offset{4});
+  for (const std::int64_t offset : {0, 1, 2, 3}) EXPECT_EQ(log.lacks_original_at(Offset{offset}), offset >= 2) << offset;
 }
 
 TEST_F(CompactionRules, FollowerMayCopyOnlyCleanedVersionsOfCommittedBatches) {

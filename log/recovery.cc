@@ -52,6 +52,16 @@ std::expected<bool, LogError> read_epochs(LogState& log) {
   return true;
 }
 
+// The epochs below the log start are removed before any segment is. So an earlier epoch shows that a flushed first segment is
+// lost, even if a power cut has taken its indexes too.
+void note_lost_start(const LogState& log, const LoadInput& input, RecoveryReport& report) {
+  const Offset first = log.segments.front()->base_offset();
+  if (input.clean || !has_exact_log_start(log.partition) || log.epochs.entries().empty()) return;
+  const Offset start = std::max(log.epochs.entries().front().start, input.log_start.value_or(Offset{0}));
+  if (start >= first || input.recovery_point.value_or(Offset{0}) < first) return;
+  report.vanished.push_back({.kind = DamageKind::start_missing, .from = start, .to = first});
+}
+
 // Rows 6 and 12 for the active segment after a clean stop.
 std::expected<bool, LogError> trust_active(LogState& log, RecoveryReport& report) {
   Segment& active = log.active();
@@ -203,6 +213,7 @@ std::expected<RecoveryReport, LogError> load_log(LogState& log, const LoadInput&
   if (auto opened = open_segments(log, input, report); !opened) return std::unexpected(opened.error());
   const auto epochs_read = read_epochs(log);
   if (!epochs_read) return std::unexpected(epochs_read.error());
+  note_lost_start(log, input, report);
   const auto checked_from = load_segments(log, input, report);
   if (!checked_from) return std::unexpected(checked_from.error());
   if (log.quarantined) {

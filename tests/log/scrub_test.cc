@@ -303,6 +303,17 @@ TEST_F(ScrubTest, StartFindsAVanishedSegmentByItsIndexes) {
   });
 }
 
+TEST_F(ScrubTest, StartAfterACrashFindsAFirstSegmentLostWithItsIndexes) {
+  with_log(fill);
+  disk_.erase(dirs_.front() + "/" + std::string{clean_shutdown_name});
+  for (const std::string_view suffix : {log_suffix, index_suffix, time_index_suffix}) {
+    disk_.erase(path(segment_file_name(Offset{0}, suffix)));
+  }
+  with_log([&](Log& log) {
+    EXPECT_EQ(damage_of(log), (Damage{.kind = DamageKind::start_missing, .from = Offset{0}, .to = Offset{6}}));
+  });
+}
+
 TEST_F(ScrubTest, RepairOfOneBatchDoesNotClearOtherListedDamage) {
   enum class Other : std::uint8_t { none, lost_segment, unread_segment, last_base_offset };
   for (const Other other : {Other::none, Other::lost_segment, Other::unread_segment, Other::last_base_offset}) {

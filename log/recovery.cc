@@ -52,13 +52,13 @@ std::expected<bool, LogError> read_epochs(LogState& log) {
   return true;
 }
 
-// The epochs below the log start are removed before any segment is. So an earlier epoch shows that a flushed first segment is
-// lost, even if a power cut has taken its indexes too.
+// The epochs below the log start are removed before any segment is. So an earlier epoch shows that the first segment is lost,
+// even if a power cut has taken its indexes too.
 void note_lost_start(const LogState& log, const LoadInput& input, RecoveryReport& report) {
   const Offset first = log.segments.front()->base_offset();
   if (input.clean || !has_exact_log_start(log.partition) || log.epochs.entries().empty()) return;
   const Offset start = std::max(log.epochs.entries().front().start, input.log_start.value_or(Offset{0}));
-  if (start >= first || input.recovery_point.value_or(Offset{0}) < first) return;
+  if (start >= first) return;
   report.vanished.push_back({.kind = DamageKind::start_missing, .from = start, .to = first});
 }
 

@@ -304,8 +304,7 @@ TEST_F(ScrubTest, StartFindsAVanishedSegmentByItsIndexes) {
 }
 
 TEST_F(ScrubTest, StartAfterACrashFindsAFirstSegmentLostWithItsIndexes) {
-  with_log(fill);
-  disk_.erase(dirs_.front() + "/" + std::string{clean_shutdown_name});
+  with_log(fill, End::crash);
   for (const std::string_view suffix : {log_suffix, index_suffix, time_index_suffix}) {
     disk_.erase(path(segment_file_name(Offset{0}, suffix)));
   }

@@ -35,10 +35,12 @@ std::expected<void, LogError> sync_names(LogState& log) {
   return {};
 }
 
-// Recovery rebuilds a missing offset or time index, but it cannot tell that a transaction index is missing. So that one must
-// be durable before the recovery point passes its segment. Does not wait: an index that is not durable is in memory.
-bool has_unsaved_aborts(Segment& segment) {
+// Recovery rebuilds a missing offset or time index, but it cannot tell that a transaction index is missing, or that any index
+// is stale. Those must be durable before the recovery point passes their segment. Does not wait: an index that is not durable
+// is in memory.
+bool needs_index_sync(Segment& segment) {
   if (!segment.is_closing() || !segment.sealed() || segment.indexes_durable()) return false;
+  if (segment.had_index_files()) return true;
   const auto index = segment.transactions();
   return index && !(*index)->entries().empty();
 }
@@ -51,8 +53,8 @@ std::expected<void, LogError> flush_round(LogState& log) {
   std::vector<std::shared_ptr<Segment>> segments;
   for (std::size_t i = 0; i < log.segments.size(); ++i) {
     const Offset next = i + 1 < log.segments.size() ? log.segments[i + 1]->base_offset() : end + 1;
-    const bool was_flushed_while_active = next == log.recovery_point && has_unsaved_aborts(*log.segments[i]);
-    if (was_flushed_while_active) reached<"log: a flush writes the transaction index of a rolled segment">();
+    const bool was_flushed_while_active = next == log.recovery_point && needs_index_sync(*log.segments[i]);
+    if (was_flushed_while_active) reached<"log: a flush writes the indexes of a rolled segment">();
     if (next > log.recovery_point || was_flushed_while_active) segments.push_back(log.segments[i]);
   }
   for (const auto& segment : segments) {
@@ -89,10 +91,10 @@ std::expected<void, LogError> LogState::flush_until(Offset end) {
 
 void LogState::write_rolled_indexes(Segment& segment) {
   // A flush may write the same files.
-  while (flushing && has_unsaved_aborts(segment)) flushed.wait();
+  while (flushing && needs_index_sync(segment)) flushed.wait();
   if (!segment.sealed() || segment.indexes_durable()) return;
   std::optional<FlushRound> round;
-  if (has_unsaved_aborts(segment)) round.emplace(*this);
+  if (needs_index_sync(segment)) round.emplace(*this);
   if (const auto written = segment.write_indexes(true); !written) {
     (void)failed(written.error(), "flush index");
     return;

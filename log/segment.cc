@@ -62,6 +62,7 @@ Result<std::shared_ptr<Segment>> Segment::open(runtime::World& world, const std:
   auto segment = std::make_shared<Segment>(world, dir, base, std::move(*file), *size);
   segment->sealed_ = true;
   segment->indexes_durable_ = true;
+  segment->had_index_files_ = true;
   return segment;
 }
 
@@ -324,6 +325,7 @@ SegmentResult<void> Segment::truncate_to(std::uint64_t position, Offset end) {
   if (auto loaded = load_indexes(); !loaded) return std::unexpected(loaded.error());
   size_ = position;
   ++shape_;
+  had_index_files_ = had_index_files_ || sealed_;
   sealed_ = false;
   rewrite_ = true;
   indexes_durable_ = false;
@@ -396,6 +398,7 @@ std::shared_ptr<Segment> Segment::moved_to(std::shared_ptr<runtime::File> file) 
   moved->sealed_ = sealed_;
   moved->rewrite_ = rewrite_;
   moved->indexes_durable_ = indexes_durable_;
+  moved->had_index_files_ = had_index_files_;
   deleted_ = true;
   return moved;
 }

@@ -72,6 +72,8 @@ class Segment {
   // Writes what the index files lack. With `sync`, makes them durable.
   runtime::Result<void> write_indexes(bool sync);
   [[nodiscard]] bool indexes_durable() const { return indexes_durable_; }
+  // Whether index files may have been written before the segment last grew or shrank.
+  [[nodiscard]] bool had_index_files() const { return had_index_files_; }
   // The index files may be gone, so `write_indexes` writes them whole. The indexes are loaded.
   void forget_index_files() {
     rewrite_ = true;
@@ -174,6 +176,7 @@ class Segment {
   bool sealed_ = false;
   bool rewrite_ = false;  // the index files hold more than, or other than, what was written here
   bool indexes_durable_ = false;
+  bool had_index_files_ = false;
   bool is_staged_ = false;
   bool is_replaced_ = false;
   bool deleted_ = false;  // its names are gone: no index is written any more

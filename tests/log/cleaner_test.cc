@@ -286,6 +286,46 @@ TEST_F(CleanerTest, TransactionIndexIsDurableBeforeTheRecoveryPointPassesItsSegm
   }
 }
 
+TEST_F(CleanerTest, TruncatedAbortIsGoneFromDiskBeforeTheRecoveryPointPassesItsSegment) {
+  with_table([&](Log& log) {
+    const auto has_index = [&] {
+      return disk_.directory(log.path())->durable_files.contains(segment_file_name(Offset{0}, transaction_index_suffix));
+    };
+    put(log, "a=1");
+    put(log, "a=aborted", by(1, 0));
+    ASSERT_TRUE(append_marker(log, ProducerId{1}, false).has_value());
+    ASSERT_TRUE(log.roll().has_value());
+    wait_ms(100);
+    ASSERT_TRUE(has_index());
+    ASSERT_EQ(log.truncate_to(Offset{1}), Offset{1});
+    put(log, "a=committed", by(1, 0));
+    ASSERT_TRUE(append_marker(log, ProducerId{1}, true).has_value());
+    ASSERT_TRUE(log.flush().has_value());
+    close_segment(log);
+    put(log, "b=1");
+    ASSERT_TRUE(log.flush().has_value());
+    EXPECT_FALSE(has_index());
+  });
+}
+
+// Retention would take the time index of the last shutdown for the age of the segment.
+TEST_F(CleanerTest, TimeIndexOfAReopenedSegmentIsCurrentBeforeTheRecoveryPointPassesIt) {
+  with_table([&](Log& log) { put(log, "a=1"); });
+  with_table([&](Log& log) {
+    wait_ms(1000);
+    const std::int64_t appended_ms = to_ms(world_->wall_now());
+    put(log, "a=2");
+    ASSERT_TRUE(log.flush().has_value());
+    close_segment(log);
+    put(log, "b=1");
+    ASSERT_TRUE(log.flush().has_value());
+    const auto& file = disk_.directory(log.path())->durable_files.at(segment_file_name(Offset{0}, time_index_suffix));
+    const TimeIndex index = TimeIndex::decode(file->durable).value_or(TimeIndex{});
+    ASSERT_FALSE(index.entries().empty());
+    EXPECT_EQ(index.entries().back().timestamp_ms, appended_ms);
+  });
+}
+
 TEST_F(CleanerTest, KeepsAMarkerThatAProducerSnapshotNeeds) {
   with_table([&](Log& log) {
     put(log, "a=aborted", by(1, 0));

@@ -54,6 +54,7 @@ struct Gateway::Relay {
   std::size_t unsent_bytes = 0;
   std::deque<std::shared_ptr<const Request>> unanswered;
   std::optional<Instant> closed_by_client;
+  bool wrote_without_acks = false;
   bool ended = false;
   // Each is null before and after its lifetime.
   runtime::World* world = nullptr;
@@ -69,6 +70,10 @@ Gateway::RelayPointer Gateway::find(std::uint64_t connection) const {
 bool Gateway::is_congested(std::uint64_t connection) const {
   const RelayPointer relay = find(connection);
   return relay != nullptr && relay->unsent_bytes >= congested_bytes;
+}
+
+bool Gateway::has_unconfirmed_writes() const {
+  return std::ranges::any_of(relays_, [](const auto& entry) { return entry.second->wrote_without_acks; });
 }
 
 void Gateway::open(std::uint64_t connection, NodeIndex broker) {
@@ -127,6 +132,7 @@ void Gateway::accept_request(const RelayPointer& relay, ByteView frame) {
   relay->unsent.push_back(request);
   relay->unsent_bytes += frame.size();
   if (request->expects_response) relay->unanswered.push_back(request);
+  relay->wrote_without_acks = relay->wrote_without_acks || !request->expects_response;
   if (has_header && header.request_api_key == std::to_underlying(protocol::ApiKey::produce)) {
     run_.checks.history().allow_outside_records();
   }

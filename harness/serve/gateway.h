@@ -35,6 +35,7 @@ class Gateway {
   void close_all();
 
   [[nodiscard]] bool is_congested(std::uint64_t connection) const;
+  [[nodiscard]] bool has_unconfirmed_writes() const;
   // By the name of the client's node.
   [[nodiscard]] const std::map<std::string, OutsideTraffic>& traffic() const { return traffic_; }
 

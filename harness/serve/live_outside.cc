@@ -24,6 +24,8 @@ namespace {
 constexpr Duration command_stop_grace = std::chrono::seconds{5};
 // The last requests of a command that has exited may still be in a socket.
 constexpr Duration command_drain = std::chrono::milliseconds{50};
+// In virtual time. A producer with acks=0 may exit while megabytes of its records are still on their way.
+constexpr Duration write_drain_max = std::chrono::seconds{5};
 // A simulation that is behind catches up before it takes more input, for at most this long. Otherwise a client that sends as
 // fast as it can would keep virtual time, and with it all faults and timeouts, almost still.
 constexpr Duration poll_interval_max = std::chrono::milliseconds{100};
@@ -230,7 +232,18 @@ void LiveOutside::check_limits(Clock::time_point host) {
           show_quantity(static_cast<std::int64_t>(options_.memory_limit_bytes), Unit::bytes));
     }
   }
-  if (stop_at_ && host >= *stop_at_) inputs_.push_back({.kind = InputKind::stop, .data = {failure_.begin(), failure_.end()}});
+  if (stop_at_ && host >= *stop_at_ && drain_writes()) {
+    inputs_.push_back({.kind = InputKind::stop, .data = {failure_.begin(), failure_.end()}});
+  }
+}
+
+bool LiveOutside::drain_writes() {
+  const Instant now = cluster_->run().context.now();
+  if (!drain_until_) drain_until_ = now + write_drain_max;
+  // Bytes that were just read may hold the first such request.
+  const bool has_new_bytes = std::ranges::count(inputs_, InputKind::bytes, &Input::kind) > 0;
+  ports_.end_input();
+  return now >= *drain_until_ || (!has_new_bytes && !cluster_->has_unconfirmed_writes());
 }
 
 std::optional<Input> LiveOutside::take(Instant now) {

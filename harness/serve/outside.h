@@ -21,6 +21,8 @@ class ServedCluster {
   [[nodiscard]] virtual bool refuses_connections(NodeIndex broker) = 0;
   // Whether so many requests wait for the simulated network that the client should be slowed down.
   [[nodiscard]] virtual bool is_congested(std::uint64_t connection) const = 0;
+  // Whether a connection that has carried a Produce request with acks=0 is still open at either end.
+  [[nodiscard]] virtual bool has_unconfirmed_writes() const = 0;
 
  protected:
   ~ServedCluster() = default;

@@ -163,6 +163,10 @@ void BrokerPorts::disconnect(std::uint64_t connection) {
   out_of_descriptors_ = false;
 }
 
+void BrokerPorts::end_input() {
+  for (const auto& [connection, client] : clients_) shutdown(client.socket.get(), SHUT_RD);
+}
+
 void BrokerPorts::close() {
   clients_.clear();
   ports_.clear();

@@ -32,6 +32,8 @@ class BrokerPorts {
 
   void respond(std::uint64_t connection, const OutsideResponse& response);
   void disconnect(std::uint64_t connection);
+  // Each connection reports its end once all that it has received is read.
+  void end_input();
   // Closes all connections and ports.
   void close();
 

@@ -30,6 +30,7 @@ class ServeSession final : ServedCluster {
   [[nodiscard]] ActiveRun& run() override { return *run_; }
   [[nodiscard]] bool refuses_connections(NodeIndex broker) override;
   [[nodiscard]] bool is_congested(std::uint64_t connection) const override { return gateway_->is_congested(connection); }
+  [[nodiscard]] bool has_unconfirmed_writes() const override { return gateway_->has_unconfirmed_writes(); }
 
   void serve_under_faults(ActiveRun& run);
   void apply(const Input& input);

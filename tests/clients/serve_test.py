@@ -184,6 +184,16 @@ class ServeTest(ServeCase):
         self.assertEqual(self.consume("orders", 2), [b"a", b"b"])
         self.stop()
 
+    def test_the_end_of_serving_loses_no_records_without_acks(self):
+        # The connection is still open at the end, and most records wait for the slow link.
+        self.start('title = "served"\n[[topic]]\nname = "orders"\n' + fault('bandwidth = { node = "broker.1", limit = "1MB", for = "1h" }'))
+        producer = Producer(self.settings("writer", acks=0))
+        for number in range(8):
+            producer.produce("orders", bytes([number]) * 100_000)
+            self.assertEqual(producer.flush(120), 0)
+        impact = self.stop_and_replay()["impact"]
+        self.assertEqual((impact["records_acked"], impact["records_lost"]), (8, 0))
+
     def test_more_data_than_the_buffers_hold_arrives_whole_and_is_replayed(self):
         self.start('title = "served"\n[cluster]\nconfig = { offsets.topic.num.partitions = 1, group.initial.rebalance.delay.ms = 0 }\n')
         source = random.Random(1)

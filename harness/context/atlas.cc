@@ -63,6 +63,7 @@ const PartitionView* Atlas::seen(PartitionId id) {
 }
 
 bool Atlas::may_elect_uncleanly(std::string_view topic) const {
+  if (plan_.is_outside_topic(topic) && !protocol::is_internal_topic(topic)) return true;  // the application may enable it
   constexpr std::string_view key = "unclean.leader.election.enable";
   return config_text::parse_boolean(plan_.topic_value(topic, key, key).value_or("")).value_or(false);
 }

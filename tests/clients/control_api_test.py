@@ -7,6 +7,8 @@ import socket
 import subprocess
 import unittest
 
+from confluent_kafka import Producer
+from confluent_kafka.admin import AdminClient, ConfigResource
 from control_session import ControlCase
 from serve_session import CLUSTER, ORDERS, SQUALL, api_versions, is_answered
 
@@ -45,6 +47,23 @@ class Faults(ControlCase):
         self.await_state(lambda _: self.get("/impact")["records_acked"] > 5)
         self.inject(power_cut={"kept": 0, "torn": 0, "for": "10ms"})
         self.assertGreater(self.stop_and_replay()["impact"]["records_lost"], 5)
+
+    def test_an_unclean_election_that_the_application_enabled_is_a_finding_and_no_violation(self):
+        self.start(CLUSTER + '[[topic]]\nname = "orders"\npartitions = 1\nreplication = 2\n')
+        settings = {"bootstrap.servers": self.bootstrap, "log_level": 0}
+        admin, producer = AdminClient(settings), Producer(settings)
+        topic = ConfigResource("topic", "orders", set_config={"unclean.leader.election.enable": "true"})
+        admin.alter_configs([topic])[topic].result(120)
+        leader, follower = self.get("/state")["partitions"][0]["replicas"]
+        self.inject(name="follower", restart={"node": f"broker.{follower}", **LONG})
+        self.await_state(lambda state: node(state, f"broker-{follower}")["process"] == "stopped")
+        producer.produce("orders", "lost")
+        self.assertEqual(producer.flush(120), 0)
+        self.inject(restart={"node": f"broker.{leader}", **LONG})
+        self.await_state(lambda state: node(state, f"broker-{leader}")["process"] == "stopped")
+        self.post("/heal", {"name": "follower"})
+        self.await_state(lambda state: state["partitions"][0]["leader"] == follower)
+        self.assertEqual([one["check"] for one in self.stop(1)["findings"]], ["acknowledged_records_lost"])
 
     def test_a_blocking_fault_ends_when_it_is_healed(self):
         self.start(SINGLE)

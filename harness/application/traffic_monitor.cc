@@ -37,7 +37,10 @@ void TrafficMonitor::request(TrafficConnectionId connection, NodeId broker, Byte
   ClientActivity& client = clients_[id];
   if (client.totals.requests++ == 0) client.totals.client_id = id;
   Link& link = links_[connection];
-  link.client = &client;
+  if (link.client == nullptr) {
+    link.client = &client;
+    if (client.connections++ == 0) client.disturbed_at = now;
+  }
   Call call{connection,
             broker,
             &client,
@@ -89,6 +92,7 @@ void TrafficMonitor::closed(TrafficConnectionId connection, Instant now) {
   const Link& link = found->second;
   disturb(*link.client, now);
   for (const Call& call : link.calls) finish_call(call, nullptr, now);
+  --link.client->connections;
   members_.disconnected(connection);
   transactions_.disconnected(connection);
   if (link.has_produced) {

@@ -312,6 +312,15 @@ TEST_F(Traffic, ASessionExpiresThroughTheClusterOrThroughTheApplication) {
   EXPECT_EQ(findings(), Names{"poll_interval_exceeded app 1"});
 }
 
+TEST_F(Traffic, ASessionThatExpiresWhileNoBrokerAcceptsConnectionsIsNoFinding) {
+  join();
+  reconnect();
+  now += 20s;
+  metadata();
+  heartbeat(ErrorCode::unknown_member_id);
+  EXPECT_EQ(findings(), Names{});
+}
+
 TEST_F(Traffic, ExpectationsDecideWhatFails) {
   acknowledge(produce("abc"), 0);
   const auto failed = [&](const ImpactBounds& bounds) {

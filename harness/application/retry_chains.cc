@@ -37,6 +37,8 @@ void RetryChains::acknowledged(std::uint64_t digest, const Carrier& batch, std::
   } else if (chain.attempts.size() == 1) {
     chains_.erase(found);  // it was only slow
   } else {
+    // An idempotent producer does not repeat a request that is only slow, so the application has sent two equal records.
+    if (chain.first.is_idempotent && attempt == chain.attempts.begin()) chain.is_ambiguous = true;
     attempt->offset = offset;
     if (attempt + 1 == chain.attempts.end()) chain.awaits_retry = false;
   }

@@ -89,8 +89,8 @@ class Traffic : public ::testing::Test {
     protocol::BatchOptions options;
     options.codec = codec;
     options.base_offset = Offset{base};
-    if (transactional_id) {
-      options.transactional = true;
+    if (transactional_id || is_idempotent) {
+      options.transactional = transactional_id.has_value();
       options.producer_id = ProducerId{1};
       options.producer_epoch = ProducerEpoch{0};
       options.base_sequence = 0;
@@ -249,6 +249,7 @@ class Traffic : public ::testing::Test {
   std::string group = "g";
   std::string member = "m1";
   std::optional<std::string> transactional_id;
+  bool is_idempotent = false;
   std::int16_t acks = 1;
   std::int16_t produce_version = 7;
   std::int16_t fetch_version = 11;

@@ -106,6 +106,19 @@ TEST_F(Traffic, ARetryMayOvertakeASlowRequestWithANewTimestamp) {
   EXPECT_EQ(findings(), Names{"retry_duplicates app 1"});
 }
 
+TEST_F(Traffic, AnIdempotentProducerMaySendAnEqualRecordAfterASlowOne) {
+  is_idempotent = true;
+  const std::int32_t first = produce("a");
+  now += 1s;
+  timestamp_ms += 1'000;
+  const std::int32_t second = produce("a");
+  acknowledge(first, 0);
+  acknowledge(second, 1);
+  store("a", 0);
+  store("a", 1);
+  EXPECT_EQ(findings(), Names{});
+}
+
 TEST_F(Traffic, EqualRecordsAreNoDuplicates) {
   acknowledge(produce("a"), 0);
   acknowledge(produce("a"), -1, ErrorCode::not_leader_or_follower);

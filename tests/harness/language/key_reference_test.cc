@@ -142,6 +142,8 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
       {"table client.in_flight", {"", "2"}},
       {"znode client.data_size", {"", "70"}},
       {"recovery bounds.events", {"", "{ isr-shrunk = 0 }"}},
+      {"impact bounds.allow_findings", {"", "['retry_duplicates', 'hanging_transaction']"}},
+      {"impact bounds.forbid_findings", {"", "['offset_rewind']"}},
   };
   // No valid scenario lacks these, or they are not kept by design. Other tests print them.
   const std::set<std::string_view> elsewhere{

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "harness/language/parse.h"
 #include "harness/targets/sim/run_scenario.h"
@@ -54,6 +55,28 @@ TEST(TableRun, KeysThatAWipeDestroysAreImpactAndNoViolation) {
   const RunResult result = run_small_table("deletes = '0%'\nstop = '1s'\n[[fault]]\nat = '2s'\nwipe = { for = '100ms' }\n");
   EXPECT_EQ(result.verdict, Verdict::held) << (result.findings.empty() ? "" : result.findings.front().what);
   EXPECT_EQ(summary_of(result.impact), "5 of 5 table keys lost their last write");
+}
+
+// The writers stop at 3 s. The run has a follower down for two seconds from `at`.
+RunResult run_with_follower_restart(std::string_view at) {
+  std::string text{small_table};
+  text += "transaction_size = 3\nstop = '3s'\n[[fault]]\nat = '" + std::string{at} + "'\n";
+  text += "restart = { node = 'follower(users/0)', for = '2s' }\n[cluster]\nbrokers = 3\ncontrollers = 1\n";
+  const auto replace = [&text](std::string_view from, std::string_view to) { text.replace(text.find(from), from.size(), to); };
+  replace("duration = \"3s\"", "duration = '7s'");
+  replace("[topic.config]", "partitions = 1\nreplication = 3\n[topic.config]");
+  const auto scenario = parse_scenario(text, "x.toml", "x");
+  EXPECT_TRUE(scenario.has_value()) << scenario.error().to_string();
+  return scenario ? run_scenario(*scenario, {}).value_or(RunResult{}) : RunResult{};
+}
+
+TEST(TableRun, OnlyAFetchOfCompactedOffsetsWaivesTheChecksOfTransactions) {
+  for (const auto& [at, is_waived] : {std::pair{"500ms", true}, std::pair{"4500ms", false}}) {
+    const RunResult result = run_with_follower_restart(at);
+    EXPECT_EQ(result.verdict, Verdict::held) << (result.findings.empty() ? "" : result.findings.front().what);
+    const auto names_check = [](const Waiver& one) { return std::ranges::count(one.checks, "table_aborts_hidden") > 0; };
+    EXPECT_EQ(std::ranges::any_of(result.impact.waived, names_check), is_waived) << at;
+  }
 }
 
 }  // namespace

@@ -132,7 +132,7 @@ void waive_for_servers(RunContext& run, std::vector<Waiver>& into) {
                     "a replica was damaged, and its repair is not guaranteed"});
   }
   if (!run.atlas.lost_partitions().empty()) {
-    into.push_back({{"stays_available", "groups_settle"},
+    into.push_back({{"stays_available", "groups_settle", "delivered_at_least_once"},
                     "clients after the heal",
                     "a partition that cannot be repaired may stay offline"});
   }

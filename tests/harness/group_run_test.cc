@@ -273,5 +273,22 @@ stop = "9s"
   EXPECT_GE(result.groups[0].generations, 3U);
 }
 
+TEST(GroupRunWithCorruption, ReportsThatTheFinalDeliveryCheckIsWaived) {
+  constexpr std::string_view text = R"toml(
+title = "x"
+cluster = { brokers = 3, controllers = 1, config = { "offsets.topic.num.partitions" = 1 } }
+topic = [{ name = "orders", partitions = 1, replication = 1 }]
+workload = [{ produce = "orders", rate = "5/s" }, { consume = "orders", group = "billing" }]
+fault = [{ at = "5s", bit_rot = { node = "leader(orders/0)", file = "segment", field = "records" } }]
+run = { duration = "6s" }
+)toml";
+  const auto scenario = parse_scenario(text, "x.toml", "x");
+  ASSERT_TRUE(scenario.has_value()) << scenario.error().to_string();
+  const RunResult result = run_scenario(*scenario, {}).value_or(RunResult{});
+  const auto waiver = std::ranges::find(result.impact.waived, "clients after the heal", &Waiver::subject);
+  ASSERT_NE(waiver, result.impact.waived.end());
+  EXPECT_THAT(waiver->checks, testing::Contains("delivered_at_least_once"));
+}
+
 }  // namespace
 }  // namespace squall::scenarios

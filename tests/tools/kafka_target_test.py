@@ -85,6 +85,14 @@ class KafkaTarget(unittest.TestCase):
         self.rejects("cluster.transaction_version: Kafka 3.9.1 has no", text="cluster = { transaction_version = 2 }\n" + WORKLOAD)
         self.rejects("KIP-848", text=WORKLOAD + '[[workload]]\nconsume = "orders"\ngroup = "g"\nprotocol = "consumer"\n')
 
+    def test_conformance_rounds_that_do_not_apply(self):
+        admin = WORKLOAD + '[[workload]]\nadmin = "orders"\noperations = ["{}"]\n'
+        self.add_java()
+        self.add_kafka("4.4.0")
+        self.rejects("test-records and test-cluster cannot run on Kafka 4.4.0", text=admin.format("test-records"))
+        self.add_kafka("3.9.1", "old")
+        self.rejects("the test-* operations cannot run on Kafka 3.9.1", text=admin.format("test-groups"), path="old")
+
     def test_a_setting_that_this_kafka_lacks(self):
         self.add_kafka("4.4.0")
         self.add_java()

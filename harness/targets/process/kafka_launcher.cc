@@ -89,6 +89,7 @@ class KafkaLauncher final : public Launcher {
 
   [[nodiscard]] std::optional<LanguageError> find_unsupported(const Scenario& scenario, const Plan& plan) const override {
     if (auto missing = find_missing_feature(scenario, plan)) return missing;
+    if (auto missing = find_inapplicable_round(scenario, plan)) return missing;
     const ClusterSpec& cluster = scenario.cluster;
     for (const auto& [table, entries, places] :
          {std::tuple{"cluster.config", &cluster.config, &cluster.config_places},
@@ -161,6 +162,24 @@ class KafkaLauncher final : public Launcher {
       if (group.protocol != "consumer" || (!workload.group && !workload.transactions.is_pipeline())) continue;
       return lacks(fmt::format("workload \"{}\"", workload.name), "stable consumer group protocol (KIP-848)",
                    "use Kafka 4.x, or the protocol eager or cooperative");
+    }
+    return std::nullopt;
+  }
+
+  // The rounds predict the responses of Kafka 4.4. Two also rely on Squall: on small segments, and on DescribeConfigs listing a
+  // throttle that is not set.
+  [[nodiscard]] std::optional<LanguageError> find_inapplicable_round(const Scenario& scenario, const Plan& plan) const {
+    for (const WorkloadPlan& workload : plan.workloads) {
+      const bool needs_squall = std::ranges::any_of(workload.operations, [](AdminOperation one) {
+        return one == AdminOperation::test_records || one == AdminOperation::test_cluster;
+      });
+      if (kafka_.major >= 4 ? !needs_squall : !workload.tests_api()) continue;
+      return LanguageError{
+          scenario.file,
+          {},
+          fmt::format("workload \"{}\"", workload.name),
+          fmt::format("{} cannot run on Kafka {}; remove them, or use another target",
+                      kafka_.major >= 4 ? "test-records and test-cluster" : "the test-* operations", kafka_.version)};
     }
     return std::nullopt;
   }

@@ -232,18 +232,20 @@ void LiveOutside::check_limits(Clock::time_point host) {
           show_quantity(static_cast<std::int64_t>(options_.memory_limit_bytes), Unit::bytes));
     }
   }
-  if (stop_at_ && host >= *stop_at_ && drain_writes()) {
+  if (stop_at_ && host >= *stop_at_ && drain_writes(host)) {
     inputs_.push_back({.kind = InputKind::stop, .data = {failure_.begin(), failure_.end()}});
   }
 }
 
-bool LiveOutside::drain_writes() {
+bool LiveOutside::drain_writes(Clock::time_point host) {
   const Instant now = cluster_->run().context.now();
-  if (!drain_until_) drain_until_ = now + write_drain_max;
   // Bytes that were just read may hold the first such request.
   const bool has_new_bytes = std::ranges::count(inputs_, InputKind::bytes, &Input::kind) > 0;
-  ports_.end_input();
-  return now >= *drain_until_ || (!has_new_bytes && !cluster_->has_unconfirmed_writes());
+  if (has_new_bytes || !drain_began_) last_drained_ = host;
+  if (!drain_began_) drain_began_ = now;
+  // Ending the input drops what is still in a client's send buffer, so it waits for a pause in the traffic.
+  if (host - last_drained_ >= command_drain || now - *drain_began_ >= write_drain_max / 2) ports_.end_input();
+  return now - *drain_began_ >= write_drain_max || (!has_new_bytes && !cluster_->has_unconfirmed_writes());
 }
 
 std::optional<Input> LiveOutside::take(Instant now) {

@@ -66,7 +66,7 @@ class LiveOutside final : public Outside {
   void handle_control_calls();
   void check_limits(Clock::time_point host);
   // Returns whether serving may end: the brokers have read all that was sent with acks=0, or have had their time for it.
-  [[nodiscard]] bool drain_writes();
+  [[nodiscard]] bool drain_writes(Clock::time_point host);
   // Ends the command, if there is one, and then serving. `failure` is reported if the command was still running.
   void begin_stop(std::string failure, int signal);
   void record(const Input& input);
@@ -95,7 +95,8 @@ class LiveOutside final : public Outside {
   Clock::time_point next_memory_check_;
   Clock::time_point next_lag_warning_;
   std::optional<Clock::time_point> stop_at_;
-  std::optional<Instant> drain_until_;
+  std::optional<Instant> drain_began_;
+  Clock::time_point last_drained_;
   std::string failure_;
   std::string start_error_;
   std::optional<int> exit_code_;

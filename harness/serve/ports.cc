@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <array>
@@ -164,7 +165,10 @@ void BrokerPorts::disconnect(std::uint64_t connection) {
 }
 
 void BrokerPorts::end_input() {
-  for (const auto& [connection, client] : clients_) shutdown(client.socket.get(), SHUT_RD);
+  for (const auto& [connection, client] : clients_) {
+    int unread = 0;
+    if (ioctl(client.socket.get(), FIONREAD, &unread) != 0 || unread == 0) shutdown(client.socket.get(), SHUT_RD);
+  }
 }
 
 void BrokerPorts::close() {

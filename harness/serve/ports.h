@@ -32,7 +32,7 @@ class BrokerPorts {
 
   void respond(std::uint64_t connection, const OutsideResponse& response);
   void disconnect(std::uint64_t connection);
-  // Each connection reports its end once all that it has received is read.
+  // Each connection without unread bytes reports its end at the next poll.
   void end_input();
   // Closes all connections and ports.
   void close();

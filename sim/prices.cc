@@ -23,7 +23,7 @@ constexpr std::array prices{
     PriceInfo{"told_partition", "one partition in LeaderAndIsr, UpdateMetadata or StopReplica, on both controller and broker"},
     PriceInfo{"znode_answer", "one ZooKeeper response that the controller processes"},
     PriceInfo{"ensemble_message", "one request or proposal on a ZooKeeper server"},
-    PriceInfo{"role_update", "one metadata change that gives a broker's replicas new roles, whatever their number"},
+    PriceInfo{"role_update", "one metadata change that makes a broker the leader of partitions, whatever their number"},
     PriceInfo{"disk_sync", "latency of one disk flush"},
     PriceInfo{"disk_turn", "time for which one request blocks the disk (1 / IOPS)"},
     PriceInfo{"network_hop", "one-way latency between two nodes"},

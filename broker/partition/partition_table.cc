@@ -209,7 +209,10 @@ void PartitionTable::put_all(Topic& held, const TopicImage& topic, const std::ve
     }
   };
   const auto long_ones = std::ranges::count_if(indexes, [&](std::size_t index) { return is_long(held, topic, index); });
-  if (long_ones > 0 && !std::exchange(role_update_charged_, true)) world_.charge(runtime::Cost::role_update, 1);
+  // A broker that only resigns does so at once, so its partitions are unavailable while the new leaders do this work.
+  const bool takes_over = std::ranges::any_of(
+      indexes, [&](std::size_t index) { return topic.partitions[index].leader == setup_.self && is_long(held, topic, index); });
+  if (takes_over && !std::exchange(role_update_charged_, true)) world_.charge(runtime::Cost::role_update, 1);
   runtime::together(world_, "partition-opener", std::min(static_cast<std::size_t>(long_ones), at_once_max), work);
 }
 

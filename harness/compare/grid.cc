@@ -111,6 +111,9 @@ replication = {}
 )",
         number++, size, std::min<std::int64_t>(3, brokers));
   }
+  // Set-up waits for the last broker only if a topic could be created without it. A broker that is still fenced gets no
+  // leaders.
+  if (warm_up && brokers == 3) text += "\n[[topic]]\nname        = \"await-brokers\"\nreplication = 2\n";
   return text + fmt::format(
                     R"toml(
 [[workload]]

@@ -92,6 +92,11 @@ class CompareTest(Case):
             self.assertAlmostEqual(row["first_write"]["median_s"], total, delta=0.1)
             self.assertAlmostEqual(row["outage"]["median_s"], total, delta=1.5)
 
+    def test_every_broker_leads_before_the_fault(self):
+        (row,) = self.json(*SHUTDOWN[:-2], "--seeds", "1..12", "--profile", "squall", "--target", "simulator")["client_times"]
+        self.assertEqual(row["runs"], 12)
+        self.assertGreater(min(row["first_write"]["runs_s"]), 0)
+
     def test_real_processes_are_shown_next_to_the_simulator(self):
         result = self.json(*SHUTDOWN[:-4], "--seeds", "1..1", "--warm-up", "6s", "--target", "squall", "--page", "page.html")
         simulated, real = result["client_times"]

@@ -161,6 +161,10 @@ void ClusterWatch::log_truncated(const runtime::ProductEvent& event) {
     if (history != nullptr && !run_.atlas.damaged_servers().contains(server(event)->plan->id)) {
       cut.excused_from = history->excused_from();
       cut.excused_until = history->excused_until();
+      // A log never ends in a gap, so the truncation of lost records also covers what compaction removed before them.
+      if (cleaned_.contains(std::string{name}) && cut.excused_from < cut.high_watermark.value()) {
+        cut.excused_from = std::min(cut.excused_from, cut.end.value());
+      }
     }
   }
   high_watermarks(event).truncated(event.node, event.node_name, name, cut, event.at);

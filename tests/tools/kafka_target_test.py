@@ -31,9 +31,9 @@ class KafkaTarget(unittest.TestCase):
         program.write_text(f"""#!/bin/sh\nif [ "$1" = -version ]; then echo 'openjdk version "{version}"' >&2; exit; fi\n{main}\n""")
         program.chmod(0o755)
 
-    def rejects(self, *expected, text=WORKLOAD, path="kafka"):
+    def rejects(self, *expected, text=WORKLOAD, path="kafka", options=()):
         (self.folder / "s.toml").write_text('title = "t"\n' + text)
-        done = subprocess.run([SQUALL, "run", "s.toml", "--target", f"kafka:{path}"], cwd=self.folder, env=self.environment,
+        done = subprocess.run([SQUALL, "run", "s.toml", "--target", f"kafka:{path}", *options], cwd=self.folder, env=self.environment,
                               capture_output=True, text=True, timeout=120, check=False)
         self.assertEqual(done.returncode, 2, done.stdout + done.stderr)
         for part in expected:
@@ -73,6 +73,17 @@ class KafkaTarget(unittest.TestCase):
         self.rejects("Java cannot run Kafka 4.4.0: rejected: ", " -Xms64m -Xmx512m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp ")
         self.environment |= {"KAFKA_HEAP_OPTS": "-Xmx2g", "KAFKA_JVM_PERFORMANCE_OPTS": "-XX:+UseG1GC", "KAFKA_OPTS": "-Da=1  -Db=2"}
         self.rejects("=true -Xmx2g -XX:+UseG1GC -Da=1 -Db=2 -cp ")
+
+    def test_a_data_directory_that_kafka_would_misread(self):
+        self.add_kafka("4.4.0")
+        self.add_java()
+        directory = self.folder / "données"
+        self.rejects("whole path is ASCII; give --keep another one", options=("--keep", directory))
+        self.assertFalse(directory.exists())
+        directory.mkdir()
+        self.environment["TMPDIR"] = str(directory)
+        self.rejects("whole path is ASCII; set TMPDIR to another one")
+        self.assertEqual(list(directory.iterdir()), [])
 
     def test_zookeeper_mode_on_kafka_4(self):
         self.add_kafka("4.4.0")

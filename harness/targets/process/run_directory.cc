@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <csignal>
@@ -42,7 +43,7 @@ constexpr int removal_pause_ms = 100;
 }  // namespace
 
 std::expected<std::unique_ptr<RunDirectory>, std::string> RunDirectory::create(const std::string& keep_in,
-                                                                               std::string_view name) {
+                                                                               std::string_view name, bool for_java) {
   const char* temporary = secure_getenv("TMPDIR");
   std::string parent = keep_in;
   if (parent.empty()) parent = temporary == nullptr || *temporary == '\0' ? "/tmp" : temporary;
@@ -53,6 +54,11 @@ std::expected<std::unique_ptr<RunDirectory>, std::string> RunDirectory::create(c
   std::error_code error;
   std::string path = (std::filesystem::absolute(parent, error) / fmt::format("{}-XXXXXX", name)).lexically_normal().string();
   if (path.contains(',')) return failure("log.dirs cannot contain a comma");
+  // Kafka reads its settings as ISO 8859-1, so it would store its data under another name, outside this directory. Escapes do
+  // not help, because the JVM's encoding of file names depends on the locale.
+  if (for_java && std::ranges::any_of(path, [](unsigned char byte) { return byte >= 0x80; })) {
+    return failure("Apache Kafka needs a directory whose whole path is ASCII");
+  }
   if (!error && !keep_in.empty()) std::filesystem::create_directories(parent, error);
   if (error) return failure(error.message());
   if (mkdtemp(path.data()) == nullptr) return failure(std::generic_category().message(errno));

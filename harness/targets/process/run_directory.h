@@ -17,9 +17,9 @@ namespace squall::scenarios {
 class RunDirectory {
  public:
   // Creates a new directory in `keep_in`, or a temporary one in $TMPDIR if that is empty. The process must have no other
-  // threads.
+  // threads. With `for_java`, a path that is not ASCII is rejected.
   [[nodiscard]] static std::expected<std::unique_ptr<RunDirectory>, std::string> create(const std::string& keep_in,
-                                                                                        std::string_view name);
+                                                                                        std::string_view name, bool for_java);
   explicit RunDirectory(std::string path) : path_{std::move(path)} {}
   // Blocks until a temporary directory is gone.
   ~RunDirectory();

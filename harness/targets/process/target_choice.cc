@@ -82,7 +82,8 @@ void raise_harness_descriptor_limit() {
 std::expected<HostResources, std::string> acquire_host(const TargetChoice& target, const Plan& plan, std::uint64_t seed) {
   raise_harness_descriptor_limit();
   HostResources host;
-  auto directory = RunDirectory::create(target.keep_directory, fmt::format("squall-seed{}", seed));
+  auto directory =
+      RunDirectory::create(target.keep_directory, fmt::format("squall-seed{}", seed), target.launcher->is_apache_kafka());
   if (!directory) return std::unexpected(directory.error());
   host.directory = std::move(*directory);
   for (const ServerPlan& server : plan.servers) {

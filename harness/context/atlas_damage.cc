@@ -28,7 +28,8 @@ std::optional<Duration> Atlas::scrub_interval() const {
 void Atlas::damaged_at(NodeId server, StoredDamage damage, Offset committed, Instant now) {
   damaged_servers_.insert(server);
   DamagedLog log{.server = server, .damage = std::move(damage)};
-  log.was_restarted = starting_.contains(server);  // the start may not have read this log yet
+  // A start in progress may still truncate a corrupt batch. It may also have opened a removed file already, and keep using it.
+  log.was_restarted = starting_.contains(server) && log.damage.kind != StoredDamage::Kind::removed;
   if (log.damage.log == raft::metadata_log_name) {
     controller_corrupted_ = controller_corrupted_ || is_controller(server);
     forgetful_servers_.insert(server);

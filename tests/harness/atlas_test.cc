@@ -199,6 +199,14 @@ TEST_F(ScrubbedAtlasTest, OnlyAStartInProgressCanRemoveLaterCorruption) {
   EXPECT_FALSE(demanded());
 }
 
+TEST_F(AtlasTest, FileThatIsRemovedDuringAStartStaysMissingUntilTheNextOne) {
+  atlas.launched(NodeId{2});
+  atlas.damaged_at(NodeId{2}, {.log = "orders-0", .kind = StoredDamage::Kind::removed}, Offset{10}, at_second(2));
+  EXPECT_TRUE(atlas.has_damage("orders-0", NodeId{2}));
+  atlas.launched(NodeId{2});
+  EXPECT_FALSE(atlas.has_damage("orders-0", NodeId{2}));
+}
+
 TEST_F(ScrubbedAtlasTest, CorruptBaseOffsetIsWaivedOnlyOnceItCanBeServed) {
   corrupt(2, StoredDamage::Kind::offset_or_epoch);
   EXPECT_TRUE(demanded());

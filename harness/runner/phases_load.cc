@@ -60,6 +60,7 @@ void warm_up(ActiveRun& run) {
   std::map<std::pair<std::string, NodeId>, PartitionId> last_by_leader;
   for (const PartitionId id : context.partitions) {
     const PartitionHistory& history = context.checks.history().partition(id);
+    if (context.plan.is_table(history.topic())) continue;  // the table checks do not know its partitions yet
     const auto partition = context.view().partition(history.topic(), history.partition());
     if (partition) last_by_leader[{history.topic(), partition->leader}] = id;
   }

@@ -112,6 +112,16 @@ TEST_F(SecondTarget, HistoryChecksFindLostRecords) {
               testing::AnyOf("acknowledged_survive", "positions_kept", "reads_stable", "watermarks_monotonic"));
 }
 
+TEST_F(SecondTarget, TheWarmUpDoesNotWaitForAKeyedTable) {
+  const auto result =
+      run("[[topic]]\nname = \"accounts\"\nconfig = { cleanup.policy = \"compact\" }\n[[workload]]\ntable = \"accounts\"\n");
+  ASSERT_TRUE(result.has_value()) << result.error().to_string();
+  EXPECT_EQ(result->verdict, Verdict::held);
+  // A warm-up that cannot write takes 30 s.
+  EXPECT_THAT(result->timeline, Contains(AllOf(Field(&TimelineEntry::text, "the workloads start"),
+                                               Field(&TimelineEntry::at, testing::Lt(Instant{std::chrono::seconds{30}})))));
+}
+
 TEST_F(SecondTarget, RejectsAFaultThatItCannotInjectBeforeItStartsANode) {
   const auto result = run("[[fault]]\nat = \"500ms\"\npower_cut = { node = \"broker-1\" }\n");
   ASSERT_FALSE(result.has_value());

@@ -50,6 +50,12 @@ struct LogShape {
     return epoch == wanted.epoch || (epoch == no_epoch && !runs.empty() && runs.front().base < wanted.offset);
   }
 
+  // `has` accepts any prefix that ends in a compaction gap. A later record of an earlier epoch rules the prefix out.
+  [[nodiscard]] bool contradicts(LogPrefix wanted) const {
+    return std::ranges::any_of(
+        runs, [&](const Run& run) { return run.base >= wanted.offset && run.epoch != no_epoch && run.epoch < wanted.epoch; });
+  }
+
   void append(const BatchHeader& batch) {
     if (runs.empty() || runs.back().epoch != batch.epoch) {
       skip_to(batch.base);

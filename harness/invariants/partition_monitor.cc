@@ -163,7 +163,7 @@ void PartitionMonitor::truncating(NodeId node, LeaderEpoch epoch, Offset end) {
     checks_.divergence->require(!shared, "broker {} truncates {} to {}, but its leader in epoch {} has the same record there",
                                 node, name_, end, epoch);
     const bool loses_committed = epoch >= std::max(committed_in_, tracked_from_) && follower.log.has(committed_) &&
-                                 std::max(end, log_start_max_) < committed_.offset;
+                                 !follower.log.contradicts(committed_) && std::max(end, log_start_max_) < committed_.offset;
     checks_.isr->require(!loses_committed, "broker {} truncates {} to {}, but it is committed up to {}", node, name_, end,
                          committed_.offset);
   }

@@ -255,6 +255,21 @@ TEST_F(CompactionRules, APlaceholderReplacesABatchButAProducersEmptyBatchDoesNot
   for (const std::int64_t offset : {0, 1, 2, 3}) EXPECT_EQ(log.lacks_original_at(Offset{offset}), offset >= 2) << offset;
 }
 
+TEST_F(CompactionRules, GapCanHoldACommittedPrefixOnlyIfNoLaterRecordIsOlder) {
+  const ReplicationRules rules;
+  for (const std::int32_t epoch_after_gap : {4, 5}) {
+    PartitionMonitor monitor{checks, rules, "users-0"};
+    monitor.leader_appended(one, LeaderEpoch{5}, {Offset{0}, Offset{2}, LeaderEpoch{5}});
+    monitor.leads({.node = one, .epoch = LeaderEpoch{5}, .in_sync = {}}, Offset{0});
+    monitor.high_watermark_advanced({.node = one, .epoch = LeaderEpoch{5}, .in_sync = {}}, Offset{2});
+    LogShape cleaned;
+    cleaned.append({Offset{8}, Offset{9}, LeaderEpoch{epoch_after_gap}});
+    monitor.loaded(two, cleaned);
+    monitor.truncating(two, LeaderEpoch{6}, Offset{0});
+    epoch_after_gap == 4 ? expect_none() : expect_violation("isr_has_committed", "but it is committed up to 2");
+  }
+}
+
 TEST_F(CompactionRules, FollowerMayCopyOnlyCleanedVersionsOfCommittedBatches) {
   const ReplicationRules rules;
   PartitionMonitor monitor{checks, rules, "users-0"};

@@ -276,7 +276,7 @@ stop = "9s"
 TEST(GroupRunWithCorruption, ReportsThatTheFinalDeliveryCheckIsWaived) {
   constexpr std::string_view text = R"toml(
 title = "x"
-cluster = { brokers = 3, controllers = 1, config = { "offsets.topic.num.partitions" = 1 } }
+cluster = { brokers = 3, controllers = 1, config = { "offsets.topic.num.partitions" = 1, "offsets.topic.replication.factor" = 1 } }
 topic = [{ name = "orders", partitions = 1, replication = 1 }]
 workload = [{ produce = "orders", rate = "5/s" }, { consume = "orders", group = "billing" }]
 fault = [{ at = "5s", bit_rot = { node = "leader(orders/0)", file = "segment", field = "records" } }]

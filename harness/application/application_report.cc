@@ -70,6 +70,7 @@ std::vector<ApplicationFinding> FindingLog::list() const {
 void merge_impact(const Impact& outside, Impact& total) {
   total.complete = total.complete && outside.complete;
   total.records_acked += outside.records_acked;
+  total.records_failed += outside.records_failed;
   total.records_lost += outside.records_lost;
   total.records_duplicated += outside.records_duplicated;
   total.records_redelivered += outside.records_redelivered;

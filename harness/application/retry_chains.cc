@@ -44,6 +44,14 @@ void RetryChains::acknowledged(std::uint64_t digest, const Carrier& batch, std::
   }
 }
 
+std::int64_t RetryChains::count_failed(const std::function<bool(std::uint64_t serial)>& is_in_flight) const {
+  const auto has_failed = [&](const Attempt& attempt) { return attempt.offset < 0 && !is_in_flight(attempt.serial); };
+  return std::ranges::count_if(chains_, [&](const auto& entry) {
+    const Chain& chain = entry.second;
+    return chain.awaits_retry && !chain.is_ambiguous && std::ranges::all_of(chain.attempts, has_failed);
+  });
+}
+
 const RetryChains::Chain* RetryChains::retried(std::uint64_t digest) const {
   const auto found = chains_.find(digest);
   return found == chains_.end() || found->second.is_ambiguous || found->second.attempts.size() < 2 ? nullptr : &found->second;

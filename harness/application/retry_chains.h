@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <vector>
@@ -45,6 +46,8 @@ class RetryChains {
 
   // Null unless the record was retried, and its chain is unambiguous.
   [[nodiscard]] const Chain* retried(std::uint64_t digest) const;
+  // The records of which every attempt has failed, without the ambiguous ones.
+  [[nodiscard]] std::int64_t count_failed(const std::function<bool(std::uint64_t serial)>& is_in_flight) const;
   [[nodiscard]] bool empty() const { return chains_.empty(); }
   [[nodiscard]] bool overflowed() const { return overflowed_; }
 

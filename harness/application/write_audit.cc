@@ -231,6 +231,7 @@ void WriteLedger::report(const NamedPartition& name, const FinalLog* log, const 
   }
   report_outages(partition, now, impact);
   impact.records_acked += load_.records;
+  impact.records_failed += by_content_.count_failed([this](std::uint64_t serial) { return in_flight_.contains(serial); });
   impact.records_lost += partition.lost;
   impact.records_duplicated += partition.duplicated;
   impact.partitions.push_back(std::move(partition));

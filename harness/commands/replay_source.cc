@@ -14,6 +14,7 @@
 #include "harness/host/library.h"
 #include "harness/plan/real_run_id.h"
 #include "harness/serve/input.h"
+#include "harness/serve/served_run_id.h"
 #include "reports/run/real_run_report.h"
 
 namespace squall::tools {
@@ -84,6 +85,12 @@ std::expected<ReplaySource, std::string> regenerate(const scenarios::RunId& id) 
 std::expected<ReplaySource, std::string> load_replay_source(const std::string& id_or_file) {
   const auto id = scenarios::RunId::parse(id_or_file);
   std::error_code ignored;
+  if (id && id_or_file.ends_with(scenarios::served_id_suffix) && !std::filesystem::exists(id_or_file, ignored)) {
+    return std::unexpected(
+        fmt::format("{} had outside clients, so its id cannot repeat it; record a run with `squall serve --bundle FILE`, and "
+                    "replay that file",
+                    id_or_file));
+  }
   if (id && !scenarios::real_target_of(id_or_file).empty() && !std::filesystem::exists(id_or_file, ignored)) {
     return std::unexpected(fmt::format(
         "{} ran on real processes, so it cannot be replayed or shrunk; repeat it with `{}`, or try the same seed on the "

@@ -9,6 +9,7 @@
 #include "harness/commands/serve.h"
 #include "harness/host/output_paths.h"
 #include "harness/host/whole_file.h"
+#include "harness/serve/served_run_id.h"
 #include "reports/run/report.h"
 #include "reports/run_page/run_page.h"
 
@@ -36,7 +37,8 @@ class RunOutput {
       unwritten_ = arguments_.bundle.empty() ? arguments_.page : arguments_.bundle;
       return;
     }
-    const std::string bundle = bundle_text(scenario_, run_.result.id, whole_trace(), recording);
+    const std::string bundle =
+        bundle_text(scenario_, scenarios::without_served_suffix(run_.result.id), whole_trace(), recording);
     wrote_bundle_ = !arguments_.bundle.empty() && write(arguments_.bundle, bundle);
     if (arguments_.page.empty()) return;
     wrote_page_ =
@@ -53,6 +55,9 @@ class RunOutput {
       fmt::print("replay: {}\n", pasteable_command(arguments_.command, "replay", replay_target()));
     }
     if (wrote_page_) fmt::print("page: {}\n", printable(arguments_.page));
+    if (run_.served && !check_ && arguments_.bundle.empty() && arguments_.page.empty()) {
+      fmt::print("this run was not recorded; to replay a served run, pass --bundle FILE to `squall serve`\n");
+    }
   }
 
   // Prints the one JSON object, if requested, or any error. Returns the exit code.

@@ -19,6 +19,7 @@ std::string ctl_cell(JsonView value) {
 
 std::string ctl_injection_text(JsonView reply) {
   const std::string name = ctl_cell(reply["name"]);
+  if (reply["when"].exists()) return fmt::format("{}: scheduled to fire {}\n", name, ctl_cell(reply["when"]));
   std::string text;
   for (const JsonView description : reply["descriptions"].elements())
     text += fmt::format("{}: {}\n", name, ctl_cell(description));

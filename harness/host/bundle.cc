@@ -25,7 +25,8 @@ struct InvalidBundle : std::runtime_error {
 };
 
 InvalidBundle corrupt_bundle(std::string_view why) {
-  return InvalidBundle{fmt::format("corrupt bundle: {}; copy it again, or re-create it with `squall run --bundle`", why)};
+  return InvalidBundle{fmt::format(
+      "corrupt bundle: {}; copy it again, or re-create it with `squall run --bundle` or `squall serve --bundle`", why)};
 }
 
 InvalidBundle not_a_bundle() {

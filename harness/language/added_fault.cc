@@ -97,6 +97,7 @@ std::expected<FaultSpec, std::string> parse_added_fault(JsonView table, const Sc
     if (fault.kind == FaultKind::add_broker) {
       return errors.report({}, "add_broker", "cannot be added to a running cluster; write it as a [[fault]] in the scenario");
     }
+    apply_served_defaults(fault);
     if (fault.name.empty()) fault.name = unused_fault_name(fault.kind, faults);
     Scenario extended = scenario_with_fault(scenario, faults, fault, elapsed);
     check_references(extended, errors);

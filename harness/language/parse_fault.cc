@@ -226,6 +226,13 @@ const Value& FaultSpec::value(std::string_view parameter) const {
   return found->second;
 }
 
+void apply_served_defaults(FaultSpec& fault) {
+  if (fault.kind != FaultKind::request_delay || !fault.selector_places.empty()) return;
+  const bool between_brokers = std::ranges::any_of(
+      fault.values, [](const auto& one) { return one.first == "api" && one.second == Value::word("WriteTxnMarkers"); });
+  fault.node.emplace().kind = between_brokers ? Selector::Kind::all_brokers : Selector::Kind::all_clients;
+}
+
 FaultSpec parse_fault(Section section) {
   FaultSpec fault;
   fault.place = section.place();

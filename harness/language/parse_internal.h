@@ -14,6 +14,8 @@ void parse_cluster(Section section, ClusterSpec& into);
 [[nodiscard]] TopicSpec parse_topic(Section section);
 [[nodiscard]] WorkloadSpec parse_workload(Section section);
 [[nodiscard]] FaultSpec parse_fault(Section section);
+// Under `squall serve`, a `request_delay` without `node` applies to all nodes that usually send its API.
+void apply_served_defaults(FaultSpec& fault);
 [[nodiscard]] SwarmSpec parse_swarm(Section section);
 [[nodiscard]] MigrationSpec parse_migration(Section section);
 void parse_expect(Section section, ExpectSpec& into);

@@ -17,6 +17,30 @@ namespace {
 
 constexpr std::array<std::string_view, 5> shape_words{"uniform", "exponential", "normal", "choice", "zipf"};
 
+// Java spells an error NotLeaderForPartition, which is many edits away from its name here. In a list that is too long to print,
+// the word with the longest common prefix is the better hint.
+std::string word_value_suggestion(std::string_view wrong, std::span<const std::string_view> words) {
+  constexpr std::size_t short_list_max = 100;
+  if (words.size() <= short_list_max) return suggestion(wrong, words);
+  const auto letters = [](std::string_view word) {
+    std::string lower = ascii_lower(word);
+    std::erase_if(lower, [](char one) { return one == '_' || one == '-'; });
+    return lower;
+  };
+  const std::string typed = letters(wrong);
+  std::string_view best = nearest_word(wrong, words);
+  if (!best.empty()) return suggestion(wrong, words);
+  std::ptrdiff_t longest = 5;  // a shorter prefix is chance
+  for (const std::string_view word : words) {
+    const std::string known = letters(word);
+    const std::ptrdiff_t common = std::ranges::mismatch(typed, known).in1 - typed.begin();
+    if (common <= longest) continue;
+    longest = common;
+    best = word;
+  }
+  return best.empty() ? suggestion(wrong, words) : fmt::format("; did you mean \"{}\"?", best);
+}
+
 std::string_view trimmed(std::string_view text) {
   while (!text.empty() && text.front() == ' ') text.remove_prefix(1);
   while (!text.empty() && text.back() == ' ') text.remove_suffix(1);
@@ -93,7 +117,9 @@ std::expected<Value, std::string> Value::parse(std::string_view text, Unit unit,
   if (unit == Unit::word) {
     if (words.empty() || std::ranges::find(words, text) != words.end()) return word(std::string{text});
     const auto found = std::ranges::find(words, text == "0" ? "false" : text == "1" ? "true" : folded_word(text), folded_word);
-    if (found == words.end()) return std::unexpected(fmt::format("\"{}\" is not valid{}", text, suggestion(text, words)));
+    if (found == words.end()) {
+      return std::unexpected(fmt::format("\"{}\" is not valid{}", text, word_value_suggestion(text, words)));
+    }
     return word(std::string{*found});
   }
   const auto quantity = parse_quantity(text, unit);

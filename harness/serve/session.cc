@@ -6,8 +6,11 @@
 #include <utility>
 
 #include "base/plural.h"
+#include "base/text.h"
+#include "harness/language/client_apis.h"
 #include "harness/plan/node_config.h"
 #include "harness/runner/active_run.h"
+#include "harness/serve/served_run_id.h"
 #include "harness/targets/sim/simulator_target.h"
 
 namespace squall::scenarios {
@@ -16,6 +19,7 @@ namespace {
 // Steps within this time run together, so a response leaves at most this much late. Recordings depend on it.
 constexpr Duration serve_slice = std::chrono::microseconds{250};
 constexpr std::size_t outside_clients_shown = 12;
+constexpr std::size_t idle_faults_shown = 12;
 
 }  // namespace
 
@@ -82,6 +86,7 @@ void ServeSession::stop_serving() {
   gateway_->close_all();
   outside_.stop_serving();
   never_connected_ = nodes_->never_connected();
+  note_unmatched_client_ids();
   if (run_->stopped()) return;
   run_->context.timeline.add(run_->context.now(), EntryKind::phase, "serving ends");
   for (const auto& extension : extensions_) extension->serving_ended(*run_);
@@ -132,9 +137,47 @@ ExtensionReport ServeSession::traffic_report() const {
   return report;
 }
 
+void ServeSession::note_unmatched_client_ids() {
+  for (const FaultSpec& fault : run_->context.plan.faults) {
+    if (!is_request_fault(fault.kind) || !fault.value("client_id").is_fixed()) continue;
+    const std::string id = fault.value("client_id").to_string();
+    const std::string node = fmt::format("client({})", printable(id));
+    const auto matches = [&node](const auto& client) { return matches_wildcards(node, client.first); };
+    if (id != "*" && std::ranges::none_of(gateway_->traffic(), matches)) unmatched_client_ids_[fault.name] = id;
+  }
+}
+
+// A fault may have several timeline entries: one per firing, node and link. Each starts with its name.
+std::string ServeSession::idle_faults_text(const RunResult& result) const {
+  std::map<std::string, bool> had_effect;
+  for (const auto& unmatched : unmatched_client_ids_) had_effect[unmatched.first] = false;
+  for (const TimelineEntry& entry : result.timeline) {
+    if (entry.kind != EntryKind::fault) continue;
+    const bool is_counted = entry.fault != 0 && entry.fault <= result.faults.size();
+    bool& known = had_effect[entry.text.substr(0, entry.text.find(": "))];
+    known = known || (is_counted ? result.faults[entry.fault - 1].effects > 0 : !entry.text.ends_with(": no matching target"));
+  }
+  std::erase_if(had_effect, [](const auto& fault) { return fault.second; });
+  std::string text;
+  std::size_t count = 0;
+  for (const auto& fault : had_effect) {
+    if (++count > idle_faults_shown) break;
+    const std::string& name = fault.first;
+    text += fmt::format("note: the fault {} had no effect", printable(name));
+    if (const auto id = unmatched_client_ids_.find(name); id != unmatched_client_ids_.end()) {
+      text += fmt::format(": no outside client used the client.id \"{}\"", printable(id->second));
+    }
+    text += '\n';
+  }
+  if (had_effect.size() <= idle_faults_shown) return text;
+  return text + fmt::format("note: {} had no effect\n", counted(had_effect.size() - idle_faults_shown, "more fault"));
+}
+
 std::vector<ExtensionReport> ServeSession::conclude(RunResult& result) {
+  result.id += served_id_suffix;
   std::vector<ExtensionReport> reports;
   reports.push_back(traffic_report());
+  if (result.verdict != Verdict::interrupted) reports.front().text += idle_faults_text(result);
   if (failure_) reports.front().failures.push_back(*failure_);
   for (const auto& extension : extensions_) reports.push_back(extension->report());
   if (result.verdict == Verdict::interrupted) return reports;

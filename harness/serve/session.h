@@ -2,6 +2,7 @@
 #pragma once
 
 #include <expected>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,7 +22,8 @@ class ServeSession final : ServedCluster {
 
   // Call once. Start-up, and everything after the stop input, run at full speed.
   [[nodiscard]] std::expected<RunResult, LanguageError> serve(const Scenario& scenario, RunOptions options);
-  // Adds the failures of the command and the extensions to the verdict, and returns the other parts of the output.
+  // Adds the failures of the command and the extensions to the verdict, marks the id, and returns the other parts of the
+  // output.
   [[nodiscard]] std::vector<ExtensionReport> conclude(RunResult& result);
 
  private:
@@ -36,6 +38,8 @@ class ServeSession final : ServedCluster {
   void apply(const Input& input);
   void stop_serving();
   [[nodiscard]] ExtensionReport traffic_report() const;
+  void note_unmatched_client_ids();
+  [[nodiscard]] std::string idle_faults_text(const RunResult& result) const;
 
   Outside& outside_;
   const ServeExtensions& extensions_;
@@ -46,6 +50,7 @@ class ServeSession final : ServedCluster {
   bool serving_ = false;
   std::optional<Finding> failure_;
   std::vector<std::string> never_connected_;
+  std::map<std::string, std::string> unmatched_client_ids_;  // by the name of the request fault
 };
 
 // The inputs of a recording that `check_inputs` has accepted.

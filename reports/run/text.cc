@@ -180,8 +180,13 @@ std::string groups_text(const std::vector<GroupMeasures>& groups) {
 std::string counts_text(const RunResult& result, const ReportOptions& options) {
   const Tally& tally = result.tally;
   std::string text = "activity\n";
-  text += fmt::format("  records        {} sent, {} acknowledged, {} failed, {} read, {} in the final read\n",
-                      tally.records_sent, tally.records_acked, tally.records_failed, tally.records_read, tally.records_swept);
+  // The tally covers only workloads. The impact has the records of outside clients.
+  const bool is_served = std::ranges::any_of(options.more_json, [](const auto& one) { return one.first == "outside_clients"; });
+  if (!is_served || tally.records_sent > 0 || tally.records_read > 0) {
+    text += fmt::format("  records        {} sent, {} acknowledged, {} failed, {} read, {} in the final read{}\n",
+                        tally.records_sent, tally.records_acked, tally.records_failed, tally.records_read, tally.records_swept,
+                        is_served ? " (workloads only)" : "");
+  }
   if (tally.operations > 0) text += fmt::format("  admin          {}\n", counted(tally.operations, "operation"));
   text += fmt::format("  faults         {} injected, {} had an effect\n", result.faults.size(), result.faults_that_hit);
   if (options.verbose) {

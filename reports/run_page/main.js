@@ -36,6 +36,15 @@ function explanationsSection(explanations) {
       dataTable(one.steps, columns, step => `step-${step.kind}`))));
 }
 
+// The verdict card has only the findings that fail the run.
+function applicationSection(application) {
+  if (!application?.findings.length) return "";
+  const columns = [["Level", "level"], ["Finding", "name"], ["Client", "client_id"], ["Summary", "summary"],
+    ["Evidence", finding => finding.evidence.join("; ")], ["Look at", "setting"]];
+  return section("application", "Application findings",
+    make("div", {class: "card"}, dataTable(application.findings, columns, finding => finding.fails ? "bad" : "")));
+}
+
 function checksSection(checks) {
   const exercised = checks.filter(check => check.compared > 0).length;
   const failed = checks.filter(check => check.violations > 0).length;
@@ -86,6 +95,7 @@ function showRun() {
     summaryLine(run, seed),
     verdictCard(run),
     impactFigures(run.impact),
+    applicationSection(run.application),
     explanationsSection(run.explanations),
     timelineSection(run, faults),
     chartsSection(run, faults),

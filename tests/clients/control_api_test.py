@@ -113,6 +113,8 @@ class Faults(ControlCase):
             ({"crash": {"node": "broker.7"}}, "crash.node: there is no broker.7"),
             ({"crash": {}, "after": "nothing"}, 'after: there is no fault "nothing"'),
             ({"request_error": {"error": "NOT_ENOUGH_REPLICA"}}, 'request_error.error: "NOT_ENOUGH_REPLICA" is not valid; did you mean'),
+            ({"request_error": {"error": "NotLeaderForPartition"}},
+             'request_error.error: "NotLeaderForPartition" is not valid; did you mean "NOT_LEADER_OR_FOLLOWER"?'),
             ({"request_error": {"error": "NONE"}}, "request_error.error: "),
             ({"response_drop": {"nth": 0}}, "response_drop.nth: must be at least 1"),
             ({"response_delay": {"by": "-1s"}}, "response_delay.by: must be at least 0"),
@@ -168,7 +170,7 @@ class Ctl(ControlCase):
         self.assertEqual(self.ctl(0, "inject", "pause", "node=leader(orders/0)", "for=1h"), "pause#1: broker-1 paused for 3600s\n")
         self.assertRegex(self.ctl(0, "state"), r"broker-1 +id 1 +paused\npartition +orders/0 +leader 1; replicas 1; ISR 1\nfault +pause#1")
         self.assertEqual(self.ctl(0, "heal", "pause#1"), "healed pause#1\n")
-        self.assertEqual(self.ctl(0, "inject", "crash", "name=[x]", "on.event=log-truncated", "times=2"), "[x]: scheduled\n")
+        self.assertEqual(self.ctl(0, "inject", "crash", "name=[x]", "on.event=log-truncated", "times=2"), "[x]: scheduled to fire at its `on` event\n")
         self.assertEqual(json.loads(self.ctl(0, "heal", "--json"))["healed"], ["[x]"])
         self.ctl(0, "inject", "alter_config", "topic=orders", "config.retention.ms=1h")
         self.ctl(0, "inject", '{"drop_cache": {}}')
@@ -178,10 +180,50 @@ class Ctl(ControlCase):
         self.assertEqual(self.ctl(0, "stop"), "stopping\n")
         self.assertEqual(self.process.wait(timeout=120), 0)
 
+    def test_mistakes_in_a_fault_are_pointed_out(self):
+        self.start(SINGLE + '[[fault]]\nname = "declared"\nat = "0s"\nrequest_error = { client_id = "shoq*" }\n[expect]\nfaults_min = 0\n')
+        self.assertIn('the topic "order" does not exist; did you mean "orders"?', self.ctl(1, "inject", "crash", "node=leader(order/0)"))
+        self.assertIn("the last partition of the topic is orders/0", self.ctl(1, "inject", "crash", "node=leader(orders/1)"))
+        self.assertIn("wait until the client has connected", self.ctl(1, "inject", "request_delay", "api=Produce"))
+        self.assertIn("scheduled to fire in 1h (`delay` postpones the fault; `by`", self.ctl(0, "inject", "request_delay", "delay=1h"))
+        self.ctl(0, "inject", "response_drop", "name=typo", "api=Produce", "client_id=shopp")
+        self.ctl(0, "inject", "response_drop", "name=idle", "api=Produce", "client_id=sho*")
+        self.ctl(0, "inject", "response_delay", "name=used", "api=any", "by=1ms", "client_id=shop")
+        self.assertTrue(is_answered(self.connect(1, api_versions(b"shop")), 60))
+        self.stop()
+        report = self.squall(0, "replay", "b.json", "--brief").stdout
+        self.assertIn('the fault typo had no effect: no outside client used the client.id "shopp"\n', report)
+        self.assertIn('the fault declared had no effect: no outside client used the client.id "shoq*"\n', report)
+        self.assertIn("the fault idle had no effect\n", report)
+        self.assertNotIn("the fault used", report)
+
+    def test_request_delay_defaults_to_clients_and_rejected_records_are_counted(self):
+        self.start(SINGLE)
+        producer = Producer({"bootstrap.servers": self.bootstrap, "client.id": "shop", "retries": 0, "log_level": 0})
+
+        def send(*values):
+            for value in values:
+                producer.produce("orders", value)
+                self.assertEqual(producer.flush(120), 0)
+
+        send("first")
+        self.assertIn("client(shop) has", self.ctl(0, "inject", "request_delay", "name=late", "api=Produce", "rate=1", "by=1ms", "for=1h"))
+        send("late")
+        self.assertGreater(self.get("/impact")["faults"][0]["effects"], 0)
+        self.ctl(0, "inject", "request_error", "api=Produce", "error=NOT_ENOUGH_REPLICAS", "count=100")
+        send(*"abcde")
+        self.assertIn("2 acknowledged, 0 lost, 0 duplicated, 5 failed", self.ctl(0, "impact"))
+        self.assertEqual(self.stop()["impact"]["records_failed"], 5)
+        report = self.squall(0, "replay", "b.json").stdout
+        self.assertIn("5 records never acknowledged", report)
+        self.assertNotIn("0 sent", report)
+
     def test_the_command_gets_the_url_and_impact_covers_its_clients(self):
         script = '"$0" ctl inject response_drop api=Produce && echo order | kcat -P -b "$BOOTSTRAP_SERVERS" -t orders -E; "$0" ctl impact'
         run = self.serve(1, SINGLE, "--", "sh", "-c", script, SQUALL)
         self.assertRegex(run.stdout, r"(?s)affected: 1\napplication: 1 client id, 1 record acknowledged.*\ntimeline.*retry_duplicates")
+        self.assertIn("0 failed", run.stdout)
+        self.assertNotIn("never acknowledged", run.stdout)
 
     def test_errors_without_a_cluster(self):
         unused = self.enterContext(socket.socket())

@@ -13,7 +13,7 @@ import unittest
 
 import zstandard
 from ports import free_port
-from serve_session import ServeCase, api_versions, is_answered
+from serve_session import SQUALL, ServeCase, api_versions, is_answered
 from wire_batches import crc32c
 
 SINGLE = 'title = "served"\n'
@@ -59,6 +59,20 @@ class CommandTest(ServeCase):
         killed = self.serve(1, SINGLE, "--", "sh", "-c", "kill -KILL $$").stdout
         self.assertIn("killed by signal 9", killed)
         self.assertNotIn("replay:", killed)
+
+    def test_the_id_of_a_served_run_cannot_be_replayed(self):
+        report = self.serve(0, SINGLE, "--", "true").stdout
+        self.assertIn("pass --bundle FILE", report)
+        run_id = next(line for line in report.splitlines() if line.startswith("id ")).split()[1]
+        self.assertIn("record a run with `squall serve --bundle FILE`", self.squall(2, "replay", run_id).stderr)
+
+    def test_a_declared_request_delay_defaults_to_the_clients(self):
+        scenario = SINGLE + '[[topic]]\nname = "t"\n[[workload]]\nproduce = "t"\nrate = "20/s"\n[expect]\nfaults_min = 0\n' \
+                            '[[fault]]\nat = "0s"\nrequest_delay = { by = "1ms" }\n'
+        report = self.serve(0, scenario, "--", "sh", "-c", 'until "$0" ctl impact | grep -q acknowledged; do sleep 0.1; done', SQUALL).stdout
+        self.assertRegex(report, "request_delay#1: client.* requests delayed by 1ms")
+        self.assertNotIn("request_delay#1: broker", report)
+        self.assertIn("(workloads only)", report)
 
     def test_an_unmet_expectation_fails_although_the_command_succeeds(self):
         late = SINGLE + '[[fault]]\nat = "1h"\ncrash = { node = "broker.1" }\n'
@@ -111,6 +125,7 @@ class CommandTest(ServeCase):
     def test_bad_usage_is_one_line(self):
         for scenario, arguments, message in (
                 (SINGLE, ["--", "./missing"], "cannot run ./missing: No such file"),
+                (SINGLE, ["./app.py", "dup"], "a command goes after `--`: squall serve SCENARIO -- ./app.py"),
                 (SINGLE, ["--timeout", "soon"], "--timeout"),
                 (SINGLE, ["--timeout", "0s"], "more than 0s"),
                 (SINGLE, ["--memory-limit", "much"], "--memory-limit"),
@@ -142,7 +157,7 @@ class CommandTest(ServeCase):
                 (self.folder / "bad.json").write_text(json.dumps({**good, "input": {**good["input"], **change}}))
                 self.assertRegex(self.squall(2, "replay", "bad.json").stderr, f"^[^\n]*bad.json: corrupt bundle: [^\n]*{message}[^\n]*\n$")
         (self.folder / "bad.json").write_text(text[:-20])
-        self.assertIn("truncated", self.squall(2, "replay", "bad.json").stderr)
+        self.assertRegex(self.squall(2, "replay", "bad.json").stderr, "truncated.*`squall serve --bundle`")
         self.assertIn("cannot be shrunk", self.squall(2, "shrink", "b.json").stderr)
         self.assertIn("use --until", self.squall(2, "replay", "b.json", "--back", "1s").stderr)
 

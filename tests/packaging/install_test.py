@@ -77,6 +77,12 @@ class Installation:
         self.assertEqual({entry["name"] for entry in self.squall("list")["scenarios"]},
                          {str(path.with_suffix("")) for path in wanted if path.suffix == ".toml"})
 
+    def test_the_sample_applications_are_installed_and_executable(self):
+        for name in ("invoices", "orders", "payments"):
+            sample = self.prefix / "share/doc/squall/examples/applications" / name
+            self.assertTrue(sample.with_suffix(".toml").is_file(), name)
+            self.assertTrue(sample.with_suffix(".py").stat().st_mode & 0o100, name)
+
     def test_quickstart_scenario_injects_its_four_faults_and_writes_a_page(self):
         result = self.squall("run", "examples/quickstart", "--page", "run.html")
         self.assertEqual({fault["kind"] for fault in result["faults"] if fault["effects"]},

@@ -89,6 +89,14 @@ class RunPageTest(unittest.TestCase):
         self.assertIn("real processes (squall), so it cannot be replayed", self.text("#replay"))
         self.assertEqual(self.all("a[download]"), [])
 
+    def test_a_served_run_lists_a_finding_that_does_not_fail_it(self):
+        (self.folder / "s.toml").write_text('title = "t"\ntopic = [{ name = "t" }]\nfault = [{ at = "0s", response_drop = { api = "Produce" } }]\n'
+                                            'expect = { allow_findings = ["retry_duplicates"] }\n')
+        self.squall("serve", "s.toml", "--page", "run.html", "--", "sh", "-c", 'echo order | kcat -P -b "$BOOTSTRAP_SERVERS" -t t -E')
+        self.load("run.html")
+        self.assertEqual(self.text("#verdict strong"), "Passed")
+        self.assertRegex(self.text("#application"), "retry_duplicates.*enable.idempotence=true")
+
     def test_a_permitted_loss_is_stated_explained_and_drawn(self):
         run = self.show(LOSSY)
         impact = run["impact"]

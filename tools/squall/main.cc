@@ -315,6 +315,13 @@ std::string usage_error(const CLI::App& app, const CLI::ParseError& error, std::
     for (const CLI::App* command : app.get_subcommands({})) names.emplace_back(command->get_name());
     message = fmt::format("unknown command \"{}\"{}", first_argument, squall::scenarios::suggestion(first_argument, names));
   }
+  if (!given.empty() && given.front()->get_name() == "serve") {
+    const std::vector<std::string> extras = given.front()->remaining();
+    if (!extras.empty() && !extras.front().starts_with('-')) {
+      return fmt::format("unexpected argument \"{0}\"; a command goes after `--`: squall serve SCENARIO -- {0} ...",
+                         extras.front());
+    }
+  }
   if (message.ends_with('?')) return message;
   return fmt::format("{}; see `squall {}--help`", message, given.empty() ? "" : given.front()->get_name() + " ");
 }

@@ -259,6 +259,10 @@ TEST_F(CompactionRules, GapCanHoldACommittedPrefixOnlyIfNoLaterRecordIsOlder) {
   const ReplicationRules rules;
   for (const std::int32_t epoch_after_gap : {4, 5}) {
     PartitionMonitor monitor{checks, rules, "users-0"};
+    raft::PartitionImage state;
+    state.replicas = {one, two};
+    state.in_sync_replicas = {one};
+    monitor.committed(state, false);
     monitor.leader_appended(one, LeaderEpoch{5}, {Offset{0}, Offset{2}, LeaderEpoch{5}});
     monitor.leads({.node = one, .epoch = LeaderEpoch{5}, .in_sync = {}}, Offset{0});
     monitor.high_watermark_advanced({.node = one, .epoch = LeaderEpoch{5}, .in_sync = {}}, Offset{2});

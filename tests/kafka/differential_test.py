@@ -29,6 +29,7 @@ KNOWN_DIFFERENCES = {
 }
 KNOWN_TRANSACTION_DIFFERENCES = {
     "stale producers": [(r"^InitProducerId v[35], \w+ open, producer_epoch='", "")],
+    "repeated transactional ids": [("^DescribeTransactions .*transactional_ids is repeated$", "^response.transaction_states$")],
     "empty markers": [("^WriteTxnMarkers.*(topics|partition_indexes) is empty$", "^response.markers$")],
 }
 UNKNOWN_SERVER_ERROR = -1

@@ -262,10 +262,14 @@ TEST_F(CompactionRules, GapCanHoldACommittedPrefixOnlyIfNoLaterRecordIsOlder) {
     raft::PartitionImage state;
     state.replicas = {one, two};
     state.in_sync_replicas = {one};
+    state.leader = one;
+    state.leader_epoch = LeaderEpoch{5};
+    const std::vector<NodeId> in_sync{one};
+    const LeaderView view{.node = one, .epoch = state.leader_epoch, .in_sync = in_sync};
     monitor.committed(state, false);
     monitor.leader_appended(one, LeaderEpoch{5}, {Offset{0}, Offset{2}, LeaderEpoch{5}});
-    monitor.leads({.node = one, .epoch = LeaderEpoch{5}, .in_sync = {}}, Offset{0});
-    monitor.high_watermark_advanced({.node = one, .epoch = LeaderEpoch{5}, .in_sync = {}}, Offset{2});
+    monitor.leads(view, Offset{0});
+    monitor.high_watermark_advanced(view, Offset{2});
     LogShape cleaned;
     cleaned.append({Offset{8}, Offset{9}, LeaderEpoch{epoch_after_gap}});
     monitor.loaded(two, cleaned);

@@ -181,15 +181,18 @@ class Ctl(ControlCase):
         self.assertEqual(self.process.wait(timeout=120), 0)
 
     def test_mistakes_in_a_fault_are_pointed_out(self):
-        self.start(SINGLE + '[[fault]]\nname = "declared"\nat = "0s"\nrequest_error = { client_id = "shoq*" }\n[expect]\nfaults_min = 0\n')
+        self.start(CLUSTER + ORDERS + '[[fault]]\nname = "declared"\nat = "0s"\nrequest_error = { client_id = "shoq*" }\n[expect]\nfaults_min = 0\n')
         self.assertIn('the topic "order" does not exist; did you mean "orders"?', self.ctl(1, "inject", "crash", "node=leader(order/0)"))
-        self.assertIn("the last partition of the topic is orders/0", self.ctl(1, "inject", "crash", "node=leader(orders/1)"))
         self.assertIn("wait until the client has connected", self.ctl(1, "inject", "request_delay", "api=Produce"))
-        self.assertIn("scheduled to fire in 1h (`delay` postpones the fault; `by`", self.ctl(0, "inject", "request_delay", "delay=1h"))
+        self.assertIn("scheduled to fire in 3600s (`delay` postpones the fault; `by`", self.ctl(0, "inject", "request_delay", "delay=1h"))
         self.ctl(0, "inject", "response_drop", "name=typo", "api=Produce", "client_id=shopp")
         self.ctl(0, "inject", "response_drop", "name=idle", "api=Produce", "client_id=sho*")
         self.ctl(0, "inject", "response_delay", "name=used", "api=any", "by=1ms", "client_id=shop")
         self.assertTrue(is_answered(self.connect(1, api_versions(b"shop")), 60))
+        producer = Producer({"bootstrap.servers": self.bootstrap, "log_level": 0})
+        producer.produce("undeclared", "a")
+        self.assertEqual(producer.flush(120), 0)
+        self.assertIn("the last partition of the topic is undeclared/0", self.ctl(1, "inject", "crash", "node=leader(undeclared/1)"))
         self.stop()
         report = self.squall(0, "replay", "b.json", "--brief").stdout
         self.assertIn('the fault typo had no effect: no outside client used the client.id "shopp"\n', report)

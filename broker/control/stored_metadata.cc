@@ -18,6 +18,10 @@
 namespace squall::broker {
 namespace {
 
+std::unexpected<StartError> stored_metadata_error(const std::string& message) {
+  return cannot_start(raft::reports_disk_failure(message) ? ExitCode::storage_failed : ExitCode::corrupt_metadata, message);
+}
+
 // Kafka's storage tool leaves it to the first leader to pin `min.insync.replicas` (KIP-966). Squall's does it itself.
 void complete_bootstrap_records(const BrokerConfig& config, raft::Records& records) {
   raft::ImageBuilder builder{raft::MetadataImage{}};
@@ -67,13 +71,13 @@ raft::MetadataLogResult<void> replay_snapshot_and_log(const std::string& dir, ra
 std::expected<raft::Records, StartError> load_bootstrap_records(runtime::World& world, const BrokerConfig& config,
                                                                 raft::MetadataLog& log) {
   auto from_file = raft::read_bootstrap_records(world, config.metadata_log_dir);
-  if (!from_file) return cannot_start(ExitCode::corrupt_metadata, from_file.error());
+  if (!from_file) return stored_metadata_error(from_file.error());
   raft::Records records = std::move(*from_file).value_or(raft::Records{});
   if (const auto snapshots = log.snapshots();
       records.empty() && !snapshots.empty() && snapshots.front().id == raft::bootstrap_snapshot) {
     const auto head =
         log.read_snapshot(raft::bootstrap_snapshot, [&](const protocol::MetadataRecord& record) { records.push_back(record); });
-    if (!head) return cannot_start(ExitCode::corrupt_metadata, head.error());
+    if (!head) return stored_metadata_error(head.error());
   }
   if (records.empty()) return first_records(config);
   complete_bootstrap_records(config, records);
@@ -95,7 +99,7 @@ std::expected<std::shared_ptr<const raft::MetadataImage>, StartError> replay_sto
   // An unsupported level explains a record that cannot be decoded, so it is reported first.
   if (const auto why = raft::unsupported_feature(*image))
     return cannot_start(ExitCode::not_admitted, fmt::format("{}: {}", dir, *why));
-  if (!replayed) return cannot_start(ExitCode::corrupt_metadata, replayed.error());
+  if (!replayed) return stored_metadata_error(replayed.error());
   return image;
 }
 

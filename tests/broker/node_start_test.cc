@@ -22,8 +22,8 @@ struct NodeStartTest : BrokerTest {
                         {"log.dirs", "/data"},
                         {"controller.listener.names", "CONTROLLER"},
                         {"controller.quorum.voters", "101@client:9093"}};
-    values.merge(more);
-    auto parsed = broker_config_from(values);
+    more.merge(values);
+    auto parsed = broker_config_from(more);
     EXPECT_TRUE(parsed.has_value()) << parsed.error();
     const FormatOptions format{.cluster_id = new_cluster_id(world), .ignore_formatted = false};
     EXPECT_TRUE(format_node(world, parsed->config, format).has_value());
@@ -57,6 +57,22 @@ TEST_F(NodeStartTest, FailedReadOfAMetadataFileIsAStorageFailure) {
   ASSERT_TRUE(start_error.has_value());
   EXPECT_EQ(start_error->code, ExitCode::storage_failed) << start_error->message;
   EXPECT_TRUE(start_error->message.contains("quorum-state: cannot read it")) << start_error->message;
+}
+
+TEST_F(NodeStartTest, FailedReadOfTheBootstrapRecordsIsAStorageFailure) {
+  broker_node->start("broker", [&](runtime::World& world) {
+    Broker broker{world, lonely(world, {{"process.roles", "controller"},
+                                        {"listeners", "CONTROLLER://broker:9093"},
+                                        {"controller.quorum.voters", "1@broker:9093"}})};
+    ASSERT_TRUE(world.remove("/data/bootstrap.checkpoint").has_value());
+    ASSERT_TRUE(world.create_dir("/data/bootstrap.checkpoint").has_value());
+    if (const auto started = broker.start(); !started) start_error = started.error();
+    broker.stop();
+  });
+  simulation.run_for(1s);
+  ASSERT_TRUE(start_error.has_value());
+  EXPECT_EQ(start_error->code, ExitCode::storage_failed) << start_error->message;
+  EXPECT_TRUE(start_error->message.contains("bootstrap.checkpoint: cannot")) << start_error->message;
 }
 
 TEST_F(NodeStartTest, AStopEndsAStartThatWaitsForItsQuorum) {

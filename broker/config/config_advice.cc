@@ -45,6 +45,11 @@ class ConfigAdviser {
       if (key.ends_with("enable") ? config_.boolean(key) : config_.integer(key) > 0) continue;
       advice_.push_back({key, "the log cleaner is off, so __consumer_offsets and compacted topics grow without limit"});
     }
+    constexpr std::string_view dedupe_key = "log.cleaner.dedupe.buffer.size";
+    const std::int64_t cleaner_threads = config_.integer("log.cleaner.threads");
+    rejected_by_kafka(cleaner_threads > 0 && config_.integer(dedupe_key) / cleaner_threads < std::int64_t{1} << 20,
+                      config_.given().contains(dedupe_key) ? dedupe_key : "log.cleaner.threads",
+                      "a cleaner thread has less than 1 MiB for its offset map, so cleaning takes many passes");
     const EffectiveValue retention = effective_value(*find_topic_config_key("retention.ms"), {}, config_);
     rejected_by_kafka(parse_integer(retention.value.value_or("")) == 0, retention.broker_key,
                       "0 deletes records at the next retention check, and -1 means no limit");

@@ -76,10 +76,12 @@ TEST_F(ConfigSources, HarmlessValuesThatKafkaRejectsAreAdvice) {
   for (const std::string line :
        {"group.consumer.heartbeat.interval.ms=50000", "replica.socket.timeout.ms=100", "max.connections.per.ip=0",
         "compression.gzip.level=0", "log.retention.hours=0", "replica.selector.class=com.example.Nearest",
-        "log.cleaner.enable=false", "max.connections.per.ip.overrides=example:1"}) {
+        "log.cleaner.enable=false", "max.connections.per.ip.overrides=example:1", "log.cleaner.dedupe.buffer.size=1048575",
+        "log.cleaner.threads=129"}) {
     EXPECT_THAT(messages(line), testing::StartsWith("f:1: " + line.substr(0, line.find('='))));
     EXPECT_THAT(read(line)->warnings, testing::IsEmpty()) << "scenarios may use " << line;
   }
+  EXPECT_THAT(read("log.cleaner.threads=128")->advice, testing::IsEmpty());
 }
 
 TEST_F(ConfigSources, InvalidValuesOfFormerlyIgnoredKeysFallBackToTheDefault) {

@@ -83,7 +83,7 @@ UNCHECKED_BY_KAFKA = {
     "replica.high.watermark.checkpoint.interval.ms", "request.timeout.ms", "socket.receive.buffer.bytes", "socket.send.buffer.bytes",
 }
 # Kafka rejects, with this message, what Squall accepts without a warning.
-MORE_LENIENT = re.compile(r"configuration segment.bytes: Value must be at least 1048576|dedupe.buffer.size must be at least 1MB per cleaner thread")
+MORE_LENIENT = re.compile(r"configuration segment.bytes: Value must be at least 1048576")
 
 
 class Key(NamedTuple):

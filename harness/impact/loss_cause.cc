@@ -3,7 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <set>
+
+#include "harness/context/context.h"
 
 namespace squall::scenarios {
 namespace {
@@ -60,8 +63,10 @@ LossCause cause_of(const LostRange& range, std::span<const FaultEntry> faults) {
 
 void explain_by_polled_elections(LostRange range, std::span<const LeaderChange> elections, std::span<const FaultEntry> faults,
                                  Loss& loss) {
-  for (const LeaderChange& election : elections) {
-    if (election.at < range.first_sent) continue;
+  auto first = std::ranges::lower_bound(elections, range.first_sent, {}, &LeaderChange::at);
+  // A deposed leader acknowledges acks=1 records until it learns of the election, so they can be sent after it.
+  if (range.acks == AcksMode::leader && first != elections.begin() && std::prev(first)->leader != range.acked_by) --first;
+  for (const LeaderChange& election : std::span{first, elections.end()}) {
     range.election = election;
     const LossCause cause = cause_of(range, faults);
     if (cause == LossCause::unexplained) continue;

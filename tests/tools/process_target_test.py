@@ -148,7 +148,7 @@ class Faults(Case):
         impact = self.result(scenario('at = "1s"\npartition = { from = "leader(orders/0)", to = "all.servers", for = "6s" }',
                                       brokers=2, acks="1", duration="7s"))["impact"]
         self.assertGreater(impact["records_lost"], 0)
-        self.assertEqual({loss["cause"] for loss in impact["losses"]}, {"acks1-truncation"})
+        self.assertEqual({loss["cause"] for loss in impact["losses"]}, {"acks1-truncation"}, impact["losses"])
 
     def test_a_one_way_partition_of_one_client_needs_no_root(self):
         self.install()

@@ -34,6 +34,24 @@ struct RecordLedgerTest : testing::Test {
   RecordLedger ledger;
 };
 
+TEST(PolledElections, ExplainWhatADeposedLeaderAcknowledgedAfterTheElection) {
+  const auto cause = [](AcksMode acks, NodeId elected) {
+    const LostRange range{.loss = {},
+                          .acks = acks,
+                          .acked_by = broker_a,
+                          .first_sent = Instant{3s},
+                          .election = std::nullopt,
+                          .leader_had_them = false};
+    const std::vector<LeaderChange> elections{{.at = Instant{2s}, .leader = elected}};
+    Loss loss;
+    explain_by_polled_elections(range, elections, {}, loss);
+    return loss.cause;
+  };
+  EXPECT_EQ(cause(AcksMode::leader, broker_b), LossCause::acks1_truncation);
+  EXPECT_EQ(cause(AcksMode::leader, broker_a), LossCause::unexplained);
+  EXPECT_EQ(cause(AcksMode::all, broker_b), LossCause::unexplained);
+}
+
 TEST_F(RecordLedgerTest, OrphansAreLostWhenTheirBrokerTruncates) {
   elect_b(6);
   write({Instant{3s}, broker_a, 10, false});

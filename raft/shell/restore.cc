@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/reached.h"
+#include "log/damage.h"
 #include "log/files.h"
 #include "protocol/record_batch.h"
 #include "raft/quorum/control_records.h"
@@ -263,6 +264,12 @@ MetadataLogResult<FoundOnDisk> restore(runtime::World& world, log::Log& log, con
         fmt::format("{}: the metadata log is {}: flushed records cannot be read, and the log was left unchanged; {}, if other "
                     "voters have the metadata",
                     options.dir, log.quarantined_why(), restore_or_format));
+  }
+  // This log is never compacted. A raised base offset in its last batch could pass the later checks if a snapshot covers it.
+  const auto known_damage = log::damage_of(log);
+  log::check_tail_gap(log);
+  if (log::damage_of(log) != known_damage) {
+    return std::unexpected(fmt::format("{}: the last batches have corrupt offsets; {}", options.dir, restore_or_format));
   }
   // A crash may have come between a rename and the sync of the directory: what is read below must not be lost again.
   if (const auto synced = world.sync_dir(options.dir); !synced) {

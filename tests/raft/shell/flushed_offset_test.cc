@@ -67,6 +67,19 @@ TEST_F(FlushedOffsetTest, TruncationOnAFullDiskIsNoLoss) {
   EXPECT_EQ(refusal(), "");
 }
 
+TEST_F(FlushedOffsetTest, RaisedBaseOffsetOfTheLastBatchIsRefusedEvenIfASnapshotCoversIt) {
+  with_log(
+      [&](MetadataLog& log) {
+        append(log, joined({records_batch(0, 1, 2), records_batch(2, 1, 3)}));
+        ASSERT_TRUE(log.create_snapshot(at(5, 1), {}, [](const RecordVisitor&) {}, metadata_version_max).has_value());
+      },
+      End::crash);
+  corrupt("00000000000000000000.log", records_batch(0, 1, 2).size() + 7);
+  const std::string error = refusal();
+  EXPECT_THAT(error, testing::HasSubstr("the last batches have corrupt offsets"));
+  EXPECT_TRUE(reports_corruption(error));
+}
+
 // Kafka and earlier releases do not update the file.
 TEST_F(FlushedOffsetTest, ShorterLogOfALaterEpochIsNoLoss) {
   acknowledge_and_crash(5);

@@ -240,7 +240,10 @@ void Atlas::look(Instant now) {
     if (!unclean.served) return false;
     // It left the ISR when it registered anew, unless it was the last one there: beside another leader it is in it by merit.
     const auto partition = seen(replica.first);
-    return partition && partition->leader != no_node && partition->leader != replica.second &&
+    if (partition == nullptr) return false;
+    // While the controllers are down, the newest image may predate an election, and still list the replica.
+    if (checks_.history().partition(replica.first).superseded_at(partition->leader_epoch.value()) != end_of_time) return false;
+    return partition->leader != no_node && partition->leader != replica.second &&
            std::ranges::find(partition->in_sync, replica.second) != partition->in_sync.end();
   });
   std::erase_if(unclean_elections_, [&](PartitionId id) {

@@ -81,6 +81,29 @@ TEST_F(AtlasTest, DemandsEverythingWhileOneCleanReplicaIsInSync) {
   EXPECT_FALSE(excused(3));
 }
 
+struct ReturnedReplicaAtlasTest : AtlasTest {
+  // Broker 1 leads epoch 1 and loses power. A view of `epoch` lists it in the ISR, and later it is elected uncleanly.
+  void elect_after_view_of(std::int32_t epoch) {
+    checks.history().partition(id).note_leader(at_second(1), 1);
+    cut(1, 2);
+    back(1, 3);
+    view.view->leader = NodeId{3};
+    view.view->leader_epoch = LeaderEpoch{epoch};
+    atlas.look(at_second(4));
+    atlas.leads(id, NodeId{1}, at_second(5), true);
+  }
+};
+
+TEST_F(ReturnedReplicaAtlasTest, AnOutdatedViewDoesNotShowThatItCaughtUp) {
+  elect_after_view_of(0);
+  EXPECT_FALSE(demanded());
+}
+
+TEST_F(ReturnedReplicaAtlasTest, ACurrentViewShowsThatItCaughtUp) {
+  elect_after_view_of(2);
+  EXPECT_TRUE(demanded());
+}
+
 TEST_F(AtlasTest, ExcusesWhatWasNotFlushedOnceTheLastCleanReplicaLosesPower) {
   cut(1, 2);
   cut(2, 2);

@@ -195,7 +195,7 @@ void Gateway::deliver(Relay& relay, ByteView frame) {
   const auto correlation_id = load_be<std::int32_t>(frame.data());
   const auto found = std::ranges::find(relay.unanswered, correlation_id, &Request::correlation_id);
   if (found == relay.unanswered.end()) return reject(relay, "the broker sent a response that matches no request");
-  const std::shared_ptr<const Request> request = *found;
+  const std::shared_ptr<const Request> request = std::move(*found);
   relay.unanswered.erase(found);
   const OutsideResponse response{request->view(), frame, run_.now(), !relay.closed_by_client};
   if (response.delivered) {

@@ -155,7 +155,7 @@ std::expected<std::string, std::string> find_java(const KafkaInstallation& kafka
   const std::string home = variable_or("JAVA_HOME", "");
   // Servers run in directories of their own.
   std::error_code ignored;
-  const std::string program = home.empty() ? "java" : (std::filesystem::absolute(home, ignored) / "bin/java").native();
+  std::string program = home.empty() ? "java" : (std::filesystem::absolute(home, ignored) / "bin/java").native();
   const JavaOutput output = run_java({program, "-version"});
   const std::string remedy = fmt::format("install Java {} or later, and put it in PATH or set JAVA_HOME", needed);
   if (output.code == java_not_executable) {

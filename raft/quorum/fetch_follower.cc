@@ -39,7 +39,9 @@ void Quorum::on_fetch_response(Instant now, RequestId id, NodeId from, const Fet
   } else if (response.snapshot) {
     progress = begin_download(*response.snapshot);
   } else {
+    const Offset end = log_.end();
     append_fetched(id, response);
+    progress = response.batches.empty() || log_.end() > end;  // the leader would send a corrupt header again at once
     raise_high_watermark(std::min(log_.end(), response.high_watermark));
     if (is_repairing_) advance_repair(response.high_watermark);
     const bool has_all = response.high_watermark != no_offset && response.high_watermark <= log_.end();

@@ -161,6 +161,15 @@ TEST(Kip595Fetch, AnAnswerOfAnOlderEpochCutsNothing) {
   EXPECT_EQ(node.quorum.log().end(), Offset{1});
 }
 
+TEST(Kip595Fetch, OnlyAResponseWithUnusableBatchesIsFollowedByABackoff) {
+  for (const bool is_empty : {true, false}) {
+    Script node = follower();
+    const RequestId first = node.asked.back().id;
+    node.answered(2, records(node, is_empty ? std::vector<FetchedBatch>{} : std::vector{batch(1, 3, 9)}, 0));
+    EXPECT_EQ(!node.asked.empty() && node.asked.back().id != first, is_empty);
+  }
+}
+
 // KAFKA-18723.
 TEST(Kip595Fetch, OnlyWhatContinuesTheLogIsAppended) {
   struct Case {

@@ -8,31 +8,14 @@
 #include <string_view>
 #include <vector>
 
+#include "tests/harness/fake_view.h"
+
 namespace squall::scenarios {
 namespace {
 
 using std::chrono::seconds;
 
 Instant at_second(int second) { return Instant{seconds{second}}; }
-
-class FakeView final : public ClusterView {
- public:
-  NodeId active_controller() const override { return NodeId{101}; }
-  std::optional<PartitionView> partition(std::string_view, std::int32_t) const override { return view; }
-  bool has_deposed_leader(std::string_view, std::int32_t) const override { return deposed; }
-  bool has_leader_before(std::string_view, std::int32_t, LeaderEpoch epoch) const override {
-    return view && view->leader_epoch < epoch;
-  }
-  bool has_replica_before(std::string_view, std::int32_t, LeaderEpoch epoch) const override {
-    return follower_epoch && *follower_epoch < epoch;
-  }
-  bool deposed = false;
-  std::optional<LeaderEpoch> follower_epoch;
-  std::optional<PartitionView> view = PartitionView{.leader = NodeId{1},
-                                                    .replicas = {NodeId{1}, NodeId{2}, NodeId{3}},
-                                                    .in_sync = {NodeId{1}, NodeId{2}, NodeId{3}},
-                                                    .eligible = {}};
-};
 
 Plan cluster_plan(const std::string& config = "", const std::string& of_brokers = "") {
   const auto scenario = parse_scenario("title = \"t\"\n[cluster]\nbrokers = 4\ncontrollers = 3\n" + of_brokers +

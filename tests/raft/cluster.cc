@@ -259,7 +259,9 @@ void Cluster::heal(std::size_t messages) {
     for (std::size_t n = 0; n < size(); ++n) {
       while (!failure_ && !nodes_[n]->flushes.empty()) flush(n);
       if (nodes_[n]->finishing) snapshot_ready(n);
+      start(n);  // a torn snapshot install crashes the node
     }
+    if (failure_) return;
     if (!bag_.empty()) {
       deliver(0);
       continue;
@@ -267,6 +269,7 @@ void Cluster::heal(std::size_t messages) {
     Duration least = Duration::max();
     std::size_t first = 0;
     for (std::size_t n = 0; n < size(); ++n) {
+      SQUALL_ASSERT(up(n), "all nodes run while the cluster heals");
       if (quorum(n).next_deadline() == end_of_time) continue;
       const Duration wait = std::max(Duration{0}, quorum(n).next_deadline() - nodes_[n]->now);
       if (wait < least) {

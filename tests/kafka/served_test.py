@@ -163,7 +163,13 @@ class Served(ServeCase):
 
     def test_a_java_consumer_that_commits_too_far(self):
         self.begin()
-        self.assert_caught(self.java("consumer", "ahead"), "commit_past_fetched")
+        self.launch(self.java("consumer", "ahead"))
+        # With one record per fetch, the next fetch starts at the committed offset, as it would after a seek.
+        for _ in range(10):
+            for _ in range(3):
+                self.write()
+            self.follow(lambda: set(self.seen) == set(self.written))
+        self.assertEqual(set(self.end(1)[1]) - REDELIVERY, {"commit_past_fetched"})
 
     def test_a_slow_kafkajs_consumer(self):
         self.begin()

@@ -68,7 +68,7 @@ class GroupOffsets {
     std::optional<Doubt> behind{};
   };
 
-  // Of one group on one partition.
+  // The progress of one group on one partition.
   struct Progress {
     std::string name;  // for evidence
     std::int64_t committed = -1;
@@ -78,7 +78,7 @@ class GroupOffsets {
     Tenure tenure;
   };
 
-  // Of one client.id on one partition.
+  // The fetch position of one client.id on one partition.
   struct Position {
     std::int64_t offset = -1;  // of the last fetch
     std::int64_t end = -1;     // the highest that it has asked for or received

@@ -83,7 +83,7 @@ class WriteLedger {
     std::int64_t in_flight = 0;
     std::optional<Instant> waiting_since{};
     Instant failed_at{};
-    // Of the last acknowledged batch.
+    // These fields describe the last acknowledged batch.
     Instant acked_at{};
     Instant acked_batch_sent{};
     std::int64_t acked_timestamp_ms = -1;

@@ -52,3 +52,5 @@ endforeach
 reports_lib = static_library('squall_reports', reports_sources, override_options: cold_options,
   implicit_include_directories: false, include_directories: root, dependencies: [base, runtime, harness, sqlite])
 reports = declare_dependency(link_with: reports_lib, include_directories: root, dependencies: [base, harness])
+
+subdir('doctor')

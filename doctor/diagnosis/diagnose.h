@@ -1,0 +1,15 @@
+// Turns an observation into findings and a health score. docs/reference/doctor.md describes the rules.
+#pragma once
+
+#include "doctor/model/observation.h"
+#include "doctor/model/report.h"
+
+namespace squall::doctor {
+
+// Fills in what the metrics say about nodes, topics and groups. It keeps what a source has already described.
+void complete_cluster(Observation& observation);
+
+// Call complete_cluster() first. The result depends on nothing but the observation.
+[[nodiscard]] Report diagnose(const Observation& observation);
+
+}  // namespace squall::doctor

@@ -103,6 +103,7 @@ std::expected<void, std::string> apply_host_options(const CompareArguments& argu
   }
   for (GridPoint& point : grid.points) {
     point.warm_up = warm_up;
+    point.is_timed_by_clients = !arguments.targets.empty();
     // Kafka creates every replica's files at once, and the producer must reach each partition before the fault.
     if (!warm_up && !arguments.targets.empty()) {
       point.warm_up = std::min<Duration>(std::chrono::seconds{10 + point.partitions / 100}, warm_up_max);

@@ -114,12 +114,14 @@ replication = {}
   // Set-up waits for the last broker only if a topic could be created without it. A broker that is still fenced gets no
   // leaders.
   if (warm_up && brokers == 3) text += "\n[[topic]]\nname        = \"await-brokers\"\nreplication = 2\n";
+  // An exponential back-off would add up to a second to the times, in steps that hide what the cluster does.
+  const std::string_view backoff = is_timed_by_clients ? "retry_backoff_max = \"100ms\"\n" : "";
   return text + fmt::format(
                     R"toml(
 [[workload]]
 produce = "topic-0"
 rate    = "200/s"
-
+{}
 [[fault]]
 at = "uniform({}, {})"
 {}
@@ -127,7 +129,7 @@ at = "uniform({}, {})"
 [run]
 duration = "10m"
 )toml",
-                    time_text(settled), time_text(settled + std::chrono::seconds{2}), fault_text());
+                    backoff, time_text(settled), time_text(settled + std::chrono::seconds{2}), fault_text());
 }
 
 std::expected<Scenario, std::string> GridPoint::parsed() const {

@@ -54,6 +54,7 @@ struct GridPoint {
   std::optional<std::int64_t> topics = std::nullopt;     // that share the partitions; nothing: one for each 5,000
   std::vector<Override> overrides{};                     // the timeouts that the user set
   std::optional<Duration> warm_up = std::nullopt;        // of writes before the fault; nothing: enough for the simulator
+  bool is_timed_by_clients = false;
 
   // Fails, naming the option, if so many brokers and topics cannot share the partitions. The others need it to succeed.
   [[nodiscard]] std::expected<void, std::string> check() const;

@@ -82,6 +82,7 @@ constexpr auto producer_key_help = std::to_array<KeyInfo>({
     {"linger", R"("0s")", "linger.ms"},
     {"in_flight", "5", "max.in.flight.requests.per.connection"},
     {"delivery_timeout", R"("30s")", "delivery.timeout.ms"},
+    {"retry_backoff_max", R"("1s")", "retry.backoff.max.ms. The wait before a retry starts at 100 ms and doubles up to this"},
     {"first_sequence", "0", "an idempotent producer's first sequence number in each partition; they wrap after 2147483647"},
     {"headers", "0", "headers per record"},
     {"records", "0", "number of records to send; 0: unlimited"},

@@ -70,6 +70,7 @@ void parse_produce(Section& section, WorkloadSpec& into) {
   section.read("headers", Unit::count, into.headers, {0, 1'000});
   section.read("request_timeout", Unit::duration, into.request_timeout, {1'000'000, INT64_MAX});
   section.read("delivery_timeout", Unit::duration, into.delivery_timeout, {1'000'000, INT64_MAX});
+  section.read("retry_backoff_max", Unit::duration, into.retry_backoff_max, {1'000'000, 3'600'000'000'000});
   section.read("records", Unit::count, into.records, {0, INT64_MAX});
 }
 

@@ -164,6 +164,7 @@ struct WorkloadSpec {
   Value headers = Value::fixed(0, Unit::count);
   Value request_timeout = Value::fixed(5'000'000'000, Unit::duration);
   Value delivery_timeout = Value::fixed(30'000'000'000, Unit::duration);
+  Value retry_backoff_max = Value::fixed(1'000'000'000, Unit::duration);
   Value records = Value::fixed(0, Unit::count);  // stops after this many; 0: never
 
   // consume

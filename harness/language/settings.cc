@@ -30,6 +30,7 @@ constexpr auto settings = std::to_array<WorkloadSetting>({
     {"first_sequence", &WorkloadSpec::first_sequence, produce},
     {"headers", &WorkloadSpec::headers, produce},
     {"delivery_timeout", &WorkloadSpec::delivery_timeout, produce},
+    {"retry_backoff_max", &WorkloadSpec::retry_backoff_max, produce},
     {"records", &WorkloadSpec::records, produce},
     {"from", &WorkloadSpec::from, consume},
     {"max_wait", &WorkloadSpec::max_wait, consume},

@@ -33,6 +33,7 @@ void plan_produce(const WorkloadSpec& spec, WorkloadPlan& plan) {
   plan.first_sequence = spec.first_sequence.least();
   plan.headers = spec.headers.least();
   plan.delivery_timeout = Duration{spec.delivery_timeout.least()};
+  plan.retry_backoff_max = Duration{spec.retry_backoff_max.least()};
   plan.records = spec.records.least();
 }
 

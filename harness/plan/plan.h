@@ -132,6 +132,7 @@ struct WorkloadPlan {
   std::int64_t first_sequence = 0;
   std::int64_t headers = 0;
   Duration delivery_timeout{};
+  Duration retry_backoff_max = std::chrono::seconds{1};
   std::int64_t records = 0;
 
   bool from_earliest = true;

@@ -51,7 +51,7 @@ class ProducerClient final : public client::DeliveryListener {
         plan_{run.plan.workloads[node.workload]},
         random_{world.fork_random("workload")},
         id_{run.next_client++},
-        producer_{world, client_options(run, node), options()} {
+        producer_{world, cluster_options(), options()} {
     for (const TopicPlan& topic : run_.plan.topics) {
       if (topic.name != plan_.topic) continue;
       for (std::int32_t index = 0; index < topic.partitions; ++index) {
@@ -137,6 +137,12 @@ class ProducerClient final : public client::DeliveryListener {
  private:
   [[nodiscard]] bool effectively_idempotent() const { return plan_.idempotence && plan_.acks == "all" && plan_.in_flight <= 5; }
 
+  [[nodiscard]] client::ClusterOptions cluster_options() const {
+    client::ClusterOptions options = client_options(run_, node_);
+    options.retry.most = plan_.retry_backoff_max;
+    return options;
+  }
+
   [[nodiscard]] client::ProducerOptions options() {
     client::ProducerOptions options;
     options.acks = plan_.acks == "0" ? client::Acks::none : plan_.acks == "1" ? client::Acks::leader : client::Acks::all;
@@ -148,6 +154,7 @@ class ProducerClient final : public client::DeliveryListener {
     options.first_sequence = static_cast<std::int32_t>(plan_.first_sequence);
     options.request_timeout = plan_.request_timeout;
     options.delivery_timeout = plan_.delivery_timeout;
+    options.retry.most = plan_.retry_backoff_max;
     options.on_error = [&run = run_](const client::Error& error) { run.impact->error("producer", error); };
     options.on_sequence_lost = [this](PartitionIndex index, const client::Error& error) { sequence_lost(index, error); };
     options.block_max = std::chrono::seconds{2};

@@ -56,7 +56,11 @@ install_packages() {
     "${as_root[@]}" dpkg --configure -a >"$top/build-logs/dpkg-configure.log" 2>&1 || true
     quietly "$top/build-logs/apt-repair.log" "${install[@]}" --fix-broken --no-remove || return 1
   fi
-  quietly "$top/build-logs/apt-install.log" "${install[@]}" "${missing[@]}"
+  quietly "$top/build-logs/apt-install.log" "${install[@]}" "${missing[@]}" || return 1
+  # Debian starts Prometheus on all addresses and at every boot. The tests start their own servers on loopback.
+  if [[ " ${missing[*]} " == *" prometheus "* ]]; then
+    quietly "$top/build-logs/prometheus-service.log" "${as_root[@]}" sh -c 'invoke-rc.d prometheus stop && update-rc.d prometheus disable'
+  fi
 }
 
 # configure DIR COMPILER OPTION...: sets up a Meson build directory; COMPILER is gcc or clang. A working directory keeps its options.

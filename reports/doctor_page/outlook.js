@@ -1,0 +1,4 @@
+/* exported outlookSections */
+function outlookSections() {
+  return [];
+}

@@ -1,0 +1,26 @@
+// Number and time formats of the doctor's page.
+/* global byteSize, duration */
+/* exported quantity, recordRate, byteRate, timeSpan, utcTime */
+
+function quantity(value) {
+  return value.toLocaleString("en", Math.abs(value) < 100 ? {maximumSignificantDigits: 3} : {maximumFractionDigits: 0});
+}
+
+function recordRate(value) {
+  return `${quantity(value)} records/s`;
+}
+
+function byteRate(value) {
+  return `${value < 0 ? "-" : ""}${byteSize(Math.abs(value))}/s`;
+}
+
+function timeSpan(seconds) {
+  const [length, unit] = [[86400, "days"], [3600, "h"], [60, "min"]].find(([one]) => seconds >= 2 * one) ?? [];
+  return unit ? `${quantity(Math.round(10 * seconds / length) / 10)} ${unit}` : duration(seconds);
+}
+
+// Returns "2026-01-31 23:59:59".
+function utcTime(milliseconds) {
+  const date = new Date(milliseconds);
+  return Number.isNaN(date.getTime()) ? "unknown time" : date.toISOString().replace("T", " ").slice(0, -5);
+}

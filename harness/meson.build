@@ -38,6 +38,7 @@ subdir('generator')
 
 # These folders use the host and reports/. commands/meson.build makes one library of them.
 command_sources = []
+subdir('scrape')
 subdir('targets/process')
 subdir('host')
 subdir('serve')

@@ -17,10 +17,12 @@ struct ReplaySource;
 struct RunArguments {
   std::string scenario;
   std::optional<std::uint64_t> seed;
-  std::string seeds;   // "A..B"
-  std::string trace;   // a file for Perfetto
-  std::string bundle;  // a file for the replay bundle
-  std::string page;    // an HTML file
+  std::string seeds;    // "A..B"
+  std::string trace;    // a file for Perfetto
+  std::string bundle;   // a file for the replay bundle
+  std::string page;     // an HTML file
+  std::string metrics;  // an OpenMetrics file
+  std::string metrics_interval;
   std::string target;  // the value of --target
   std::string keep;    // a directory for the logs and data of a real target
   std::string until;

@@ -16,6 +16,7 @@
 #include "harness/host/assert_report.h"
 #include "harness/host/library.h"
 #include "harness/host/output_paths.h"
+#include "harness/scrape/simulated_endpoints.h"
 #include "harness/targets/process/target_choice.h"
 #include "reports/run/seeds_impact.h"
 #include "runtime/events.h"
@@ -85,6 +86,7 @@ class Session {
     }
   }
 
+  void record_metrics(Duration interval) { recording_.emplace(interval); }
   void stop_at(Duration until) { until_ = until; }
   void break_on(runtime::EventName event, std::uint64_t count = 1) {
     break_on_ = event;
@@ -121,30 +123,46 @@ class Session {
     Clock::time_point begun_ = Clock::now();
   };
 
-  // One run, watched by `watch`. It may branch off only if `explores`.
-  std::expected<TimedRun, std::string> run_once(RunOptions options, bool explores,
+  // `scraper` must outlive the run.
+  void scrape_simulation(RunOptions& options, std::unique_ptr<scenarios::Scraper>& scraper) {
+    options.ready = [this, &scraper, seed = options.seed, watch = options.ready](sim::Simulation& simulation) {
+      scraper = scenarios::make_simulation_scraper(*recording_, simulation, scenarios::make_plan(scenario_, seed));
+      if (watch) watch(simulation);
+    };
+    options.progress = [&scraper, show = options.progress](const scenarios::Progress& progress) {
+      scraper->advance(progress);
+      show(progress);
+    };
+  }
+
+  // One run, watched by `watch`. Only the first run of a seed may branch off, and is scraped.
+  std::expected<TimedRun, std::string> run_once(RunOptions options, bool is_first,
                                                 const std::function<void(sim::Simulation&)>& watch) {
     Stopwatch stopwatch;
     std::optional<ServedReplay> served;
     if (const Recording* recording = recording_of(arguments_)) served.emplace(*recording);
-    const auto timed = [&served](RunResult result, double wall) {
+    const auto timed = [this, &served](RunResult result, double wall) {
       const auto output = served ? std::make_shared<const ServedOutput>(served->conclude(result)) : nullptr;
-      return TimedRun{std::move(result), wall, output};
+      return TimedRun{std::move(result), wall, output, recording_ ? &recording_->samples : nullptr};
     };
     options.ready = watch;
+    scenarios::TargetChoice target = target_;
+    std::unique_ptr<scenarios::Scraper> scraper;
+    if (recording_ && target.is_real()) target.recording = &*recording_;
+    if (recording_ && !target.is_real() && is_first) scrape_simulation(options, scraper);
     options.on_assert = [&](std::function<RunResult(const std::string&)> end) {
       watch_asserts([this, &stopwatch, &timed, end = std::move(end)](const std::string& what) {
         progress_.clear();
         std::_Exit(report(timed(end(what), stopwatch.seconds()), false));
       });
     };
-    if (explores && arguments_.on_reached) {
+    if (is_first && arguments_.on_reached) {
       options.on_reached = [&](std::uint64_t step, const std::vector<const ReachedPoint*>& points) {
         return stopwatch.around([&] { return arguments_.on_reached(step, points); });
       };
     }
     if (arguments_.verbose && !arguments_.json) options.on_event = print_server_event;
-    auto result = served ? served->run(scenario_, options) : scenarios::run_scenario_on(target_, scenario_, options);
+    auto result = served ? served->run(scenario_, options) : scenarios::run_scenario_on(target, scenario_, options);
     const double wall = stopwatch.seconds();
     watch_asserts(nullptr);
     progress_.clear();
@@ -210,6 +228,7 @@ class Session {
   std::optional<runtime::EventName> break_on_;
   std::uint64_t break_count_ = 1;
   SeedsImpact impact_;
+  std::optional<scenarios::MetricsRecording> recording_;
 };
 
 std::string nearest_event(const std::string& name) {
@@ -226,7 +245,23 @@ std::expected<scenarios::TargetChoice, std::string> target_of(const RunArguments
                                        arguments.verify ? "--verify" : "--bundle"));
   }
   if (!arguments.break_on.empty()) return std::unexpected("--break-on needs the simulator, which observes server events");
+  if (!arguments.metrics.empty() && target->is_apache_kafka()) {
+    return std::unexpected("--metrics needs the simulator or --target squall, because Apache Kafka has no Prometheus endpoint");
+  }
   return target;
+}
+
+// By default, a long run has about 200 scrapes.
+std::expected<Duration, std::string> metrics_interval_of(const RunArguments& arguments, const Scenario& scenario) {
+  if (arguments.metrics_interval.empty()) {
+    return std::max(std::chrono::seconds{1}, std::chrono::duration_cast<std::chrono::seconds>(scenario.run.duration / 200));
+  }
+  const auto interval = scenarios::parse_quantity(arguments.metrics_interval, scenarios::Unit::duration);
+  if (!interval) return std::unexpected(interval.error());
+  if (Duration{*interval} < scenarios::MetricsRecording::interval_min || Duration{*interval} > std::chrono::days{365}) {
+    return std::unexpected("must be from 100ms to 365d");
+  }
+  return Duration{*interval};
 }
 
 }  // namespace
@@ -240,11 +275,19 @@ int run_command(const RunArguments& arguments) {
       arguments.replayed != nullptr ? arguments.replayed->input() : NamedPath{"the scenario", scenario->file};
   const auto writable =
       check_output_paths({input, {"the properties file", scenario->properties_file}, {"the profile", scenario->profile_file}},
-                         {{"--trace", arguments.trace}, {"--bundle", arguments.bundle}, {"--page", arguments.page}});
+                         {{"--trace", arguments.trace},
+                          {"--bundle", arguments.bundle},
+                          {"--page", arguments.page},
+                          {"--metrics", arguments.metrics}});
   if (!writable) return complain(writable.error(), arguments.json, exit_usage);
   const auto target = target_of(arguments);
   if (!target) return complain(target.error(), arguments.json, exit_usage);
   Session session{arguments, *scenario, *target};
+  if (!arguments.metrics.empty()) {
+    const auto interval = metrics_interval_of(arguments, *scenario);
+    if (!interval) return complain("--metrics-interval: " + interval.error(), arguments.json, exit_usage);
+    session.record_metrics(*interval);
+  }
   if (!arguments.back.empty()) {
     if (recording_of(arguments) != nullptr) {
       return complain("--back is not available for a bundle of `squall serve`; use --until", arguments.json, exit_usage);

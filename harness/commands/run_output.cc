@@ -31,6 +31,7 @@ class RunOutput {
 
   void write_files() {
     if (!arguments_.trace.empty()) write(arguments_.trace, scenarios::trace_report(run_.result));
+    wrote_metrics_ = run_.metrics != nullptr && write(arguments_.metrics, run_.metrics->text());
     if (arguments_.bundle.empty() && arguments_.page.empty()) return;
     const Recording* recording = run_.served ? run_.served->recording : nullptr;
     if (run_.served && recording == nullptr) {
@@ -54,6 +55,7 @@ class RunOutput {
     if (wrote_bundle_ && run_.result.verdict == scenarios::Verdict::held) {
       fmt::print("replay: {}\n", pasteable_command(arguments_.command, "replay", replay_target()));
     }
+    if (wrote_metrics_) fmt::print("metrics: {}\n", printable(arguments_.metrics));
     if (wrote_page_) fmt::print("page: {}\n", printable(arguments_.page));
     if (run_.served && !check_ && arguments_.bundle.empty() && arguments_.page.empty()) {
       fmt::print("this run was not recorded; to replay a served run, pass --bundle FILE to `squall serve`\n");
@@ -64,6 +66,11 @@ class RunOutput {
   [[nodiscard]] int finish() const {
     if (check_ && check_->nondeterministic) return fail(check_->message, exit_harness);
     if (!unwritten_.empty()) return fail(unwritten_ + " cannot be written", exit_usage);
+    if (wrote_metrics_ && run_.metrics->overflowed()) {
+      return fail(
+          arguments_.metrics + " has reached the limit of 1 GiB and lacks the end of the run; use a longer --metrics-interval",
+          exit_usage);
+    }
     if (arguments_.json) {
       scenarios::ReportOptions options = report_options();
       if (wrote_bundle_) options.bundle_file = arguments_.bundle;
@@ -120,6 +127,7 @@ class RunOutput {
   std::optional<TraceCheck> check_;  // set when a bundle is replayed
   bool wrote_bundle_ = false;
   bool wrote_page_ = false;
+  bool wrote_metrics_ = false;
   std::string unwritten_;
 };
 

@@ -1,10 +1,11 @@
-// The output of `run` and `replay` for one finished run: the report, and the trace, bundle and page files.
+// The output of `run` and `replay` for one finished run: the report, and the trace, metrics, bundle and page files.
 #pragma once
 
 #include <memory>
 
 #include "harness/commands/commands.h"
 #include "harness/runner/runner.h"
+#include "harness/scrape/open_metrics.h"
 
 namespace squall::tools {
 
@@ -13,7 +14,8 @@ struct ServedOutput;
 struct TimedRun {
   scenarios::RunResult result;
   double wall_seconds = 0;
-  std::shared_ptr<const ServedOutput> served{};  // null unless the run had outside clients
+  std::shared_ptr<const ServedOutput> served{};           // null unless the run had outside clients
+  const scenarios::OpenMetricsWriter* metrics = nullptr;  // null without --metrics
 };
 
 // One line on standard output, for --verbose.

@@ -116,6 +116,8 @@ constexpr auto member_key_help = std::to_array<KeyInfo>({
     {"poll_records", "500", "max.poll.records"},
     {"work", R"("0s")", "processing time, sampled per record"},
     {"partition_work", "", R"(`work` for single partitions, such as { 0 = "50ms" })"},
+    {"work_start", R"("0s")", "when `work` and `partition_work` start to apply. Until then, processing takes no time"},
+    {"rewind_at", R"("0s")", "when each member seeks its partitions to the log start, once; 0s: never"},
     {"poison", "0", "probability that a record crashes its consumer. The record is skipped after three crashes"},
     {"stay", R"("0s")",
      "time until a member leaves, sampled at each use; 0s: never. A fixed time restarts all members together"},

@@ -31,6 +31,8 @@ constexpr auto group_keys = std::to_array<std::string_view>({"protocol",
                                                              "poll_records",
                                                              "work",
                                                              "partition_work",
+                                                             "work_start",
+                                                             "rewind_at",
                                                              "poison",
                                                              "stay",
                                                              "away",
@@ -118,6 +120,8 @@ void parse_group(Section& section, WorkloadSpec& into) {
   section.read("poll_records", Unit::count, into.poll_records, {1, INT32_MAX});
   section.read("work", Unit::duration, into.work, {0, INT64_MAX});
   parse_partition_work(section, into);
+  section.read("work_start", Unit::duration, into.work_start, {0, INT64_MAX});
+  section.read("rewind_at", Unit::duration, into.rewind_at, {0, INT64_MAX});
   section.read("poison", Unit::probability, into.poison);
   section.read("stay", Unit::duration, into.stay, {0, INT64_MAX});
   section.read("away", Unit::duration, into.away, {0, INT64_MAX});

@@ -194,6 +194,8 @@ struct WorkloadSpec {
   Value stay = Value::fixed(0, Unit::duration);              // leaves after so long; 0: never
   Value away = Value::fixed(1'000'000'000, Unit::duration);  // and comes back after that
   PartitionWork partition_work;                              // overrides `work`
+  Value work_start = Value::fixed(0, Unit::duration);        // records take no time before it
+  Value rewind_at = Value::fixed(0, Unit::duration);         // 0: never
   Value abandon = Value::fixed(0, Unit::probability);
   Value lose_response = Value::fixed(0, Unit::probability);
   Value zombie_commit = Value::fixed(0, Unit::probability);

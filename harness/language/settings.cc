@@ -50,6 +50,8 @@ constexpr auto settings = std::to_array<WorkloadSetting>({
     {"metadata_max_age", &WorkloadSpec::metadata_max_age, consume},
     {"poll_records", &WorkloadSpec::poll_records, consume},
     {"work", &WorkloadSpec::work, consume, false, true},
+    {"work_start", &WorkloadSpec::work_start, consume},
+    {"rewind_at", &WorkloadSpec::rewind_at, consume},
     {"poison", &WorkloadSpec::poison, consume},
     {"stay", &WorkloadSpec::stay, consume, false, true},
     {"away", &WorkloadSpec::away, consume, false, true},

@@ -55,6 +55,8 @@ GroupPlan plan_group(const WorkloadSpec& spec) {
           .stay = spec.stay,
           .away = spec.away,
           .partition_work = spec.partition_work,
+          .work_start = Duration{spec.work_start.least()},
+          .rewind_at = Duration{spec.rewind_at.least()},
           .abandon = spec.abandon.least(),
           .lose_response = spec.lose_response.least(),
           .zombie_commit = spec.zombie_commit.least(),

@@ -63,6 +63,8 @@ struct GroupPlan {
   Value stay;               // drawn for each time
   Value away;
   PartitionWork partition_work;
+  Duration work_start{};
+  Duration rewind_at{};  // 0: never
   // Misbehaviour; probabilities are in parts per million.
   std::int64_t abandon = 0;
   std::int64_t lose_response = 0;

@@ -204,6 +204,7 @@ class GroupClient final : public client::RebalanceListener {
       }
       if (!work(*polled)) return leave();
       if (!group_.auto_commit && !polled->empty()) static_cast<void>(consumer_->commit(world_.now() + plan_.request_timeout));
+      rewind_if_due();
       misbehave();
       if (abandoned_) return leave();
     }
@@ -229,6 +230,20 @@ class GroupClient final : public client::RebalanceListener {
     misbehaviour_.unsteady();
     is_subscribed_ = to_topic;
     consumer_->subscribe(to_topic ? std::vector{plan_.topic} : std::vector<std::string>{});
+  }
+
+  // A process that starts after `rewind_at` does not rewind, so a restart does not repeat it.
+  void rewind_if_due() {
+    if (has_rewound_ || group_.rewind_at == Duration{} || run_.now() - run_.begun < group_.rewind_at) return;
+    if (run_.healed || consumer_->assignment().empty()) return;
+    has_rewound_ = true;
+    run_.timeline.add(run_.now(), EntryKind::fault, fmt::format("rewinds its partitions of group \"{}\"", group_.name),
+                      node_.name);
+    for (const client::TopicPartition& partition : std::vector{consumer_->assignment()}) {
+      const Instant deadline = world_.now() + plan_.request_timeout;
+      if (consumer_->consumer().seek_to(partition, client::OffsetSpec::earliest(), deadline)) reader_->moved(partition);
+    }
+    misbehaviour_.unsteady();
   }
 
   // ---- misbehaviour ----
@@ -349,7 +364,8 @@ class GroupClient final : public client::RebalanceListener {
 
   void process(std::span<const client::ConsumedRecord> records) {
     Duration takes{};
-    for (std::size_t record = 0; record < records.size() && !run_.healed; ++record) {
+    const bool takes_time = !run_.healed && run_.now() - run_.begun >= group_.work_start;
+    for (std::size_t record = 0; record < records.size() && takes_time; ++record) {
       takes += group_.work_on(records[record].partition->partition).draw_duration(random_);
     }
     const Instant done = world_.now() + takes;
@@ -403,6 +419,7 @@ class GroupClient final : public client::RebalanceListener {
   Instant next_misbehaviour_{};
   bool abandoned_ = false;  // the member has crashed: it sends no more membership requests, and ends after its poll
   bool is_subscribed_ = true;
+  bool has_rewound_ = run_.now() - run_.begun > group_.rewind_at;
   // After a failover the coordinator knows only the selected assignor of the other members, as in Kafka. A member that is
   // rejected for lacking it restarts with all assignors.
   bool lacked_assignor_ = false;

@@ -65,7 +65,9 @@ TEST(Generator, UsesEveryWorkloadKey) {
     for (const scenarios::KeyInfo& key : table.keys) names.push_back(key.name);
   }
   // These shape the load of an incident, and reach no other code.
-  EXPECT_THAT(unregistered(names, {"retry_backoff_max", "rate_changes", "records", "partition_work"}), IsEmpty());
+  EXPECT_THAT(
+      unregistered(names, {"retry_backoff_max", "rate_changes", "records", "partition_work", "work_start", "rewind_at"}),
+      IsEmpty());
 }
 
 TEST(Generator, SamplesEveryNumericSetting) {

@@ -54,8 +54,16 @@ bool asks_for_json(int argc, char** argv) {
 
 // `seeds` is the option that asks for many runs, if the command has one: some options are about one run.
 void add_run_options(CLI::App& command, RunArguments& arguments, CLI::Option* seeds) {
+  CLI::Option* metrics = command
+                             .add_option("--metrics", arguments.metrics,
+                                         "write the servers' metrics as OpenMetrics, as Prometheus would scrape them")
+                             ->check(output_file());
+  command
+      .add_option("--metrics-interval", arguments.metrics_interval,
+                  "time between scrapes, such as 15s (default: 1s, or 1/200 of a long run)")
+      ->needs(metrics);
   const std::array about_one_run{
-      command.add_option("--trace", arguments.trace, "write a trace file for Perfetto or chrome://tracing"),
+      metrics, command.add_option("--trace", arguments.trace, "write a trace file for Perfetto or chrome://tracing"),
       command.add_option("--until", arguments.until, "stop at this virtual time, such as 12.5s"),
       command.add_option("--break-on", arguments.break_on,
                          "stop at the first server event of this name; see `squall list events`")};

@@ -44,6 +44,10 @@ runtime::Endpoint ClusterLayout::resolve(const runtime::Endpoint& endpoint) cons
 
 NodeProperties ClusterLayout::localize(NodeProperties properties, const NodeLayout& node) const {
   properties.erase("squall.metrics.port");  // the servers cannot share one
+  if (node.metrics_port != 0) {
+    properties["squall.metrics.host"] = node.host;
+    properties["squall.metrics.port"] = std::to_string(node.metrics_port);
+  }
   for (auto& [key, value] : properties) {
     if (key == "log.dirs" || key == "log.dir" || key == "metadata.log.dir") {
       value = paths_below(node.data_directory(), value);

@@ -23,6 +23,7 @@ struct NodeLayout {
   std::uint16_t client_port = 0;       // PLAINTEXT, or ZooKeeper's clientPort
   std::uint16_t quorum_port = 0;       // CONTROLLER, or ZooKeeper's quorum port
   std::uint16_t election_port = 0;     // ZooKeeper only
+  std::uint16_t metrics_port = 0;      // 0: the server is not scraped
   std::string directory;               // absolute; the working directory, with the settings and `server.log`
 
   // Holds all stored data. A wipe empties it.

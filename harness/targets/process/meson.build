@@ -6,6 +6,7 @@ command_sources += files(
   'launcher.cc',
   'layout.cc',
   'private_network.cc',
+  'process_endpoints.cc',
   'process_faults.cc',
   'process_target.cc',
   'real_client.cc',

@@ -181,7 +181,7 @@ void RealServer::report_exit(const ExitStatus& status) {
 
 // A later start may fail for a good reason, such as a ZooKeeper session that has not expired. The supervisor retries it.
 void RealServer::report_failed_start(const ExitStatus& status, const std::string& reason) {
-  for (const std::uint16_t port : {layout_.client_port, layout_.quorum_port, layout_.election_port}) {
+  for (const std::uint16_t port : {layout_.client_port, layout_.quorum_port, layout_.election_port, layout_.metrics_port}) {
     if (network_namespace_ >= 0 || port == 0 || !is_loopback_port_taken(port)) continue;
     return cluster_.abort(
         fmt::format("{} cannot start, because another program listens on {}:{}; stop it, or run again to get "

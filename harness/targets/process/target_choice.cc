@@ -14,6 +14,7 @@
 #include "harness/plan/server_config.h"
 #include "harness/runner/capabilities.h"
 #include "harness/targets/process/kafka_launcher.h"
+#include "harness/targets/process/process_endpoints.h"
 #include "harness/targets/process/process_target.h"
 #include "harness/targets/process/reserved_port.h"
 #include "harness/targets/process/run_directory.h"
@@ -52,13 +53,15 @@ struct HostResources {
   ClusterLayout layout;
 };
 
-std::expected<void, std::string> assign_addresses(HostResources& host) {
+std::expected<void, std::string> assign_addresses(HostResources& host, bool with_metrics) {
   for (std::size_t at = 0; at < host.layout.nodes.size(); ++at) {
     NodeLayout& node = host.layout.nodes[at];
     node.directory = host.directory->path() + "/" + node.name;
     node.host = host.network ? PrivateNetwork::server_address(at) : "127.0.0.1";
     std::uint16_t next_private_port = 9092;
-    for (std::uint16_t* port : {&node.client_port, &node.quorum_port, &node.election_port}) {
+    std::vector ports{&node.client_port, &node.quorum_port, &node.election_port};
+    if (with_metrics && node.server != nullptr) ports.push_back(&node.metrics_port);
+    for (std::uint16_t* port : ports) {
       if (host.network) {
         *port = next_private_port++;
         continue;
@@ -101,7 +104,7 @@ std::expected<HostResources, std::string> acquire_host(const TargetChoice& targe
     if (!network) return std::unexpected(network.error());
     host.network = std::move(*network);
   }
-  if (auto assigned = assign_addresses(host); !assigned) return std::unexpected(assigned.error());
+  if (auto assigned = assign_addresses(host, target.recording != nullptr); !assigned) return std::unexpected(assigned.error());
   return host;
 }
 
@@ -122,8 +125,11 @@ std::expected<RunResult, LanguageError> run_on_processes(runtime::LinuxWorld& wo
                         .seed = options.seed,
                         .is_interrupted = &DeferredStopSignal::has_come,
                         .on_abort = [&options] { options.until = Duration{}; }}};
+  const auto scraper =
+      choice.recording == nullptr ? nullptr : make_process_scraper(*choice.recording, world, target, host.layout);
   // The caller may set `until` while the run goes on.
   options.progress = [&](const Progress& progress) {
+    if (scraper) scraper->advance(progress);
     if (given.progress) given.progress(progress);
     if (target.failure().empty()) options.until = given.until;
   };
@@ -149,6 +155,8 @@ std::expected<RunResult, LanguageError> run_on_processes(runtime::LinuxWorld& wo
 }
 
 }  // namespace
+
+bool TargetChoice::is_apache_kafka() const { return is_real() && launcher->is_apache_kafka(); }
 
 std::string TargetChoice::label() const { return is_real() ? launcher->label() : "simulator"; }
 

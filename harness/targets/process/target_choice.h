@@ -11,14 +11,18 @@
 namespace squall::scenarios {
 
 class Launcher;
+struct MetricsRecording;
 
 struct TargetChoice {
   std::string name = "simulator";            // "simulator", "squall" or "kafka:PATH", as `--target` accepts it
   std::shared_ptr<const Launcher> launcher;  // null for the simulator
   // If set, each run leaves its nodes' settings, logs and data in a new subdirectory of this one.
   std::string keep_directory;
+  // If set, it receives the scrapes of real Squall servers. It must outlive the run.
+  MetricsRecording* recording = nullptr;
 
   [[nodiscard]] bool is_real() const { return launcher != nullptr; }
+  [[nodiscard]] bool is_apache_kafka() const;
   // For results and reports: "simulator", "squall", or a Kafka release such as "kafka-4.4.0".
   [[nodiscard]] std::string label() const;
 };

@@ -1,0 +1,5 @@
+command_sources += files(
+  'open_metrics.cc',
+  'scraper.cc',
+  'simulated_endpoints.cc',
+)

@@ -4,6 +4,14 @@ doctor_files = files(
   'model/series.cc',
   'model/series_set.cc',
   'model/units.cc',
+  'outlook/baseline.cc',
+  'outlook/forecast.cc',
+  'outlook/forecast_inputs.cc',
+  'outlook/journal.cc',
+  'outlook/look_ahead.cc',
+  'outlook/rebalance.cc',
+  'outlook/robust.cc',
+  'outlook/signals.cc',
 )
 doctor_lib = static_library('squall_doctor', doctor_files, override_options: cold_options,
   implicit_include_directories: false, include_directories: root, dependencies: [base])

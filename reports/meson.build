@@ -54,4 +54,5 @@ reports_lib = static_library('squall_reports', reports_sources, override_options
 reports = declare_dependency(link_with: reports_lib, include_directories: root, dependencies: [base, harness])
 
 subdir('doctor')
+subdir('doctor_history')
 subdir('doctor_page')

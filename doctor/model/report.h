@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "doctor/model/observation.h"
+#include "doctor/model/outlook.h"
 
 namespace squall::doctor {
 
@@ -89,6 +90,8 @@ struct Report {
   std::vector<PartitionLoad> load{};  // sorted by topic and partition
   std::vector<PartitionLag> lag{};    // sorted by group, topic and partition
   std::vector<Flow> flows{};
+
+  Outlook outlook{};
 
   [[nodiscard]] bool is_partial() const { return !blind_spots.empty() || !not_judged.empty(); }
   // The worst severity among the findings. Without findings, a partial result is never healthy.

@@ -29,6 +29,12 @@ Statement& Statement::bind(int parameter, std::string_view text) {
   return *this;
 }
 
+Statement& Statement::bind_real(int parameter, double value) {
+  const int code = sqlite3_bind_double(statement_.get(), parameter, value);
+  SQUALL_ASSERT(code == SQLITE_OK, "the statement has this parameter");
+  return *this;
+}
+
 std::expected<bool, std::string> Statement::step() {
   const int code = sqlite3_step(statement_.get());
   if (code == SQLITE_ROW) return true;

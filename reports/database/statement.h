@@ -30,6 +30,7 @@ class Statement {
   // Bound values stay until they are bound anew. `text` must live until the statement has run.
   Statement& bind(int parameter, std::int64_t value);
   Statement& bind(int parameter, std::string_view text);
+  Statement& bind_real(int parameter, double value);
 
   // True if there is a row to read. The error is SQLite's: a full disk, a file that is no database.
   [[nodiscard]] std::expected<bool, std::string> step();

@@ -1,6 +1,7 @@
 #include <cmath>
 
 #include "reports/doctor/doctor_report.h"
+#include "reports/doctor/outlook_report.h"
 
 namespace squall::reports {
 namespace {
@@ -99,7 +100,8 @@ Json doctor_json(const doctor::Report& report) {
                        {"cluster", doctor_cluster_json(report.cluster)},
                        {"load", Json::array(report.load, doctor_load_json)},
                        {"lag", Json::array(report.lag, doctor_lag_json)},
-                       {"flows", Json::array(report.flows, doctor_flow_json)}});
+                       {"flows", Json::array(report.flows, doctor_flow_json)},
+                       {"outlook", outlook_json(report.outlook)}});
 }
 
 }  // namespace squall::reports

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "doctor/model/units.h"
 #include "reports/doctor/doctor_report.h"
+#include "reports/doctor/outlook_report.h"
 
 namespace squall::reports {
 namespace {
@@ -104,6 +105,10 @@ std::string doctor_text(const doctor::Report& report, bool verbose) {
   out += "\nhealth\n";
   for (const doctor::HealthComponent& one : report.components) {
     add_doctor_paragraph(out, fmt::format("  {:<14}{:>3}  ", one.name, doctor_score_text(one.score)), one.detail);
+  }
+  out += "\noutlook\n";
+  for (const auto& [label, text] : outlook_lines(report.outlook, verbose)) {
+    add_doctor_paragraph(out, fmt::format("  {:<9}", label), text);
   }
   add_doctor_limits(out, report, verbose);
   return out;

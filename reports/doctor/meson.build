@@ -2,6 +2,7 @@
 doctor_report_files = files(
   'doctor_json.cc',
   'doctor_text.cc',
+  'outlook_report.cc',
 )
 doctor_reports_lib = static_library('squall_doctor_reports', doctor_report_files, override_options: cold_options,
   implicit_include_directories: false, include_directories: root, dependencies: [base, doctor])

@@ -1,0 +1,284 @@
+#include "doctor/outlook/forecast_inputs.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <numeric>
+#include <set>
+
+#include "doctor/outlook/forecast.h"
+#include "doctor/outlook/rebalance.h"
+
+namespace squall::doctor {
+namespace {
+
+// By group (empty for a partition's own series), topic and partition.
+using OffsetSeriesKey = std::array<std::string_view, 3>;
+using OffsetSeries = std::map<OffsetSeriesKey, std::vector<const Series*>>;
+
+OffsetSeries offset_series(const SeriesSet& metrics, std::string_view name) {
+  OffsetSeries all;
+  for (const Series* one : metrics.select(name)) {
+    all[{one->label("group"), one->label("topic"), one->label("partition")}].push_back(one);
+  }
+  return all;
+}
+
+const PartitionLoad& load_or_unknown(const Report& report, std::string_view topic, std::int32_t partition) {
+  static const PartitionLoad unknown{};
+  const auto key = [](const PartitionLoad& load) { return std::pair{std::string_view{load.topic}, load.partition}; };
+  const auto found = std::ranges::lower_bound(report.load, std::pair{topic, partition}, {}, key);
+  return found != report.load.end() && key(*found) == std::pair{topic, partition} ? *found : unknown;
+}
+
+std::vector<TimedValue> timed_values(const Series& series, Window window) {
+  std::vector<TimedValue> points;
+  for (const Sample& sample : series.samples(window))
+    points.push_back({static_cast<double>(sample.time_ms) / 1'000, sample.value});
+  return points;
+}
+
+// Leaves `history` as it is unless the series give at least two samples.
+void read_lag_samples(LagHistory& history, std::span<const Series* const> commits, std::span<const Series* const> ends) {
+  if (commits.empty()) return;
+  const Series& newest = **std::ranges::max_element(commits, {}, [](const Series* one) { return one->last().time_ms; });
+  const Sample last = newest.last();
+  std::vector<TimedValue> lag;
+  for (const Sample& commit : newest.samples({last.time_ms - static_cast<TimeMs>(lag_window_seconds) * 1'000, last.time_ms})) {
+    double end = -1;
+    // The nodes of one scrape answer at slightly different times.
+    for (const Series* one : ends) end = std::max(end, one->at(commit.time_ms + 250).value_or(-1));
+    if (end >= 0) lag.push_back({static_cast<double>(commit.time_ms) / 1'000, std::max(0.0, end - commit.value)});
+  }
+  if (lag.size() < 2) return;
+  history.lag = std::move(lag);
+  history.commits = newest.at(last.time_ms - 60'000).value_or(newest.first().value) != last.value;
+}
+
+// Returns `no_limit` for a negative value, and nothing if the setting is unknown.
+std::optional<double> limit_setting(const Settings& settings, std::string_view name) {
+  const auto found = settings.find(name);
+  if (found == settings.end()) return std::nullopt;
+  const std::string& text = found->second;
+  double value = 0;
+  if (std::from_chars(text.data(), text.data() + text.size(), value).ec != std::errc{} || std::isnan(value))
+    return std::nullopt;
+  return value < 0 ? no_limit : value;
+}
+
+std::optional<Retention> retention_of(const Settings& settings, double bytes) {
+  const auto milliseconds = limit_setting(settings, "retention.ms");
+  if (!milliseconds) return std::nullopt;
+  Retention retention{.seconds = *milliseconds / 1'000, .bytes = limit_setting(settings, "retention.bytes").value_or(no_limit)};
+  retention.segment_bytes = limit_setting(settings, "segment.bytes").value_or(retention.segment_bytes);
+  if (const auto roll = limit_setting(settings, "segment.ms")) retention.segment_seconds = *roll / 1'000;
+  if (const auto policy = settings.find("cleanup.policy"); policy != settings.end() && policy->second.contains("compact")) {
+    if (!policy->second.contains("delete")) retention.seconds = retention.bytes = no_limit;
+    // The cleaner runs when half of a log is dirty. This assumes that the number of keys is stable.
+    retention.bytes = std::min(retention.bytes, 2 * bytes);
+  }
+  return retention;
+}
+
+// Returns the factor from a topic's current write rate to its mean of the last day. A daily peak would overstate the growth.
+double daily_mean_factor(const Signals& signals, const std::string& topic, double current) {
+  const auto found = signals.find({"produced_bytes", "topic:" + topic});
+  if (found == signals.end() || current <= 0) return 1;
+  const double now = found->second.back().time;
+  const std::vector<double> day = values_in(points_between(found->second, now - day_seconds, now));
+  const auto steps = static_cast<double>(day.size());
+  if (steps * history_step_seconds < 0.8 * day_seconds) return 1;
+  return std::accumulate(day.begin(), day.end(), 0.0) / steps / current;
+}
+
+struct BrokerReplicas {
+  std::vector<ReplicaGrowth> replicas;
+  bool is_complete = true;  // the write rate and retention of each are known
+};
+
+std::map<NodeId, BrokerReplicas> replicas_by_broker(const Report& report, const Signals& signals) {
+  std::map<NodeId, BrokerReplicas> brokers;
+  for (const auto& [name, topic] : report.cluster.topics) {
+    double total = 0;
+    for (const auto& [index, partition] : topic.partitions)
+      total += load_or_unknown(report, name, index).bytes_per_second.value_or(0);
+    const double factor = daily_mean_factor(signals, name, total);
+    for (const auto& [index, partition] : topic.partitions) {
+      const PartitionLoad& load = load_or_unknown(report, name, index);
+      const double bytes = load.size_bytes.value_or(0);
+      const bool is_idle = load.bytes_per_second == 0.0 || load.records_per_second == 0.0;
+      const std::optional<Retention> retention = retention_of(topic.settings, bytes);
+      for (const NodeId replica : partition.replicas) {
+        BrokerReplicas& broker = brokers[replica];
+        if (retention && load.bytes_per_second && load.size_bytes) {
+          broker.replicas.push_back({bytes, *load.bytes_per_second * factor, *retention});
+        } else if (!is_idle) {
+          broker.is_complete = false;
+        }
+      }
+    }
+  }
+  return brokers;
+}
+
+struct ObservedDisk {
+  DiskForecast forecast;
+  const Series* free = nullptr;
+  double written = 0;
+};
+
+// Directories with the same size and free space are on one file system, and count as one disk.
+std::vector<ObservedDisk> observed_disks(const SeriesSet& metrics, NodeId broker, std::string_view instance, Window window) {
+  std::vector<ObservedDisk> disks;
+  for (const Series* free : metrics.select("squall_disk_free_bytes", {{"instance", instance}})) {
+    const std::string_view directory = free->label("dir");
+    const auto sizes = metrics.select("squall_disk_size_bytes", {{"instance", instance}, {"dir", directory}});
+    if (sizes.empty()) continue;
+    const auto writes = metrics.select("squall_disk_written_bytes_total", {{"instance", instance}, {"dir", directory}});
+    const DiskForecast disk{.broker = broker.value(),
+                            .directory = std::string{directory},
+                            .free_bytes = free->last().value,
+                            .total_bytes = sizes.front()->last().value};
+    auto same = std::ranges::find_if(disks, [&](const ObservedDisk& one) {
+      return one.forecast.free_bytes == disk.free_bytes && one.forecast.total_bytes == disk.total_bytes;
+    });
+    if (same == disks.end()) same = disks.insert(same, {disk, free});
+    same->written += total_increase(writes, window).value_or(0);
+  }
+  return disks;
+}
+
+// The metrics do not say which directory holds a replica, so each disk gets a share of all of them.
+std::vector<ReplicaGrowth> share_of_replicas(std::vector<ReplicaGrowth> replicas, double share) {
+  if (share <= 0) return {};
+  for (ReplicaGrowth& replica : replicas) {
+    replica.bytes *= share;
+    replica.written_per_second *= share;
+    replica.retention.bytes *= share;
+    replica.retention.segment_bytes *= share;
+  }
+  return replicas;
+}
+
+std::string placement_obstacle(const PartitionInfo& partition, const std::map<std::int32_t, std::string>& racks) {
+  const std::set<NodeId> distinct{partition.replicas.begin(), partition.replicas.end()};
+  if (distinct.empty() || distinct.size() < partition.replicas.size()) return "has unknown replicas; add --bootstrap-server";
+  if (!partition.adding.empty()) return "is being reassigned";
+  if (!partition.leader) return "has no leader";
+  for (const NodeId replica : partition.replicas) {
+    if (!racks.contains(replica.value())) return fmt::format("is on broker {}, which was not seen", replica.value());
+  }
+  return !partition.isr.empty() && partition.isr.size() < partition.replicas.size() ? "is under-replicated" : "";
+}
+
+RebalancePlan withheld_plan(std::string why) {
+  RebalancePlan plan;
+  plan.withheld = std::move(why);
+  return plan;
+}
+
+}  // namespace
+
+std::vector<LagForecast> lag_forecasts(const SeriesSet& metrics, const Report& report) {
+  OffsetSeries commits = offset_series(metrics, "squall_group_committed_offset");
+  constexpr std::string_view watermark = "squall_partition_high_watermark";
+  OffsetSeries ends = offset_series(metrics, metrics.has(watermark) ? watermark : "squall_partition_log_end_offset");
+  std::map<std::string_view, std::vector<LagHistory>> groups;
+  for (const PartitionLag& lag : report.lag) {
+    LagHistory history{.lag = {{static_cast<double>(report.window.to_ms) / 1'000, lag.records}},
+                       .produced_per_second = load_or_unknown(report, lag.topic, lag.partition).records_per_second.value_or(0)};
+    if (lag.records > lag_between_commits(history.produced_per_second)) {
+      const std::string partition = std::to_string(lag.partition);
+      const auto own = commits.find({lag.group, lag.topic, partition});
+      const auto end = ends.find({"", lag.topic, partition});
+      if (own != commits.end() && end != ends.end()) read_lag_samples(history, own->second, end->second);
+    }
+    groups[lag.group].push_back(std::move(history));
+  }
+  std::vector<LagForecast> forecasts;
+  for (const auto& [group, partitions] : groups) {
+    forecasts.push_back(forecast_lag(partitions));
+    forecasts.back().group = group;
+  }
+  return forecasts;
+}
+
+std::vector<DiskForecast> disk_forecasts(const SeriesSet& metrics, const Report& report, const Signals& signals) {
+  std::map<NodeId, BrokerReplicas> brokers = replicas_by_broker(report, signals);
+  const Window last_day{report.window.to_ms - static_cast<TimeMs>(day_seconds) * 1'000, report.window.to_ms};
+  std::vector<DiskForecast> forecasts;
+  for (const auto& [id, node] : report.cluster.nodes) {
+    if (!node.is_broker) continue;
+    std::vector<ObservedDisk> disks = observed_disks(metrics, id, node.instance, last_day);
+    double written = 0;
+    for (const ObservedDisk& disk : disks) written += disk.written;
+    const BrokerReplicas& broker = brokers[id];
+    for (ObservedDisk& disk : disks) {
+      disk.forecast.uses_retention = broker.is_complete && !broker.replicas.empty();
+      if (disk.forecast.uses_retention) {
+        const double share = written > 0 ? disk.written / written : 1 / static_cast<double>(disks.size());
+        forecast_disk(disk.forecast, share_of_replicas(broker.replicas, share));
+      } else {
+        const ReplicaGrowth trend{.written_per_second = -robust_slope(timed_values(*disk.free, last_day))};
+        forecast_disk(disk.forecast, {&trend, 1});
+        disk.forecast.final_used_bytes.reset();
+      }
+      forecasts.push_back(std::move(disk.forecast));
+    }
+  }
+  return forecasts;
+}
+
+std::vector<NetworkForecast> network_forecasts(const SeriesSet& metrics, const Report& report, const Signals& signals,
+                                               std::optional<double> capacity) {
+  std::vector<NetworkForecast> forecasts;
+  for (const auto& [id, node] : report.cluster.nodes) {
+    const auto reported = metrics.select("squall_network_capacity_bytes_per_second", {{"instance", node.instance}});
+    for (const std::string direction : {"in", "out"}) {
+      const auto traffic = signals.find({"network_" + direction, fmt::format("broker:{}", id.value())});
+      if (traffic == signals.end()) continue;
+      NetworkForecast link{.broker = id.value(), .direction = direction, .capacity_per_second = capacity};
+      if (!capacity && !reported.empty() && reported.front()->last().value > 0) {
+        link.capacity_per_second = reported.front()->last().value;
+      }
+      forecast_network(link, traffic->second);
+      forecasts.push_back(std::move(link));
+    }
+  }
+  return forecasts;
+}
+
+RebalancePlan rebalance_plan(const Report& report) {
+  for (const Finding& finding : report.findings) {
+    if (finding.cause == "broker-down" || finding.cause == "offline-partitions" || finding.cause == "under-replicated") {
+      return withheld_plan(fmt::format("fix {} {} first", finding.cause, finding.subject));
+    }
+  }
+  std::map<std::int32_t, std::string> racks;
+  for (const auto& [id, node] : report.cluster.nodes) {
+    if (!node.is_broker) continue;
+    if (node.is_alive == false) return withheld_plan(fmt::format("broker {} is down", id.value()));
+    if (!racks.empty() && racks.begin()->second.empty() != node.rack.empty()) {
+      return withheld_plan("only some brokers have a rack; set broker.rack on all of them");
+    }
+    racks[id.value()] = node.rack;
+  }
+  std::vector<Placement> placements;
+  for (const auto& [name, topic] : report.cluster.topics) {
+    for (const auto& [index, partition] : topic.partitions) {
+      const std::string obstacle = placement_obstacle(partition, racks);
+      if (!obstacle.empty()) return withheld_plan(fmt::format("partition {}/{} {}", name, index, obstacle));
+      const PartitionLoad& load = load_or_unknown(report, name, index);
+      Placement& placement = placements.emplace_back(
+          name, index, std::vector<std::int32_t>{}, partition.leader->value(), std::max(0.0, load.size_bytes.value_or(0)),
+          std::max(0.0, load.bytes_per_second.value_or(load.records_per_second.value_or(0))));
+      for (const NodeId replica : partition.replicas) placement.replicas.push_back(replica.value());
+    }
+  }
+  if (placements.empty()) return withheld_plan("no partition was seen");
+  return plan_rebalance(racks, placements);
+}
+
+}  // namespace squall::doctor

@@ -1,0 +1,19 @@
+// Collects the inputs of the forecasts and of the rebalancing plan. `report` is the diagnosis of `metrics`.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "doctor/model/report.h"
+#include "doctor/outlook/signals.h"
+
+namespace squall::doctor {
+
+[[nodiscard]] std::vector<LagForecast> lag_forecasts(const SeriesSet& metrics, const Report& report);
+[[nodiscard]] std::vector<DiskForecast> disk_forecasts(const SeriesSet& metrics, const Report& report, const Signals& signals);
+// `capacity` is in bytes per second, and overrides what the brokers report.
+[[nodiscard]] std::vector<NetworkForecast> network_forecasts(const SeriesSet& metrics, const Report& report,
+                                                             const Signals& signals, std::optional<double> capacity);
+[[nodiscard]] RebalancePlan rebalance_plan(const Report& report);
+
+}  // namespace squall::doctor

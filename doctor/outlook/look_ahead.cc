@@ -1,0 +1,144 @@
+#include "doctor/outlook/look_ahead.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+
+#include "base/sort.h"
+#include "doctor/model/units.h"
+#include "doctor/outlook/forecast_inputs.h"
+
+namespace squall::doctor {
+namespace {
+
+// A shorter observation may have seen only a burst. Its results are shown, but are no findings.
+constexpr double outlook_finding_seconds_min = 240;
+constexpr double disk_warning_seconds = day_seconds;
+constexpr double network_warning_seconds = 30 * day_seconds;
+
+void find_anomalies(Report& report, const Signals& signals) {
+  Outlook& outlook = report.outlook;
+  const double now = static_cast<double>(report.window.to_ms) / 1'000;
+  outlook.history_seconds = std::min(report.window.seconds(), history_seconds_max);
+  for (const auto& [key, points] : signals) {
+    outlook.history_seconds = std::max(outlook.history_seconds, now - points.front().time);
+    if (points.back().time < now) continue;
+    AnomalyRule rule = anomaly_rule(key.name);
+    if (!report.blind_spots.empty()) rule.drops_count = false;  // the traffic may only be hidden
+    BaselineResult result = compare_with_baseline(points, now, points.back().value, rule);
+    outlook.baseline = std::max(outlook.baseline, result.kind);
+    if (!result.anomaly) continue;
+    result.anomaly->signal = key.name;
+    result.anomaly->subject = key.subject;
+    outlook.anomalies.push_back(*std::move(result.anomaly));
+  }
+  stable_sort_by(outlook.anomalies, [](const Anomaly& one) { return std::abs(one.deviations); }, std::greater{});
+  if (outlook.baseline == BaselineKind::none) {
+    outlook.notes.push_back(fmt::format(
+        "Too little history to find anomalies: {}. A daily baseline needs this time of day on 3 earlier days, and a weekly one "
+        "in 2 earlier weeks. Use --history with --watch, Prometheus, or a longer file.",
+        duration_text(outlook.history_seconds)));
+  } else if (outlook.baseline == BaselineKind::daily) {
+    outlook.notes.emplace_back(
+        "Too little history for a weekly baseline, which needs this time of the week in 2 earlier weeks.");
+  }
+}
+
+void add_forecast_notes(Outlook& outlook) {
+  if (outlook.disks.empty()) outlook.notes.emplace_back("No disk forecast: the free space was not seen.");
+  if (outlook.network.empty()) {
+    outlook.notes.emplace_back("No network forecast: the brokers' traffic was not seen.");
+  } else if (std::ranges::any_of(outlook.network, [](const NetworkForecast& link) { return !link.capacity_per_second; })) {
+    outlook.notes.emplace_back("No network forecast: the capacity is unknown. Give it with --network-capacity.");
+  } else if (std::ranges::none_of(outlook.network,
+                                  [](const NetworkForecast& link) { return link.growth_per_day.has_value(); })) {
+    outlook.notes.emplace_back("No network forecast: the growth of the peak needs 2 weeks of history.");
+  }
+}
+
+void add_outlook_finding(Report& report, Finding finding, std::string evidence, double value) {
+  const auto is_same = [&](const Finding& one) { return one.cause == finding.cause && one.subject == finding.subject; };
+  auto found = std::ranges::find_if(report.findings, is_same);
+  if (found == report.findings.end()) found = report.findings.insert(found, std::move(finding));
+  if (found->evidence.size() < 5) found->evidence.push_back({.text = std::move(evidence) + ".", .value = value});
+}
+
+void add_outlook_findings(Report& report) {
+  for (const DiskForecast& disk : report.outlook.disks) {
+    if (!disk.seconds_to_full || *disk.seconds_to_full > disk_warning_seconds) continue;
+    add_outlook_finding(report,
+                        {.cause = "disk-filling",
+                         .subject = fmt::format("broker:{}", disk.broker),
+                         .summary = "A disk will be full within a day.",
+                         .remedy = "Lower retention.ms or retention.bytes of the largest topics, move replicas, or add space."},
+                        disk_forecast_text(disk), *disk.seconds_to_full);
+  }
+  for (const NetworkForecast& link : report.outlook.network) {
+    if (!link.growth_per_day || !link.seconds_to_full || *link.seconds_to_full > network_warning_seconds) continue;
+    add_outlook_finding(report,
+                        {.cause = "network-filling",
+                         .subject = fmt::format("broker:{}", link.broker),
+                         .summary = "The peak traffic will reach the network's capacity within 30 days.",
+                         .remedy = "Add brokers, even out the load with --plan, or turn on compression in the producers."},
+                        network_forecast_text(link), *link.seconds_to_full);
+  }
+  for (const Anomaly& anomaly : report.outlook.anomalies) {
+    add_outlook_finding(report,
+                        {.cause = "anomaly",
+                         .subject = "cluster",
+                         .summary = "The cluster does not behave as it usually does at this time.",
+                         .remedy = "Look for a deployment, a batch job or a stopped client that explains the change."},
+                        anomaly_text(anomaly), anomaly.value);
+  }
+}
+
+}  // namespace
+
+void look_ahead(Report& report, const SeriesSet& metrics, const Signals& signals, std::optional<double> network_capacity) {
+  Outlook& outlook = report.outlook;
+  find_anomalies(report, signals);
+  outlook.lag = lag_forecasts(metrics, report);
+  outlook.disks = disk_forecasts(metrics, report, signals);
+  outlook.network = network_forecasts(metrics, report, signals, network_capacity);
+  outlook.plan = rebalance_plan(report);
+  add_forecast_notes(outlook);
+  if (report.window.seconds() >= outlook_finding_seconds_min) add_outlook_findings(report);
+}
+
+std::map<NodeId, TimeMs> node_start_times(const Observation& observation) {
+  std::map<NodeId, TimeMs> times;
+  for (const auto& [id, node] : observation.cluster.nodes) {
+    for (const Series* start : observation.metrics.select("squall_node_start_time_seconds", {{"instance", node.instance}})) {
+      times[id] = std::llround(std::clamp(start->last().value, 0.0, 1e11) * 1'000);
+    }
+  }
+  return times;
+}
+
+std::string anomaly_text(const Anomaly& anomaly) {
+  const auto text = [&](double value) { return signal_value_text(anomaly.signal, value); };
+  return fmt::format("{} of {} is {}; {} is usual at this time of {}", anomaly.signal, anomaly.subject, text(anomaly.value),
+                     text(anomaly.expected), anomaly.baseline == BaselineKind::weekly ? "the week" : "day");
+}
+
+std::string disk_forecast_text(const DiskForecast& disk) {
+  const std::string now = fmt::format("broker {} has {} free in {}", disk.broker, bytes_text(disk.free_bytes), disk.directory);
+  if (disk.seconds_to_full) {
+    return fmt::format("{}; full in {} at {}/s{}", now, duration_text(*disk.seconds_to_full),
+                       bytes_text(disk.growth_per_second),
+                       disk.uses_retention ? ", despite retention" : ", without regard to retention");
+  }
+  if (!disk.final_used_bytes || disk.total_bytes <= 0) return now + "; not full within 5 years at the current rate";
+  return fmt::format("{}; retention stops the growth at {} used", now, percent_text(*disk.final_used_bytes / disk.total_bytes));
+}
+
+std::string network_forecast_text(const NetworkForecast& link) {
+  std::string text = fmt::format("broker {} peaks at {}/s {}", link.broker, bytes_text(link.peak_per_second), link.direction);
+  if (link.capacity_per_second)
+    text += fmt::format(", {} of capacity", percent_text(link.peak_per_second / *link.capacity_per_second));
+  if (link.seconds_to_full.value_or(0) > 0) text += "; full in " + duration_text(*link.seconds_to_full);
+  return text;
+}
+
+}  // namespace squall::doctor

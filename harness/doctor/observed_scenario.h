@@ -1,0 +1,14 @@
+// Writes an observed cluster as a scenario. docs/reference/doctor-scenario.md describes what is copied and what is scaled.
+#pragma once
+
+#include <expected>
+#include <string>
+
+#include "doctor/model/report.h"
+
+namespace squall::tools {
+
+// Returns TOML that `squall run` accepts. Fails if the report has no broker.
+[[nodiscard]] std::expected<std::string, std::string> observed_scenario(const doctor::Report& report);
+
+}  // namespace squall::tools

@@ -1,0 +1,39 @@
+// The SQLite file of `squall doctor --history`. docs/reference/formats/doctor-history.md describes the format.
+#pragma once
+
+#include <expected>
+#include <string>
+#include <vector>
+
+#include "doctor/outlook/journal.h"
+#include "doctor/outlook/signals.h"
+#include "reports/database/statement.h"
+
+namespace squall::reports {
+
+// Errors name the file. A file that is rejected is not changed.
+class HistoryDatabase {
+ public:
+  // With `create`, a missing or empty file becomes a new history.
+  [[nodiscard]] static std::expected<HistoryDatabase, std::string> open(const std::string& path, bool create);
+
+  // Fails if the file has the history of another cluster, or if `cluster` has nodes but lacks the id to tell.
+  [[nodiscard]] std::expected<void, std::string> check_cluster(const doctor::ClusterInfo& cluster);
+
+  // Stores one diagnosis in one transaction, deletes what has expired, and returns the new journal entries. A report that is
+  // not newer than the last one is ignored.
+  [[nodiscard]] std::expected<std::vector<doctor::JournalEntry>, std::string> record(
+      const doctor::Report& report, const doctor::Signals& signals, const std::map<NodeId, doctor::TimeMs>& start_times);
+
+  [[nodiscard]] std::expected<doctor::Signals, std::string> signals();
+  // Oldest first.
+  [[nodiscard]] std::expected<std::vector<doctor::JournalEntry>, std::string> journal();
+
+ private:
+  HistoryDatabase(std::string path, Connection connection) : path_{std::move(path)}, connection_{std::move(connection)} {}
+
+  std::string path_;
+  Connection connection_;
+};
+
+}  // namespace squall::reports

@@ -11,6 +11,10 @@ import time
 import unittest
 
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
+from prometheus_client.samples import Timestamp
+
+# Debian 12's parser compares the fractions even if the seconds differ, and so takes 1.6 to be later than 2.1.
+Timestamp.__gt__ = lambda self, other: (self.sec, self.nsec) > (other.sec, other.nsec)
 
 SQUALL = pathlib.Path(sys.argv.pop(1)).resolve()
 REQUESTS = "squall_broker_requests_total"

@@ -22,8 +22,8 @@ struct Evidence {
 };
 
 struct Finding {
-  std::string cause;    // a name from docs/reference/doctor.md, such as slow-disk
-  std::string subject;  // cluster, broker:ID, topic:NAME, partition:TOPIC/INDEX, group:NAME or client:ID
+  std::string cause{};    // a name from docs/reference/doctor.md, such as slow-disk
+  std::string subject{};  // cluster, broker:ID, topic:NAME, partition:TOPIC/INDEX, group:NAME or client:ID
   Severity severity = Severity::warning;
   std::string summary{};  // one sentence
   std::vector<Evidence> evidence{};

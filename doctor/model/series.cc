@@ -24,6 +24,7 @@ bool Series::append(TimeMs time_ms, double value) {
   if (!std::isfinite(value) || time_ms < 0 || static_cast<std::uint64_t>(time_ms) > run_end_ms_max) return false;
   if (!runs_.empty() && time_ms <= last().time_ms) return false;
   const auto end_ms = static_cast<std::uint64_t>(time_ms);
+  ++size_;
   if (runs_.size() >= 2) {
     Run& run = runs_.back();
     const Run& before = runs_[runs_.size() - 2];
@@ -61,6 +62,7 @@ std::vector<Sample> Series::samples() const { return samples({0, static_cast<Tim
 
 std::vector<Sample> Series::samples(Window window) const {
   std::vector<Sample> all;
+  all.reserve(size_);
   TimeMs start_ms = 0;
   for (const Run& run : runs_) {
     const auto end_ms = static_cast<TimeMs>(run.end_ms);

@@ -49,6 +49,7 @@ class Series {
   bool append(TimeMs time_ms, double value);
 
   [[nodiscard]] bool empty() const { return runs_.empty(); }
+  [[nodiscard]] std::size_t size() const { return size_; }  // number of samples
   // The series must not be empty.
   [[nodiscard]] Sample first() const;
   [[nodiscard]] Sample last() const;
@@ -79,6 +80,7 @@ class Series {
 
   std::vector<StoredLabel> labels_;
   std::vector<Run> runs_;  // Invariant: a run with a count above 1 follows a run of the same value.
+  std::size_t size_ = 0;
 };
 
 }  // namespace squall::doctor

@@ -1,0 +1,138 @@
+#include "doctor/diagnosis/causes.h"
+
+#include <algorithm>
+#include <array>
+
+namespace squall::doctor {
+namespace {
+
+bool has_any(const ClusterView& view, std::initializer_list<std::string_view> names) {
+  return std::ranges::any_of(names, [&view](std::string_view name) { return view.metrics.has(name); });
+}
+
+std::string_view unless_any(const ClusterView& view, std::initializer_list<std::string_view> names, std::string_view why) {
+  return has_any(view, names) ? "" : why;
+}
+
+// Labelled series appear with their first use, so a family that is always there shows that none is missing.
+bool has_no(const ClusterView& view, std::string_view gauge) {
+  return view.time.sum(view.metrics.select(gauge)).max(view.time.all()) == 0;
+}
+
+std::string_view needs_topics(const ClusterView& view) {
+  return !view.cluster.topics.empty() || has_no(view, "squall_broker_partitions") ? "" : "no description of the partitions";
+}
+
+std::string_view needs_settings(const ClusterView& view) {
+  const auto has_settings = [](const auto& topic) { return topic.second.settings.contains("min.insync.replicas"); };
+  return std::ranges::all_of(view.cluster.topics, has_settings) ? needs_topics(view) : "no settings of some topics";
+}
+
+std::string_view needs_offsets(const ClusterView& view) {
+  return !view.partitions.empty() || has_no(view, "squall_broker_partitions") ? "" : "no offsets of the partitions";
+}
+
+std::string_view needs_commits(const ClusterView& view) {
+  if (view.metrics.has("squall_group_committed_offset")) return needs_offsets(view);
+  return view.cluster.software != "kafka" && view.metrics.has("squall_broker_group_rebalances_total") ? ""
+                                                                                                      : "no committed offsets";
+}
+
+std::string_view needs_rebalances(const ClusterView& view) {
+  if (view.metrics.has("squall_group_rebalances_total")) return "";
+  return view.groups.empty() ? needs_commits(view) : "no count of rebalances by group";
+}
+
+std::string_view needs_membership(const ClusterView& view) {
+  const auto is_described = [](const NodeView& node) { return node.info->is_alive.has_value(); };
+  return std::ranges::any_of(view.nodes, is_described) ? "" : "no list of live brokers";
+}
+
+std::string_view needs_disk_times(const ClusterView& view) {
+  return unless_any(view, {"squall_disk_operation_seconds_count"}, "no disk latency");
+}
+
+std::string_view needs_disk_space(const ClusterView& view) {
+  return unless_any(view, {"squall_disk_free_bytes"}, "no free disk space");
+}
+
+std::string_view needs_cold_reads(const ClusterView& view) {
+  return unless_any(view, {"squall_disk_cold_read_bytes_total", "squall_disk_cold_reads_total"},
+                    "no count of page-cache misses");
+}
+
+std::string_view needs_stalls(const ClusterView& view) {
+  return unless_any(view, {"squall_event_loop_stall_seconds_sum"}, "no stall or garbage collection times");
+}
+
+std::string_view needs_busy_time(const ClusterView& view) {
+  return unless_any(view, {"squall_event_loop_busy_seconds_total"}, "no busy time of the request threads");
+}
+
+std::string_view needs_link_state(const ClusterView& view) {
+  return unless_any(view, {"squall_network_rtt_seconds", "squall_network_capacity_bytes_per_second"},
+                    "no round-trip time or capacity of the network");
+}
+
+std::string_view needs_peers(const ClusterView& view) {
+  return view.nodes.size() == 1 && view.nodes.front().has_metrics
+             ? ""
+             : unless_any(view, {"squall_peer_unanswered_seconds"}, "no state of the connections between nodes");
+}
+
+std::string_view needs_controller(const ClusterView& view) {
+  return view.time.max(view.metrics.select("squall_controller_active")).max(view.time.all()) == 1
+             ? ""
+             : "no metrics of the active controller";
+}
+
+std::string_view needs_isr_changes(const ClusterView& view) {
+  return unless_any(view, {"squall_broker_isr_shrinks_total", "squall_follower_isr_shrinks_total"}, "no count of ISR changes");
+}
+
+std::string_view needs_reassignment_bytes(const ClusterView& view) {
+  return unless_any(view, {"squall_broker_reassignment_received_bytes_total"}, "no count of reassigned bytes");
+}
+
+std::string_view needs_clients(const ClusterView& view) {
+  return unless_any(view, {"squall_client_requests_total", "squall_metrics_omitted"}, "no requests and errors by client");
+}
+
+std::string_view needs_transactions(const ClusterView& view) {
+  return unless_any(view, {"squall_broker_transactions_open", "squall_partition_last_stable_offset_lag_records"},
+                    "no last stable offsets");
+}
+
+using enum Component;
+constexpr std::array cause_table{
+    Cause{"reassignment-starvation", find_starving_reassignments, Origin::overload, replication, true,
+          needs_reassignment_bytes},
+    Cause{"page-cache-thrashing", find_cache_thrashing, Origin::overload, consumers, true, needs_cold_reads},
+    Cause{"pauses", find_pauses, Origin::node, brokers, true, needs_stalls},
+    Cause{"slow-disk", find_slow_disks, Origin::node, brokers, true, needs_disk_times},
+    Cause{"cpu-saturation", find_cpu_saturation, Origin::node, brokers, true, needs_busy_time},
+    Cause{"broker-down", find_down_brokers, Origin::node, availability, false, needs_membership},
+    Cause{"network-saturation", find_network_saturation, Origin::node, brokers, true, needs_link_state},
+    Cause{"network-partition", find_network_partitions, Origin::node, availability, true, needs_peers},
+    Cause{"controller-flapping", find_controller_flapping, Origin::cluster, controller, true, needs_controller},
+    Cause{"isr-churn", find_isr_churn, Origin::cluster, replication, true, needs_isr_changes},
+    Cause{"offline-partitions", find_offline_partitions, Origin::cluster, availability, false, needs_topics},
+    Cause{"under-replicated", find_under_replication, Origin::cluster, replication, false, needs_topics},
+    Cause{"hanging-transaction", find_hanging_transactions, Origin::client, producers, false, needs_transactions},
+    Cause{"offset-rewind", find_offset_rewinds, Origin::client, consumers, true, needs_commits},
+    Cause{"rebalance-storm", find_rebalance_storms, Origin::client, consumers, true, needs_rebalances},
+    Cause{"retry-storm", find_retry_storms, Origin::client, producers, true, needs_clients},
+    Cause{"hot-key", find_hot_keys, Origin::client, producers, true, needs_offsets},
+    Cause{"slow-partition", find_slow_partitions, Origin::lag, consumers, true, needs_commits},
+    Cause{"slow-consumer", find_slow_consumers, Origin::lag, consumers, true, needs_commits},
+    Cause{"disk-full", find_full_disks, Origin::setting, brokers, false, needs_disk_space},
+    Cause{"leader-skew", find_leader_skew, Origin::setting, layout, false, needs_topics},
+    Cause{"over-partitioning", find_over_partitioning, Origin::setting, layout, true, needs_offsets},
+    Cause{"risky-durability", find_risky_durability, Origin::setting, layout, false, needs_settings},
+};
+
+}  // namespace
+
+std::span<const Cause> causes() { return cause_table; }
+
+}  // namespace squall::doctor

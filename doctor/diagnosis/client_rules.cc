@@ -1,0 +1,149 @@
+// Causes in what producers send.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "doctor/diagnosis/node_signals.h"
+#include "doctor/diagnosis/rules.h"
+#include "doctor/model/units.h"
+
+namespace squall::doctor {
+namespace {
+
+// Kafka Streams commits every 30 s at the latest.
+constexpr double transaction_seconds_max = 30;
+
+std::optional<Candidate> hot_partition(const ClusterView& view, std::string_view topic) {
+  const Timeline& time = view.time;
+  std::vector<std::pair<double, std::int32_t>> rates;
+  Signal total = time.blank();
+  for (auto one = view.partitions.lower_bound({topic, 0}); one != view.partitions.end() && one->first.first == topic; ++one) {
+    const double rate = one->second.records_per_second.mean(time.recent());
+    if (is_known(rate)) rates.emplace_back(rate, one->first.second);
+    total.add(one->second.records_per_second);
+  }
+  if (rates.size() < 2) return std::nullopt;
+  std::ranges::sort(rates, std::greater{});
+  const auto [rate, index] = rates.front();
+  const auto count = static_cast<double>(rates.size());
+  const double others = std::max(total.mean(time.recent()) - rate, 0.0) / (count - 1);
+  if (rate * time.seconds(time.recent()) < 200 || rate < 3 * others || rate < 2 * rates[1].first) return std::nullopt;
+  const Signal share = view.partitions.at({topic, index}).records_per_second.divided_by(total);
+  const double limit = 2 / (count + 1);  // twice the rate of the others
+  // The sticky partitioner also favours one partition, but only for a batch at a time.
+  if (share.share_at_least(limit, time.recent()) < 0.75) return std::nullopt;
+  const NodeComparison shares{.recent = share.mean(time.recent()), .earlier = share.mean(time.earlier())};
+  Finding finding{.subject = "partition:" + partition_name({topic, index}),
+                  .summary = fmt::format("Partition {} gets far more records than the others of its topic.",
+                                         partition_name({topic, index})),
+                  .evidence = {{.text = fmt::format("It gets {} records/s, against a mean of {} on the others.",
+                                                    number_text(rate), number_text(others)),
+                                .metric = "squall_partition_high_watermark",
+                                .value = rate,
+                                .reference = others},
+                               shares.evidence("Its share of the topic is", "squall_partition_high_watermark", percent_text)},
+                  .remedy = fmt::format(
+                      "Find the key with `kafka-console-consumer.sh --topic {} --partition {} --property print.key=true`. Add "
+                      "a suffix to it or choose a finer key; more partitions will not help.",
+                      shell_quoted(topic), index),
+                  .since_ms = time.onset(share, limit)};
+  return Candidate{.finding = std::move(finding), .strength = rate - others, .topics = {topic}};
+}
+
+bool is_broker_client(std::string_view client) { return client.starts_with("broker-") && client.contains("-fetcher-"); }
+
+}  // namespace
+
+Candidates find_hot_keys(const ClusterView& view) {
+  Candidates found;
+  for (const auto& [name, topic] : view.cluster.topics) {
+    if (is_internal_topic(name)) continue;
+    if (std::optional<Candidate> hot = hot_partition(view, name)) found.push_back(std::move(*hot));
+  }
+  return found;
+}
+
+Candidates find_retry_storms(const ClusterView& view) {
+  Candidates found;
+  const Timeline& time = view.time;
+  auto errors = by_label(view.metrics.select("squall_client_errors_total"), "client");
+  auto duplicates = by_label(view.metrics.select("squall_client_duplicate_batches_total"), "client");
+  auto connections = by_label(view.metrics.select("squall_client_connections_total"), "client");
+  for (const auto& [client, series] : by_label(view.metrics.select("squall_client_requests_total"), "client")) {
+    if (is_broker_client(client)) continue;
+    const double requests = time.rate(series).median(time.recent());
+    Candidate one{.finding = {.subject = fmt::format("client:{}", client)}};
+    const auto consider = [&](SeriesList counters, std::string_view what, const char* metric, double floor) {
+      const Signal rate = time.rate(counters);
+      const NodeComparison waste{.recent = rate.median(time.recent()), .earlier = rate.median(time.earlier())};
+      if (!(waste.recent >= floor && waste.recent >= 0.1 * requests)) return;
+      one.finding.evidence.push_back(waste.evidence(what, metric, number_text));
+      if (waste.recent > one.strength) one.finding.since_ms = time.onset(rate, waste.recent / 3);
+      one.strength = std::max(one.strength, waste.recent);
+    };
+    for (const auto& [error, counters] : by_label(errors[client], "error")) {
+      consider(counters, fmt::format("Its {} errors per second are", error), "squall_client_errors_total", 2);
+    }
+    consider(duplicates[client], "The batches per second that it sends again are", "squall_client_duplicate_batches_total", 1);
+    consider(connections[client], "Its new connections per second are", "squall_client_connections_total", 2);
+    if (one.finding.evidence.empty()) continue;
+    one.finding.evidence.push_back({.text = fmt::format("It sends {} requests/s.", number_text(requests)),
+                                    .metric = "squall_client_requests_total",
+                                    .value = requests});
+    one.finding.summary = fmt::format("Client {} keeps repeating requests.", client);
+    one.finding.remedy =
+        "Fix the error or timeout that it retries. Raise its request.timeout.ms, retry.backoff.ms and reconnect.backoff.ms, "
+        "and "
+        "limit it with a request_percentage quota.";
+    found.push_back(std::move(one));
+  }
+  return found;
+}
+
+Candidates find_hanging_transactions(const ClusterView& view) {
+  Candidates found;
+  const Timeline& time = view.time;
+  auto ages = by_partition(view.metrics.select("squall_partition_open_transaction_age_seconds"));
+  auto lags = by_partition(view.metrics.select("squall_partition_last_stable_offset_lag_records"));
+  for (const auto& [key, series] : ages) lags.try_emplace(key);
+  for (const auto& [key, series] : lags) {
+    const Signal lag = time.max(series);
+    double age = time.max(ages[key]).latest();
+    const auto partition = view.partitions.find(key);
+    if (ages[key].empty() && partition != view.partitions.end() && lag.latest() > 0) {
+      // Kafka exports no age. The last stable offset has stood still while the lag grew as fast as the log.
+      const std::vector<double>& end = partition->second.end_offset.values;
+      std::size_t first = end.size() - 1;
+      const double stable = partition->second.end_offset.latest() - lag.latest();
+      while (first > 0 && lag.values[first - 1] > 0 &&
+             end[first - 1] - lag.values[first - 1] >= stable - lag.values[first - 1] / 4 &&
+             lag.values[first - 1] <= lag.latest()) {
+        --first;
+      }
+      age = time.seconds({first + 1, end.size()});
+    }
+    if (!(age >= transaction_seconds_max)) continue;
+    const double blocked = or_zero(lag.latest());
+    Finding finding{.subject = "partition:" + partition_name(key),
+                    .severity = age >= 900 ? Severity::critical : Severity::warning,
+                    .summary = fmt::format("An open transaction blocks read_committed consumers of {}.", partition_name(key)),
+                    .evidence = {{.text = fmt::format("It has been open for at least {}.", duration_text(age)),
+                                  .metric = "squall_partition_open_transaction_age_seconds",
+                                  .value = age},
+                                 {.text = fmt::format("{} records wait after the last stable offset.", number_text(blocked)),
+                                  .metric = "squall_partition_last_stable_offset_lag_records",
+                                  .value = blocked}},
+                    .remedy = fmt::format(
+                        "Find the producer with `kafka-transactions.sh describe-producers --topic {} --partition {}`. Restart "
+                        "it, which aborts the transaction, and lower its transaction.timeout.ms. If the coordinator does not "
+                        "know the transaction, use `kafka-transactions.sh abort`.",
+                        shell_quoted(key.first), key.second),
+                    .since_ms = age < time.window().seconds() ? std::optional{time.window().to_ms - std::llround(age * 1000)}
+                                                              : std::nullopt};
+    found.push_back({.finding = std::move(finding), .strength = is_internal_topic(key.first) ? 0 : age, .topics = {key.first}});
+  }
+  return found;
+}
+
+}  // namespace squall::doctor

@@ -1,0 +1,245 @@
+// Causes in consumer groups.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/sort.h"
+#include "base/text.h"
+#include "doctor/diagnosis/node_signals.h"
+#include "doctor/diagnosis/rules.h"
+#include "doctor/model/units.h"
+
+namespace squall::doctor {
+namespace {
+
+// Consumers commit every 5 s by default, and a rebalance can add as much again.
+constexpr double lag_seconds_min = 15;
+
+std::string group_subject(std::string_view group) { return fmt::format("group:{}", group); }
+
+std::vector<std::string_view> topics_of(const GroupView& group) {
+  std::vector<std::string_view> topics;
+  for (const ConsumedPartition& one : group.partitions) {
+    if (topics.empty() || topics.back() != one.key.first) topics.push_back(one.key.first);
+  }
+  return topics;
+}
+
+Evidence group_lag_evidence(const Timeline& time, const GroupView& group) {
+  const double earlier = group.lag_records.median(time.earlier());
+  return {.text = fmt::format("The group is {} records and up to {} behind{}.", number_text(group.lag_records.latest()),
+                              duration_text(or_zero(group.lag_seconds.latest())),
+                              is_known(earlier) ? fmt::format(", against {} records earlier", number_text(earlier)) : ""),
+          .metric = "squall_group_lag_records",
+          .value = group.lag_records.latest(),
+          .reference = if_known(earlier)};
+}
+
+// A backlog that shrinks is no fault: the consumer is faster than the producers.
+bool is_falling_behind(const ConsumedPartition& one) {
+  return one.lag_seconds >= lag_seconds_min && one.lag_seconds >= one.recent_lag_seconds_min + 3 &&
+         one.produced_per_second > 0 && one.consumed_per_second < 0.9 * one.produced_per_second;
+}
+
+// Empty for a group that has had no members all along, such as a batch job between its runs.
+std::vector<const ConsumedPartition*> lagging_partitions(const ClusterView& view, const GroupView& group) {
+  std::vector<const ConsumedPartition*> lagging;
+  if (group.members.max(view.time.all()) == 0) return lagging;
+  for (const ConsumedPartition& one : group.partitions) {
+    if (is_falling_behind(one)) lagging.push_back(&one);
+  }
+  stable_sort_by(lagging, &ConsumedPartition::lag_seconds, std::greater{});
+  return lagging;
+}
+
+// Whether one partition is much further behind than all others of its group.
+bool stands_alone(const GroupView& group, const ConsumedPartition& worst) {
+  const auto is_active = [](const ConsumedPartition& one) { return one.produced_per_second > 0; };
+  const auto is_near = [&worst](const ConsumedPartition& one) {
+    return &one != &worst && one.lag_seconds > worst.lag_seconds / 2;
+  };
+  return std::ranges::count_if(group.partitions, is_active) > 1 && std::ranges::none_of(group.partitions, is_near);
+}
+
+Evidence pace_evidence(double consumed, double produced) {
+  return {
+      .text = fmt::format("It consumes {} records/s, while producers write {}.", number_text(consumed), number_text(produced)),
+      .metric = "squall_group_committed_offset",
+      .value = consumed,
+      .reference = produced};
+}
+
+// Returns the bytes per second that each group reads from disk, where its members' client ids show that.
+std::map<std::string_view, double> cold_reads_by_group(const ClusterView& view) {
+  std::map<std::string_view, double> rates;
+  auto members = by_label(view.metrics.select("squall_group_client_members"), "client");
+  for (const auto& [client, series] : by_label(view.metrics.select("squall_client_cold_read_bytes_total"), "client")) {
+    const double rate = or_zero(view.time.rate(series).mean(view.time.recent()));
+    for (const auto& [group, unused] : by_label(members[client], "group")) rates[group] += rate;
+  }
+  return rates;
+}
+
+}  // namespace
+
+Candidates find_cache_thrashing(const ClusterView& view) {
+  const Timeline& time = view.time;
+  const Signal cold = time.rate(view.metrics.select("squall_disk_cold_read_bytes_total"));
+  const double rate = cold.mean(time.recent());
+  const double fetched = time.rate(view.metrics.select("squall_topic_fetched_bytes_total")).mean(time.recent());
+  if (!(rate > 0) || rate < 0.1 * fetched || cold.share_at_least(rate / 10, time.recent()) < 0.5) return {};
+
+  const std::map<std::string_view, double> by_group = cold_reads_by_group(view);
+  const auto suspicion = [&by_group](const auto& entry) {
+    const auto reads = by_group.find(entry.first);
+    return std::pair{reads == by_group.end() ? 0 : reads->second, or_zero(entry.second.lag_records.latest())};
+  };
+  const auto worst = std::ranges::max_element(view.groups, {}, suspicion);
+  if (worst == view.groups.end()) return {};
+  const auto& [name, group] = *worst;
+  const double own_rate = suspicion(*worst).first;
+  // Followers that catch up also read from disk.
+  if (view.metrics.has("squall_client_cold_read_bytes_total")
+          ? own_rate < 0.3 * rate
+          : !(group.lag_seconds.median(time.recent()) >= 4 * lag_seconds_min)) {
+    return {};
+  }
+  const NodeComparison reads{.recent = rate, .earlier = cold.mean(time.earlier())};
+  Finding finding{
+      .subject = group_subject(name),
+      .summary = fmt::format("Group {} reads old records from disk, which evicts the records that others need.", name),
+      .evidence = {reads.evidence("Each second, reads that miss the page cache fetch", "squall_disk_cold_read_bytes_total",
+                                  bytes_text)},
+      .remedy =
+          "Limit the group with a consumer_byte_rate quota (`kafka-configs.sh --alter --entity-type clients`), let "
+          "it skip ahead with `kafka-consumer-groups.sh --reset-offsets`, or give the brokers more memory.",
+      .since_ms = time.onset(cold, rate / 10)};
+  if (own_rate > 0) {
+    finding.evidence.push_back({.text = fmt::format("The group's members read {}/s from disk.", bytes_text(own_rate)),
+                                .metric = "squall_client_cold_read_bytes_total",
+                                .value = own_rate,
+                                .reference = rate});
+  }
+  if (is_known(group.lag_records.latest())) finding.evidence.push_back(group_lag_evidence(time, group));
+  return {{.finding = std::move(finding), .strength = rate, .topics = topics_of(group)}};
+}
+
+Candidates find_rebalance_storms(const ClusterView& view) {
+  Candidates found;
+  const Timeline& time = view.time;
+  for (const auto& [name, series] : by_label(view.metrics.select("squall_group_rebalances_total"), "group")) {
+    const Signal rebalances = time.growth(series);
+    const auto group = view.groups.find(name);
+    const double members = group == view.groups.end() ? 0 : or_zero(group->second.members.max(time.all()));
+    const double count = rebalances.sum(time.after_earlier());
+    // A rolling deployment costs two rebalances per member.
+    if (!(count >= std::max(5.0, 2 * members + 2)) || rebalances.count_at_least(0.5, time.recent()) < 2) continue;
+    Finding finding{
+        .subject = group_subject(name),
+        .summary = fmt::format("Group {} rebalances again and again.", name),
+        .evidence = {{.text = fmt::format("It began {} rebalances in {}, with at most {} members.", number_text(count),
+                                          duration_text(time.seconds(time.after_earlier())), number_text(members)),
+                      .metric = "squall_group_rebalances_total",
+                      .value = count,
+                      .reference = members}},
+        .remedy =
+            "Find the member that keeps leaving in the coordinator's log. If it processes too slowly, raise "
+            "max.poll.interval.ms or lower max.poll.records. If it restarts, set group.instance.id.",
+        .since_ms = time.onset(rebalances, 0.5)};
+    if (group != view.groups.end() && is_known(group->second.lag_records.latest())) {
+      finding.evidence.push_back(group_lag_evidence(time, group->second));
+    }
+    found.push_back({.finding = std::move(finding), .strength = count});
+  }
+  return found;
+}
+
+Candidates find_offset_rewinds(const ClusterView& view) {
+  Candidates found;
+  const Timeline& time = view.time;
+  auto counters = by_label(view.metrics.select("squall_group_rewound_records_total"), "group");
+  for (const auto& [name, group] : view.groups) {
+    // The coordinator's counter also sees a rewind that is made up for before the next scrape.
+    Signal rewound = time.growth(counters[name]);
+    rewound.raise_to(group.rewound_records);
+    const double records = rewound.max(time.all());
+    const double pace = group.consumed_per_second.median(time.all());
+    // A member that takes over a partition may commit a slightly older offset.
+    if (!(records >= std::max(10.0, 10 * or_zero(pace)))) continue;
+    Finding finding{
+        .subject = group_subject(name),
+        .summary = fmt::format("The offsets of group {} went back, so it processes records again.", name),
+        .evidence = {{.text = fmt::format("Its committed offsets fell by {} records{}.", number_text(records),
+                                          pace > 0 ? ", or " + duration_text(records / pace) + " of consumption" : ""),
+                      .metric = "squall_group_committed_offset",
+                      .value = records}},
+        .remedy =
+            fmt::format("If nobody reset them on purpose, check auto.offset.reset and calls to seek(). To skip the duplicates, "
+                        "stop the group and run `kafka-consumer-groups.sh --group {} --reset-offsets --to-datetime TIME`.",
+                        shell_quoted(name)),
+        .since_ms = time.first_time(rewound, records)};
+    if (is_known(group.lag_records.latest())) finding.evidence.push_back(group_lag_evidence(time, group));
+    found.push_back({.finding = std::move(finding), .strength = records, .topics = topics_of(group)});
+  }
+  return found;
+}
+
+Candidates find_slow_consumers(const ClusterView& view) {
+  Candidates found;
+  for (const auto& [name, group] : view.groups) {
+    const std::vector<const ConsumedPartition*> lagging = lagging_partitions(view, group);
+    if (lagging.empty() || stands_alone(group, *lagging.front())) continue;
+    double consumed = 0;
+    double produced = 0;
+    for (const ConsumedPartition& one : group.partitions) {
+      consumed += or_zero(one.consumed_per_second);
+      produced += or_zero(one.produced_per_second);
+    }
+    Finding finding{
+        .subject = group_subject(name),
+        .summary = fmt::format("Group {} {} on {} of its {} partitions.", name,
+                               group.members.latest() == 0 ? "has lost all its members, and falls behind" : "falls behind",
+                               lagging.size(), group.partitions.size()),
+        .evidence = {group_lag_evidence(view.time, group), pace_evidence(consumed, produced)},
+        .remedy =
+            fmt::format("Profile the consumers' processing and the services that they call, or add members, up to one per "
+                        "partition. `kafka-consumer-groups.sh --describe --group {}` shows which members lag.",
+                        shell_quoted(name)),
+        .since_ms = view.time.onset(group.lag_seconds, lag_seconds_min / 2)};
+    found.push_back({.finding = std::move(finding), .strength = lagging.front()->lag_seconds, .topics = topics_of(group)});
+  }
+  return found;
+}
+
+Candidates find_slow_partitions(const ClusterView& view) {
+  Candidates found;
+  for (const auto& [name, group] : view.groups) {
+    const std::vector<const ConsumedPartition*> lagging = lagging_partitions(view, group);
+    if (lagging.empty() || !stands_alone(group, *lagging.front())) continue;
+    const ConsumedPartition& worst = *lagging.front();
+    std::vector<double> others;
+    for (const ConsumedPartition& one : group.partitions) {
+      if (&one != &worst) others.push_back(one.lag_seconds);
+    }
+    const double usual = or_zero(median_of(std::move(others)));
+    Finding finding{
+        .subject = "partition:" + partition_name(worst.key),
+        .summary = fmt::format("Group {} falls behind on {} only.", name, partition_name(worst.key)),
+        .evidence = {{.text =
+                          fmt::format("It is {} records and {} behind there, against {} on its other partitions.",
+                                      number_text(worst.lag_records), duration_text(worst.lag_seconds), duration_text(usual)),
+                      .metric = "squall_group_lag_seconds",
+                      .value = worst.lag_seconds,
+                      .reference = usual},
+                     pace_evidence(worst.consumed_per_second, worst.produced_per_second)},
+        .remedy = fmt::format(
+            "Find the partition's owner with `kafka-consumer-groups.sh --describe --group {}`, and look for records "
+            "that it retries or that are costly to process. More members will not help.",
+            shell_quoted(name)),
+        .since_ms = view.time.onset(group.lag_seconds, lag_seconds_min / 2)};
+    found.push_back({.finding = std::move(finding), .strength = worst.lag_seconds, .topics = {worst.key.first}});
+  }
+  return found;
+}
+
+}  // namespace squall::doctor

@@ -1,0 +1,87 @@
+#include "doctor/diagnosis/ranking.h"
+
+#include <algorithm>
+#include <set>
+
+namespace squall::doctor {
+namespace {
+
+bool share_a_topic(const Candidate& a, const Candidate& b) {
+  return std::ranges::find_first_of(a.topics, b.topics) != a.topics.end();
+}
+
+// Onsets are estimates, so only a clear lead rules a cause out.
+bool began_much_earlier(const Timeline& time, const Finding& symptom, const Finding& cause) {
+  if (!cause.since_ms) return false;
+  const double lead = Window{symptom.since_ms.value_or(time.window().from_ms), *cause.since_ms}.seconds();
+  return lead > std::max(45.0, 4 * time.step_seconds());
+}
+
+bool can_explain(const Suspect& root, const Suspect& other) {
+  const Origin from = root.cause->origin;
+  const std::string_view name = other.cause->name;
+  const NodeView* node = root.candidate.node;
+  const bool disrupts_clients = from <= Origin::cluster && root.cause->name != "under-replicated";
+  if (root.cause == other.cause) {
+    // The peers of a saturated node have slow connections to it, and one transaction can span partitions.
+    return name == "network-saturation" || name == "hanging-transaction";
+  }
+  switch (other.cause->origin) {
+    case Origin::overload: return false;
+    case Origin::node:
+      if (from == Origin::overload) return name == "slow-disk" || name == "network-saturation" || name == "cpu-saturation";
+      return from == Origin::node &&
+             (node == other.candidate.node || name == "network-partition" || name == "network-saturation");
+    case Origin::cluster:
+      if (name == "controller-flapping") return from == Origin::node && (node->info->is_controller || node->info->is_broker);
+      return from <= Origin::cluster;
+    case Origin::client: return disrupts_clients && name != "offset-rewind" && name != "hanging-transaction";
+    case Origin::lag:
+      if (disrupts_clients || root.candidate.finding.subject == other.candidate.finding.subject) return true;
+      return (root.cause->name == "hot-key" || root.cause->name == "hanging-transaction") &&
+             share_a_topic(root.candidate, other.candidate);
+    case Origin::setting: return name == "leader-skew" && (from == Origin::node || from == Origin::cluster);
+  }
+  return false;
+}
+
+// A fault that follows the active controller from node to node is no fault of one node.
+void promote_controller_flapping(std::vector<Suspect>& suspects) {
+  const auto flapping = std::ranges::find(suspects, "controller-flapping", [](const Suspect& one) { return one.cause->name; });
+  if (flapping == suspects.end()) return;
+  std::set<NodeId> nodes;
+  for (const Suspect& one : suspects) {
+    if (one.cause->origin == Origin::node) nodes.insert(one.candidate.node->id);
+  }
+  if (nodes.size() > 1) std::rotate(suspects.begin(), flapping, flapping + 1);
+}
+
+}  // namespace
+
+std::vector<Finding> rank_findings(const ClusterView& view, std::vector<Suspect> suspects) {
+  promote_controller_flapping(suspects);
+  // Each family starts with a root cause.
+  std::vector<std::vector<Suspect*>> families;
+  for (Suspect& one : suspects) {
+    const auto explains = [&](const Suspect* other) {
+      return can_explain(*other, one) && !began_much_earlier(view.time, one.candidate.finding, other->candidate.finding);
+    };
+    const auto family =
+        std::ranges::find_if(families, [&](const auto& members) { return std::ranges::any_of(members, explains); });
+    (family == families.end() ? families.emplace_back() : *family).push_back(&one);
+  }
+  std::vector<Finding> findings;
+  for (const std::vector<Suspect*>& family : families) {
+    const std::size_t root = findings.size();
+    for (Suspect* one : family) {
+      Finding& finding = findings.emplace_back(std::move(one->candidate.finding));
+      finding.cause = one->cause->name;
+      if (one == family.front()) continue;
+      finding.symptom_of = root;
+      findings[root].severity = std::max(findings[root].severity, finding.severity);
+    }
+  }
+  return findings;
+}
+
+}  // namespace squall::doctor

@@ -1,0 +1,51 @@
+// The rules of the diagnosis, one per cause. Each looks at one thing only; ranking.h decides which explains which.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "doctor/diagnosis/cluster_view.h"
+#include "doctor/model/report.h"
+
+namespace squall::doctor {
+
+struct Candidate {
+  Finding finding;         // without its cause, which comes from the table of causes
+  double strength = 0;     // orders the candidates of one cause
+  const NodeView* node{};  // the node that it concerns, if there is one
+  std::vector<std::string_view> topics{};
+};
+using Candidates = std::vector<Candidate>;
+
+// node_rules.cc
+[[nodiscard]] Candidates find_slow_disks(const ClusterView& view);
+[[nodiscard]] Candidates find_full_disks(const ClusterView& view);
+[[nodiscard]] Candidates find_pauses(const ClusterView& view);
+[[nodiscard]] Candidates find_cpu_saturation(const ClusterView& view);
+[[nodiscard]] Candidates find_network_saturation(const ClusterView& view);
+// cluster_rules.cc
+[[nodiscard]] Candidates find_down_brokers(const ClusterView& view);
+[[nodiscard]] Candidates find_network_partitions(const ClusterView& view);
+[[nodiscard]] Candidates find_controller_flapping(const ClusterView& view);
+// replica_rules.cc
+[[nodiscard]] Candidates find_isr_churn(const ClusterView& view);
+[[nodiscard]] Candidates find_offline_partitions(const ClusterView& view);
+[[nodiscard]] Candidates find_under_replication(const ClusterView& view);
+[[nodiscard]] Candidates find_starving_reassignments(const ClusterView& view);
+// group_rules.cc
+[[nodiscard]] Candidates find_cache_thrashing(const ClusterView& view);
+[[nodiscard]] Candidates find_rebalance_storms(const ClusterView& view);
+[[nodiscard]] Candidates find_offset_rewinds(const ClusterView& view);
+[[nodiscard]] Candidates find_slow_consumers(const ClusterView& view);
+[[nodiscard]] Candidates find_slow_partitions(const ClusterView& view);
+// client_rules.cc
+[[nodiscard]] Candidates find_hot_keys(const ClusterView& view);
+[[nodiscard]] Candidates find_retry_storms(const ClusterView& view);
+[[nodiscard]] Candidates find_hanging_transactions(const ClusterView& view);
+// layout_rules.cc
+[[nodiscard]] Candidates find_leader_skew(const ClusterView& view);
+[[nodiscard]] Candidates find_over_partitioning(const ClusterView& view);
+[[nodiscard]] Candidates find_risky_durability(const ClusterView& view);
+
+}  // namespace squall::doctor

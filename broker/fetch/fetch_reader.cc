@@ -202,7 +202,11 @@ bool is_settled(const FetchItem& item, const FetchLimits& limits) {
   if (!limits.from_replica()) return true;
   // A leader that may take the follower into the ISR looks at each of its fetches.
   const LeaderState* leader = read.partition->core().leader();
-  return leader != nullptr && leader->in_maximal(limits.replica);
+  if (leader == nullptr || !leader->in_maximal(limits.replica)) return false;
+  // A delayed fetch of an earlier connection may have replaced what this session reported.
+  const ReplicaProgress* progress = leader->follower(limits.replica);
+  return progress != nullptr && progress->log_end() == item.wanted.fetch_offset &&
+         progress->broker_epoch() == limits.replica_epoch;
 }
 
 bool has_news(const PartitionRead& read, const FetchLimits& limits) {

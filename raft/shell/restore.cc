@@ -10,8 +10,10 @@
 #include "log/damage.h"
 #include "log/files.h"
 #include "protocol/record_batch.h"
+#include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/control_records.h"
 #include "raft/quorum/quorum_state.h"
+#include "runtime/events.h"
 
 namespace squall::raft {
 namespace {
@@ -173,6 +175,20 @@ MetadataLogResult<void> settle_log(log::Log& log, const std::string& dir, std::o
   return {};
 }
 
+// Later steps read only the records after the snapshot. Without this, a leader could serve a log with a gap until the first
+// scrub.
+MetadataLogResult<void> delete_damage_below(runtime::World& world, log::Log& log, const std::string& dir, Offset snapshot_end) {
+  const std::optional<log::Damage> damage = log::damage_of(log);
+  if (!damage || damage->is_at_end() || damage->to <= log.log_start_offset() || damage->to > snapshot_end) return {};
+  if (const auto moved = log.advance_log_start(snapshot_end); !moved) {
+    return std::unexpected(log_failure(dir, "free", moved.error()));
+  }
+  if (const auto deleted = log.delete_old_segments(); !deleted)
+    return std::unexpected(log_failure(dir, "free", deleted.error()));
+  world.emit(runtime::EventName::log_repaired, {{"partition", metadata_log_name}, {"end", log.log_end_offset().value()}});
+  return {};
+}
+
 MetadataLogResult<std::vector<EpochStart>> epochs_of(const log::Log& log, const std::string& dir) {
   const Offset start = log.log_start_offset();
   const Offset end = log.log_end_offset();
@@ -294,6 +310,7 @@ MetadataLogResult<FoundOnDisk> restore(runtime::World& world, log::Log& log, con
   if (newest != nullptr) take_snapshot(*newest, voters);
   const Offset from = newest == nullptr ? log.log_start_offset() : newest_id->offset;
   if (auto done = read_voters(log, options.dir, from, voters); !done) return std::unexpected(std::move(done.error()));
+  if (auto done = delete_damage_below(world, log, options.dir, from); !done) return std::unexpected(std::move(done.error()));
 
   auto epochs = epochs_of(log, options.dir);
   if (!epochs) return std::unexpected(std::move(epochs.error()));

@@ -86,6 +86,25 @@ TEST_F(RestoreTest, ControlBatchesAreFoundInAllSegments) {
   EXPECT_EQ(error_, std::nullopt);
 }
 
+TEST_F(RestoreTest, AMissingSegmentThatASnapshotCoversMovesTheLogStart) {
+  config_ = metadata_log_config(200);
+  prepare([&](MetadataLog& log) {
+    for (int i = 0; i < 8; ++i) append(log, records_batch(i, 1, 1, 100));
+  });
+  disk_.put(path(snapshot_file_name(at(5, 1))), snapshot_bytes(1, 5));
+  with_log([&](MetadataLog& log) {
+    EXPECT_EQ(log.log_start(), Offset{0});
+    EXPECT_TRUE(world_->remove(path(log::segment_file_name(Offset{2}, log::log_suffix))).has_value());
+  });
+  for (int start = 0; start < 2; ++start) {
+    with_log([&](MetadataLog& log) {
+      EXPECT_EQ(log.log_start(), Offset{5});
+      EXPECT_EQ(names(log, log.log_start()).size(), 3U);
+    });
+    EXPECT_EQ(error_, std::nullopt);
+  }
+}
+
 // Found by a soak: on a file system whose reads go to another thread, a busy machine took 20 seconds for a read a batch.
 TEST_F(RestoreTest, ALogOfManySmallBatchesIsReadInFewPieces) {
   constexpr int batches = 5000;

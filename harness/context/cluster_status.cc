@@ -21,6 +21,15 @@ ServeCheck serve_check_of(const Plan& plan) {
   return ServeCheck{std::move(topics)};
 }
 
+bool has_placeholder_partition(const raft::MetadataImage& image) {
+  for (const auto& [name, topic] : image.topics) {
+    for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
+      if (topic->partitions[index].replicas.empty()) return true;
+    }
+  }
+  return false;
+}
+
 // According to the newest image of a server that has a process. True if there is no image.
 bool all_have_enough_in_sync(RunContext& run) {
   if (!run.serve_check) run.serve_check = std::make_shared<ServeCheck>(serve_check_of(run.plan));
@@ -95,10 +104,18 @@ bool RunContext::brokers_told_alike() const {
     images.push_back(process->image());
     if (images.back() == nullptr) return false;
   }
+  // ZooKeeper mode acknowledges a new partition once it is stored, but announces it only once it has a leader. Until then, the
+  // brokers may agree on metadata that lacks it, or has a placeholder for it.
+  const auto announced = [&](const std::string& name) {
+    const auto topic = images.front()->find(name);
+    return topic == nullptr ? 0 : static_cast<std::int32_t>(topic->partitions.size());
+  };
+  if (checks.metadata().lacks_partitions(announced)) return false;
   if (images == told.images) return told.alike;
   const auto first = at_no_offset(*images.front());
-  const bool alike = std::ranges::all_of(
-      images, [&](const auto& image) { return image == images.front() || !raft::difference(*at_no_offset(*image), *first); });
+  const bool alike = !has_placeholder_partition(*first) && std::ranges::all_of(images, [&](const auto& image) {
+    return image == images.front() || !raft::difference(*at_no_offset(*image), *first);
+  });
   told = {std::move(images), alike};
   return alike;
 }

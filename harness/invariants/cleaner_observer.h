@@ -25,6 +25,8 @@ class CleanerObserver {
   void swap_begins(sim::Disk& disk, const std::string& path, const CleaningLimits& limits);
   // The `.swap` segment `name` is about to get its final name.
   void swap_ends(sim::Disk& disk, const std::string& path, std::string_view name);
+  // A swap begins whose limits are unknown, so the log can no longer be compared with its state before the previous swap.
+  void unobserved_swap_begins(const std::string& path) { logs_.erase(path); }
   // The records from `end` on may be replaced by others.
   void truncating(const std::string& path, Offset end);
   // A new process has recovered the log.

@@ -126,7 +126,11 @@ void ServerObserver::renaming(const std::string& from, const std::string& to) {
   if ((!begins && !ends) || !is_checked()) return;
   const std::string path = log::parent_of(from);
   const auto found = by_name_.find(std::string_view{path}.substr(path.rfind('/') + 1));
-  if (found == by_name_.end() || !found->second->partition.online() || found->second->files.path() != path) return;
+  if (found == by_name_.end() || !found->second->partition.online() || found->second->files.path() != path) {
+    // A swap continues after another call has taken its directory offline.
+    if (begins) cleaner_.unobserved_swap_begins(path);
+    return;
+  }
   Replica& replica = *found->second;
   const log::Log& log = replica.partition.log();
   if (ends) return cleaner_.swap_ends(replica.files.disk(), path, std::string_view{from}.substr(path.size() + 1));

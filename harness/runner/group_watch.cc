@@ -6,6 +6,8 @@
 
 #include "broker/config/config_keys.h"
 #include "client/group_consumer.h"
+#include "harness/workloads/client_versions.h"
+#include "protocol/messages/api_key.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::scenarios {
@@ -29,6 +31,30 @@ Duration stopped_static_member_delay(const Plan& plan, const WorkloadPlan& workl
     heartbeat = std::max(heartbeat, other.group->heartbeat_interval);
   }
   return std::min(own.session_timeout, rebalance_timeout) + heartbeat;
+}
+
+// Before JoinGroup v4 (KIP-394), a new member that repeats a timed-out request joins twice. That happens if the rebalance waits
+// longer for another member. As in Kafka, the first copy then holds an assignment until its session ends.
+Duration duplicate_member_delay(const RunContext& run, const WorkloadPlan& workload) {
+  const GroupPlan& own = *workload.group;
+  const auto joins_without_id = [&](const auto& client) {
+    return client->workload == workload.index &&
+           std::ranges::any_of(client_options(run, *client).connection.version_limits, [](const auto& limit) {
+             return limit.api_key == static_cast<std::int16_t>(protocol::ApiKey::join_group) && limit.version < 4;
+           });
+  };
+  if (own.protocol == "consumer" || std::ranges::none_of(run.clients, joins_without_id)) return {};
+  Duration rebalance_timeout{};
+  Duration session{};
+  Duration heartbeat{};
+  for (const WorkloadPlan& other : run.plan.workloads) {
+    if (!other.group || other.group->name != own.name) continue;
+    rebalance_timeout = std::max(rebalance_timeout, other.group->max_poll_interval);
+    session = std::max(session, other.group->session_timeout);
+    heartbeat = std::max(heartbeat, other.group->heartbeat_interval);
+  }
+  const Duration longest_wait = std::min(rebalance_timeout, session);
+  return longest_wait > own.max_poll_interval ? longest_wait + heartbeat : Duration{};
 }
 
 // The coordinator cannot write while the group's partition of the offsets topic is below its min ISR.
@@ -185,7 +211,7 @@ void GroupWatch::healed() {
         });
     const Duration unheard = may_be_lost ? workload.group->max_poll_interval : Duration{};
     bound = std::max(bound, workload.group->session_timeout + 2 * workload.request_timeout + rest_grace + news + unheard +
-                                stopped_static_member_delay(run_.plan, workload));
+                                stopped_static_member_delay(run_.plan, workload) + duplicate_member_delay(run_, workload));
   }
   const auto& expected = run_.scenario.expect.groups_settle_after_heal;
   settle_by_ = run_.now() + (expected ? Duration{expected->least()} : bound);

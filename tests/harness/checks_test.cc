@@ -240,6 +240,19 @@ TEST_F(ChecksTest, WithItsRecordsAPartitionMayLoseTheOrderOfWhatWasUnderWay) {
   EXPECT_THAT(broken(), ElementsAre("order_kept")) << "what was sent afterwards has its order";
 }
 
+TEST_F(ChecksTest, OnlyUnseenRecordsOfAnUnfencedProducerIdMayArriveLate) {
+  send(2);
+  read({record(0, 0)}, reader);
+  PartitionHistory& history = checks.history().partition(partition);
+  history.note_unfenced_producer_id(0);
+  EXPECT_FALSE(history.order_excused(0, 0));
+  send(3);
+  read({record(1, 2), record(2, 1)}, reader);
+  EXPECT_THAT(broken(), IsEmpty());
+  read({record(3, 4), record(4, 3)}, reader);
+  EXPECT_THAT(broken(), ElementsAre("order_kept"));
+}
+
 TEST_F(ChecksTest, OneChangedByteIsCaught) {
   send(1);
   std::vector<std::uint8_t> payload(64);

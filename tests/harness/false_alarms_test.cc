@@ -194,6 +194,63 @@ TEST(FalseAlarms, GroupWaitsForTheIsrOfTheOffsetsTopic) {
   EXPECT_TRUE(has_applied_check(run, "groups_settle"));
 }
 
+// The rebalance waits for a dead member, so the JoinGroup requests of the new ones time out. Old versions then join twice.
+TEST(FalseAlarms, RepeatedJoinOfAnOldClientAddsASecondMember) {
+  const std::string members =
+      "[[workload]]\nconsume = 'orders'\ngroup = 'g'\nrequest_timeout = '1s'\nsession_timeout = '40s'\n";
+  const std::string rest = members + "name = 'first'\nmax_poll_interval = '60s'\n" + members +
+                           "max_poll_interval = '20s'\nstart = '7s'\nclients = 4\napi_versions = 'random'\n" +
+                           fault_at("6s", "kill_client = { node = 'client(first)', for = '1s' }");
+  const Played run{
+      {.topic = "replication = 1\npartitions = 8", .producer = "rate = '1/s'", .rest = rest, .run = "heal = '120s'\n"}};
+  EXPECT_TRUE(has_applied_check(run, "groups_settle"));
+  EXPECT_GT(run.virtual_time, std::chrono::seconds{80}) << "two sessions have expired, one after the other";
+}
+
+// An append fails the directory between the cleaner's last write and its first rename.
+TEST(FalseAlarms, SegmentSwapContinuesInAFailedDirectory) {
+  const std::string rest =
+      "[[topic]]\nname = 'users'\nreplication = 3\n"
+      "config = { cleanup.policy = 'compact', segment.bytes = 1000, min.cleanable.dirty.ratio = '0.7' }\n"
+      "[[workload]]\ntable = 'users'\nrate = '20/s'\nkeys = 'uniform(1, 30)'\n"
+      "[[fault]]\non = { event = 'segment-swap', count = 2, where = { step = 'written', node = 'broker-1', base = '0' } }\n"
+      "disk_eio = { node = 'broker.1' }\n";
+  const Incident incident{.cluster = kraft_mode + "\nhardware = 'hdd-1g'\nconfig.log.cleaner.backoff.ms = 200",
+                          .producer = "rate = '100/s'",
+                          .rest = rest,
+                          .seconds = 6};
+  for (const RunResult& run : runs_without_violations(incident, 2)) EXPECT_TRUE(has_applied_check(run, "compaction_valid"));
+}
+
+// The abort after a timeout exhausts the epoch. Nothing fences the old producer id when its delayed Produce arrives.
+TEST(FalseAlarms, UnverifiedProduceOfAReplacedProducerIdArrivesLate) {
+  const std::string cluster = kraft_mode +
+                              "\ntransaction_version = 0\nconfig.transaction.partition.verification.enable = false"
+                              "\nconfig.squall.transaction.initial.epoch = 32766";
+  const std::string rest =
+      "[[topic]]\nname = 'ledger'\nreplication = 3\n[[workload]]\ntransactions = 'ledger'\nclients = 3\nrate = '15/s'\n"
+      "request_timeout = '200ms'\ndelivery_timeout = '200ms'\ntransaction_timeout = '2s'\n" +
+      fault_at("0s", "request_delay = { node = 'all.clients', api = 'Produce', rate = '30%', by = '1s', for = '3s' }");
+  for (const RunResult& run :
+       runs_without_violations({.cluster = cluster, .producer = "rate = '1/s'", .rest = rest, .seconds = 4}, 3)) {
+    EXPECT_TRUE(has_applied_check(run, "order_kept"));
+  }
+}
+
+// All sessions expire before the new topics have leaders. The brokers return one by one, and ZooKeeper's disk is slow.
+TEST(FalseAlarms, BrokersAgreeBeforeNewPartitionsHaveLeaders) {
+  const std::string rest =
+      "[[workload]]\nadmin = 'churn'\noperations = ['create-topic']\nclients = 16\nrate = '16/s'\nstart = '1s'\n"
+      "topic_replication = 1\n" +
+      fault_at("1s", "latency = { from = 'all.brokers', to = 'all.zookeepers', add = '100ms', for = '9s' }") +
+      fault_at("2s", "clog = { from = 'all.brokers', to = 'all.zookeepers', for = '9s' }");
+  const Incident incident{.cluster = zookeeper_mode + "\nhardware = 'hdd-1g'\nconfig.zookeeper.session.timeout.ms = 2000",
+                          .producer = "rate = '1/s'",
+                          .rest = rest,
+                          .seconds = 6};
+  for (const RunResult& run : runs_without_violations(incident, 6)) EXPECT_TRUE(has_applied_check(run, "metadata_durable"));
+}
+
 // The group keeps the consumer protocol after its last such member leaves, so no member is a leader that watches the topic.
 TEST(UpgradedGroup, ClassicMembersGetNewPartitions) {
   const std::string member = "[[workload]]\nconsume = 'orders'\ngroup = 'g'\n";

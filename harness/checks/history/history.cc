@@ -80,6 +80,13 @@ void PartitionHistory::note_truncation(std::int64_t end) {
   excuse_order();
 }
 
+void PartitionHistory::note_unfenced_producer_id(ClientId client) {
+  Sender& from = sender(client);
+  for (std::uint64_t sequence = 0; sequence < from.seen_at.size(); ++sequence) {
+    if (from.seen_at[sequence] < 0) from.unfenced.insert(sequence);
+  }
+}
+
 void PartitionHistory::excuse_order() {
   for (Sender& one : senders_) one.unordered_below = one.seen_at.size();
 }

@@ -145,8 +145,11 @@ class PartitionHistory {
   // that it does not know, so of what was under way by then a later batch may come before an earlier one that was refused.
   [[nodiscard]] bool order_excused(ClientId client, std::uint64_t sequence) const {
     const Sender* from = find_sender(client);
-    return from != nullptr && sequence < from->unordered_below;
+    return from != nullptr && (sequence < from->unordered_below || from->unfenced.contains(sequence));
   }
+  // The client continues with a new producer id, and no broker fences the old one. Its records that have not been seen yet may
+  // be appended after later ones.
+  void note_unfenced_producer_id(ClientId client);
   // Whether a leader that was elected after `sent` may never have had the record at `offset`. A follower whose log ends at its
   // leader's log start does not get the producer state of the deleted records.
   [[nodiscard]] bool may_have_missed_deleted_record(Instant sent, std::int64_t offset) const {
@@ -159,9 +162,10 @@ class PartitionHistory {
  private:
   struct Sender {
     ClientId client = 0;
-    std::vector<std::int64_t> seen_at;  // by sequence; -1: not yet
-    std::vector<std::int64_t> sent_ms;  // by sequence: its timestamp
-    std::uint64_t unordered_below = 0;  // sent before the last excuse was over
+    std::vector<std::int64_t> seen_at;   // by sequence; -1: not yet
+    std::vector<std::int64_t> sent_ms;   // by sequence: its timestamp
+    std::uint64_t unordered_below = 0;   // sent before the last excuse was over
+    std::set<std::uint64_t> unfenced{};  // sequences
     bool idempotent = false;
   };
   struct Excuse {

@@ -29,6 +29,7 @@ class HistoryChecks {
   [[nodiscard]] Tally& tally() { return tally_; }
   [[nodiscard]] const Tally& tally() const { return tally_; }
   [[nodiscard]] MetadataDurable& metadata() { return *metadata_; }
+  [[nodiscard]] const MetadataDurable& metadata() const { return *metadata_; }
   [[nodiscard]] MetadataLinearizable& linearizable() { return *linearizable_; }
   [[nodiscard]] StaysAvailable& availability() { return *availability_; }
   [[nodiscard]] const GroupChecks& groups() { return groups_; }

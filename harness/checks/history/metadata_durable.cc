@@ -65,6 +65,13 @@ void MetadataDurable::replayed(std::string_view node, const NodeView& view, Inst
   }
 }
 
+bool MetadataDurable::lacks_partitions(const std::function<std::int32_t(const std::string&)>& count_of) const {
+  return !destroyed_ && std::ranges::any_of(topics_, [&](const auto& topic) {
+    const auto& [name, known] = topic;
+    return known.certain && known.exists && count_of(name) < known.partitions;
+  });
+}
+
 void MetadataDurable::forget_all() {
   destroyed_ = true;
   for (auto& [topic, known] : topics_) known.certain = false;

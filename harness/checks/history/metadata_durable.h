@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -46,6 +47,8 @@ class MetadataDurable final : public Check {
     [[nodiscard]] virtual std::optional<std::string> config(const std::string& topic, const std::string& key) const = 0;
   };
   void replayed(std::string_view node, const NodeView& view, Instant at);
+  // Whether some topic has fewer partitions than were acknowledged. `count_of` returns 0 for an unknown topic.
+  [[nodiscard]] bool lacks_partitions(const std::function<std::int32_t(const std::string&)>& count_of) const;
   [[nodiscard]] bool destroyed() const { return destroyed_; }
   // A config was described after `acknowledged` was the last change to it.
   void config_seen(const std::string& topic, std::string_view key, std::string_view acknowledged, std::string_view seen,

@@ -95,7 +95,8 @@ class MetricsTest(unittest.TestCase):
         subprocess.run([SQUALL, "replay", "run.bundle", "--metrics", "replay.om", "--metrics-interval", "500ms"],
                        cwd=self.directory, check=True, capture_output=True, timeout=100)
         self.assertEqual(self.file.read_text(), (self.directory / "replay.om").read_text())
-        self.assertEqual(len(self.series()["up", "broker-1", None]), 4)
+        times = [at for at, _ in self.series()["up", "broker-1", None]]
+        self.assertEqual([round(at - times[0], 3) for at in times[:4]], [0, 0.5, 1, 1.5])
 
     def test_a_run_that_stops_before_its_workloads_writes_an_empty_exposition(self):
         self.report(CLUSTER, "--metrics", "run.om", "--until", "1ms")

@@ -1,0 +1,87 @@
+#include "doctor/sources/admin_sampler.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "doctor/sources/http.h"
+#include "doctor/sources/raw_metrics.h"
+#include "runtime/linux/linux_world.h"
+
+namespace squall::doctor {
+namespace {
+
+// Settings are by far the largest response, and rarely change.
+constexpr TimeMs settings_interval_ms = 10'000;
+
+std::expected<runtime::Endpoint, std::string> parse_bootstrap_server(std::string_view text) {
+  if (text.starts_with("PLAINTEXT://")) text.remove_prefix(text.find("//") + 2);
+  if (text.contains('/') || text.contains('@') || !text.contains(':') || text.ends_with(']')) {
+    return std::unexpected{"expected HOST:PORT of a PLAINTEXT listener"};
+  }
+  const auto url = HttpUrl::parse(text);
+  if (!url) return std::unexpected{url.error()};
+  return runtime::Endpoint{.host = url->host, .port = url->port};
+}
+
+}  // namespace
+
+std::expected<AdminSampler, std::string> AdminSampler::create(const SourceOptions& options) {
+  AdminSampler sampler;
+  for (const std::string& text : options.bootstrap_servers) {
+    const auto endpoint = parse_bootstrap_server(text);
+    if (!endpoint)
+      return std::unexpected{fmt::format("--bootstrap-server number {}: {}", sampler.seeds_.size() + 1, endpoint.error())};
+    sampler.seeds_.push_back(*endpoint);
+  }
+  sampler.bootstrap_ = sampler.seeds_;
+  sampler.timeout_ = options.timeout;
+  return sampler;
+}
+
+std::vector<SampleFailure> AdminSampler::sample() {
+  std::vector<SampleFailure> failures;
+  std::optional<AdminSnapshot> snapshot;
+  runtime::LinuxWorld world;
+  const TimeMs now_ms = to_ms(world.wall_now());
+  const SnapshotOptions options{.timeout = timeout_,
+                                .with_settings = std::abs(now_ms - settings_read_ms_) >= settings_interval_ms};
+  world.run([&] { snapshot = take_admin_snapshot(world, seeds_, options, failures); });
+  if (!snapshot) return failures;
+  if (history_.latest() && history_.cluster().id != snapshot->cluster_id) {
+    const std::string why =
+        fmt::format("{} now belongs to cluster {}", runtime::to_string(seeds_.front()), snapshot->cluster_id);
+    std::ranges::rotate(seeds_, seeds_.begin() + 1);
+    return {{.spot = {"the admin API of the cluster", why}}};
+  }
+  if (options.with_settings) settings_read_ms_ = now_ms;
+
+  std::vector<runtime::Endpoint> wanted = bootstrap_;
+  for (const auto& [id, broker] : snapshot->brokers) wanted.push_back(broker.endpoint);
+  std::erase_if(seeds_, [&wanted](const runtime::Endpoint& seed) { return std::ranges::count(wanted, seed) == 0; });
+  for (const runtime::Endpoint& endpoint : wanted) {
+    if (std::ranges::count(seeds_, endpoint) == 0) seeds_.push_back(endpoint);
+  }
+  history_.add(*std::move(snapshot));
+  return failures;
+}
+
+void add_admin_series(const AdminHistory& history, Observation& observation) {
+  std::map<std::string, std::string, std::less<>> instances;  // by node id
+  for (auto& [id, node] : observation.cluster.nodes) {
+    if (node.instance.empty()) node.instance = fmt::format("node-{}", id.value());
+    instances[std::to_string(id.value())] = node.instance;
+  }
+  for (const std::string_view name : history.series().names()) {
+    std::set<std::string_view> exporters;
+    for (const Series* series : observation.metrics.select(name)) exporters.insert(series->label("instance"));
+    for (const Series* series : history.series().select(name)) {
+      const auto instance = instances.find(series->label("instance"));
+      if (instance == instances.end() || exporters.contains(instance->second)) continue;
+      copy_series(*series, observation.metrics, name, instance->second);
+    }
+  }
+}
+
+}  // namespace squall::doctor

@@ -1,0 +1,65 @@
+// Samples a cluster through the admin API, and turns the samples into series under Squall's metric names.
+#pragma once
+
+#include <expected>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "doctor/sources/admin_snapshot.h"
+#include "doctor/sources/observe.h"
+
+namespace squall::doctor {
+
+// The series of consecutive snapshots. Their `instance` label is the node id. A counter counts the changes between snapshots,
+// so it is a lower bound.
+class AdminHistory {
+ public:
+  void add(AdminSnapshot snapshot);
+  void drop_before(TimeMs time_ms) { series_.drop_before(time_ms); }
+
+  [[nodiscard]] const SeriesSet& series() const { return series_; }
+  [[nodiscard]] const std::optional<AdminSnapshot>& latest() const { return latest_; }
+  // As of the latest snapshot, with the latest settings that were read.
+  [[nodiscard]] const ClusterInfo& cluster() const { return cluster_; }
+
+ private:
+  void record(std::string_view name, NodeId node, std::vector<Label> labels, TimeMs time_ms, double value);
+  void count(std::string_view name, NodeId node, std::vector<Label> labels, TimeMs time_ms, double growth);
+  void update_cluster(const AdminSnapshot& snapshot);
+  void record_nodes(const AdminSnapshot& snapshot);
+  void record_controller(const AdminSnapshot& snapshot);
+  void record_topics(const AdminSnapshot& snapshot);
+  void record_partition(const AdminSnapshot& snapshot, const TopicAndIndex& key, const PartitionSnapshot& partition);
+  void record_replication(const AdminSnapshot& snapshot);
+  void record_group(const std::string& name, const GroupSnapshot& group);
+
+  SeriesSet series_;
+  std::optional<AdminSnapshot> latest_;
+  ClusterInfo cluster_;
+};
+
+class AdminSampler {
+ public:
+  // Uses `bootstrap_servers` and `timeout` of the options. Contacts nothing.
+  [[nodiscard]] static std::expected<AdminSampler, std::string> create(const SourceOptions& options);
+
+  // Blocks the thread.
+  [[nodiscard]] std::vector<SampleFailure> sample();
+  void drop_before(TimeMs time_ms) { history_.drop_before(time_ms); }
+  [[nodiscard]] const AdminHistory& history() const { return history_; }
+
+ private:
+  std::vector<runtime::Endpoint> bootstrap_;
+  std::vector<runtime::Endpoint> seeds_;  // the bootstrap servers and the live brokers, the most promising first
+  Duration timeout_{};
+  TimeMs settings_read_ms_ = 0;
+  AdminHistory history_;
+};
+
+// Adds the history's series to an observation that has the scraped ones already. Where a node exports a metric itself, that
+// one is kept.
+void add_admin_series(const AdminHistory& history, Observation& observation);
+
+}  // namespace squall::doctor

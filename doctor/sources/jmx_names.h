@@ -1,0 +1,46 @@
+// Recognises Kafka's MBeans in the output of the Prometheus JMX exporter, whose names depend on its rules. For example, these
+// are the same attribute:
+//
+//   kafka_server_BrokerTopicMetrics_Count{name="BytesInPerSec"}   without rules
+//   kafka_server_brokertopicmetrics_bytesin_total                 with the usual lower-case rules
+//
+// Its canonical name is kafka.server.brokertopicmetrics.bytesin.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "doctor/sources/exposition.h"
+
+namespace squall::doctor {
+
+enum class JmxKind : std::uint8_t {
+  gauge,
+  counter,  // a Kafka metric whose attribute only grows
+  meter,    // a Yammer meter, of which only Count is used
+  timer,    // a Yammer histogram of milliseconds; its canonical names end with :count, :mean and :median
+};
+
+// Which series of an MBean a rule uses.
+enum class JmxScope : std::uint8_t { all, per_topic, all_topics, active_controller, led_partitions };
+
+struct JmxRule {
+  std::string_view source;  // the canonical name
+  JmxKind kind = JmxKind::gauge;
+  std::string_view target{};  // Squall's name; empty if jmx_translation.cc treats the source specially
+  JmxScope scope = JmxScope::all;
+  std::string_view label_name{};  // a label that is added
+  std::string_view label_value{};
+};
+
+// Series with the same target and labels are added up.
+[[nodiscard]] std::span<const JmxRule> jmx_rules();
+
+// Whether some series of this metric may be the source of a rule.
+[[nodiscard]] bool may_be_jmx_metric(std::string_view metric);
+
+// Gives the series its canonical name and lower-case label names. Returns false if no rule uses it.
+[[nodiscard]] bool canonicalize_jmx_name(SeriesName& series);
+
+}  // namespace squall::doctor

@@ -52,7 +52,9 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config, NodeObserver*
                     *control_, producer_ids_, compressor_, [this](const auto& request) { return markers_.write(request); }},
       verifier_{world, config_, applied_, *control_,
                 [this](const auto& request, std::int16_t version) { return transactions_.add_partitions(request, version); }},
-      forwarded_{world, metrics_, *control_, forwardable_apis_} {
+      forwarded_{world, metrics_, *control_, forwardable_apis_},
+      monitor_{{world, config_, status_, identity_, applied_, storage_, partitions_, *control_, member_, groups_, transactions_,
+                metrics_}} {
   build_api_tables();
 }
 
@@ -91,6 +93,8 @@ std::expected<void, StartError> BrokerNode::start() {
 }
 
 std::expected<void, StartError> BrokerNode::start_subsystems() {
+  // Probes need the endpoint during a long recovery. An error is reported later, after those of the directories.
+  (void)monitor_.open_endpoint();
   if (auto found = control_->find_cluster(); !found) return found;
   if (auto opened = storage_.open(identity_.cluster_id); !opened) return opened;
   if (auto bound = bind_listeners(); !bound) return bound;
@@ -121,17 +125,7 @@ std::expected<void, StartError> BrokerNode::bind_listeners() {
     if (auto bound = server->bind(); !bound) return cannot_start(ExitCode::bad_usage, bound.error());
   }
   for (const ListenerState& listener : identity_.listeners) endpoints_.push_back(listener.local);
-
-  const auto port = static_cast<std::uint16_t>(config_.integer("squall.metrics.port"));
-  if (port == 0) return {};
-  const runtime::Endpoint endpoint{*config_.text("squall.metrics.host"), port};
-  auto server = MetricsServer::open(world_, endpoint);
-  if (!server) {
-    return cannot_start(ExitCode::bad_usage, fmt::format("cannot listen on {} for the metrics: {}; change squall.metrics.port",
-                                                         to_string(endpoint), runtime::to_string(server.error())));
-  }
-  metrics_server_ = std::move(*server);
-  return {};
+  return monitor_.open_endpoint();
 }
 
 void BrokerNode::stop() {
@@ -141,6 +135,7 @@ void BrokerNode::stop() {
   const Duration grace = config_.milliseconds("squall.shutdown.grace.ms");
   if (broker_server_ == nullptr) {
     status_.begin_stop();
+    monitor_.stop();
     control_->stop(grace);
     if (storage_.is_open()) storage_.shutdown(clean_shutdown_epoch());
     return status_.end_stop();
@@ -159,7 +154,7 @@ void BrokerNode::stop() {
   // A failed quorum responds to nobody, so requests that wait for the controller get no grace period.
   if (status_.failure()) control_->cancel_client_requests();
   broker_server_->stop(runtime::deadline_in(world_, grace), [this] { control_->end_waits(); });
-  if (metrics_server_) metrics_server_->stop();
+  monitor_.stop();
   transactions_.stop_markers();
   replication_.stop();
   control_->stop(grace);

@@ -14,7 +14,7 @@
 #include "broker/groups/group_service.h"
 #include "broker/handlers/controller/controller_handlers.h"
 #include "broker/metrics/broker_metrics.h"
-#include "broker/metrics/metrics_server.h"
+#include "broker/monitoring/node_monitor.h"
 #include "broker/network/server.h"
 #include "broker/node/setting_warnings.h"
 #include "broker/participant/marker_writer.h"
@@ -115,7 +115,7 @@ class BrokerNode final : private ControlPlaneHost {
   // Null until the logs are open.
   std::unique_ptr<Server> broker_server_;
   std::unique_ptr<Server> controller_server_;
-  std::shared_ptr<MetricsServer> metrics_server_;  // null: none
+  NodeMonitor monitor_;
 };
 
 }  // namespace squall::broker

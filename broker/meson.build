@@ -21,6 +21,7 @@ subdir('groups')
 subdir('transactions')
 subdir('participant')
 subdir('zk_mode')
+subdir('monitoring')
 subdir('handlers')
 subdir('handlers/controller')
 # The composition root.

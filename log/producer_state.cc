@@ -188,6 +188,7 @@ void ProducerStateManager::update(const ProducerBatch& batch, std::int64_t now_m
   if (batch.transactional && !verifications_->empty()) verifications_.change().erase(batch.producer_id);
   if (batch.transactional && entry.current_txn_first_offset == no_offset) {
     entry.current_txn_first_offset = batch.first_offset;
+    entry.txn_began_ms = now_ms;
     open_transactions_.change().emplace(batch.first_offset, batch.producer_id);
   }
 }
@@ -270,7 +271,7 @@ void ProducerStateManager::reset(std::span<const ProducerEntry> entries, Offset 
   reset_ms_ = now_ms;
   for (const ProducerEntry& entry : entries) {
     ProducerEntry& placed = producers_.change()[entry.producer_id] = entry;
-    placed.last_seen_ms = last_seen_when_loaded(entry.last_timestamp_ms, now_ms);
+    placed.txn_began_ms = placed.last_seen_ms = last_seen_when_loaded(entry.last_timestamp_ms, now_ms);
     if (entry.current_txn_first_offset != no_offset) {
       open_transactions_.change().emplace(entry.current_txn_first_offset, entry.producer_id);
     }

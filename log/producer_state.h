@@ -97,6 +97,7 @@ struct ProducerEntry {
   std::int64_t last_timestamp_ms = -1;
   Offset current_txn_first_offset = no_offset;  // no_offset: no open transaction
   std::int64_t last_seen_ms = -1;               // this node's wall time; not persisted. Expiry counts from here (KAFKA-9144)
+  std::int64_t txn_began_ms = -1;               // of the open transaction; not persisted, so after a load its last write
 
   [[nodiscard]] std::span<const KeptBatch> batches() const { return {batches_.data(), count_}; }  // oldest first
   [[nodiscard]] std::int32_t last_sequence() const { return count_ == 0 ? no_sequence : batches_[count_ - 1].last_sequence; }
@@ -139,7 +140,11 @@ class ProducerStateManager {
   // The first offset that is not decided: of an open transaction, or of an ended one whose marker is not yet below the high
   // watermark.
   [[nodiscard]] std::optional<Offset> first_unstable_offset() const;
-  // There is no such offset.
+  // The producer of the open transaction with the lowest offset; null if none is open.
+  [[nodiscard]] const ProducerEntry* oldest_open_transaction() const {
+    return open_transactions_->empty() ? nullptr : find(open_transactions_->begin()->second);
+  }
+  // There is no unstable offset.
   [[nodiscard]] bool all_stable() const { return open_transactions_->empty() && unreplicated_->empty(); }
   // The last stable offset as it will be once `completed` is removed from the open ones: what a transaction-index entry holds.
   [[nodiscard]] Offset last_stable_offset_after(const CompletedTransaction& completed) const;

@@ -56,11 +56,23 @@ class VirtualCores {
       if (core < *first) first = &core;
     }
     const Instant begin = *first > now ? *first : now;
-    if (!host_) return *first = begin + work;
-    return *first = host_->run(first_thread_ + static_cast<std::size_t>(first - free_at_.data()), now, begin, work);
+    *first =
+        host_ ? host_->run(first_thread_ + static_cast<std::size_t>(first - free_at_.data()), now, begin, work) : begin + work;
+    occupied_ += *first - begin;
+    return *first;
+  }
+  [[nodiscard]] std::size_t count() const { return free_at_.size(); }
+  // The time for which cores were occupied between the last `clear` and `now`, summed over the cores.
+  [[nodiscard]] Duration busy_time(Instant now) const {
+    Duration busy = occupied_;
+    for (const Instant core : free_at_) busy -= std::max(core - now, Duration{});
+    return busy;
   }
   // Idle from now on: the process is gone.
-  void clear(Instant now) { free_at_.assign(free_at_.size(), now); }
+  void clear(Instant now) {
+    free_at_.assign(free_at_.size(), now);
+    occupied_ = {};
+  }
   // No core finishes before `until`: the process stands still.
   void hold(Instant until) {
     for (Instant& core : free_at_) core = core > until ? core : until;
@@ -70,6 +82,7 @@ class VirtualCores {
   std::vector<Instant> free_at_;
   std::shared_ptr<SharedCores> host_;  // null: the node has a machine to itself
   std::size_t first_thread_ = 0;
+  Duration occupied_{};
 };
 
 }  // namespace squall::sim

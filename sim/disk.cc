@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "sim/disk_timer.h"
 #include "sim/node_world.h"
 #include "sim/simulation.h"
 
@@ -41,6 +42,12 @@ std::optional<ByteBuffer> Disk::peek(std::string_view path) const {
   const InodeRef inode = names_.find(path);
   if (!inode || inode->is_directory) return std::nullopt;
   return inode->image.copy(0, inode->image.size());
+}
+
+runtime::DiskSpace Disk::peek_space() const {
+  std::uint64_t used = recount_due_ ? 0 : used_bytes_;
+  if (recount_due_) names_.for_each_file([&](const std::string&, const Inode& inode) { used += inode.image.allocated(); });
+  return {.total_bytes = capacity_bytes(), .usable_bytes = capacity_bytes() - std::min(used, capacity_bytes())};
 }
 
 // ---- waiting ----
@@ -110,10 +117,11 @@ Result<void> Disk::load(NodeWorld& world, Inode& inode, const std::string& path,
   if (should_fail(DiskOperation::read, path, at, length)) return std::unexpected{IoError::io_failure};
   const bool may_be_delayed = node_.fault(TimedFaultKind::disk_delay).active(node_.simulation().now());
   if (may_be_delayed || inode.image.missing(at, length) > 0) {
-    BlockingCall::run(world, path, [&] {
+    run_timed(world, path, &runtime::DiskMetrics::cold_reads, [&] {
       const std::uint64_t missing = inode.image.missing(at, length);
       if (missing > 0) {
         hit(node_.cache_fault(), path);
+        world.metrics().count_cold_read(world.metrics().disk_of(path), world.current_fiber(), missing);
         wait_for(world, path, device_.read(node_.simulation().now(), missing));
       }
       return missing;
@@ -141,8 +149,16 @@ Result<std::size_t> Disk::read(NodeWorld& world, Inode& inode, const std::string
 
 Result<std::size_t> Disk::write(NodeWorld& world, const InodeRef& inode, const std::string& path,
                                 std::span<const ByteView> from, std::uint64_t at) {
-  if (node_.simulation().now() >= world.writes_use_helpers_until) return write_on(Thread::main, world, inode, path, from, at);
-  return BlockingCall::run(world, path, [&] { return write_on(Thread::helper, world, inode, path, from, at); });
+  runtime::DiskMetrics& disk = world.metrics().disk_of(path);
+  const auto write_by = [&](Thread thread) {
+    const auto written = write_on(thread, world, inode, path, from, at);
+    disk.written_bytes += written.value_or(0);
+    return written;
+  };
+  if (node_.simulation().now() < world.writes_use_helpers_until)
+    return run_timed(world, path, &runtime::DiskMetrics::writes, [&] { return write_by(Thread::helper); });
+  const DiskTimer timer{world, disk, &runtime::DiskMetrics::writes};
+  return write_by(Thread::main);
 }
 
 Result<std::size_t> Disk::write_on(Thread thread, NodeWorld& world, const InodeRef& inode, const std::string& path,
@@ -193,7 +209,7 @@ Result<std::size_t> Disk::write_on(Thread thread, NodeWorld& world, const InodeR
 
 Result<void> Disk::sync(NodeWorld& world, Inode& inode, const std::string& path) {
   const std::uint64_t mark = inode.image.mark();
-  return BlockingCall::run(world, path, [&] { return sync_until(world, inode, path, mark); });
+  return run_timed(world, path, &runtime::DiskMetrics::syncs, [&] { return sync_until(world, inode, path, mark); });
 }
 
 Result<void> Disk::sync_until(NodeWorld& world, Inode& inode, const std::string& path, std::uint64_t mark) {
@@ -237,7 +253,7 @@ Result<void> Disk::truncate(NodeWorld& world, const InodeRef& inode, const std::
 
 Result<void> Disk::sync_dir(NodeWorld& world, const std::string& path) {
   const std::uint64_t mark = names_.mark();
-  return BlockingCall::run(world, path, [&]() -> Result<void> {
+  return run_timed(world, path, &runtime::DiskMetrics::syncs, [&]() -> Result<void> {
     if (!world.has_descriptor()) return std::unexpected{IoError::too_many_open};
     const InodeRef directory = names_.find(path);
     if (!directory) return std::unexpected{IoError::not_found};

@@ -108,6 +108,7 @@ class Disk {
   void reseed(Random random) { random_ = random; }
   // For checks and tests: the bytes that reads would show, without cost; nothing when there is no such file.
   [[nodiscard]] std::optional<ByteBuffer> peek(std::string_view path) const;
+  [[nodiscard]] runtime::DiskSpace peek_space() const;
 
   // ---- for files; from a fiber of `world`, may wait ----
   runtime::Result<std::size_t> read(NodeWorld& world, Inode& inode, const std::string& path, MutableBytes into,

@@ -65,6 +65,24 @@ std::size_t Network::open_streams() const {
   return static_cast<std::size_t>(std::ranges::count_if(streams_, [](const auto& stream) { return stream != nullptr; }));
 }
 
+void Network::probe(const NodeWorld& world, runtime::MachineMetrics& machine) const {
+  machine.round_trips.clear();
+  machine.send_queue_bytes = 0;
+  for (const auto& stream : streams_) {
+    if (stream == nullptr || stream->sides[0].node == stream->sides[1].node) continue;
+    const std::size_t side = stream->sides[0].world == &world ? 0 : 1;
+    if (stream->sides[side].world != &world || stream->sides[side].handle == nullptr) continue;
+    Duration round_trip{};
+    for (std::size_t way = 0; way < 2; ++way) {
+      const Link& path = *stream->pipes[way].link;
+      round_trip += stream->sides[way].node->nic_out().backlog(now()) + path.bandwidth.backlog(now()) + path.latency +
+                    path.jitter + stream->sides[1 - way].node->nic_in().backlog(now());
+    }
+    machine.round_trips.push_back(round_trip);
+    machine.send_queue_bytes += stream->pipes[side].written - stream->pipes[side].delivered;
+  }
+}
+
 // ---- listening and connecting ----
 
 ListenerState* Network::listener_at(const Node& node, std::uint16_t port) const {

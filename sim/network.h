@@ -42,6 +42,7 @@
 #include "base/random.h"
 #include "base/time.h"
 #include "runtime/io.h"
+#include "runtime/metrics.h"
 #include "sim/ledger.h"
 #include "sim/link.h"
 #include "sim/scheduler.h"
@@ -102,6 +103,8 @@ class Network {
 
   [[nodiscard]] Link& link(const Node& from, const Node& to);
   [[nodiscard]] std::size_t open_streams() const;
+  // Sets the round-trip times and the send queue of the connections of `world`.
+  void probe(const NodeWorld& world, runtime::MachineMetrics& machine) const;
   [[nodiscard]] bool is_listening(const Node& node, std::uint16_t port) const { return listener_at(node, port) != nullptr; }
 
   // ---- for worlds: from a fiber, may wait ----

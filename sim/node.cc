@@ -197,6 +197,7 @@ FaultId Node::wipe() {
 
 FaultId Node::pause() {
   if (state_ != NodeState::running || paused_) return 0;
+  if (!frozen()) frozen_since_ = simulation_.now();
   paused_ = holds_fibers_ = true;
   ++pause_serial_;
   pause_fault_ = simulation_.inject("pause", name());
@@ -218,7 +219,7 @@ void Node::resume() {
   paused_ = false;
   ++pause_serial_;
   note(*worlds_.back(), NodeChange::resumed, incarnation_);
-  simulation_.scheduler().thaw(frozen_);
+  thaw();
 }
 
 FaultId Node::set_cpu_percent(std::uint64_t percent) {

@@ -196,6 +196,8 @@ class Node {
   };
   void release(DelayedFiber& delayed);
   void release_delays();
+  // A pause or a blocking write has ended.
+  void thaw();
   [[nodiscard]] Random disk_random(std::string_view mount) const;
   void launch();
   void end_process(NodeState next);
@@ -220,6 +222,7 @@ class Node {
   std::vector<std::unique_ptr<Disk>> disks_;  // longest mount first
   std::vector<std::unique_ptr<NodeWorld>> worlds_;
   std::vector<runtime::Fiber*> frozen_;  // ready fibers, while frozen
+  Instant frozen_since_;
   const runtime::Fiber* blocking_fiber_ = nullptr;
   std::vector<DelayedFiber> delayed_;
   std::uint64_t delay_serial_ = 0;

@@ -88,13 +88,20 @@ bool Node::has_descriptor(std::size_t open, DescriptorUse use) {
 
 void Node::block_other_fibers() {
   SQUALL_ASSERT(blocking_fiber_ == nullptr, "no other fiber runs while one blocks the thread");
+  if (!frozen()) frozen_since_ = simulation_.now();
   blocking_fiber_ = simulation_.scheduler().running();
   holds_fibers_ = true;
 }
 
 void Node::unblock_other_fibers() {
   blocking_fiber_ = nullptr;
-  if (!paused_) simulation_.scheduler().thaw(frozen_);
+  if (!paused_) thaw();
+}
+
+void Node::thaw() {
+  const Duration stall = simulation_.now() - frozen_since_;
+  if (!frozen() && stall >= runtime::MachineMetrics::shortest_stall) world().metrics().machine().stalls.observe(stall);
+  simulation_.scheduler().thaw(frozen_);
 }
 
 bool Node::hold(runtime::Fiber& fiber) {

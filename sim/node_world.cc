@@ -33,7 +33,10 @@ NodeWorld::NodeWorld(Node& node, std::uint32_t incarnation)
     : node_{node},
       scheduler_{node.simulation().scheduler()},
       random_{node.simulation().fork_random(fmt::format("node {} {}", node.name(), incarnation))},
-      io_random_{random_.fork("short counts")} {}
+      io_random_{random_.fork("short counts")} {
+  metrics_.machine().started = node.clock().wall(scheduler_.now());
+  metrics_.set_probe([this] { probe_machine(); });
+}
 
 // ---- clock and random ----
 
@@ -310,6 +313,18 @@ void NodeWorld::emit(runtime::EventName name, runtime::EventFields fields) {
                                             .node_name = node_.name(),
                                             .name = name,
                                             .fields = {fields.begin(), fields.size()}});
+}
+
+// Only reads. Even `wall_now` would count as an effect of a clock fault.
+void NodeWorld::probe_machine() {
+  runtime::MachineMetrics& machine = metrics_.machine();
+  machine.now = now();
+  machine.wall_now = node_.clock().wall(scheduler_.now());
+  machine.loop_threads = static_cast<std::uint32_t>(node_.cores().count());
+  machine.loop_busy = std::max(machine.loop_busy, node_.cores().busy_time(scheduler_.now()));
+  machine.network_capacity = node_.options().profile.network.bytes_per_second;
+  node_.simulation().network().probe(*this, machine);
+  for (runtime::DiskMetrics& disk : metrics_.disks()) disk.space = node_.disk(disk.directory).peek_space();
 }
 
 void NodeWorld::charge(runtime::Cost cost, std::uint64_t count) {

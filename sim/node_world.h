@@ -139,6 +139,7 @@ class NodeWorld final : public runtime::World {
  private:
   static constexpr std::uint32_t calls_per_yield = 64;
 
+  void probe_machine();
   void pay();
   void yield_at_io();
   // A blocking call on the directory entries of the disk that holds `path`: waits for that disk, then runs `work(disk)`.

@@ -94,6 +94,7 @@ Result<std::size_t> SimConnection::read(MutableBytes into) {
     network_.consumed(*stream_, side_, count);
   }
   world_.record(Crossing::net_read, serial_, count);
+  world_.metrics().machine().received_bytes += count;
   return count;
 }
 
@@ -145,6 +146,7 @@ Result<std::size_t> SimConnection::writev(std::span<const ByteView> from, runtim
 }
 
 void SimConnection::sent(std::uint64_t count, runtime::More more) {
+  world_.metrics().machine().sent_bytes += count;
   outgoing().leaves_at = world_.work_off();
   if (more == runtime::More::yes) {
     outgoing().corked += count;

@@ -1,6 +1,7 @@
 // A rate that several share: a NIC's direction, a link's bandwidth, a device's transfer. First come, first served.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "base/time.h"
@@ -17,12 +18,15 @@ class Throttle {
   Instant take(Instant now, std::uint64_t bytes) {
     if (free_at_ < now) free_at_ = now;
     if (bytes_per_second_ != 0) free_at_ += cost(bytes);
+    last_delay_ = free_at_ - now;
     return free_at_;
   }
   void set_rate(std::uint64_t bytes_per_second) {
     bytes_per_second_ = bytes_per_second;
     inverse_ = bytes_per_second == 0 ? 0 : UINT64_MAX / bytes_per_second;
   }
+  // How long a packet would queue now. Turns may be taken ahead of time, and the wait for those is not queueing.
+  [[nodiscard]] Duration backlog(Instant now) const { return std::clamp(free_at_ - now, Duration{}, last_delay_); }
   [[nodiscard]] std::uint64_t rate() const { return bytes_per_second_; }
 
  private:
@@ -41,6 +45,7 @@ class Throttle {
   std::uint64_t bytes_per_second_ = 0;
   std::uint64_t inverse_ = 0;  // 2^64 / rate
   Instant free_at_;
+  Duration last_delay_{};
 };
 
 }  // namespace squall::sim

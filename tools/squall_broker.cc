@@ -23,6 +23,7 @@
 #include "broker/broker.h"
 #include "broker/config/config.h"
 #include "broker/config/config_check.h"
+#include "broker/metrics/metric_catalogue.h"
 #include "broker/storage/format.h"
 #include "broker/storage/repair_metadata.h"
 #include "broker/storage/verify.h"
@@ -53,6 +54,7 @@ struct Arguments {
   bool show_version = false;
   bool show_config_help = false;
   bool show_config_reference = false;
+  bool show_metrics_reference = false;
 };
 
 int complain(ExitCode code, std::string_view what) {
@@ -342,6 +344,8 @@ int main(int argc, char** argv) {
   app.add_flag("--version", arguments.show_version, "print the version and commit, and exit");
   app.add_flag("--help-config", arguments.show_config_help, "list all keys of server.properties, and exit");
   app.add_flag("--print-config-reference", arguments.show_config_reference, "print docs/reference/configuration.md, and exit");
+  app.add_flag("--print-metrics-reference", arguments.show_metrics_reference,
+               "print the tables of docs/reference/metrics.md, and exit");
   app.require_subcommand(0, 1);
   app.fallthrough();
   FormatArguments format_arguments;
@@ -369,6 +373,10 @@ int main(int argc, char** argv) {
   }
   if (arguments.show_config_help) {
     fmt::print("{}", squall::broker::config_help());
+    return 0;
+  }
+  if (arguments.show_metrics_reference) {
+    fmt::print("{}", squall::broker::metric_reference_tables());
     return 0;
   }
   if (arguments.show_config_reference) {

@@ -14,6 +14,7 @@
 
 #include "base/text.h"
 #include "broker/config/properties.h"
+#include "broker/metrics/metrics_server.h"
 #include "runtime/events.h"
 #include "runtime/task.h"
 #include "zookeeper/config_file.h"
@@ -122,6 +123,20 @@ std::expected<NodeConfig, std::string> read_config(const std::string& file, Conf
   return std::move(parsed->config);
 }
 
+// Null if the port is 0. The server must be stopped before `node` is destroyed.
+zookeeper::NodeResult<std::shared_ptr<broker::MetricsServer>> serve_zookeeper_metrics(runtime::World& world,
+                                                                                      const runtime::Endpoint& endpoint,
+                                                                                      const zookeeper::Node& node) {
+  if (endpoint.port == 0) return nullptr;
+  auto server = broker::MetricsServer::open(world, endpoint, [&node] {
+    return broker::NodeHealth{.not_ready = node.standing().serves ? "" : "the ensemble has no leader that this server follows"};
+  });
+  if (server) return *std::move(server);
+  return zookeeper::node_error(ExitCode::bad_usage,
+                               fmt::format("cannot listen on {} for the metrics: {}; change squall.metrics.port",
+                                           to_string(endpoint), to_string(server.error())));
+}
+
 }  // namespace
 
 int check_zookeeper_config(const std::string& config_file) {
@@ -135,9 +150,15 @@ int serve_zookeeper(const std::string& config_file, runtime::LinuxOptions option
   runtime::LinuxWorld world{std::move(options)};
   std::optional<NodeError> wrong;
   world.run([&] {
+    const runtime::Endpoint metrics_at = config->metrics;
     zookeeper::Node node{world, *std::move(config)};
     if (const auto started = node.start(); !started) {
       wrong = started.error();
+      return node.stop();
+    }
+    const auto metrics = serve_zookeeper_metrics(world, metrics_at, node);
+    if (!metrics) {
+      wrong = metrics.error();
       return node.stop();
     }
     const runtime::Endpoint at = node.client_endpoint();
@@ -149,6 +170,7 @@ int serve_zookeeper(const std::string& config_file, runtime::LinuxOptions option
     wrong = node.wait_until_failed();
     if (wrong) world.request_stop();
     (void)stopper.join();
+    if (*metrics) (*metrics)->stop();
   });
   return wrong ? complain(wrong->code, wrong->message) : 0;
 }

@@ -25,8 +25,9 @@ struct NodeConfig {
   std::vector<PeerConfig> peers{};  // all servers, this one too; empty: it is alone
   // Where clients are served. Port 0: any, see Node::client_endpoint.
   runtime::Endpoint client{.host = "0.0.0.0", .port = 2181};
-  bool peers_on_all_addresses = false;          // quorumListenOnAllIPs
-  std::string data_dir = "/var/lib/zookeeper";  // made if its parent exists
+  runtime::Endpoint metrics{.host = "127.0.0.1", .port = 0};  // for squall-broker's HTTP endpoint; port 0: none
+  bool peers_on_all_addresses = false;                        // quorumListenOnAllIPs
+  std::string data_dir = "/var/lib/zookeeper";                // made if its parent exists
 
   Duration tick_time = std::chrono::milliseconds{2000};  // sessions expire at ticks
   std::int32_t init_limit = 10;                          // ticks for a follower to find and copy its leader

@@ -133,6 +133,13 @@ const std::map<std::string_view, Reader>& readers() {
          config.client.host = without_brackets(text);
          return Problem{};
        }},
+      {"squall.metrics.port",
+       [](auto text, auto& config) { return read_number<std::uint16_t>(text, 0, 65535, config.metrics.port); }},
+      {"squall.metrics.host",
+       [](auto text, auto& config) {
+         config.metrics.host = without_brackets(text);
+         return Problem{};
+       }},
       {"quorumListenOnAllIPs",
        [](auto text, auto& config) {
          config.peers_on_all_addresses = is_true_flag(text);

@@ -49,6 +49,7 @@ void NodeState::note(const Seen& before) {
   if (const Seen now = look(); now != before) {
     const bool leads = now.serves && server->zab().leader() == config.id;
     if (observer != nullptr && leads) observer->leading(now.epoch, server->tree().applied());
+    if (now.serves) world.metrics().counter("squall_zookeeper_leader_changes_total").add();
     world.emit(runtime::EventName::zab_role_changed, {{"role", now.role},
                                                       {"epoch", std::int64_t{now.epoch.value()}},
                                                       {"leader", server->zab().leader().value()},
@@ -56,11 +57,13 @@ void NodeState::note(const Seen& before) {
   }
   for (const AppliedTransaction& applied : std::exchange(pending.applied, {})) {
     ++applied_since_snapshot;
+    applied_count.add();
     if (observer != nullptr) observer->applied(applied.zxid, *applied.payload);
     world.emit(runtime::EventName::transaction_applied,
                {{"zxid", applied.zxid.value()}, {"crc", std::int64_t{crc32c(*applied.payload)}}});
   }
   for (const SessionId session : std::exchange(pending.expired, {})) {
+    world.metrics().counter("squall_zookeeper_expired_sessions_total").add();
     world.emit(runtime::EventName::session_expired, {{"session", session.value()}});
   }
   hand_out(std::exchange(pending.clients, {}));

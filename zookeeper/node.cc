@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "runtime/events.h"
+#include "runtime/metric_page.h"
 #include "zookeeper/node_state.h"
 
 namespace squall::zookeeper {
@@ -34,6 +35,8 @@ NodeState::NodeState(runtime::World& its_world, NodeConfig its_config)
 Node::Node(runtime::World& world, NodeConfig config, Observer* observer)
     : state_{std::make_shared<NodeState>(world, std::move(config))} {
   state_->observer = observer;
+  world.metrics().watch_directory(state_->config.data_dir);
+  collector_ = world.metrics().add_collector([this](runtime::MetricPage& page) { collect(page); });
 }
 
 Node::~Node() = default;
@@ -118,6 +121,24 @@ Node::Standing Node::standing() const {
           .sessions = tree.sessions().size(),
           .connections = node.server->connections(),
           .znodes = tree.size()};
+}
+
+void Node::collect(runtime::MetricPage& page) const {
+  const Standing now = standing();
+  page.family("squall_node_info")
+      .add(runtime::Labels{}
+               .with("node_id", state_->config.id.value())
+               .with("roles", "zookeeper")
+               .with("metadata_mode", "zookeeper")
+               .with("endpoint", to_string(client_endpoint())),
+           1);
+  page.set("squall_node_ready", now.serves);
+  page.set("squall_zookeeper_leader", now.role == Role::looking ? -1 : now.leader.value());
+  page.set("squall_zookeeper_is_leader", now.serves && now.role == Role::leading);
+  page.set("squall_zookeeper_epoch", now.epoch.value());
+  page.set("squall_zookeeper_sessions", now.sessions);
+  page.set("squall_zookeeper_connections", now.connections);
+  page.set("squall_zookeeper_znodes", now.znodes);
 }
 
 std::uint32_t Node::digest() const {

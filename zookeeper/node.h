@@ -67,7 +67,10 @@ class Node {
   [[nodiscard]] runtime::Endpoint client_endpoint() const;
 
  private:
+  void collect(runtime::MetricPage& page) const;
+
   std::shared_ptr<NodeState> state_;  // held by its fibers, too: on a dead node they are unwound in any order
+  std::shared_ptr<const runtime::Metrics::Collector> collector_;
 };
 
 }  // namespace squall::zookeeper

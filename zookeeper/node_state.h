@@ -122,6 +122,7 @@ struct NodeState : std::enable_shared_from_this<NodeState> {
   std::unique_ptr<runtime::Listener> client_port;
   std::unique_ptr<runtime::Listener> quorum_port;
   std::unique_ptr<runtime::Listener> election_port;
+  runtime::Counter& applied_count = world.metrics().counter("squall_zookeeper_transactions_total");
   std::int64_t applied_since_snapshot = 0;
   std::int64_t snapshot_after = 0;  // so many
   Random snapshot_random;

@@ -14,6 +14,7 @@
 #include "raft/shell/quorum_node.h"
 #include "runtime/mutex.h"
 #include "runtime/news.h"
+#include "runtime/peer_call.h"
 
 namespace squall::broker {
 namespace {
@@ -104,8 +105,10 @@ struct ControllerChannel::State {
       if (leader && leader->self) {
         answer = here();
       } else if (leader) {
+        runtime::PeerCall call{world, runtime::PeerChannel::controller, leader->id.value()};
         auto peer = connect(*leader, deadline);
         if (peer) answer = there(**peer);
+        if (answer || (peer && !(*peer)->broken() && answer.error() != ErrorCode::request_timed_out)) call.answered();
       }
       const bool final =
           answer || (answer.error() != ErrorCode::not_controller && answer.error() != ErrorCode::request_timed_out);

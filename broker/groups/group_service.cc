@@ -116,4 +116,11 @@ std::expected<std::vector<ListedGroup>, ErrorCode> GroupService::list() const {
   return all;
 }
 
+void GroupService::for_each(const std::function<void(const GroupCoordinator::Group&)>& visit) const {
+  for (const auto& [index, shard] : shards_.by_partition()) {
+    if (!shard->is_loaded()) continue;
+    for (const auto& [id, group] : shard->coordinator().groups()) visit(group);
+  }
+}
+
 }  // namespace squall::broker

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <expected>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -53,6 +54,8 @@ class GroupService {
   [[nodiscard]] const ImageRef& image() const { return control_.image(); }
   // The groups of all shards. COORDINATOR_LOAD_IN_PROGRESS if one is not loaded.
   [[nodiscard]] std::expected<std::vector<ListedGroup>, protocol::ErrorCode> list() const;
+  // Visits the groups of the loaded shards. Never waits.
+  void for_each(const std::function<void(const GroupCoordinator::Group&)>& visit) const;
 
   // May wait, for the controller: makes the offsets topic if there is none. The number of its partitions, or the reason
   // why it cannot be created, which is also logged.

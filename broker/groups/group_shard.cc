@@ -174,6 +174,7 @@ void GroupShard::emit(const GroupNews& news) const {
   if (news.stable) {
     world().emit(EventName::group_stable, {{"group", news.group}, {"generation", news.generation}, {"members", members}});
   } else {
+    world().metrics().counter("squall_broker_group_rebalances_total").add();
     world().emit(EventName::group_rebalancing,
                  {{"group", news.group}, {"generation", news.generation}, {"members", members}, {"reason", news.reason}});
   }

@@ -40,6 +40,7 @@ class GroupShard final : public RequestShard<GroupAnswer> {
   protocol::ErrorCode end_transaction(const OffsetsMarker& marker, bool bumps_epoch);
   // Only if it is loaded.
   [[nodiscard]] std::vector<ListedGroup> list() const { return coordinator_->list(); }
+  [[nodiscard]] const GroupCoordinator& coordinator() const { return *coordinator_; }
   void topics_deleted(const std::set<std::string>& topics);
   void topics_changed();
 

@@ -116,6 +116,13 @@ void make_files(const ProduceCall& call) {
   log::make_files(call.context.world, std::move(logs));
 }
 
+void count_append(const ProduceCall& call, Partition& partition, const log::AppendInfo& appended, std::uint64_t bytes) {
+  if (appended.duplicate) return call.context.metrics.duplicate_batch();
+  const auto records = static_cast<std::uint64_t>(appended.end_offset() - appended.first_offset);
+  partition.traffic().produced_bytes += bytes;
+  call.context.metrics.produced(partition.name().topic, {.bytes = bytes, .records = records, .acks = call.request.acks});
+}
+
 void append_one(ProduceCall& call, std::string_view topic, Uuid topic_id, const PartitionData& data, PartitionAnswer& answer) {
   std::string_view why;
   if (const ErrorCode code = check_records(call.context.version, data.records, why); code != ErrorCode::none) {
@@ -136,8 +143,8 @@ void append_one(ProduceCall& call, std::string_view topic, Uuid topic_id, const 
     rules = *verified;
   }
   call.context.world.charge(runtime::Cost::checksummed_byte, data.records.bytes.size());
-  call.context.metrics.batches_in->add();
-  call.context.metrics.records_bytes_in->add(data.records.bytes.size());
+  call.context.metrics.node().batches_in->add();
+  call.context.metrics.node().records_bytes_in->add(data.records.bytes.size());
   MutableBytes bytes = call.context.writable(data.records.bytes);
   Recompressed recompressed;
   if (partition->recompresses()) {
@@ -164,6 +171,7 @@ void append_one(ProduceCall& call, std::string_view topic, Uuid topic_id, const 
   answer.base_offset = appended->first_offset.value();
   answer.log_append_time_ms = appended->log_append_time_ms;
   answer.log_start_offset = appended->log_start_offset.value();
+  count_append(call, *partition, *appended, data.records.bytes.size());
   if (call.request.acks != -1) return;
   if (const auto outcome = partition->outcome(leadership, appended->end_offset())) {
     if (*outcome != ErrorCode::none) refuse(answer, *outcome, {});

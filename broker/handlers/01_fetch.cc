@@ -208,14 +208,14 @@ void read_and_wait(FetchCall& call) {
   std::vector<PartitionRef> held;  // keeps the watched lists alive
   watch_partitions(call, watch, held);
   watch.add(call.status.stop_watchers());
-  call.context.metrics.requests_waiting->add(1);
+  call.context.metrics.node().requests_waiting->add(1);
   while (!enough(call)) {
     const bool news = may_have_news(call) && find_news(call);
     if (!news) (void)watch.wait_until(deadline);
     if (news || find_news(call)) read_partitions(call.fetch, call.limits, call.pass);  // at the deadline: what was only noted
     if (runtime::has_passed(world, deadline)) break;
   }
-  call.context.metrics.requests_waiting->add(-1);
+  call.context.metrics.node().requests_waiting->add(-1);
 }
 
 // An offset beyond the log's end may lie within the log of a successor.
@@ -247,6 +247,17 @@ void hint_leader(const FetchCall& call, const FetchKey& key, protocol::FetchResp
   if (call.context.version >= first_with_endpoints && hint.leader != no_node) leaders.push_back(hint.leader);
 }
 
+void count_sent(const FetchCall& call, Partition& partition, std::uint64_t bytes) {
+  const NodeId replica = call.limits.replica;
+  if (call.limits.from_replica()) {
+    const bool is_added = !contains(partition.core().registration().in_sync, replica) &&
+                          is_adding_replica(*call.control.image(), partition, replica);
+    return call.context.metrics.sent_to_follower(partition.name().topic, bytes, is_added);
+  }
+  partition.traffic().fetched_bytes += bytes;
+  call.context.metrics.sent_to_consumer(partition.name().topic, bytes);
+}
+
 void fill(protocol::FetchResponse::PartitionData& data, PartitionRead& read, const FetchCall& call,
           std::vector<log::FileRange>& files) {
   data.error_code = wire(read.error);
@@ -268,6 +279,7 @@ void fill(protocol::FetchResponse::PartitionData& data, PartitionRead& read, con
   data.records = protocol::Records{};
   if (read.range.bytes > 0) {
     if (read.listed) call.fetch.leader_throttle.record(call.context.world.now(), bytes_of(read.range));
+    count_sent(call, *read.partition, read.range.bytes);
     data.records = protocol::Records::external(read.range.bytes);
     files.push_back(std::move(read.range));
   }
@@ -328,7 +340,7 @@ void build_response(FetchCall& call) {
                  call.response.node_endpoints);
   }
   call.response.session_id = call.pass.session == nullptr ? 0 : call.pass.session->id();
-  call.context.metrics.records_bytes_out->add(static_cast<std::uint64_t>(call.pass.bytes));
+  call.context.metrics.node().records_bytes_out->add(static_cast<std::uint64_t>(call.pass.bytes));
 }
 
 FetchPass& pass_of(RequestScratch& scratch) {
@@ -357,6 +369,7 @@ Disposition handle(RequestContext& context, FetchService& fetch, NodeStatus& sta
   call.limits.rack = call.request.rack_id;
   call.limits.replica = NodeId{std::max({call.request.replica_id, call.request.replica_state.replica_id, -1})};
   call.limits.replica_epoch = BrokerEpoch{call.request.replica_state.replica_epoch};
+  context.metrics.set_api(call.limits.from_replica() ? follower_fetch_slot : consumer_fetch_slot);
   if (const ErrorCode error = enter_session(call); error != ErrorCode::none) {
     call.response.responses.clear();
     call.response.error_code = wire(error);

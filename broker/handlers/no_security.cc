@@ -50,7 +50,11 @@ ApiHandler handler() {
     if (!context.decode_body(request)) return Disposition::close;
     typename Request::Response response;
     fill(request, response);
-    context.metrics.errors->add();
+    if constexpr (requires { response.error_code; }) {
+      context.metrics.error(response.error_code);
+    } else {
+      context.metrics.error(wire(ErrorCode::security_disabled));
+    }
     return context.answer(response);
   };
   return {.key = Request::api_key,

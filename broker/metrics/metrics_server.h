@@ -1,7 +1,11 @@
-// The HTTP page that shows the node's metrics to Prometheus (`squall.metrics.port`): GET /metrics, one request a connection.
+// The HTTP endpoint of a node (`squall.metrics.port`): GET /metrics, /healthz and /readyz, one request a connection.
 #pragma once
 
+#include <functional>
+#include <list>
 #include <memory>
+#include <string>
+#include <string_view>
 
 #include "runtime/gate.h"
 #include "runtime/io.h"
@@ -9,14 +13,21 @@
 
 namespace squall::broker {
 
+struct NodeHealth {
+  bool is_live = true;
+  std::string not_ready{};  // the reason; empty if the node is ready
+};
+
 class MetricsServer : public std::enable_shared_from_this<MetricsServer> {
  public:
+  using Health = std::function<NodeHealth()>;  // never waits; not called after `stop`
+
   // May wait.
   [[nodiscard]] static runtime::Result<std::shared_ptr<MetricsServer>> open(runtime::World& world,
-                                                                            const runtime::Endpoint& endpoint);
-  MetricsServer(runtime::World& world, std::unique_ptr<runtime::Listener> listener);
+                                                                            const runtime::Endpoint& endpoint, Health health);
+  MetricsServer(runtime::World& world, std::unique_ptr<runtime::Listener> listener, Health health);
   [[nodiscard]] runtime::Endpoint local() const { return listener_->local(); }
-  // May wait, at most as long as a slow reader is waited for.
+  // May wait. Closes the open connections.
   void stop();
 
  private:
@@ -26,12 +37,23 @@ class MetricsServer : public std::enable_shared_from_this<MetricsServer> {
     runtime::Gate::Inside inside;
   };
 
+  struct Response {
+    std::string_view status;
+    std::string body;
+  };
+
   void start();
+  void watch_machine();
+  [[nodiscard]] Response respond(std::string_view method, std::string_view path);
   void accept();
   void answer(runtime::Connection& connection);
 
   runtime::World& world_;
   std::unique_ptr<runtime::Listener> listener_;
+  Health health_;
+  std::list<runtime::Connection*> connections_;
+  std::size_t responses_in_flight_ = 0;
+  runtime::FiberId watcher_;
   runtime::Gate gate_;
 };
 

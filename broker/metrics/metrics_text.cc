@@ -1,34 +1,54 @@
 #include "broker/metrics/metrics_text.h"
 
-#include <fmt/format.h>
+#include <set>
 
-#include <iterator>
-#include <string_view>
-
-#include "base/format_to.h"
+#include "broker/metrics/metric_catalogue.h"
+#include "runtime/metric_page.h"
 
 namespace squall::broker {
 namespace {
 
-template <class Values>
-void render(std::string& out, const Values& values, std::string_view type) {
-  std::string_view family;
-  for (const auto& [name, metric] : values) {
-    const std::string_view bare = std::string_view{name}.substr(0, name.find('{'));
-    if (bare != family) {
-      family = bare;
-      fmt::format_to(std::back_inserter(out), "# TYPE {} {}\n", family, type);
-    }
-    fmt::format_to(std::back_inserter(out), "{} {}\n", name, metric.value);
+// Each kind of node is recognised by a family that it always exports.
+bool is_in_scope(const runtime::MetricPage& page, MetricScope scope) {
+  switch (scope) {
+    case MetricScope::all_nodes: return true;
+    case MetricScope::kafka_nodes: return page.families().contains("squall_controller_active");
+    case MetricScope::brokers: return page.families().contains("squall_broker_partitions");
+    case MetricScope::quorum_members: return page.families().contains("squall_quorum_leader");
+    case MetricScope::zookeeper_servers: return page.families().contains("squall_zookeeper_leader");
   }
+  return false;
 }
 
 }  // namespace
 
-std::string metrics_text(const runtime::Metrics& metrics) {
+std::string metrics_text(runtime::Metrics& metrics) {
+  runtime::MetricPage page;
+  metrics.collect(page);
+  std::size_t bytes = std::size_t{32} << 10;  // for the comments
+  for (const auto& [name, family] : page.families()) bytes += family.lines().size();
   std::string out;
-  render(out, metrics.counters(), "counter");
-  render(out, metrics.gauges(), "gauge");
+  out.reserve(bytes);
+  std::set<std::string_view> written;
+  for (const MetricSection& section : metric_catalogue()) {
+    const bool applies = is_in_scope(page, section.scope);
+    for (const MetricFamily& family : section.families) {
+      const auto found = page.families().find(family.name);
+      const bool has_samples = found != page.families().end() && !found->second.lines().empty();
+      if (!has_samples && !(applies && family.type == MetricType::counter && family.labels.empty())) continue;
+      out.append("# HELP ").append(family.name).append(" ").append(family.help).append("\n");
+      out.append("# TYPE ").append(family.name).append(" ").append(to_string(family.type)).append("\n");
+      if (has_samples) {
+        out += found->second.lines();
+      } else {
+        out.append(family.name).append(" 0\n");
+      }
+      written.insert(family.name);
+    }
+  }
+  for (const auto& [name, family] : page.families()) {
+    if (!written.contains(name)) out += family.lines();  // not in the catalogue, and so untyped
+  }
   return out;
 }
 

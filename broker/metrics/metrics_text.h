@@ -7,7 +7,7 @@
 
 namespace squall::broker {
 
-// A name may carry labels (`name{api="Fetch"}`); the type is told once for all that share a name.
-[[nodiscard]] std::string metrics_text(const runtime::Metrics& metrics);
+// Runs the collectors. It never waits and has no effect on a simulated run, so it may be called outside any fiber.
+[[nodiscard]] std::string metrics_text(runtime::Metrics& metrics);
 
 }  // namespace squall::broker

@@ -54,7 +54,8 @@ ConnectionServer::ConnectionServer(const ServerSetup& setup, Server& server, con
       budget_{server.budget_of(listener)},
       apis_{apis},
       connection_{connection},
-      info_{id, connection.peer().host, &listener} {}
+      info_{id, connection.peer().host, &listener},
+      metrics_{setup.world, setup.metrics} {}
 
 ConnectionServer::~ConnectionServer() { server_.buffers().give_back(std::move(buffer_)); }
 
@@ -151,6 +152,7 @@ std::size_t ConnectionServer::drop_frame() {
 
 std::expected<ConnectionServer::Frame, std::string_view> ConnectionServer::read_frame() {
   if (const Ended ended = fill(size_bytes)) return std::unexpected(*ended);
+  times_.arrived = metrics_.input_time();
   const auto size = load_be<std::int32_t>(buffer_.data.get() + begin_);
   if (size < static_cast<std::int32_t>(smallest_request) ||
       static_cast<std::size_t>(size) > setup_.config.socket_request_max_bytes) {
@@ -164,6 +166,7 @@ std::expected<ConnectionServer::Frame, std::string_view> ConnectionServer::read_
   }
   RequestMemory::Held memory = budget_.memory.take(length, use);
   if (const Ended ended = fill(size_bytes + length)) return std::unexpected(*ended);
+  times_.complete = metrics_.input_time();
   begin_ += size_bytes;
   frame_bytes_ = length;
   return Frame{MutableBytes{buffer_.data.get() + begin_, length}, std::move(memory)};
@@ -187,7 +190,7 @@ ConnectionServer::Ended ConnectionServer::handle(Frame& frame) {
   splices_.clear();
   protocol::Writer writer{response_, splices_};
   RequestContext context{.world = setup_.world,
-                         .metrics = setup_.metrics,
+                         .metrics = metrics_,
                          .apis = apis_,
                          .connection = info_,
                          .api_key = header_.request_api_key,
@@ -215,8 +218,21 @@ ConnectionServer::Ended ConnectionServer::dispatch(RequestContext& context) {
   context.response.integer<std::int32_t>(0);  // the size, patched once it is known
   context.response.integer<std::int32_t>(context.correlation_id);
   if (known && protocol::response_header_version(context.api_key, context.version) > 0) context.response.unsigned_varint(0);
+  metrics_.begin_request(context.api_key, context.client_id);
+  times_.started = setup_.world.now();
+  context.slot.clock = &setup_.world;
   const Disposition disposition =
       known ? handler->handle(context) : handler->refuse(context, protocol::ErrorCode::unsupported_version);
+  context.slot.clock = nullptr;
+  times_.handled = times_.sending = setup_.world.now();
+  times_.parked = std::min(context.slot.parked_at, times_.handled);
+  const Ended ended = respond(context, disposition);
+  times_.done = disposition == Disposition::respond ? setup_.world.now() : times_.handled;
+  metrics_.end_request(times_);
+  return ended;
+}
+
+ConnectionServer::Ended ConnectionServer::respond(RequestContext& context, Disposition disposition) {
   switch (disposition) {
     case Disposition::respond:
       context.slot.release();  // the peer may take its time to read: that must hold up nobody else
@@ -269,6 +285,7 @@ ConnectionServer::Ended ConnectionServer::send_joined(const protocol::Writer& wr
     if (!got) return reason_of(got.error());
     if (*got < range.bytes) return reason_of(runtime::IoError::io_failure);  // the file is shorter than its index says
   }
+  if (!splices.empty()) times_.sending = setup_.world.now();
   return send_bytes(response_, runtime::More::no);
 }
 

@@ -53,6 +53,7 @@ class ConnectionServer {
   void refresh_deadline();
   Ended handle(Frame& frame);
   Ended dispatch(RequestContext& context);
+  Ended respond(RequestContext& context, Disposition disposition);
   Ended send(protocol::Writer& writer);
   Ended send_joined(const protocol::Writer& writer);
   Ended send_pieces(const protocol::Writer& writer);
@@ -66,6 +67,8 @@ class ConnectionServer {
   const ApiTable& apis_;
   runtime::Connection& connection_;
   ConnectionInfo info_;
+  ConnectionMetrics metrics_;
+  RequestTimes times_;  // of the current request
 
   Buffer buffer_;  // bytes [begin_, end_) have been read and not handled
   std::size_t begin_ = 0;

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "broker/metrics/broker_metrics.h"
+#include "broker/metrics/connection_metrics.h"
 #include "broker/network/request_memory.h"
 #include "broker/node/node_identity.h"
 #include "log/file_range.h"
@@ -51,7 +51,7 @@ struct RequestScratch {
 
 struct RequestContext {
   runtime::World& world;
-  BrokerMetrics& metrics;
+  ConnectionMetrics& metrics;
   const ApiTable& apis;  // of the listener
   const ConnectionInfo& connection;
   std::int16_t api_key = 0;

@@ -84,13 +84,21 @@ struct RequestRoom {
   RequestMemory::Held memory;
   // Frees the frame and returns the bytes that the client has sent ahead. Empty if the frame is not the connection's.
   std::function<std::size_t()> drop_frame{};
+  // While this is set, the first release records its time in `parked_at`.
+  const runtime::World* clock = nullptr;
+  Instant parked_at = end_of_time;
 
+  void note_parked() {
+    if (clock != nullptr) parked_at = std::exchange(clock, nullptr)->now();
+  }
   void release() {
+    note_parked();
     slot.release();
     memory = {};
   }
   // For a wait for replicas: `kept_bytes` stay counted until `release`.
   void park(std::size_t kept_bytes) {
+    note_parked();
     slot.release();
     memory.park(kept_bytes);
   }

@@ -99,7 +99,7 @@ RoleChange Partition::apply(const PartitionRegistration& registration, const Bro
 void Partition::take_over(const PartitionRegistration& registration, const Brokers& brokers, RoleChange& role) {
   // A leader without followers has told its core nothing since it began.
   if (alone_) carry_out(core_.leader()->step(world_.now(), LocalLogMoved{leader_epoch(), local_log()}));
-  const std::size_t in_sync = core_.leader() == nullptr ? 0 : core_.leader()->in_sync().size();
+  const std::vector<NodeId> in_sync = core_.leader() == nullptr ? std::vector<NodeId>{} : core_.leader()->in_sync();
   const bool led = core_.leader() != nullptr;
   PartitionEffects effects = core_.step(world_.now(), {registration, brokers, local_log()});
   if (led && core_.leader() == nullptr) ++leaderships_ended_;
@@ -126,6 +126,9 @@ bool Partition::begin_epoch(const EpochBegin& begin) {
     fail();
     return false;
   }
+  world_.metrics().counter("squall_broker_leader_elections_total").add();
+  if (core_.registration().recovery == RecoveryState::recovering)
+    world_.metrics().counter("squall_broker_unclean_leader_elections_total").add();
   world_.emit(EventName::leader_elected, {{"partition", log::directory_name(name_)},
                                           {"leader", self_.value()},
                                           {"epoch", begin.epoch.value()},
@@ -142,10 +145,19 @@ void Partition::note_role() {
   alone_ = leads_ && known.replicas.size() == 1 && known.in_sync.size() == 1;
 }
 
-void Partition::tell_isr(std::size_t before) const {
+runtime::Counter& follower_shrink_counter(runtime::World& world, NodeId follower) {
+  return world.metrics().counter("squall_follower_isr_shrinks_total{follower=\"" + std::to_string(follower.value()) + "\"}");
+}
+
+void Partition::tell_isr(const std::vector<NodeId>& before) const {
+  for (const NodeId id : before) {
+    if (!contains(core_.leader()->in_sync(), id) && contains(core_.registration().replicas, id))
+      follower_shrink_counter(world_, id).add();
+  }
   const std::size_t after = core_.leader()->in_sync().size();
-  if (after == before) return;
-  world_.emit(after > before ? EventName::isr_expanded : EventName::isr_shrunk,
+  if (after == before.size()) return;
+  world_.metrics().counter(after > before.size() ? "squall_broker_isr_expands_total" : "squall_broker_isr_shrinks_total").add();
+  world_.emit(after > before.size() ? EventName::isr_expanded : EventName::isr_shrunk,
               {{"partition", log::directory_name(name_)},
                {"leader", self_.value()},
                {"epoch", leader_epoch().value()},

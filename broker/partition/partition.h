@@ -18,6 +18,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "base/types.h"
 #include "base/uuid.h"
@@ -151,6 +152,14 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Retention has durably moved the log start offset. A follower reports it in its next fetch; a leader does nothing.
   void retention_applied();
 
+  // Record bytes of clients, counted by the request handlers.
+  struct Traffic {
+    std::uint64_t produced_bytes = 0;
+    std::uint64_t fetched_bytes = 0;
+  };
+  [[nodiscard]] Traffic& traffic() { return traffic_; }
+  [[nodiscard]] const Traffic& traffic() const { return traffic_; }
+
   // ---- waiting ----
   [[nodiscard]] Offset high_watermark() const { return log_->high_watermark(); }
   // Hear of all that a consumer could be told: the high watermark, the last stable offset, the log start, the role, failures.
@@ -170,7 +179,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void take_over(const PartitionRegistration& registration, const Brokers& brokers, RoleChange& role);
   bool begin_epoch(const EpochBegin& begin);
   void note_role();
-  void tell_isr(std::size_t before) const;
+  void tell_isr(const std::vector<NodeId>& before) const;
   void carry_out(const LeaderEffects& effects);
   void log_moved();
   std::optional<FetchTag> carry_out(FollowerEffects effects, MutableBytes records);
@@ -198,6 +207,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   bool alone_ = false;  // leads, and there is no other replica: the core is not asked
   bool changing_ = false;
   std::uint64_t leaderships_ended_ = 0;
+  Traffic traffic_;
   runtime::WaitQueue settled_;
   WatchList watchers_;
   WatchList replica_watchers_;
@@ -205,5 +215,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
 };
 
 using PartitionRef = std::shared_ptr<Partition>;
+
+// Counts how often `follower` has left the ISR of a partition that this broker leads.
+[[nodiscard]] runtime::Counter& follower_shrink_counter(runtime::World& world, NodeId follower);
 
 }  // namespace squall::broker

@@ -101,7 +101,7 @@ void Partition::alter_answered(const AlterPartitionAnswered& answer) {
   LeaderState* leader = core_.leader();
   // While the role changes, what was asked for in the old one is of no use any more: metadata has decided otherwise.
   if (leader == nullptr || !online() || changing_) return;
-  const std::size_t before = leader->in_sync().size();
+  const std::vector<NodeId> before = leader->in_sync();
   const LeaderEffects effects = leader->step(world_.now(), answer);
   tell_isr(before);
   carry_out(effects);

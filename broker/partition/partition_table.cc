@@ -346,6 +346,11 @@ void PartitionTable::remove(std::string_view name) {
   world_.emit(runtime::EventName::topic_deleted, {{"topic", topic->name}});
 }
 
+const TopicConfig* PartitionTable::applied_config(std::string_view topic) const {
+  const auto found = by_name_.find(topic);
+  return found == by_name_.end() ? nullptr : &found->second->config;
+}
+
 std::vector<PartitionRef> PartitionTable::all() const {
   std::vector<PartitionRef> partitions;
   for (const auto& [name, topic] : ordered_) {

@@ -53,6 +53,8 @@ class PartitionTable {
   [[nodiscard]] const PartitionRef& find(Uuid topic, std::int32_t index) const;
   [[nodiscard]] bool knows(Uuid topic) const;
   [[nodiscard]] bool knows(std::string_view topic) const;
+  // The settings that the topic's replicas have; null if the topic is not known.
+  [[nodiscard]] const TopicConfig* applied_config(std::string_view topic) const;
 
   // Makes the table agree with `image` in what changed: logs are made durable before it returns. May wait: for new logs, and
   // for what is being written to partitions that change their role. Calls take turns.

@@ -72,4 +72,9 @@ const BrokerEndpointImage* endpoint_of(const BrokerImage& broker, std::string_vi
   return at == broker.endpoints.end() ? nullptr : &*at;
 }
 
+bool is_adding_replica(const MetadataImage& image, const Partition& partition, NodeId replica) {
+  const PartitionImage* const known = image.find({partition.topic_id(), partition.name().partition.value()});
+  return known != nullptr && std::ranges::count(known->adding_replicas(), replica) > 0;
+}
+
 }  // namespace squall::broker

@@ -71,4 +71,7 @@ void list_leaders(const MetadataImage& image, std::string_view listener, std::ve
   }
 }
 
+// Whether a reassignment is adding `replica` to the partition.
+[[nodiscard]] bool is_adding_replica(const MetadataImage& image, const Partition& partition, NodeId replica);
+
 }  // namespace squall::broker

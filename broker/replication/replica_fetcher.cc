@@ -9,6 +9,7 @@
 #include "protocol/messages/list_offsets.h"
 #include "raft/metadata/metadata_image.h"
 #include "runtime/deadline.h"
+#include "runtime/peer_call.h"
 
 namespace squall::broker {
 
@@ -55,6 +56,7 @@ void ReplicaFetcher::run() {
 
 bool ReplicaFetcher::fetch(const FetchPlan& plan) {
   FetchSource& source = *manager_.planner_.find(source_);  // stays until this fiber drops it
+  runtime::PeerCall call{world_, runtime::PeerChannel::replica_fetch, source_.broker.value()};
   std::optional<std::int16_t> version;
   if (connect()) version = connection_->versions().choose<protocol::FetchRequest>();
   if (!version || *version < first_with_topic_ids) {
@@ -71,10 +73,12 @@ bool ReplicaFetcher::fetch(const FetchPlan& plan) {
   }
   const Instant deadline = runtime::deadline_in(world_, manager_.options_.socket_timeout);
   if (!connection_->call_into(response_, request_, body_, deadline)) {
+    if (!manager_.used_.contains(source_)) call.cancel();
     connection_.reset();
     source.failed();
     return false;
   }
+  call.answered();
   const bool goes_on = take_response(source);
   if (std::max(plan.fetch.size(), answered_.size()) > kept_partitions) {
     request_ = {};
@@ -134,6 +138,10 @@ void ReplicaFetcher::take(FetchSource& source, const ReplicaKey& key, const prot
   if (answer.has_records && partition->throttled_as_follower()) {
     manager_.follower_throttle().record(world_.now(), static_cast<std::int64_t>(data.records.bytes.size()));
   }
+  received_bytes_.add(data.records.bytes.size());
+  const auto& is_being_added = manager_.options_.is_being_added;
+  if (!partition->core().is_in_sync() && is_being_added && is_being_added(*partition))
+    reassignment_bytes_.add(data.records.bytes.size());
   writing_ = true;
   if (answer.has_records && partition->online() && partition->log().lacks_files()) make_files();
   const auto wanted = partition->fetch_answered(answer, writable(data.records.bytes));

@@ -52,6 +52,8 @@ class ReplicaFetcher {
   protocol::FetchResponse response_;  // points into the body
   std::vector<ReplicaKey> answered_;  // of its partitions
   runtime::WaitQueue changed_;
+  runtime::Counter& received_bytes_ = world_.metrics().counter("squall_broker_replication_received_bytes_total");
+  runtime::Counter& reassignment_bytes_ = world_.metrics().counter("squall_broker_reassignment_received_bytes_total");
   std::uint32_t refused_ = 0;  // sessions in a row that the broker did not go on with
   bool writing_ = false;
 };

@@ -55,6 +55,8 @@ struct ReplicaManagerOptions {
   std::function<BrokerEpoch()> broker_epoch;
   // When the followers of a partition last fetched in a session that holds it.
   std::function<std::vector<FollowerRound>(const Partition&)> rounds_of;
+  // Whether a reassignment is adding this broker to the partition; may be empty.
+  std::function<bool(const Partition&)> is_being_added;
   AlterPartitionSender* controller = nullptr;  // null: nobody is asked; outlives the manager's fibers
 };
 

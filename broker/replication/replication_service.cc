@@ -80,6 +80,9 @@ ReplicaManagerOptions ReplicationService::manager_options() {
   options.rounds_of = [this](const Partition& partition) {
     return fetch_.sessions.rounds_of({partition.topic_id(), partition.name().topic, partition.name().partition});
   };
+  options.is_being_added = [this](const Partition& partition) {
+    return is_adding_replica(metadata_.image(), partition, config_.node_id);
+  };
   options.controller = this;
   return options;
 }

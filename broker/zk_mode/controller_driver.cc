@@ -85,7 +85,10 @@ void ControllerDriver::carry_out(zookeeper::Effects effects) {
 
 void ControllerDriver::tell(const zookeeper::PhaseReached& phase) {
   const std::int64_t epoch = phase.epoch.value();
-  if (phase.phase == zookeeper::Phase::elected) world_.emit(runtime::EventName::controller_elected, {{"epoch", epoch}});
+  if (phase.phase == zookeeper::Phase::elected) {
+    world_.metrics().counter("squall_controller_elections_total").add();
+    world_.emit(runtime::EventName::controller_elected, {{"epoch", epoch}});
+  }
   world_.emit(runtime::EventName::controller_phase, {{"phase", zookeeper::to_string(phase.phase)},
                                                      {"epoch", epoch},
                                                      {"partitions", static_cast<std::int64_t>(phase.partitions)}});

@@ -136,6 +136,7 @@ void SessionKeeper::run() {
     }
     (void)wait_until(end_of_time, [&] { return stopped_ || session->is_over(); });
     if (stopped_) return;
+    world_.metrics().counter("squall_zookeeper_session_expirations_total").add();
     options_.on_expired();
     session_ = std::make_shared<zookeeper::Session>(world_, options_.session, this);
     news_.tell();

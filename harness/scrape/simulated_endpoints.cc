@@ -25,8 +25,9 @@ class SimulatedScrapeEndpoint final : public ScrapeEndpoint {
     if (!node.powered() || (is_running && node.frozen())) return std::nullopt;
     ScrapeResult result{.page = std::nullopt, .took = simulation_.now() - sent_};
     if (!is_running) return result;
-    // A process that has registered no metric has not opened its endpoint.
-    if (std::string page = broker::metrics_text(node.world().metrics()); !page.empty()) result.page = std::move(page);
+    // A process that has not created its server has not opened its endpoint.
+    std::string page = broker::metrics_text(node.world().metrics());
+    if (page.contains("\nsquall_node_info{")) result.page = std::move(page);
     return result;
   }
 

@@ -248,6 +248,7 @@ void ControllerNode::State::activate() {
   settled_end = high_watermark;
   if (MetadataObserver* observer = quorum.observer()) observer->activating(*core.image(), high_watermark, world.now());
   const Records first = core.become_active(*active, world.now());
+  world.metrics().counter("squall_controller_elections_total").add();
   world.emit(runtime::EventName::controller_elected, {{"epoch", std::int64_t{active->value()}}});
   if (first.empty()) {
     pass_control_records();

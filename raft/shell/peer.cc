@@ -12,6 +12,7 @@
 #include "runtime/deadline.h"
 #include "runtime/events.h"
 #include "runtime/gate.h"
+#include "runtime/peer_call.h"
 
 namespace squall::raft {
 namespace {
@@ -96,10 +97,12 @@ void Peer::State::serve(std::uint64_t its_turn) {
     const Job job = *std::exchange(next, std::nullopt);
     busy = true;
     PeerReply reply{.id = job.request.id, .body = std::nullopt, .storage = {}, .bytes = {}};
+    runtime::PeerCall measured{world, runtime::PeerChannel::quorum, options.node.value()};
     const std::shared_ptr<client::Connection> with = connect(job.endpoint, its_turn);
     if (turn != its_turn) return;
     if (with != nullptr) reply = exchange(job.request, *with);
     if (turn != its_turn) return;
+    if (reply.body) measured.answered();
     busy = false;
     on_reply(std::move(reply));
   }

@@ -52,6 +52,8 @@ void QuorumNode::State::note(const Seen& before) {
   const Seen now = look();
   const bool led_anew = now.role != before.role || now.epoch != before.epoch || now.leader != before.leader;
   if (led_anew) {
+    if (now.leader != no_node && std::exchange(counted_epoch, now.epoch) != now.epoch)
+      world.metrics().counter("squall_quorum_leader_changes_total").add();
     world.emit(runtime::EventName::quorum_role_changed, {{"role", std::string_view{role_name(core.role())}},
                                                          {"epoch", std::int64_t{now.epoch.value()}},
                                                          {"leader", std::int64_t{now.leader.value()}}});

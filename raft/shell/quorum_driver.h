@@ -105,8 +105,9 @@ struct QuorumNode::State : std::enable_shared_from_this<State> {
   bool flushing = false;
   // Ends of records that a lone voter must never cut off, of which no recovery point on disk says so: the first and the last.
   std::optional<std::pair<Offset, Offset>> owed;
-  Instant armed = end_of_time;   // when the timer wakes
-  Offset committed = no_offset;  // and in the log
+  Instant armed = end_of_time;           // when the timer wakes
+  LeaderEpoch counted_epoch = no_epoch;  // of the last leader in the metrics
+  Offset committed = no_offset;          // and in the log
   std::uint64_t last_token = 0;
   std::uint64_t last_proposal = 0;
   bool started = false;

@@ -5,6 +5,7 @@
 #include "runtime/linux/descriptor_budget.h"
 #include "runtime/linux/file_cache.h"
 #include "runtime/linux/look_ups.h"
+#include "runtime/linux/machine_meter.h"
 #include "runtime/linux/offload.h"
 #include "runtime/linux/reactor.h"
 #include "runtime/metrics.h"
@@ -18,6 +19,7 @@ struct Core {
 
   Clock clock;
   Metrics metrics;
+  MachineMeter meter{metrics.machine()};
   Scheduler scheduler;
   Reactor reactor;
   Offload offload;
@@ -31,6 +33,26 @@ struct Core {
     if (++calls_ < calls_per_breath) return;
     calls_ = 0;
     scheduler.yield();
+  }
+
+  // Like `offload.run`, and records the time until the work ended in `histogram`, which belongs to `disk`.
+  template <class Work>
+  auto run_timed(DiskMetrics& disk, Histogram& histogram, Work work) {
+    struct Call {
+      DiskMetrics& disk;
+      ~Call() { --disk.in_flight; }
+    };
+    ++disk.in_flight;
+    const Call call{disk};
+    const Instant began = clock.now();
+    Instant ended = began;
+    auto result = offload.run([&] {
+      auto done = work();
+      ended = clock.now();
+      return done;
+    });
+    histogram.observe(ended - began);
+    return result;
   }
 
   // Until then writes to files are helpers' work: the kernel has made one wait, and the reactor with it.

@@ -86,7 +86,8 @@ Result<std::vector<DirectoryEntry>> list_directory(Core& core, const std::string
 }
 
 Result<void> sync_directory(Core& core, const std::string& path) {
-  return core.offload.run([&]() -> Result<void> {
+  DiskMetrics& disk = core.metrics.disk_of(path);
+  return core.run_timed(disk, disk.syncs, [&]() -> Result<void> {
     const UniqueFd fd{uninterrupted([&] { return ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); })};
     if (!fd) return last_error();
     return checked(uninterrupted([&] { return fsync(fd.get()); }));

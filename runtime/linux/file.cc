@@ -48,7 +48,7 @@ int open_flags(OpenMode mode) {
 Result<std::unique_ptr<File>> open_file(Core& core, const std::string& path, OpenMode mode) {
   auto file = core.files.open(path, open_flags(mode));
   if (!file) return std::unexpected{file.error()};
-  return std::make_unique<LinuxFile>(core, std::move(*file));
+  return std::make_unique<LinuxFile>(core, std::move(*file), core.metrics.disk_of(path));
 }
 
 Result<std::size_t> LinuxFile::pread(MutableBytes into, std::uint64_t at) {
@@ -63,11 +63,16 @@ Result<std::size_t> LinuxFile::pread(MutableBytes into, std::uint64_t at) {
   if (count > 0) return static_cast<std::size_t>(count);
   // 0 need not be the end of the file: Linux 5.9 and 5.10 answer it in its midst, too (readv(2), BUGS).
   if (count < 0 && errno != EAGAIN && errno != EOPNOTSUPP && errno != ENOSYS) return last_error();
-  return core_.offload.run([&]() -> Result<std::size_t> {
+  const bool is_cold = count < 0 && errno == EAGAIN;
+  const auto read = [&]() -> Result<std::size_t> {
     count = uninterrupted([&] { return ::pread(fd(), into.data(), into.size(), offset); });
     if (count < 0) return last_error();
     return static_cast<std::size_t>(count);
-  });
+  };
+  if (!is_cold) return core_.offload.run(read);
+  const auto got = core_.run_timed(disk_, disk_.cold_reads, read);
+  if (got) core_.metrics.count_cold_read(disk_, core_.scheduler.current(), *got);
+  return got;
 }
 
 Result<std::size_t> LinuxFile::pwritev(std::span<const ByteView> from, std::uint64_t at) {
@@ -87,7 +92,9 @@ Result<std::size_t> LinuxFile::pwritev(std::span<const ByteView> from, std::uint
     return static_cast<std::size_t>(count);
   };
   const bool by_helper = core_.clock.now() < core_.writes_wait_until;
-  auto written = by_helper ? core_.offload.run(write) : write();
+  auto written = by_helper ? core_.run_timed(disk_, disk_.writes, write) : write();
+  if (!by_helper) disk_.writes.observe(took);
+  if (written) disk_.written_bytes += *written;
   if (took >= slow_write) core_.writes_wait_until = core_.clock.now() + slow_writes_last;
   return written;
 }
@@ -96,7 +103,7 @@ Result<void> LinuxFile::sync() {
   const auto pinned = pin();
   if (!pinned) return std::unexpected{pinned.error()};
   if (auto earlier = file_->begin_sync(); !earlier) return earlier;
-  return core_.offload.run([this] { return checked(uninterrupted([this] { return fdatasync(fd()); })); });
+  return core_.run_timed(disk_, disk_.syncs, [this] { return checked(uninterrupted([this] { return fdatasync(fd()); })); });
 }
 
 Result<void> LinuxFile::truncate(std::uint64_t size) {
@@ -163,8 +170,8 @@ Result<void> LinuxFile::warm(std::uint64_t at, std::uint64_t length) {
   const auto pinned = pin();
   if (!pinned) return std::unexpected{pinned.error()};
   if (cached(at, length)) return {};
-  core_.metrics.counter("squall_disk_cold_reads_total").add();
-  const auto warmed = core_.offload.run([&]() -> Result<void> {
+  core_.metrics.count_cold_read(disk_, core_.scheduler.current(), length);
+  const auto warmed = core_.run_timed(disk_, disk_.cold_reads, [&]() -> Result<void> {
     (void)readahead(fd(), static_cast<off_t>(at), length);
     std::vector<char> buffer(std::min(length, readahead_bytes));
     for (std::uint64_t done = 0; done < length;) {  // reading is what waits until the pages have arrived

@@ -14,7 +14,8 @@ namespace squall::runtime {
 
 class LinuxFile final : public File {
  public:
-  LinuxFile(Core& core, std::shared_ptr<CachedFile> file) : core_{core}, file_{std::move(file)} {}
+  LinuxFile(Core& core, std::shared_ptr<CachedFile> file, DiskMetrics& disk)
+      : core_{core}, file_{std::move(file)}, disk_{disk} {}
 
   Result<std::size_t> pread(MutableBytes into, std::uint64_t at) override;
   Result<std::size_t> pwritev(std::span<const ByteView> from, std::uint64_t at) override;
@@ -39,6 +40,7 @@ class LinuxFile final : public File {
 
   Core& core_;
   std::shared_ptr<CachedFile> file_;
+  DiskMetrics& disk_;
   bool cachestat_sees_ = true;  // a stacked file system keeps its pages where cachestat does not look
 };
 

@@ -27,6 +27,12 @@ LinuxWorld::LinuxWorld(LinuxOptions options)
       events_{options.event_fd, options.least_level},
       stop_waiters_{*this} {
   ignore_broken_pipes();
+  core_.metrics.machine().started = Clock::wall_now();
+  core_.metrics.set_probe([this] {
+    core_.metrics.machine().now = core_.clock.now();
+    core_.metrics.machine().wall_now = Clock::wall_now();
+    core_.meter.probe_network();
+  });
   if (options.handle_signals)
     signals_ = std::make_unique<StopSignals>(core_.reactor, [this, options](int) { on_signal(options); });
 }
@@ -61,9 +67,13 @@ void LinuxWorld::wait_for_work() {
   auto& scheduler = core_.scheduler;
   Duration wait = Duration::zero();
   const Instant next = scheduler.next_deadline();
-  if (!scheduler.has_ready()) wait = next == end_of_time ? Duration::max() : next - core_.clock.now();
+  const Instant began = core_.clock.now();
+  core_.meter.turn_ended(began);
+  if (!scheduler.has_ready()) wait = next == end_of_time ? Duration::max() : next - began;
   core_.reactor.poll(wait);
-  if (next != end_of_time) scheduler.fire_timers(core_.clock.now());
+  const Instant woke = core_.clock.now();
+  core_.meter.woke(began, wait, woke);
+  if (next != end_of_time) scheduler.fire_timers(woke);
 }
 
 void LinuxWorld::on_signal(const LinuxOptions& options) {

@@ -66,7 +66,9 @@ Result<std::size_t> LinuxConnection::transfer(Watch::Direction& direction, Call&
 Result<std::size_t> LinuxConnection::read(MutableBytes into) {
   if (into.empty()) return std::size_t{0};
   const std::size_t size = std::min(into.size(), call_bytes_max);
-  return transfer(watch_.in, [&] { return ::recv(fd_.get(), into.data(), size, 0); });
+  const auto got = transfer(watch_.in, [&] { return ::recv(fd_.get(), into.data(), size, 0); });
+  core_.metrics.machine().received_bytes += got.value_or(0);
+  return got;
 }
 
 Result<std::size_t> LinuxConnection::writev(std::span<const ByteView> from, More more) {
@@ -77,6 +79,7 @@ Result<std::size_t> LinuxConnection::writev(std::span<const ByteView> from, More
   message.msg_iovlen = vectors.count();
   const int flags = MSG_NOSIGNAL | (more == More::yes ? MSG_MORE : 0);
   auto taken = transfer(watch_.out, [&] { return ::sendmsg(fd_.get(), &message, flags); });
+  core_.metrics.machine().sent_bytes += taken.value_or(0);
   if (more == More::no && taken && *taken == vectors.bytes()) cork(false);
   return taken;
 }
@@ -102,6 +105,7 @@ Result<std::size_t> LinuxConnection::send_file(File& file, std::uint64_t at, std
     const bool part = count > 0 && static_cast<std::size_t>(count) < size;
     warmed_ = part ? Warmed{&from, at, at + size} : Warmed{};
     if (count >= 0) {
+      core_.metrics.machine().sent_bytes += static_cast<std::uint64_t>(count);
       if (more == More::no && !part) cork(false);
       return static_cast<std::size_t>(count);
     }

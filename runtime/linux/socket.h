@@ -43,6 +43,7 @@ class LinuxConnection final : public Connection {
   Core& core_;
   UniqueFd fd_;
   DescriptorBudget::Claim claim_;
+  MachineMeter::Socket metered_{core_.meter, fd_};
   Watch watch_;
   Instant deadline_ = end_of_time;
   Endpoint peer_;

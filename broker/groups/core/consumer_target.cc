@@ -82,6 +82,7 @@ void GroupCoordinator::resolve_regexes(const GroupMoment& at, Group& group) {
 
 void GroupCoordinator::begin_epoch(Group& group, std::int64_t metadata_hash, std::string_view reason) {
   ConsumerGroup& consumer = *group.consumer;
+  ++group.activity.rebalances;
   effects_.news.push_back({.after = group.written,
                            .stable = false,
                            .group = group.id,

@@ -51,6 +51,15 @@ struct ListedGroup {
   std::string_view type;
 };
 
+// For metrics. It counts from the load of the coordinator.
+struct GroupActivity {
+  std::uint64_t rebalances = 0;
+  std::uint64_t rewinds = 0;
+  std::uint64_t rewound_records = 0;
+
+  void note_commit(const GroupOffsets& offsets, std::string_view topic, std::int32_t partition, std::int64_t offset);
+};
+
 class GroupCoordinator {
  public:
   // `random` makes member ids.
@@ -111,6 +120,7 @@ class GroupCoordinator {
     bool recorded = false;      // the log has a record of it, besides its offsets
     GroupPosition written = 0;  // the last record about it: what is said of it must not leave before
     Instant alarm = end_of_time;
+    GroupActivity activity;
 
     [[nodiscard]] bool has_members() const {
       return classic.state != ClassicState::empty || (consumer && !consumer->members.empty());

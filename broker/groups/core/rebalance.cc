@@ -24,6 +24,7 @@ void GroupCoordinator::prepare_rebalance(const GroupMoment& at, Group& group, st
   const bool begins = classic.state == ClassicState::empty;
   classic.state = ClassicState::preparing_rebalance;
   classic.state_since_ms = at.wall_ms;
+  ++group.activity.rebalances;
   effects_.news.push_back({.after = group.written,
                            .stable = false,
                            .group = group.id,

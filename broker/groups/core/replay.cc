@@ -68,9 +68,20 @@ void GroupCoordinator::replay_group(const std::string& id, const protocol::Group
   }
 }
 
+void GroupActivity::note_commit(const GroupOffsets& offsets, std::string_view topic, std::int32_t partition,
+                                std::int64_t offset) {
+  const auto partitions = offsets.find(topic);
+  if (partitions == offsets.end()) return;
+  const auto before = partitions->second.find(partition);
+  if (before == partitions->second.end() || offset < 0 || offset >= before->second.offset) return;
+  ++rewinds;
+  rewound_records += static_cast<std::uint64_t>(before->second.offset - offset);
+}
+
 void GroupCoordinator::replay_offset(const protocol::OffsetCommitKey& key, const protocol::OffsetCommitValue* value) {
   if (value != nullptr) {
     Group& held = group_named(key.group);
+    held.activity.note_commit(held.offsets, key.topic, key.partition, value->offset);
     held.offsets[key.topic][key.partition] = {.offset = value->offset,
                                               .leader_epoch = value->leader_epoch,
                                               .metadata = value->metadata,
@@ -97,7 +108,10 @@ GroupEffects GroupCoordinator::loaded(const GroupMoment& at) {
   offsets_check_ = at.now + config_.offsets_retention_check_interval;
   ++position_;
   std::vector<std::string> ids;
-  for (const auto& [id, group] : groups_) ids.push_back(id);
+  for (auto& [id, group] : groups_) {
+    group.activity = {};
+    ids.push_back(id);
+  }
   for (const std::string& id : ids) {
     Group& group = *find(id);
     group.written = position_;

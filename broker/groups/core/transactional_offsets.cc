@@ -126,6 +126,7 @@ void GroupCoordinator::complete_pending(Group& group, ProducerId producer, bool 
     const auto own = std::ranges::find(commits, producer, &PendingOffset::producer_id);
     if (own == commits.end()) continue;
     if (commit && !own->superseded) {
+      group.activity.note_commit(group.offsets, key.first, key.second, own->value.offset);
       group.offsets[key.first][key.second] = std::move(own->value);
       std::for_each(commits.begin(), own, [](PendingOffset& earlier) { earlier.superseded = true; });
     }

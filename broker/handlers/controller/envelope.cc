@@ -36,8 +36,10 @@ ControllerResult<ByteBuffer> ForwardedRequests::serve(const ConnectionInfo& conn
   std::vector<log::FileRange> files;
   RequestScratch scratch;
   RequestRoom no_slot;
+  ConnectionMetrics inner_metrics{world, metrics};
+  inner_metrics.begin_forwarded_request(header.request_api_key);
   RequestContext inner{.world = world,
-                       .metrics = metrics,
+                       .metrics = inner_metrics,
                        .apis = apis,
                        .connection = connection,
                        .api_key = header.request_api_key,

@@ -158,6 +158,7 @@ broker::Disposition RequestFaults::handle(sim::Node& server, broker::RequestCont
       replaced_.push_back({*client, server.index(), context.api_key, context.correlation_id});
     }
     if (response.has_error) {
+      context.metrics.error(protocol::to_wire(code));
       report(code);
     } else {
       ++rule->left;

@@ -114,6 +114,8 @@ Request DirectoryReporter::next_request(std::set<std::string>& topics) {
                            partitions_.table().is_being_replaced(partition->name());
       const Uuid directory = is_lost ? lost_directory : partition->directory();
       if (directory.is_zero() || directory == *known || (known->is_zero() && !several_)) continue;
+      // A replacement can end before the loader publishes this report, so the image that has it must be checked again.
+      watches_topics_ = watches_topics_ || is_lost;
       places[directory][topic->id].push_back(index);
       ++count;
     }

@@ -1,5 +1,7 @@
 // The fault atlas for corruption and lost files whose place is known. Nothing is waived while peers can repair the replica.
 #include <algorithm>
+#include <set>
+#include <string>
 #include <utility>
 
 #include "harness/context/atlas.h"
@@ -127,13 +129,22 @@ bool Atlas::is_repaired(const DamagedLog& log, Instant now) {
   if (!log.was_restarted || !log.partition) return true;
   const PartitionView* const partition = seen(*log.partition);
   if (partition == nullptr) return false;
-  if (lists_node(partition->in_sync, log.server)) return log.served && now >= *log.served + stale_for;
+  // The only ISR member may have been elected with whatever it has.
+  if (lists_node(partition->in_sync, log.server))
+    return partition->in_sync.size() > 1 && log.served && now >= *log.served + stale_for;
   return log.served && partition->leader != no_node && !lists_node(partition->eligible, log.server) &&
          !may_elect_uncleanly(checks_.history().partition(*log.partition).topic());
 }
 
 void Atlas::review_damage(Instant now) {
-  std::erase_if(damaged_logs_, [&](const DamagedLog& log) { return is_repaired(log, now); });
+  // The scrubber restores a removed segment from the open file, and any corrupt batches with it.
+  std::set<std::pair<NodeId, std::string>> restorable;
+  for (const DamagedLog& log : damaged_logs_) {
+    if (log.damage.kind == StoredDamage::Kind::removed && log.is_on_disk()) restorable.emplace(log.server, log.damage.log);
+  }
+  std::erase_if(damaged_logs_, [&](const DamagedLog& log) {
+    return !restorable.contains({log.server, log.damage.log}) && is_repaired(log, now);
+  });
   for (const DamagedLog& log : damaged_logs_) {
     if (!log.partition) continue;
     const PartitionId id = *log.partition;

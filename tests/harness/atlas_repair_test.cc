@@ -1,0 +1,63 @@
+// When the atlas counts a replica with corrupt or lost files as repaired.
+#include <gtest/gtest.h>
+
+#include <chrono>
+
+#include "harness/context/atlas.h"
+#include "tests/harness/fake_view.h"
+
+namespace squall::scenarios {
+namespace {
+
+struct AtlasRepairTest : testing::Test {
+  AtlasRepairTest() { atlas.look_through(view); }
+
+  static Instant at(int second) { return Instant{std::chrono::seconds{second}}; }
+  void lose_file_of(NodeId broker) {
+    atlas.damaged_at(broker, {.log = "orders-0", .kind = StoredDamage::Kind::removed}, Offset{10}, at(2));
+  }
+  void restart_after_loss(NodeId broker) {
+    lose_file_of(broker);
+    atlas.launched(broker);
+    atlas.recovered(broker, at(3));
+  }
+
+  Scenario scenario =
+      parse_scenario("title = 't'\n[cluster]\nbrokers = 3\ncontrollers = 3\n[[topic]]\nname = 'orders'\nreplication = 3\n",
+                     "x.toml", "x")
+          .value();
+  Plan plan = make_plan(scenario, 1);
+  CheckSet checks{AvailabilityBounds{}};
+  FakeView view;
+  Atlas atlas{plan, checks};
+  PartitionId id = checks.history().partition_id("orders", 0);
+};
+
+TEST_F(AtlasRepairTest, CorruptionReturnsWithARestoredSegment) {
+  bool is_on_disk = true;
+  const StoredDamage corruption{.log = "orders-0", .batch_end = Offset{5}, .is_on_disk = [&] { return is_on_disk; }};
+  atlas.damaged_at(NodeId{3}, corruption, Offset{10}, at(1));
+  is_on_disk = false;
+  lose_file_of(NodeId{3});
+  EXPECT_TRUE(atlas.repairable_corruption().empty());
+  is_on_disk = true;
+  EXPECT_EQ(atlas.repairable_corruption().size(), 1U);
+}
+
+TEST_F(AtlasRepairTest, ElectionAsTheOnlyIsrMemberIsNoRepair) {
+  restart_after_loss(NodeId{1});
+  view.view->in_sync = {NodeId{1}};
+  atlas.look(at(10));
+  EXPECT_TRUE(atlas.lost_partitions().contains(id));
+}
+
+TEST_F(AtlasRepairTest, ReplicaThatWasInSyncWithOthersIsRepaired) {
+  restart_after_loss(NodeId{1});
+  atlas.look(at(10));
+  view.view->in_sync = {NodeId{1}};
+  atlas.look(at(11));
+  EXPECT_FALSE(atlas.lost_partitions().contains(id));
+}
+
+}  // namespace
+}  // namespace squall::scenarios

@@ -23,7 +23,13 @@ constexpr std::array<std::string_view, 3> retired_kinds{"delete", "stray", "futu
 
 std::string_view to_string(DamageKind kind) { return damage_kind_names.at(static_cast<std::size_t>(kind)); }
 
-bool has_exact_log_start(const TopicPartition& partition) { return partition.topic != "__cluster_metadata"; }
+bool is_partition_log(const TopicPartition& partition) { return partition.topic != "__cluster_metadata"; }
+
+Offset known_end(Offset recovery_point, std::optional<Offset> high_watermark) {
+  return recovery_point > Offset{0} ? recovery_point : std::max(Offset{1}, high_watermark.value_or(Offset{0}));
+}
+
+bool has_exact_log_start(const TopicPartition& partition) { return is_partition_log(partition); }
 
 std::string damage_list_text(const DamageList& list) {
   std::string lines;

@@ -43,6 +43,11 @@ struct Damage {
 
 using DamageList = std::map<TopicPartition, Damage>;
 
+// False for the metadata log, which has its own evidence of a loss (raft/shell/flushed_offset.h).
+[[nodiscard]] bool is_partition_log(const TopicPartition& partition);
+// The end of a listed log that has lost all its segments. At least 1, so that an empty log never counts as its repair.
+[[nodiscard]] Offset known_end(Offset recovery_point, std::optional<Offset> high_watermark);
+
 // False for the metadata log: Apache Kafka deletes its segments without updating the checkpoints of a separate
 // metadata.log.dir. A snapshot must cover its start instead.
 [[nodiscard]] bool has_exact_log_start(const TopicPartition& partition);

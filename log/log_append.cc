@@ -280,6 +280,7 @@ std::expected<void, LogError> LogState::make_files() {
   epochs_dirty = epochs_dirty && !knows_epochs;
   check_invariants();
   dir->add(*this);
+  dir->note_unlisted(partition);
   return {};
 }
 

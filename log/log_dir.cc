@@ -47,7 +47,8 @@ void LogDir::remove(const LogState& log) {
   if (logs_.get(partition.topic, partition.partition) != &log) return;
   logs_.erase(partition.topic, partition.partition);
   departed(partition);
-  if (log.recovery_point > Offset{0}) note_stale_recovery_point();
+  unlisted_.erase(partition);
+  note_stale_recovery_point();
 }
 
 runtime::Result<void> LogDir::sync_names() {
@@ -123,13 +124,18 @@ std::expected<void, LogError> LogDir::write_cleaned_ends(Shortage shortage) {
 }
 
 std::expected<void, LogError> LogDir::write(Checkpoint& checkpoint, Shortage shortage) {
-  std::lock_guard turn{checkpointing_};
+  const std::lock_guard turn{checkpointing_};
+  return write_in_turn(checkpoint, shortage);
+}
+
+std::expected<void, LogError> LogDir::write_in_turn(Checkpoint& checkpoint, Shortage shortage) {
   if (!online_) return std::unexpected(LogError::storage_error);
   const bool has_recovery_points = &checkpoint == &recovery_points_;
   auto done = has_recovery_points ? write_damage_list() : runtime::Result<void>{};
   // They stay listed during the write, so that `forget_departed` waits for it.
   const std::set<TopicPartition> departed = checkpoint.departed;
   const std::uint64_t stale = has_recovery_points ? stale_recovery_points_ : 0;
+  const std::set<TopicPartition> listed = has_recovery_points ? unlisted_ : std::set<TopicPartition>{};
   std::string text = offset_checkpoint_header(logs_.size());
   logs_.for_each([&](const std::string&, PartitionIndex, const LogState* log) {
     append_offset(text, log->partition, checkpoint.value(*log));
@@ -138,6 +144,7 @@ std::expected<void, LogError> LogDir::write(Checkpoint& checkpoint, Shortage sho
   if (done) done = write_file_atomically(world_, path, as_bytes(text));
   if (done) {
     for (const TopicPartition& partition : departed) checkpoint.departed.erase(partition);
+    for (const TopicPartition& partition : listed) unlisted_.erase(partition);
     stale_recovery_points_ -= stale;
     return {};
   }
@@ -160,6 +167,17 @@ std::expected<void, LogError> LogDir::checkpoint_recovery_points(Shortage shorta
 std::expected<void, LogError> LogDir::checkpoint_log_starts(Shortage shortage) { return write(log_starts_, shortage); }
 std::expected<void, LogError> LogDir::checkpoint_high_watermarks(Shortage shortage) {
   return write(high_watermarks_, shortage);
+}
+
+void LogDir::note_unlisted(const TopicPartition& partition) {
+  if (is_partition_log(partition)) unlisted_.insert(partition);
+}
+
+std::expected<void, LogError> LogDir::list_new_logs() {
+  if (unlisted_.empty()) return {};
+  const std::lock_guard turn{checkpointing_};
+  if (unlisted_.empty()) return {};
+  return write_in_turn(recovery_points_, Shortage::keeps_old);
 }
 
 std::optional<Damage> LogDir::damage_of(const TopicPartition& partition) const {

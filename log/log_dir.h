@@ -67,7 +67,7 @@ class LogDir {
   runtime::Result<void> sync_names();
   // The checkpoints on the disk may tell of a log that is not here (any more).
   void departed(const TopicPartition& partition);
-  // The checkpoint on the disk may have a recovery point above 0 for such a log. Until it is rewritten, the directories of
+  // The recovery point checkpoint on the disk may list such a log. Until it is rewritten, the directories of
   // removed logs stay: a start after a crash would otherwise report their records as lost.
   void note_stale_recovery_point() { ++stale_recovery_points_; }
   // May wait. They do not tell of such a log from now on: it would be taken for a new one of the same name. An error: the
@@ -78,6 +78,12 @@ class LogDir {
   std::expected<void, LogError> checkpoint_recovery_points(Shortage shortage = Shortage::fails);
   std::expected<void, LogError> checkpoint_log_starts(Shortage shortage = Shortage::fails);
   std::expected<void, LogError> checkpoint_high_watermarks(Shortage shortage = Shortage::fails);
+
+  // The recovery point checkpoint is also the list of logs that must be here. This log has durable files, and no entry yet.
+  void note_unlisted(const TopicPartition& partition);
+  [[nodiscard]] bool is_unlisted(const TopicPartition& partition) const { return unlisted_.contains(partition); }
+  // Writes that checkpoint if it lacks a log. Concurrent calls share a write, and a shortage postpones it. May wait.
+  std::expected<void, LogError> list_new_logs();
 
   // ---- the cleaner checkpoint ----
   // Below this offset, the log has one record per key. Nothing if it was never cleaned here.
@@ -141,6 +147,7 @@ class LogDir {
     std::set<TopicPartition> departed{};  // logs that the file may tell of though they are not here
   };
   std::expected<void, LogError> write(Checkpoint& checkpoint, Shortage shortage);
+  std::expected<void, LogError> write_in_turn(Checkpoint& checkpoint, Shortage shortage);  // holds `checkpointing_`
   std::expected<void, LogError> write_cleaned_ends(Shortage shortage);
   runtime::Result<void> write_damage_list();
   runtime::Result<void> delete_path(const std::string& path);
@@ -158,6 +165,7 @@ class LogDir {
   Checkpoint log_starts_;
   Checkpoint high_watermarks_;
   std::uint64_t stale_recovery_points_ = 0;
+  std::set<TopicPartition> unlisted_;
   std::map<TopicPartition, Offset> cleaned_ends_;
   std::set<TopicPartition> departed_cleaned_;  // the file may still list them
   DamageList damage_;

@@ -65,6 +65,10 @@ std::expected<void, LogError> flush_round(LogState& log) {
     if (auto synced = segment->sync_records(); !synced) return log.failed(synced.error(), "flush");
   }
   if (auto synced = sync_names(log); !synced) return synced;
+  // Otherwise the next start would not miss this log. A shutdown writes the checkpoint after all flushes.
+  if (!log.closed && log.dir->is_unlisted(log.partition)) {
+    if (auto listed = log.dir->list_new_logs(); !listed) return listed;
+  }
   if (const auto usable = log.usable(); !usable && usable.error() == LogError::storage_error) return usable;
   if (truncations != log.truncations) reached<"log: a log is cut while it is flushed">();
   if (truncations == log.truncations && end > log.recovery_point) {

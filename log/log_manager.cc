@@ -95,6 +95,7 @@ void ManagerState::start() {
   });
   every("high-watermarks", options.high_watermark_checkpoint_interval_ms, [](ManagerState& self) {
     for (const auto& dir : self.dirs) (void)dir->checkpoint_high_watermarks(Shortage::keeps_old);
+    for (const auto& dir : self.dirs) (void)dir->list_new_logs();
     if (!self.stopping_ && self.options.on_tick) self.options.on_tick();
   });
   every("producer-expiry", options.producer_id_expiration_check_interval_ms,

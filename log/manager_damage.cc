@@ -2,6 +2,7 @@
 //
 // No crash or power cut leads to a finding, because of the order of writes:
 //   - A recovery point is checkpointed after its flush, and is lowered durably before a truncation.
+//   - A log is listed in that checkpoint only once its directory and its first segment are durable.
 //   - A removed log is renamed first. The renamed directory stays until the checkpoint no longer lists the log.
 //   - A checkpoint stops listing a removed log before a log of the same name gets its directory.
 //   - The log start checkpoint can lag behind the first segment, so it is compared only after a clean shutdown.
@@ -54,7 +55,11 @@ void note_load_damage(LogState& log, const LoadInput& input, const RecoveryRepor
   }
   // A power cut in a truncation of the whole log can keep the deletion of the old segments and lose the new, empty one.
   const bool was_emptied = !input.clean && report.has(RecoveryCase::no_segment) && report.has(RecoveryCase::deleted_file);
-  if (flushed <= log.log_end || was_emptied) return;
+  if (was_emptied) return;
+  if (report.has(RecoveryCase::no_segment) && input.recovery_point && is_partition_log(log.partition)) {
+    return add(DamageKind::end_missing, log.log_end, std::max(known_end(flushed, input.high_watermark), log.log_end + 1));
+  }
+  if (flushed <= log.log_end) return;
   reached<"log: a start finds less than was flushed">();
   add(DamageKind::end_missing, log.log_end, flushed);
 }
@@ -67,9 +72,9 @@ void ManagerState::note_absent_logs() {
     if (moved == nullptr) {
       reached<"log: a start finds a log gone that held records">();
       add_damage(*absent.dir, absent.partition, absent.damage);
-    } else if (!moved->is_offline() && moved->log_end_offset() < absent.damage.to) {
+    } else if (!moved->is_offline() && moved->log_end_offset() < absent.flushed) {
       add_damage(*moved->state().dir, absent.partition,
-                 {.kind = DamageKind::end_missing, .from = moved->log_end_offset(), .to = absent.damage.to});
+                 {.kind = DamageKind::end_missing, .from = moved->log_end_offset(), .to = absent.flushed});
     }
   }
 }

@@ -290,12 +290,14 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
   }
   const RetiredLogs retired{*entries};
   for (const auto& [partition, offset] : checkpoints->recovery_points) {
-    if (here.contains(partition) || offset == Offset{0}) continue;
+    if (here.contains(partition) || (offset == Offset{0} && !is_partition_log(partition))) continue;
     dir->note_stale_recovery_point();
     const Offset start = std::min(entry_of(checkpoints->log_starts, partition).value_or(Offset{0}), offset);
+    const Offset end = known_end(offset, entry_of(checkpoints->high_watermarks, partition));
     absent_logs_.push_back({.dir = dir.get(),
                             .partition = partition,
-                            .damage = {.kind = DamageKind::directory_missing, .from = start, .to = offset},
+                            .damage = {.kind = DamageKind::directory_missing, .from = start, .to = end},
+                            .flushed = offset,
                             .is_retired = retired.contains(partition)});
   }
   if (std::ranges::count(*entries, damage_list_name, &runtime::DirectoryEntry::name) > 0 && !dir->load_damage()) {
@@ -338,6 +340,10 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
   };
   runtime::together(world, "log-recovery", std::min(static_cast<std::size_t>(options.recovery_fibers_per_dir), found.size()),
                     work);
+  // Not earlier: a checkpoint during recovery would drop the logs that are not loaded yet.
+  for (const TopicPartition& partition : found) {
+    if (!checkpoints->recovery_points.contains(partition)) dir->note_unlisted(partition);
+  }
   return {};
 }
 
@@ -372,6 +378,7 @@ std::expected<void, OpenError> ManagerState::open() {
   settle_damage();
   resolve_futures();
   for (const auto& dir : dirs) (void)dir->store_damage(Shortage::keeps_old);
+  for (const auto& dir : dirs) (void)dir->list_new_logs();
   if (!online()) return std::unexpected(none_usable());
   return {};
 }

@@ -66,11 +66,12 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
 
  private:
   class CreationTurn;
-  // A log that a directory's checkpoint lists with flushed records, and that is not in that directory.
+  // A log that a directory's checkpoint lists, and that is not in that directory.
   struct AbsentLog {
     LogDir* dir = nullptr;
     TopicPartition partition;
     Damage damage;
+    Offset flushed{0};
     bool is_retired = false;  // see RetiredLogs
   };
 

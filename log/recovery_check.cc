@@ -215,6 +215,7 @@ std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, Recov
   if (!has_changed) return std::unexpected(has_changed.error());
   if (*has_changed) entries = log.world.list(log.path);
   if (!entries) return log.failed(entries.error(), "load");
+  const bool has_segment = std::ranges::any_of(*entries, [](const auto& entry) { return entry.name.ends_with(log_suffix); });
   std::vector<Offset> bases;
   std::vector<std::pair<Offset, std::string>> indexes;
   for (const auto& entry : *entries) {
@@ -226,7 +227,10 @@ std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, Recov
         if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "load");
       }
       report.note(RecoveryCase::deleted_file);
-      if (auto removed = remove(log, entry.name); !removed) return std::unexpected(removed.error());
+      // These files explain to the next start why there is no segment, so they stay until the new one is durable.
+      if (!has_segment) {
+        log.dir->delete_later({log.path + "/" + entry.name}, 0);
+      } else if (auto removed = remove(log, entry.name); !removed) return std::unexpected(removed.error());
     } else if (ends_with_any(entry.name, {cleaned_suffix, temporary_suffix})) {
       report.note(RecoveryCase::unfinished_file);
       if (auto removed = remove(log, entry.name); !removed) return std::unexpected(removed.error());

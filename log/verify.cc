@@ -39,7 +39,7 @@ class DirectoryVerifier {
     const OffsetCheckpoint flushed = checkpoint(dir, recovery_point_checkpoint_name);
     const OffsetCheckpoint starts = checkpoint(dir, log_start_checkpoint_name);
     const OffsetCheckpoint cleaned = checkpoint(dir, cleaner_checkpoint_name);
-    (void)checkpoint(dir, high_watermark_checkpoint_name);
+    const OffsetCheckpoint committed = checkpoint(dir, high_watermark_checkpoint_name);
     const bool is_clean = has(clean_shutdown_name);
     for (const runtime::DirectoryEntry& entry : *entries) {
       if (entry.is_directory && entry.name.ends_with("-stray")) add_stray(dir + "/" + entry.name);
@@ -58,11 +58,12 @@ class DirectoryVerifier {
       const std::string log = directory_name(name);
       const bool is_explained =
           !is_clean && retired.contains(name) && !std::ranges::binary_search(*entries, log, {}, &runtime::DirectoryEntry::name);
-      if (offset == Offset{0} || is_explained) continue;
+      if (is_explained || (offset == Offset{0} && !is_partition_log(name))) continue;
       claims_.push_back({.name = name,
                          .path = fmt::format("{}/{}", dir, log),
                          .from = entry_for(starts, name).value_or(Offset{0}),
-                         .to = offset});
+                         .to = offset,
+                         .known_end = known_end(offset, entry_for(committed, name))});
     }
   }
 
@@ -71,7 +72,7 @@ class DirectoryVerifier {
     for (const Claim& claim : claims_) {
       const auto found = found_.find(claim.name);
       if (found == found_.end()) {
-        add_loss("directory-missing", claim.path, std::min(claim.from, claim.to), claim.to);
+        add_loss("directory-missing", claim.path, std::min(claim.from, claim.to), claim.known_end);
       } else if (const auto end = found->second.end; end && *end < claim.to) {
         add_loss("end-missing", found->second.path, *end, claim.to);
       }
@@ -88,6 +89,7 @@ class DirectoryVerifier {
     std::string path;
     Offset from;
     Offset to;
+    Offset known_end;
   };
 
   static std::optional<Offset> entry_for(const OffsetCheckpoint& offsets, const TopicPartition& name) {

@@ -84,6 +84,50 @@ TEST_F(DamageTest, MissingDirectoryIsReportedByEveryStartUntilItIsForgotten) {
   expect_no_damage();
 }
 
+TEST_F(DamageTest, LogThatVanishesAfterItsFirstFlushIsMissed) {
+  with_log([](Log& log) { ASSERT_TRUE(append(log, {.records = 2}) && log.flush()); }, End::crash);
+  remove_log_directory();
+  expect_damage(DamageKind::directory_missing, 0, 1);
+}
+
+TEST_F(DamageTest, LogThatWasNeverFlushedIsMissedAfterOneHighWatermarkCheckpoint) {
+  for (const bool loses_directory : {true, false}) {
+    disk_ = {};
+    with_log(
+        [&](Log& log) {
+          ASSERT_TRUE(append(log, {.records = 3}).has_value());
+          log.update_high_watermark(Offset{3});
+          const std::chrono::milliseconds interval{options().high_watermark_checkpoint_interval_ms};
+          world_->sleep_until(runtime::deadline_in(*world_, interval + std::chrono::seconds{1}));
+        },
+        End::crash);
+    if (loses_directory) remove_log_directory();
+    if (!loses_directory) disk_.erase(segment(0));
+    expect_damage(loses_directory ? DamageKind::directory_missing : DamageKind::end_missing, 0, 3);
+  }
+}
+
+TEST_F(DamageTest, StartListsTheLogsThatItHasRecovered) {
+  with_log([](Log& log) { ASSERT_TRUE(append(log, {.records = 2}).has_value()); }, End::crash);
+  with_log([](Log&) {}, End::crash);
+  remove_log_directory();
+  expect_damage(DamageKind::directory_missing, 0, 2);
+}
+
+TEST_F(DamageTest, RemovedEmptyLogIsNotMissed) {
+  config_.file_delete_delay_ms = 0;
+  boot(
+      [&](LogManager& manager) {
+        ASSERT_TRUE(manager.create_log(orders, orders_id).has_value());
+        manager.checkpoint();
+        ASSERT_TRUE(manager.remove_log(orders).has_value());
+        world_->sleep_until(runtime::deadline_in(*world_, std::chrono::seconds{1}));
+        EXPECT_TRUE(disk_.directory("/d1")->directories.empty());
+      },
+      End::crash);
+  expect_no_damage();
+}
+
 TEST_F(DamageTest, FindingSurvivesAPowerCutAtEveryDiskCall) {
   bool completed = false;
   for (std::uint64_t cut = 0; !completed && !HasFailure(); ++cut) {

@@ -86,9 +86,17 @@ void list_damage(Log& log, const Damage& damage) {
   (void)dir.store_damage(Shortage::keeps_old);
 }
 
-void check_tail_gap(Log& log) {
-  const auto gap = log.state().dir->take_tail_gap(log.partition());
-  if (gap && !log.config().cleanup_compact && gap->to == log.log_end_offset()) list_damage(log, *gap);
+std::optional<Offset> check_tail_gap(Log& log) {
+  LogDir& dir = *log.state().dir;
+  const auto gap = dir.take_tail_gap(log.partition());
+  if (!gap || gap->to != log.log_end_offset()) return std::nullopt;
+  if (!log.config().cleanup_compact) {
+    list_damage(log, *gap);
+    return std::nullopt;
+  }
+  // The checkpoints show that the log did reach these offsets.
+  const Offset confirmed = std::max({gap->from, log.high_watermark(), dir.cleaned_end(log.partition()).value_or(Offset{0})});
+  return confirmed < gap->to ? std::optional{confirmed} : std::nullopt;
 }
 
 void report_damage(const Log& log, std::string_view remedy) { log.state().dir->report_damage(log.partition(), remedy); }

@@ -224,8 +224,10 @@ void PartitionTable::put(Topic& held, const TopicImage& topic, std::size_t index
   if (partition == nullptr && ours) {
     partition = opened(topic, index, age);
     partition->configure(held.config);
-    if (partition->online()) log::check_tail_gap(partition->log());
+    const auto in_doubt = partition->online() ? log::check_tail_gap(partition->log()) : std::nullopt;
+    if (in_doubt) doubtful_tails_[partition->name()] = {.topic_id = topic.id, .from = *in_doubt};
   }
+  if (ours && !doubtful_tails_.empty()) partition = drop_doubtful_tail(held, topic, index, std::move(partition));
   if (ours && !replacements_.empty()) begin_replacement(*partition, topic, index);
   if (ours && !partition->directory().is_zero() && log::damage_of(partition->log())) {
     partition = handle_damage(held, topic, index, std::move(partition));
@@ -260,6 +262,22 @@ PartitionRef PartitionTable::handle_damage(const Topic& held, const TopicImage& 
   partition->remove();
   if (action == DamageAction::replace && !logs_.set_aside_for_repair(partition->name())) return partition;
   partition = opened(topic, index, log::PartitionAge::made_now);
+  partition->configure(held.config);
+  return partition;
+}
+
+// The batches are fetched again, once the partition has a leader and does not depend on this replica.
+PartitionRef PartitionTable::drop_doubtful_tail(const Topic& held, const TopicImage& topic, std::size_t index,
+                                                PartitionRef partition) {
+  const PartitionImage& state = topic.partitions[index];
+  if (state.leader == no_node) return partition;
+  const auto tail = doubtful_tails_.extract(partition->name());
+  if (!tail || tail.mapped().topic_id != topic.id || !partition->online() || log::damage_of(partition->log())) return partition;
+  if (state.in_sync_replicas.contains(setup_.self) || state.eligible_leader_replicas().contains(setup_.self)) return partition;
+  reached<"broker: a compacted log that ends after a gap fetches its end again">();
+  partition->remove();
+  (void)partition->log().truncate_to(tail.mapped().from);
+  partition = opened(topic, index, log::PartitionAge::known);
   partition->configure(held.config);
   return partition;
 }

@@ -98,6 +98,10 @@ class PartitionTable {
     log::Damage flaw;
     bool has_begun = false;  // the log is listed as damaged
   };
+  struct DoubtfulTail {  // see log::check_tail_gap
+    Uuid topic_id;
+    Offset from{0};
+  };
   struct NameHash {
     using is_transparent = void;
     std::size_t operator()(std::string_view name) const {
@@ -124,6 +128,7 @@ class PartitionTable {
   void configure_deferred();
   // The replica that takes the role: `partition`, whose log is damaged, or its replacement.
   PartitionRef handle_damage(const Topic& held, const raft::TopicImage& topic, std::size_t index, PartitionRef partition);
+  PartitionRef drop_doubtful_tail(const Topic& held, const raft::TopicImage& topic, std::size_t index, PartitionRef partition);
   void begin_replacement(Partition& partition, const raft::TopicImage& topic, std::size_t index);
   PartitionRef opened(const raft::TopicImage& topic, std::size_t index, log::PartitionAge age);
 
@@ -139,6 +144,7 @@ class PartitionTable {
   std::map<std::string, TopicRef, std::less<>> ordered_;
   std::set<log::TopicPartition> damaged_leaders_;
   std::map<log::TopicPartition, Replacement> replacements_;
+  std::map<log::TopicPartition, DoubtfulTail> doubtful_tails_;
   std::vector<TopicRef> deferred_;    // their partitions get the new settings once they have their new roles
   bool role_update_charged_ = false;  // for the change that is being applied
 };

@@ -424,9 +424,9 @@ void ServerObserver::role_applied(const broker::Partition& partition) {
 }
 
 void ServerObserver::removing(const broker::Partition& partition) {
+  if (PartitionMonitor* const monitor = cluster_.find(partition_key_of(partition))) monitor->removed(id_);
   const auto found = tracked_.find(&partition);
   if (found == tracked_.end()) return;
-  found->second.monitor.removed(id_);
   by_name_.erase(log::directory_name(partition.name()));
   tracked_.erase(found);
 }

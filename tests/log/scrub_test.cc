@@ -402,6 +402,19 @@ TEST_F(ScrubTest, GapAtTheEndIsFoundAfterAStopThatPrecedesItsCheck) {
   });
 }
 
+TEST_F(ScrubTest, GapAtTheEndOfACompactedLogIsInDoubtUnlessACheckpointConfirmsIt) {
+  config_.cleanup_compact = true;
+  with_log(fill, End::crash);
+  disk_.file(segment(12))->cached[(2 * batch_bytes_) + 7] ^= 1U;
+  with_log([](Log& log) {
+    EXPECT_EQ(check_tail_gap(log), Offset{16});
+    EXPECT_EQ(damage_of(log), std::nullopt);
+    EXPECT_EQ(log.update_high_watermark(log.log_end_offset()), Offset{19});
+  });
+  disk_.erase(dirs_.front() + "/" + std::string{clean_shutdown_name});
+  with_log([](Log& log) { EXPECT_EQ(check_tail_gap(log), std::nullopt); });
+}
+
 TEST_F(ScrubTest, TruncationAfterACorruptBaseOffsetKeepsTheBatchForItsRepair) {
   for (const std::int64_t batch : {1, 0}) {
     disk_ = {};

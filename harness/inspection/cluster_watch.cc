@@ -86,6 +86,9 @@ void ClusterWatch::event(const runtime::ProductEvent& event) {
     case EventName::high_watermark_moved: return high_watermark_moved(event);
     case EventName::log_removed: return high_watermarks(event).removed(event.node, event.text("partition").value_or(""));
     case EventName::log_truncated: return log_truncated(event);
+    case EventName::log_recovered:
+      if (event.text("partition") != raft::metadata_log_name) return;
+      return checks_.never_truncated->recovered(event.node_name, offset(event, "end"));
     case EventName::leader_elected:
       note_leader(run_.checks.history(), *checks_.high_watermarks, event);
       if (is_unclean_beside_old_leader(run_, event)) {

@@ -180,6 +180,15 @@ TEST_F(ClusterChecksTest, WhoIsInSyncHasEverythingBelowTheHighWatermark) {
 
 // ---- committed_never_truncated ----
 
+TEST_F(ClusterChecksTest, LogThatRecoveredShortMayMoveForwardButNotBack) {
+  checks.never_truncated->replayed("a", Offset{40});
+  checks.never_truncated->recovered("a", Offset{29});
+  checks.never_truncated->truncated("a", Offset{38}, now);
+  EXPECT_THAT(broken(), ElementsAre());
+  checks.never_truncated->truncated("a", Offset{28}, now);
+  EXPECT_THAT(broken(), ElementsAre("committed_never_truncated"));
+}
+
 TEST_F(ClusterChecksTest, OnlyWhatWasNotReplayedMayBeCutOffAMetadataLog) {
   checks.never_truncated->replayed("a", Offset{10});
   checks.never_truncated->replayed("b", Offset{12});

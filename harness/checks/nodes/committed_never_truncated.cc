@@ -21,6 +21,11 @@ void CommittedNeverTruncated::truncated(std::string_view node, Offset end, Insta
                            known->second));
 }
 
+void CommittedNeverTruncated::recovered(std::string_view node, Offset end) {
+  const auto known = committed_.find(node);
+  if (known != committed_.end() && end < known->second) known->second = end;
+}
+
 void CommittedNeverTruncated::forget(std::string_view node) {
   if (const auto known = committed_.find(node); known != committed_.end()) committed_.erase(known);
 }

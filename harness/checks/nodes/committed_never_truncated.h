@@ -19,6 +19,8 @@ class CommittedNeverTruncated final : public Check {
   void replayed(std::string_view node, Offset end);
   // The log of `node` now ends at `end`.
   void truncated(std::string_view node, Offset end, Instant at);
+  // A start has recovered the log up to `end`. A leader may have replayed records that only its followers had flushed.
+  void recovered(std::string_view node, Offset end);
   // What the node had stored was destroyed by a fault.
   void forget(std::string_view node);
   void forget_all() { committed_.clear(); }

@@ -96,6 +96,8 @@ class Atlas {
   void damaged_at(NodeId server, StoredDamage damage, Offset committed, Instant now);
   // A replica of the log has been compacted below `end`, so its batches there may differ from the other replicas'.
   void compacted(std::string_view log, Offset end);
+  // The server's replica of the log starts at `start`.
+  void log_starts_at(NodeId server, std::string_view log, Offset start);
   // A new process of the server starts.
   void launched(NodeId server);
   // The server has found its replica damaged. If it is the elected leader, it may take the partition offline without `leads`.

@@ -75,6 +75,24 @@ std::string_view Atlas::harm_if_served(const DamagedLog& log) const {
   return "in ZooKeeper mode, a replica served a corrupt batch, and compaction may have changed the other replicas' copies";
 }
 
+// Adjacent corrupt batches are repaired as one range, and no peer serves a batch below the log start. In KRaft mode, the broker
+// then replaces the whole replica.
+void Atlas::log_starts_at(NodeId server, std::string_view log, Offset start) {
+  if (plan_.ensemble == 0) return;
+  const auto is_corrupt = [&](const DamagedLog& one) {
+    return one.server == server && one.damage.log == log && one.partition && one.damage.batch_end != no_offset &&
+           one.is_on_disk();
+  };
+  for (const DamagedLog& first : damaged_logs_) {
+    if (!is_corrupt(first) || first.damage.batch_start > start || first.damage.batch_end <= start) continue;
+    const auto precedes = [&](const DamagedLog& one) {
+      return is_corrupt(one) && one.damage.batch_end == first.damage.batch_start;
+    };
+    if (std::ranges::none_of(damaged_logs_, precedes)) continue;
+    give_up_repair(first, "in ZooKeeper mode, a corrupt range begins below the log start, where no peer serves it");
+  }
+}
+
 void Atlas::launched(NodeId server) {
   starting_.insert(server);
   for (DamagedLog& log : damaged_logs_) {

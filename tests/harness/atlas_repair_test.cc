@@ -59,5 +59,22 @@ TEST_F(AtlasRepairTest, ReplicaThatWasInSyncWithOthersIsRepaired) {
   EXPECT_FALSE(atlas.lost_partitions().contains(id));
 }
 
+TEST_F(AtlasRepairTest, OnlyZooKeeperModeCannotRepairARangeThatBeginsBelowTheLogStart) {
+  for (const int start : {0, 3}) {
+    const StoredDamage batch{
+        .log = "orders-0", .batch_end = Offset{start + 3}, .is_on_disk = [] { return true; }, .batch_start = Offset{start}};
+    atlas.damaged_at(NodeId{3}, batch, Offset{10}, at(1));
+  }
+  atlas.log_starts_at(NodeId{3}, "orders-0", Offset{4});
+  EXPECT_TRUE(atlas.beyond_repair().empty());
+  plan.ensemble = 1;
+  atlas.log_starts_at(NodeId{3}, "orders-0", Offset{2});
+  atlas.log_starts_at(NodeId{3}, "orders-0", Offset{6});
+  atlas.log_starts_at(NodeId{2}, "orders-0", Offset{4});
+  EXPECT_TRUE(atlas.beyond_repair().empty());
+  atlas.log_starts_at(NodeId{3}, "orders-0", Offset{4});
+  EXPECT_TRUE(atlas.beyond_repair().contains("orders-0"));
+}
+
 }  // namespace
 }  // namespace squall::scenarios

@@ -70,8 +70,8 @@ class RetiredLogs {
 // Lists the log as damaged, and reports it. May wait.
 void list_damage(Log& log, const Damage& damage);
 // Call once the log has its topic's configuration. Lists a gap before its last batch as damage, unless compaction explains it.
-// May wait if it does. A compacted log may have copied the gap from its leader, or have a corrupt base offset there. Returns the
-// offset from which its batches are in doubt.
+// May wait if it does. A compacted log may have copied the gap from its leader, or have a corrupt base offset there. Returns
+// the offset from which its batches are in doubt.
 std::optional<Offset> check_tail_gap(Log& log);
 // Emits `log-damaged` for a log that has damage.
 void report_damage(const Log& log, std::string_view remedy);

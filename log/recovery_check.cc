@@ -230,7 +230,8 @@ std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, Recov
       // These files explain to the next start why there is no segment, so they stay until the new one is durable.
       if (!has_segment) {
         log.dir->delete_later({log.path + "/" + entry.name}, 0);
-      } else if (auto removed = remove(log, entry.name); !removed) return std::unexpected(removed.error());
+      } else if (auto removed = remove(log, entry.name); !removed)
+        return std::unexpected(removed.error());
     } else if (ends_with_any(entry.name, {cleaned_suffix, temporary_suffix})) {
       report.note(RecoveryCase::unfinished_file);
       if (auto removed = remove(log, entry.name); !removed) return std::unexpected(removed.error());

@@ -19,7 +19,7 @@ class DirectoryVerifier {
  public:
   DirectoryVerifier(runtime::World& world, VerifyReport& report) : world_{world}, report_{report} {}
 
-  void verify(const std::string& dir) {
+  void verify(const std::string& dir, const ReviseRecoveryPoints& revise) {
     const auto entries = world_.list(dir);
     if (!entries) return report_.add_unreadable(dir, entries.error());
     const auto has = [&](std::string_view name) {
@@ -36,7 +36,8 @@ class DirectoryVerifier {
     }
     check_identity(dir);
     check_damage_list(dir);
-    const OffsetCheckpoint flushed = checkpoint(dir, recovery_point_checkpoint_name);
+    OffsetCheckpoint flushed = checkpoint(dir, recovery_point_checkpoint_name);
+    if (revise) revise(dir, flushed);
     const OffsetCheckpoint starts = checkpoint(dir, log_start_checkpoint_name);
     const OffsetCheckpoint cleaned = checkpoint(dir, cleaner_checkpoint_name);
     const OffsetCheckpoint committed = checkpoint(dir, high_watermark_checkpoint_name);
@@ -176,9 +177,10 @@ std::size_t VerifyReport::count(VerifyFinding::Severity severity) const {
   return static_cast<std::size_t>(std::ranges::count(findings, severity, &VerifyFinding::severity));
 }
 
-void verify_log_dirs(runtime::World& world, std::span<const std::string> dirs, VerifyReport& report) {
+void verify_log_dirs(runtime::World& world, std::span<const std::string> dirs, VerifyReport& report,
+                     const ReviseRecoveryPoints& revise) {
   DirectoryVerifier verifier{world, report};
-  for (const std::string& dir : dirs) verifier.verify(dir);
+  for (const std::string& dir : dirs) verifier.verify(dir, revise);
   verifier.compare_recovery_points();
 }
 

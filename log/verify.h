@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "base/types.h"
+#include "log/checkpoint_text.h"
 #include "runtime/world.h"
 
 namespace squall::log {
@@ -51,8 +53,11 @@ struct CheckpointedLog {
 
 // Returns the log end offset, if the log could be read. May wait.
 std::optional<Offset> verify_log(runtime::World& world, const CheckpointedLog& log, VerifyReport& report);
+// Corrects a directory's recovery points from other evidence. It is called while the directory is locked, and may wait.
+using ReviseRecoveryPoints = std::function<void(const std::string& dir, OffsetCheckpoint& points)>;
 // May wait.
-void verify_log_dirs(runtime::World& world, std::span<const std::string> dirs, VerifyReport& report);
+void verify_log_dirs(runtime::World& world, std::span<const std::string> dirs, VerifyReport& report,
+                     const ReviseRecoveryPoints& revise = {});
 
 inline constexpr std::string_view replace_log_remedy =
     "if another replica is complete, move this partition's directory out of the log directory and start the node, which "

@@ -10,6 +10,7 @@
 #include "log/files.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/quorum_state.h"
+#include "raft/shell/flushed_offset.h"
 #include "raft/shell/format.h"
 #include "raft/shell/snapshot_file.h"
 
@@ -72,6 +73,39 @@ void verify_metadata_files(runtime::World& world, const std::string& log_dir, Ve
   if (!state) add_metadata_finding(report, "bad-quorum-state", path, state.error());
 }
 
+// A voter may have acknowledged its log up to `flushed-offset`, so a flaw below that is no torn write.
+void apply_flushed_offset(runtime::World& world, const std::string& log_dir, log::OffsetCheckpoint& points,
+                          VerifyReport& report) {
+  const std::string dir = raft::metadata_log_path(log_dir);
+  const auto entries = world.list(dir);
+  if (!entries) return;
+  const std::string path = dir + "/" + std::string{raft::flushed_offset_name};
+  const auto bytes = log::read_file(world, path);
+  if (!bytes) return report.add_unreadable(path, bytes.error());
+  const std::optional<ByteBuffer>& content = *bytes;
+  if (!content) return;
+  const auto flushed = raft::parse_flushed_offset(*content);
+  if (!flushed) {
+    report.findings.push_back(
+        {.problem = "bad-checkpoint", .path = path, .remedy = "delete this file; the node creates it again"});
+    return;
+  }
+  const log::TopicPartition name{std::string{raft::metadata_topic_name}, PartitionIndex{0}};
+  const auto election = log::read_file(world, dir + "/" + std::string{raft::quorum_state_name}).value_or(std::nullopt);
+  const auto state = raft::parse_quorum_state(election ? as_text(*election) : "");
+  if (state && !state->is_marked) {
+    points.erase(name);  // Kafka has run here since, and updates neither
+    return;
+  }
+  const auto replaces_log = [&](const runtime::DirectoryEntry& entry) {
+    return raft::parse_snapshot_file_name(entry.name) >= flushed ||
+           raft::parse_snapshot_file_name(entry.name, raft::install_suffix) >= flushed;
+  };
+  if (std::ranges::any_of(*entries, replaces_log)) return;
+  Offset& point = points.try_emplace(name, flushed->offset).first->second;
+  point = std::max(point, flushed->offset);
+}
+
 std::string_view severity_name(VerifySeverity severity) {
   if (severity == VerifySeverity::note) return "note";
   return severity == VerifySeverity::error ? "error" : "unreadable";
@@ -100,7 +134,9 @@ VerifyReport verify_node(runtime::World& world, const BrokerConfig& config) {
   std::vector<std::string> dirs = config.is_broker ? config.log_dirs : std::vector<std::string>{};
   if (std::ranges::find(dirs, config.metadata_log_dir) == dirs.end()) dirs.push_back(config.metadata_log_dir);
   VerifyReport report;
-  log::verify_log_dirs(world, dirs, report);
+  log::verify_log_dirs(world, dirs, report, [&](const std::string& dir, log::OffsetCheckpoint& points) {
+    if (dir == config.metadata_log_dir) apply_flushed_offset(world, dir, points, report);
+  });
   const std::string metadata = raft::metadata_log_path(config.metadata_log_dir);
   bool is_in_use = false;
   for (VerifyFinding& finding : report.findings) {

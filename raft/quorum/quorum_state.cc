@@ -12,6 +12,7 @@ namespace squall::raft {
 namespace {
 
 constexpr const char* not_quorum_state = "not a valid quorum-state JSON object";
+constexpr std::string_view squall_mark_key = "squall";
 
 // Every version of the file is an object of integers, strings, null, and arrays of such objects.
 std::expected<void, std::string> check_shape(JsonView object) {
@@ -80,6 +81,11 @@ std::string encode_quorum_state(const ElectionState& election, std::int16_t kraf
       .dump();
 }
 
+std::string mark_quorum_state(std::string text) {
+  text.insert(text.rfind('}'), fmt::format(R"(,"{}":1)", squall_mark_key));
+  return text;
+}
+
 std::expected<QuorumStateFile, std::string> parse_quorum_state(std::string_view text) {
   const auto object = Json::parse(text, {.depth_max = 3, .integers_only = true, .replace_invalid_utf8 = true});
   if (!object) return std::unexpected{not_quorum_state};
@@ -95,6 +101,7 @@ std::expected<QuorumStateFile, std::string> parse_quorum_state(std::string_view 
   if (!voted) return std::unexpected{voted.error()};
   QuorumStateFile file{.election = {.epoch = LeaderEpoch{*epoch}, .leader = NodeId{*leader}, .voted = {NodeId{*voted}, {}}},
                        .data_version = static_cast<std::int16_t>(*version)};
+  file.is_marked = JsonView{*object}[squall_mark_key].exists();
   const auto rest = file.data_version == 0 ? read_voters(*object, file) : read_directory(*object, file);
   if (!rest) return std::unexpected{rest.error()};
   return file;

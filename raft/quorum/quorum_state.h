@@ -18,12 +18,15 @@ struct QuorumStateFile {
   ElectionState election{};
   std::int16_t data_version = 0;
   std::vector<NodeId> voters{};  // version 0 alone
+  bool is_marked = false;        // see `mark_quorum_state`
   bool operator==(const QuorumStateFile&) const = default;
 };
 
 // Version 0 under static voters, which it lists, and which have no directory ids; version 1 after.
 [[nodiscard]] std::string encode_quorum_state(const ElectionState& election, std::int16_t kraft_version,
                                               const VoterSet& voters);
+// Adds a key that Kafka and earlier releases ignore, and drop when they write the file. `text` must parse.
+[[nodiscard]] std::string mark_quorum_state(std::string text);
 // Or what is wrong, in words for an operator. Keys that are not known are passed over; a key that is there twice, that is
 // missing, or whose value cannot be, is an error: half a file is no vote.
 [[nodiscard]] std::expected<QuorumStateFile, std::string> parse_quorum_state(std::string_view text);

@@ -29,7 +29,9 @@ std::array<std::uint8_t, slot_bytes> encode_slot(std::uint64_t sequence, OffsetA
   return slot;
 }
 
-std::optional<OffsetAndEpoch> decode_newest_slot(ByteView bytes) {
+}  // namespace
+
+std::optional<OffsetAndEpoch> parse_flushed_offset(ByteView bytes) {
   std::optional<OffsetAndEpoch> newest;
   std::uint64_t newest_sequence = 0;
   for (const std::size_t position : {std::size_t{0}, slot_distance}) {
@@ -44,15 +46,13 @@ std::optional<OffsetAndEpoch> decode_newest_slot(ByteView bytes) {
   return newest;
 }
 
-}  // namespace
-
 MetadataLogResult<FlushedOffset> FlushedOffset::read(runtime::World& world, const std::string& dir) {
   FlushedOffset flushed{world, dir + "/" + std::string{flushed_offset_name}};
   const auto bytes = log::read_file(world, flushed.path_);
   if (!bytes) return std::unexpected(disk_failure(flushed.path_, "read", bytes.error()));
   const std::optional<ByteBuffer>& content = *bytes;
   if (!content) return flushed;
-  flushed.value_ = decode_newest_slot(*content);
+  flushed.value_ = parse_flushed_offset(*content);
   if (!flushed.value_) {
     world.emit(runtime::EventName::checkpoint_ignored, {{"partition", metadata_log_name}, {"file", flushed_offset_name}});
   }
@@ -89,13 +89,18 @@ MetadataLogResult<void> FlushedOffset::raise_to(OffsetAndEpoch end) {
 
 MetadataLogResult<void> FlushedOffset::lower_to(OffsetAndEpoch end) {
   if (!value_ || (file_ != nullptr && *value_ <= end)) return {};
-  auto written = write(std::min(end, *value_));
-  if (!written && written.error() == runtime::IoError::no_space) {
-    value_.reset();
-    written = log::remove_if_exists(*world_, path_);
-    if (written) written = world_->sync_dir(log::parent_of(path_));
-  }
+  const auto written = write(std::min(end, *value_));
+  if (!written && written.error() == runtime::IoError::no_space) return discard();
   if (!written) return std::unexpected(disk_failure(path_, "write", written.error()));
+  return {};
+}
+
+MetadataLogResult<void> FlushedOffset::discard() {
+  value_.reset();
+  file_ = nullptr;
+  auto removed = log::remove_if_exists(*world_, path_);
+  if (removed) removed = world_->sync_dir(log::parent_of(path_));
+  if (!removed) return std::unexpected(disk_failure(path_, "remove", removed.error()));
   return {};
 }
 

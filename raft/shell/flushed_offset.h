@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/bytes.h"
 #include "raft/quorum/types.h"
 #include "raft/shell/snapshot_file.h"
 #include "runtime/world.h"
@@ -21,6 +22,9 @@
 namespace squall::raft {
 
 inline constexpr std::string_view flushed_offset_name = "flushed-offset";
+
+// Empty if the file has no valid slot.
+[[nodiscard]] std::optional<OffsetAndEpoch> parse_flushed_offset(ByteView bytes);
 
 class FlushedOffset {
  public:
@@ -33,6 +37,8 @@ class FlushedOffset {
   MetadataLogResult<void> raise_to(OffsetAndEpoch end);
   // The log is about to be truncated to `end`. On a full disk the file is removed instead.
   MetadataLogResult<void> lower_to(OffsetAndEpoch end);
+  // Removes the file durably.
+  MetadataLogResult<void> discard();
 
  private:
   FlushedOffset(runtime::World& world, std::string path) : world_{&world}, path_{std::move(path)} {}

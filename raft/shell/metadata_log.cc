@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "log/batch_scanner.h"
+#include "log/damage.h"
 #include "log/files.h"
 #include "protocol/framing.h"
 #include "protocol/record_batch.h"
@@ -37,6 +38,21 @@ MetadataLogResult<log::FileRange> whole_batches(log::FileRange range, std::uint6
   range.bytes = end - range.position;
   if (range.bytes == 0) return std::unexpected(log_failure(dir, "read", log::LogError::corrupt_message));
   return range;
+}
+
+// Kafka or an earlier release has run here, and may have truncated the log without lowering `flushed-offset`. Kafka does not
+// update the recovery point either. The mark comes last, so that a crash repeats these steps.
+MetadataLogResult<void> take_over_directory(runtime::World& world, log::Log& log, FlushedOffset& flushed,
+                                            const std::string& dir, std::string quorum_state) {
+  if (flushed.value()) {
+    if (const auto damage = log::damage_of(log); damage && damage->kind == log::DamageKind::end_missing)
+      log::forget_damage(log);
+    if (auto discarded = flushed.discard(); !discarded) return discarded;
+  }
+  const std::string path = dir + "/" + std::string{quorum_state_name};
+  const auto written = log::write_file_atomically(world, path, as_bytes(mark_quorum_state(std::move(quorum_state))));
+  if (written || written.error() == runtime::IoError::no_space) return {};
+  return std::unexpected(disk_failure(path, "write", written.error()));
 }
 
 }  // namespace
@@ -83,6 +99,10 @@ MetadataLogResult<std::unique_ptr<MetadataLog>> MetadataLog::open(runtime::World
   if (!found) return std::unexpected(std::move(found.error()));
   auto flushed = FlushedOffset::read(world, options.dir);
   if (!flushed) return std::unexpected(std::move(flushed.error()));
+  if (!found->unmarked_quorum_state.empty()) {
+    auto taken = take_over_directory(world, *log, *flushed, options.dir, std::move(found->unmarked_quorum_state));
+    if (!taken) return std::unexpected(std::move(taken.error()));
+  }
   if (const auto acknowledged = flushed->value(); acknowledged && *acknowledged > found->restored.log.last()) {
     return std::unexpected(
         fmt::format("{}: the metadata log ends at offset {}, but this voter had synced it up to {} in epoch {}; restore the "
@@ -109,7 +129,7 @@ const std::string& MetadataLog::directory() const { return state_->options.dir; 
 
 MetadataLogResult<bool> MetadataLog::store(const ElectionState& election, std::int16_t kraft_version, const VoterSet& voters) {
   const std::string path = state_->options.dir + "/" + std::string{quorum_state_name};
-  const std::string text = encode_quorum_state(election, kraft_version, voters);
+  const std::string text = mark_quorum_state(encode_quorum_state(election, kraft_version, voters));
   const auto written = log::write_file_atomically(state_->world, path, as_bytes(text));
   if (!written && written.error() != runtime::IoError::no_space) {
     return std::unexpected(disk_failure(path, "write", written.error()));

@@ -33,7 +33,8 @@ std::string ids_of(std::vector<NodeId> ids) {
 
 // ---- quorum-state ----
 
-MetadataLogResult<std::optional<ElectionState>> read_election(runtime::World& world, const MetadataLogOptions& options) {
+MetadataLogResult<std::optional<ElectionState>> read_election(runtime::World& world, const MetadataLogOptions& options,
+                                                              std::string& unmarked) {
   const std::string path = options.dir + "/" + std::string{quorum_state_name};
   const auto bytes = log::read_file(world, path);
   if (!bytes) return std::unexpected(disk_failure(path, "read", bytes.error()));
@@ -53,6 +54,7 @@ MetadataLogResult<std::optional<ElectionState>> read_election(runtime::World& wo
           path, ids_of(file->voters), ids_of(configured), options.dir));
     }
   }
+  if (!file->is_marked) unmarked = as_text(**bytes);
   return file->election;
 }
 
@@ -292,7 +294,8 @@ MetadataLogResult<FoundOnDisk> restore(runtime::World& world, log::Log& log, con
     return std::unexpected(disk_failure(options.dir, "sync", synced.error()));
   }
   if (auto finished = finish_install(world, log, options.dir); !finished) return std::unexpected(std::move(finished.error()));
-  auto election = read_election(world, options);
+  std::string unmarked;
+  auto election = read_election(world, options, unmarked);
   if (!election) return std::unexpected(std::move(election.error()));
   bool is_repairing = false;
   auto read = read_snapshots(world, options.dir, is_repairing);
@@ -326,7 +329,8 @@ MetadataLogResult<FoundOnDisk> restore(runtime::World& world, log::Log& log, con
                    .voters = std::move(voters),
                    .committed = log.high_watermark(),
                    .is_repairing = is_repairing},
-      .snapshots = std::move(stored)};
+      .snapshots = std::move(stored),
+      .unmarked_quorum_state = std::move(unmarked)};
 }
 
 }  // namespace squall::raft

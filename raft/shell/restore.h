@@ -24,6 +24,7 @@ struct StoredSnapshot {
 struct FoundOnDisk {
   Restored restored;
   std::vector<StoredSnapshot> snapshots;  // by offset
+  std::string unmarked_quorum_state;      // the file's text, if Kafka or an earlier release wrote it last
 };
 
 // May wait. Removes what was left unfinished and finishes an install that was cut short.

@@ -4,6 +4,7 @@
 import json
 import re
 import shutil
+import struct
 import subprocess
 import unittest
 import urllib.request
@@ -31,6 +32,15 @@ def flip(path, position):
         byte = file.read(1)[0]
         file.seek(position)
         file.write(bytes([byte ^ 1]))
+
+
+def flushed_offset_file(offset, epoch):
+    slot, crc = struct.pack(">qqi", 1, offset, epoch), 0xFFFFFFFF
+    for byte in slot:
+        crc ^= byte
+        for _ in range(8):
+            crc = (crc >> 1) ^ (0x82F63B78 * (crc & 1))
+    return struct.pack(">I", crc ^ 0xFFFFFFFF) + slot
 
 
 def contents(directory):
@@ -67,6 +77,22 @@ class Verify(BrokerTest):
         self.assertEqual(self.verify("--data-dir", str(self.directory / "nowhere")).returncode, 4)
         self.assertFalse((self.directory / "nowhere").exists())
         self.assertEqual(self.verify("--nonsense").returncode, 2)
+
+    def test_flushed_offset_counts_until_kafka_has_run(self):
+        self.assertEqual(self.node.stop(), 0)
+        metadata = self.data / "__cluster_metadata-0"
+        state = json.loads((metadata / "quorum-state").read_text())
+        (metadata / "flushed-offset").write_bytes(flushed_offset_file(1, state["leaderEpoch"]))
+        self.assertEqual(self.findings(0), [])
+        flip(metadata / "flushed-offset", 10)
+        self.assertEqual(self.findings(1), [("error", "bad-checkpoint", "flushed-offset")])
+        (metadata / "flushed-offset").write_bytes(flushed_offset_file(100000, state["leaderEpoch"]))
+        self.assertEqual(self.findings(1), [("error", "end-missing", metadata.name)])
+        del state["squall"]
+        (metadata / "quorum-state").write_text(json.dumps(state))
+        self.assertEqual(self.findings(0), [])
+        self.assertEqual(self.node.start().stop(), 0)
+        self.assertEqual(self.findings(0), [])
 
     def test_each_kind_of_damage_is_named(self):
         self.assertEqual(self.node.stop(), 0)

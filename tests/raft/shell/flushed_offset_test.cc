@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "raft/quorum/quorum_state.h"
 #include "tests/raft/shell/metadata_fixture.h"
 
 namespace squall::raft {
@@ -78,6 +79,27 @@ TEST_F(FlushedOffsetTest, RaisedBaseOffsetOfTheLastBatchIsRefusedEvenIfASnapshot
   const std::string error = refusal();
   EXPECT_THAT(error, testing::HasSubstr("the last batches have corrupt offsets"));
   EXPECT_TRUE(reports_corruption(error));
+}
+
+// Kafka writes quorum-state at every start, and updates neither this file nor the recovery point.
+TEST_F(FlushedOffsetTest, TruncationIsNoLossOnlyIfKafkaHasRunSince) {
+  const std::string by_kafka = encode_quorum_state({.epoch = LeaderEpoch{2}}, static_voters_version, static_voters_);
+  const auto shorten_log = [&](std::size_t records) {
+    ByteBuffer bytes = disk_.file(path("00000000000000000000.log"))->cached;
+    bytes.resize(records * records_batch(0, 1).size());
+    disk_.put(path("00000000000000000000.log"), bytes);
+  };
+  acknowledge_and_crash(5);
+  disk_.put(path("quorum-state"), as_bytes(mark_quorum_state(by_kafka)));
+  shorten_log(3);
+  EXPECT_THAT(refusal(), testing::HasSubstr("had synced it up to 5"));
+
+  disk_.put(path("quorum-state"), as_bytes(by_kafka));
+  with_log([](MetadataLog& log) { EXPECT_TRUE(log.store_flushed_offset().has_value()); }, End::crash);
+  EXPECT_EQ(error_, std::nullopt);
+
+  shorten_log(2);
+  EXPECT_THAT(refusal(), testing::HasSubstr("had synced it up to 3"));
 }
 
 // Kafka and earlier releases do not update the file.

@@ -83,6 +83,8 @@ class Disk {
   FaultId rot_anywhere();
   FaultId phantom_writes(std::uint32_t count, std::string path_prefix = {});  // the next so many
   FaultId misdirect_writes(std::uint32_t count, std::string path_prefix = {});
+  // `listener` is called with the file's path at each phantom or misdirected write.
+  void on_lost_write(std::function<void(const std::string&)> listener) { on_lost_write_ = std::move(listener); }
   FaultId wipe();
   FaultId lose(const std::string& path);  // durably removes a file, or a directory with its files
   // Lifts everything but what is already damaged.
@@ -194,6 +196,7 @@ class Disk {
   std::uint32_t misdirected_ = 0;
   std::string phantom_prefix_;
   std::string misdirect_prefix_;
+  std::function<void(const std::string&)> on_lost_write_;
   FaultId stall_fault_ = 0;
   FaultId slow_fault_ = 0;
   FaultId limit_fault_ = 0;

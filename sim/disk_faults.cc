@@ -155,12 +155,14 @@ void Disk::damage_last_write(Inode& inode, const std::string& path, ByteView byt
   if (phantoms_ > 0 && path.starts_with(phantom_prefix_)) {
     --phantoms_;
     hit(phantom_fault_, path);
+    if (on_lost_write_) on_lost_write_(path);
     inode.image.plant_old_bytes_of_last_change();
     return;
   }
   if (misdirected_ == 0 || !path.starts_with(misdirect_prefix_)) return;
   --misdirected_;
   hit(misdirect_fault_, path);
+  if (on_lost_write_) on_lost_write_(path);
   inode.image.plant_old_bytes_of_last_change();
   const std::uint64_t sectors = inode.image.size() / sector_bytes;
   if (sectors < 2) return;

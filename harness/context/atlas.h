@@ -18,7 +18,8 @@
 //   wiped disk                    nothing
 // Bit rot in a batch, or a lost file: the replica is not clean until it is repaired. Everything stays guaranteed while a clean
 // replica is electable, unless the damaged one serves a batch that the scrubber cannot repair in time (atlas_damage.cc).
-// Other bit rot, phantom writes, …: no replica of the server is ever clean again. Once it leads or may serve consumers, nothing
+// A phantom or misdirected write in a log's directory damages that replica until it is replaced.
+// Corruption elsewhere: no replica of the server is ever clean again. Once it leads or may serve consumers, nothing
 // that is stored is guaranteed, but corruption must be detected, not served.
 //
 // Where unclean.leader.election.enable is set, an election of a replica out of sync may cost everything from its own high
@@ -120,6 +121,16 @@ class Atlas {
   [[nodiscard]] bool had_metadata_damage(NodeId server) const { return metadata_damaged_.contains(server); }
   // Whether the server's copy of the log in the directory named `log` may differ from the others.
   [[nodiscard]] bool has_damage(std::string_view log, NodeId server) const;
+  // The directory names of the logs that faults have damaged at a known place, once per fault, with their servers.
+  [[nodiscard]] const std::multiset<std::pair<std::string, NodeId>>& damaged_replicas() const { return damaged_replicas_; }
+  [[nodiscard]] int faults_on(NodeId server, std::string_view log) const;
+  // Whether the replica's files may be corrupt or incomplete now, by a fault or as a copy of a corrupt replica.
+  [[nodiscard]] bool is_unrepaired(NodeId server, std::string_view log) const;
+  // Whether a fault has ever damaged the replica, or an unknown place on its server.
+  [[nodiscard]] bool was_damaged(NodeId server, std::string_view log) const;
+  // The invariants have stopped, because the committed metadata is no longer known.
+  void invariants_lost_track() { have_invariants_lost_track_ = true; }
+  [[nodiscard]] bool have_invariants_lost_track() const { return have_invariants_lost_track_; }
   // The directory names of the logs that peers cannot repair. They may be offline until an operator accepts the loss.
   [[nodiscard]] const std::set<std::string, std::less<>>& beyond_repair() const { return beyond_repair_; }
   // Those of them that have a history.
@@ -199,6 +210,7 @@ class Atlas {
   const ClusterView* view_ = nullptr;
   bool controller_wiped_ = false;
   bool controller_corrupted_ = false;
+  bool have_invariants_lost_track_ = false;
   Instant slow_since_{};
   Instant slow_until_{};
   std::vector<std::optional<PartitionView>> last_seen_;  // by id, for when nobody is left to ask
@@ -215,6 +227,7 @@ class Atlas {
   std::set<NodeId> damaged_servers_;
   std::set<NodeId> unlocated_damage_;
   std::set<NodeId> metadata_damaged_;
+  std::multiset<std::pair<std::string, NodeId>> damaged_replicas_;
   std::set<NodeId> starting_;             // launched, and not serving yet
   std::vector<DamagedLog> damaged_logs_;  // until they are repaired
   std::map<std::string, Offset> compacted_ends_;

@@ -29,6 +29,7 @@ std::optional<Duration> Atlas::scrub_interval() const {
 
 void Atlas::damaged_at(NodeId server, StoredDamage damage, Offset committed, Instant now) {
   damaged_servers_.insert(server);
+  damaged_replicas_.emplace(damage.log, server);
   DamagedLog log{.server = server, .damage = std::move(damage)};
   // A start in progress may still truncate a corrupt batch. It may also have opened a removed file already, and keep using it.
   log.was_restarted = starting_.contains(server) && log.damage.kind != StoredDamage::Kind::removed;
@@ -48,6 +49,8 @@ void Atlas::damaged_at(NodeId server, StoredDamage damage, Offset committed, Ins
   const bool is_corrupt = log.damage.kind != StoredDamage::Kind::removed;
   if (log.damage.kind == StoredDamage::Kind::offset_or_epoch) {
     log.harm_if_served = "a replica served a corrupt base offset or leader epoch, which no CRC covers";
+  } else if (log.damage.kind == StoredDamage::Kind::lost_write) {
+    log.harm_if_served = "a replica served clients after a phantom or misdirected write to its files";
   } else if (is_corrupt && log.damage.batch_end > committed) {
     log.harm_if_served = "a leader's batch was corrupted before it was replicated";
   } else if (is_corrupt && !scrub_interval()) {
@@ -112,6 +115,25 @@ bool Atlas::has_damage(std::string_view log, NodeId server) const {
          std::ranges::any_of(damaged_logs_, [&](const DamagedLog& one) {
            return one.server == server && one.damage.log == log && one.is_on_disk();
          });
+}
+
+int Atlas::faults_on(NodeId server, std::string_view log) const {
+  return static_cast<int>(damaged_replicas_.count({std::string{log}, server}));
+}
+
+bool Atlas::was_damaged(NodeId server, std::string_view log) const {
+  return unlocated_damage_.contains(server) || faults_on(server, log) > 0;
+}
+
+bool Atlas::is_unrepaired(NodeId server, std::string_view log) const {
+  const auto is_this = [&](const DamagedLog& one) { return one.server == server && one.damage.log == log; };
+  if (unlocated_damage_.contains(server) || beyond_repair_.contains(log) || std::ranges::any_of(damaged_logs_, is_this))
+    return true;
+  const auto name = log::parse_directory_name(log);
+  if (unlocated_damage_.empty() || !name || log == raft::metadata_log_name) return false;
+  // The atlas does not know the replicas of a partition without a history.
+  return checks_.history().find(name->topic, name->partition.value()) == nullptr ||
+         damaged_.contains(checks_.history().partition_id(name->topic, name->partition.value()));
 }
 
 std::vector<std::pair<NodeId, StoredDamage>> Atlas::repairable_corruption() const {

@@ -56,6 +56,11 @@ Offset committed_end(RunContext& run, std::string_view log) {
 
 void note_stored_damage(RunContext& run, const ServerNode* server, const AppliedFault& fault) {
   if (server == nullptr) return run.checks.znodes_damaged();
+  if (fault.watch_damage && run.plan.is_cluster()) {
+    return fault.watch_damage([&run, id = server->plan->id](std::optional<StoredDamage> damage) {
+      damage ? run.atlas.damaged_at(id, *std::move(damage), Offset{0}, run.now()) : run.atlas.damaged(id);
+    });
+  }
   if (fault.damage.empty() || !run.plan.is_cluster()) return run.atlas.damaged(server->plan->id);
   for (const StoredDamage& damage : fault.damage) {
     run.atlas.damaged_at(server->plan->id, damage, committed_end(run, damage.log), run.now());

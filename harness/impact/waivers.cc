@@ -7,8 +7,10 @@
 
 #include "base/plural.h"
 #include "harness/checks/history/transaction_checks.h"
+#include "harness/checks/nodes/invariant_checks.h"
 #include "harness/context/context.h"
 #include "protocol/internal_topics.h"
+#include "raft/metadata/metadata_topic.h"
 
 namespace squall::scenarios {
 namespace {
@@ -150,6 +152,45 @@ void waive_for_servers(RunContext& run, std::vector<Waiver>& into) {
   if (!ensemble.checks.empty()) into.push_back(std::move(ensemble));
 }
 
+// The checks that read the servers' files, or that expect no errors.
+void waive_for_corruption(RunContext& run, std::vector<Waiver>& into) {
+  const Atlas& atlas = run.atlas;
+  const std::vector<std::string_view> log_checks{
+      "isr_has_committed", "logs_never_diverge",          "durability_claims_true",   "producer_state_matches_log",
+      "compaction_valid",  "transaction_decisions_valid", "high_watermark_monotonic", "compaction_progresses"};
+  std::set<std::string> replicas;
+  std::vector<std::string_view> metadata_copies;
+  std::vector<std::string_view> disks;
+  for (const ServerPlan& server : run.plan.servers) {
+    if (atlas.unlocated_damage().contains(server.id)) disks.emplace_back(server.name);
+    if (atlas.had_metadata_damage(server.id) && !server.is_controller) metadata_copies.emplace_back(server.name);
+    for (const auto& [log, id] : atlas.damaged_replicas()) {
+      if (id == server.id && log != raft::metadata_log_name) replicas.insert(fmt::format("{} on {}", log, server.name));
+    }
+  }
+  const auto waive = [&](std::vector<std::string_view> checks, const auto& subjects, std::string reason) {
+    if (!subjects.empty()) into.push_back({std::move(checks), fmt::format("{}", fmt::join(subjects, ", ")), std::move(reason)});
+  };
+  waive(log_checks, replicas, "a damaged replica is not checked until it is repaired");
+  waive(log_checks, atlas.beyond_repair(), "any replica may have copied a corrupt or incomplete log");
+  waive(log_checks, disks, "any file of the server may be corrupt");
+  waive({"metadata_state_committed", "durability_claims_true"}, metadata_copies, "its copy of the metadata log was damaged");
+  if (!atlas.damaged_servers().empty()) {
+    into.push_back({{"api_conforms", run.checks.service().responses->name()},
+                    "responses after the first corruption",
+                    "a damaged replica may cause storage errors and wrong results"});
+  }
+  if (!atlas.controller_corrupted() && !atlas.have_invariants_lost_track()) return;
+  Waiver all{.checks = {},
+             .subject = "the rest of the run",
+             .reason = atlas.controller_corrupted() ? "a controller's metadata may be corrupt"
+                                                    : "a wipe or the rollback of a migration may have lost committed metadata"};
+  for (const Check* check : run.checks.checks()) {
+    if (dynamic_cast<const Invariant*>(check) != nullptr) all.checks.push_back(check->name());
+  }
+  into.push_back(std::move(all));
+}
+
 void waive_time_bounds(RunContext& run, std::vector<Waiver>& into) {
   const ExpectSpec& expect = run.scenario.expect;
   const StaysAvailable& availability = run.checks.availability();
@@ -174,6 +215,7 @@ std::vector<Waiver> waivers_of(RunContext& run) {
   waive_for_tables(run, waivers);
   waive_for_transactions(run, waivers);
   waive_for_servers(run, waivers);
+  if (run.target.inspector() != nullptr) waive_for_corruption(run, waivers);
   waive_time_bounds(run, waivers);
   return waivers;
 }

@@ -161,7 +161,7 @@ void ClusterWatch::log_truncated(const runtime::ProductEvent& event) {
     const PartitionHistory* history = run_.checks.history().find(partition->topic, partition->partition.value());
     // The fault atlas knows only partitions with a history. On the admin clients' own topics, isr_has_committed decides.
     cut.excused_from = 0;
-    if (history != nullptr && !run_.atlas.damaged_servers().contains(server(event)->plan->id)) {
+    if (history != nullptr && !run_.atlas.was_damaged(server(event)->plan->id, name)) {
       cut.excused_from = history->excused_from();
       cut.excused_until = history->excused_until();
       // A log never ends in a gap, so the truncation of lost records also covers what compaction removed before them.

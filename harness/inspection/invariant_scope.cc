@@ -51,9 +51,15 @@ void start_invariant_checks(RunContext& run) {
     const bool is_known = history != nullptr && std::ranges::none_of(run.plan.faults, changes_retention);
     return is_known ? std::optional{Offset{history->deletable_below()}} : std::nullopt;
   };
+  const auto replica_damage = [&run](NodeId server, std::string_view log) {
+    return ReplicaDamage{.faults = run.atlas.faults_on(server, log), .is_unrepaired = run.atlas.is_unrepaired(server, log)};
+  };
   run.inspector->check_invariants(
       checks.invariants, {.suspended = suspended,
                           .disk_corrupted = [&run] { return !run.atlas.damaged_servers().empty(); },
+                          .replica_damage = replica_damage,
+                          .has_unlocated_damage = [&run](NodeId id) { return run.atlas.unlocated_damage().contains(id); },
+                          .lost_track = [&run] { run.atlas.invariants_lost_track(); },
                           .controller_wiped = [&run] { return run.atlas.controller_wiped(); },
                           .wipes = [&run](NodeId server) { return run.atlas.wipes(server); },
                           .is_overdue = is_overdue,

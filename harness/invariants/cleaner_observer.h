@@ -31,6 +31,8 @@ class CleanerObserver {
   void truncating(const std::string& path, Offset end);
   // A new process has recovered the log.
   void loaded(sim::Disk& disk, const std::string& path, Offset start, Offset end);
+  // A fault has damaged the log, so it cannot be compared with its earlier content.
+  void forget(const std::string& path) { logs_.erase(path); }
 
  private:
   struct ParsedSegment {

@@ -46,7 +46,7 @@ PartitionMonitor& ClusterState::monitor(raft::PartitionKey key, std::string_view
 void ClusterState::partition_committed(raft::PartitionKey key, std::string_view topic, const raft::PartitionImage& state,
                                        bool is_unclean) {
   PartitionMonitor* partition = is_unclean ? &monitor(key, topic) : find(key);
-  if (partition == nullptr || scope.disk_corrupted()) return;
+  if (partition == nullptr) return;
   update_rules();
   partition->committed(state, is_unclean);
 }

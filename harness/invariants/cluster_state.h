@@ -19,12 +19,17 @@ class ClusterState {
   ClusterState& operator=(const ClusterState&) = delete;
 
   [[nodiscard]] bool is_checked() const { return !has_lost_track_ && !scope.suspended(); }
-  // Whether the invariants of partitions and of the brokers' logs hold too.
-  [[nodiscard]] bool are_logs_checked() const { return is_checked() && !scope.disk_corrupted(); }
+  // Whether no fault has ever damaged the server's log with this directory name.
+  [[nodiscard]] bool is_undamaged(NodeId server, std::string_view log) const {
+    return !scope.disk_corrupted() || !scope.replica_damage(server, log).has_occurred();
+  }
   // Forgets the votes and the flushed records of a server whose disks were wiped.
   void wiped(NodeId server);
   // The committed metadata is no longer known, so nothing is checked from now on.
-  void lose_track() { has_lost_track_ = true; }
+  void lose_track() {
+    has_lost_track_ = true;
+    scope.lost_track();
+  }
 
   // Only a partition that has had records or an unclean election has a monitor. Null for the others.
   [[nodiscard]] PartitionMonitor* find(raft::PartitionKey key);

@@ -21,6 +21,8 @@ class LifecycleMonitor {
 
   // If the directory holds the metadata log, the process exits instead of reporting it.
   void directory_failed(bool holds_metadata);
+  // A start that finds a damaged log registers as after a crash.
+  void damage_found() { failed_at_start_ = failed_at_start_ || !has_registered_; }
   void sending(const protocol::BrokerRegistrationRequest& request);
   void sending(const protocol::BrokerHeartbeatRequest& request);
   // The process has written a clean-shutdown marker with this broker epoch.

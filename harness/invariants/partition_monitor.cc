@@ -39,6 +39,7 @@ void PartitionMonitor::stop_tracking_commits() { restart_from(LeaderEpoch{std::n
 
 void PartitionMonitor::require_prefix(NodeId node, std::string_view role, LogPrefix prefix, bool may_have_lost_it) {
   const Replica& member = replica(node);
+  if (member.is_unobserved) return;
   // A leader cannot detect divergence in records that it has deleted, so only the length of such a prefix is required.
   const bool is_past_deleted_prefix = prefix.offset <= log_start_max_ && prefix.offset <= member.log.end;
   if (member.log.has(prefix) || is_past_deleted_prefix || (may_have_lost_it && member.once_had(prefix))) {
@@ -75,6 +76,7 @@ void PartitionMonitor::loaded(NodeId node, LogShape log) {
   if (!log.has(opened.log.whole())) opened.lost.push_back(std::move(opened.log));
   opened.flushed = Offset{0};
   opened.leads = no_epoch;
+  opened.is_unobserved = false;
   truncated(node, std::move(log));
 }
 
@@ -135,7 +137,7 @@ void PartitionMonitor::follower_appended(NodeId node, const BatchHeader& batch, 
   const LeaderEpoch tail = batch.base > log.end ? no_epoch : log.whole().epoch;
   log.append(batch);
   const EpochHistory* history = history_of(batch.epoch);
-  if (history == nullptr) return;
+  if (history == nullptr || unobserved_epochs_.contains(batch.epoch)) return;
   const auto& batches = history->batches;
   const auto original = batches.back().base == batch.base
                             ? batches.end() - 1
@@ -174,6 +176,23 @@ void PartitionMonitor::truncating(NodeId node, LeaderEpoch epoch, Offset end) {
 void PartitionMonitor::truncated(NodeId node, LogShape log) {
   log_start_max_ = std::max(log_start_max_, log.start);
   replica(node).log = std::move(log);
+}
+
+// ---- damaged replicas ----
+
+void PartitionMonitor::unobserved(NodeId node, Offset log_start) {
+  removed(node);
+  replica(node).is_unobserved = true;
+  log_start_max_ = std::max(log_start_max_, log_start);
+}
+
+void PartitionMonitor::unobserved_leader(const LeaderView& leader, Offset high_watermark) {
+  check_view(leader);
+  high_watermark_max_ = std::max(high_watermark_max_, high_watermark);
+  unobserved_epochs_.insert(leader.epoch);
+  // Without ELR, the last ISR member leads even if it has lost unflushed records.
+  if (!rules_.excludes_unclean_restarts && leader.in_sync.size() == 1 && leader.epoch > committed_in_)
+    restart_from(leader.epoch);
 }
 
 // ---- decisions ----

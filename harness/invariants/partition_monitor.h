@@ -8,6 +8,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -68,6 +69,12 @@ class PartitionMonitor {
   void truncating(NodeId node, LeaderEpoch epoch, Offset end);
   void truncated(NodeId node, LogShape log);
 
+  // ---- damaged replicas ----
+  // The replica's files cannot be trusted, so nothing is required of it until it is `loaded` again.
+  void unobserved(NodeId node, Offset log_start);
+  void unobserved_leader(const LeaderView& leader, Offset high_watermark);
+  [[nodiscard]] Offset high_watermark_max() const { return high_watermark_max_; }
+
   // ---- decisions ----
   void leads(const LeaderView& leader, Offset high_watermark);
   void follows(NodeId node, LeaderEpoch epoch, Offset high_watermark);
@@ -84,6 +91,7 @@ class PartitionMonitor {
     std::vector<LogShape> lost{};  // its logs before the restarts that shortened them
     Offset flushed{0};
     LeaderEpoch leads = no_epoch;
+    bool is_unobserved = false;
 
     [[nodiscard]] bool once_had(LogPrefix prefix) const;
   };
@@ -115,6 +123,7 @@ class PartitionMonitor {
   raft::PartitionImage state_;  // has no replicas until the controller has committed something
   std::vector<Replica> replicas_;
   std::vector<EpochHistory> epochs_;
+  std::set<LeaderEpoch> unobserved_epochs_;  // their history lacks batches
   LogPrefix committed_{no_epoch, Offset{0}};
   LeaderEpoch committed_in_ = no_epoch;  // the epoch of the leader that committed it
   LeaderEpoch tracked_from_{0};          // the commits of earlier leaders may be lost

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/quorum.h"
 #include "raft/quorum/quorum_state.h"
 #include "raft/shell/snapshot_file.h"
@@ -11,8 +12,8 @@ namespace squall::scenarios {
 
 // A fiber of a process that has just died may still run until its next wait.
 bool QuorumObserver::is_checked() const {
-  return process_ && process_->is_started && machine_.state() == sim::NodeState::running &&
-         (process_->may_vote ? cluster_.is_checked() : cluster_.are_logs_checked());
+  return process_ && process_->is_started && machine_.state() == sim::NodeState::running && cluster_.is_checked() &&
+         cluster_.is_undamaged(id_, raft::metadata_log_name);
 }
 
 void QuorumObserver::process_started(std::string log_path, Duration session_timeout) {

@@ -16,7 +16,7 @@ namespace squall::scenarios {
 
 class QuorumObserver final : public raft::MetadataObserver {
  public:
-  QuorumObserver(ClusterState& cluster, sim::Node& machine) : cluster_{cluster}, machine_{machine} {}
+  QuorumObserver(ClusterState& cluster, sim::Node& machine, NodeId id) : cluster_{cluster}, machine_{machine}, id_{id} {}
   virtual ~QuorumObserver() = default;
   QuorumObserver(const QuorumObserver&) = delete;
   QuorumObserver& operator=(const QuorumObserver&) = delete;
@@ -98,6 +98,7 @@ class QuorumObserver final : public raft::MetadataObserver {
 
   ClusterState& cluster_;
   sim::Node& machine_;
+  NodeId id_;
   StorageClaims claims_{cluster_.checks, machine_.name()};
   std::optional<Process> process_;
   // The promises that this node has made to others. They must survive its restarts.

@@ -8,6 +8,7 @@
 #include "harness/invariants/producer_state_rules.h"
 #include "harness/invariants/retention_rules.h"
 #include "log/checkpoint_text.h"
+#include "log/damage.h"
 #include "log/files.h"
 #include "log/log_dir.h"
 #include "protocol/internal_topics.h"
@@ -45,8 +46,10 @@ std::vector<std::uint64_t> record_digests_of(ByteView batch) {
 
 // A fiber of a process that has just died may still run until its next wait.
 bool ServerObserver::is_checked() const {
-  return broker_ != nullptr && machine_.state() == sim::NodeState::running && cluster_.are_logs_checked();
+  return broker_ != nullptr && machine_.state() == sim::NodeState::running && cluster_.is_checked();
 }
+
+bool ServerObserver::are_directories_checked() const { return is_checked() && !cluster_.scope.has_unlocated_damage(id_); }
 
 void ServerObserver::process_started(const broker::Broker& broker) {
   broker_ = &broker;
@@ -60,6 +63,7 @@ void ServerObserver::process_started(const broker::Broker& broker) {
   failed_directories_.clear();
   recovered_logs_.clear();
   lifecycle_.emplace(cluster_.checks, machine_.name(), marker_epoch().value_or(-1));
+  if (!cluster_.is_undamaged(id_, raft::metadata_log_name)) lifecycle_->damage_found();
   znode_controller_.reset();
   controller_epoch_ = -1;
   previous_broker_epoch_ = cluster_.znodes.broker_epoch(id_);
@@ -85,9 +89,52 @@ std::optional<std::int64_t> ServerObserver::marker_epoch() const {
   return common;
 }
 
-ServerObserver::Replica* ServerObserver::find(const broker::Partition& partition) {
+bool ServerObserver::is_observed(const broker::Partition& partition, Resume resume) {
+  if (!cluster_.scope.disk_corrupted()) return true;
+  const log::TopicPartition& name = partition.name();
+  const std::string directory = log::directory_name(name);
+  const ReplicaDamage damage = cluster_.scope.replica_damage(id_, directory);
+  if (!damage.has_occurred()) return true;
+  Damaged& known = damaged_[directory];
+  // A fault and its repair may both have happened since the last call.
+  if (damage.is_unrepaired || damage.faults != known.faults) known = {.faults = damage.faults, .is_observed = false};
+  if (known.is_observed) return true;
+  stop_tracking(partition);
+  cleaner_.forget(partition.log().path());
+  PartitionMonitor& monitor = cluster_.monitor(partition_key_of(partition), name.topic);
+  monitor.unobserved(id_, partition.log().log_start_offset());
+  if (partition.core().leader() != nullptr) {
+    monitor.unobserved_leader(leader_view_of(id_, partition), partition.high_watermark());
+    cluster_.transactions.leader_unobserved({name.topic, name.partition.value()});
+  }
+  known.is_observed = resume == Resume::if_repaired && !damage.is_unrepaired && resume_tracking(partition);
+  return known.is_observed;
+}
+
+// The replica must have caught up, and its repair must be durable.
+bool ServerObserver::resume_tracking(const broker::Partition& partition) {
+  const log::Log& log = partition.log();
+  PartitionMonitor& monitor = cluster_.monitor(partition_key_of(partition), partition.name().topic);
+  const Offset end = log.log_end_offset();
+  if (log::damage_of(log) || end < monitor.high_watermark_max()) return false;
+  StoredLog files{machine_.disk(log.path()), log.path()};
+  if (monitor.is_compacted() || log.config().cleanup_compact) files.allow_gaps();
+  if (files.load(log.log_start_offset(), end).end != end || !files.is_durable(log.recovery_point())) return false;
+  track(partition, end);
+  if (partition.core().leader() != nullptr) monitor.leads(leader_view_of(id_, partition), log.high_watermark());
+  return true;
+}
+
+void ServerObserver::stop_tracking(const broker::Partition& partition) {
+  if (!tracked_.contains(&partition)) return;
+  by_name_.erase(log::directory_name(partition.name()));
+  tracked_.erase(&partition);
+}
+
+ServerObserver::Replica* ServerObserver::find(const broker::Partition& partition, Resume resume) {
+  if (!is_checked() || !partition.online() || !is_observed(partition, resume)) return nullptr;
   const auto found = tracked_.find(&partition);
-  return found == tracked_.end() || !is_checked() || !partition.online() ? nullptr : &found->second;
+  return found == tracked_.end() ? nullptr : &found->second;
 }
 
 ServerObserver::Replica& ServerObserver::track(const broker::Partition& partition, Offset end) {
@@ -131,6 +178,7 @@ void ServerObserver::renaming(const std::string& from, const std::string& to) {
     if (begins) cleaner_.unobserved_swap_begins(path);
     return;
   }
+  if (!is_observed(found->second->partition, Resume::no)) return;
   Replica& replica = *found->second;
   const log::Log& log = replica.partition.log();
   if (ends) return cleaner_.swap_ends(replica.files.disk(), path, std::string_view{from}.substr(path.size() + 1));
@@ -173,17 +221,20 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
     case EventName::log_moved: return log_moved(event);
     case EventName::log_recovered: return log_recovered(event);
     case EventName::log_damaged:
-      if (is_checked()) claims_.reported_damage(event.text("partition").value_or(""), event.text("reason").value_or(""));
+      if (!is_checked()) return;
+      lifecycle_->damage_found();
+      if (const auto name = event.text("partition").value_or(""); cluster_.is_undamaged(id_, name))
+        claims_.reported_damage(name, event.text("reason").value_or(""));
       return;
     case EventName::log_removed:
-      if (!is_checked() || !failed_directories_.empty()) return;
+      if (!are_directories_checked() || !failed_directories_.empty()) return;
       for (const std::string& path : broker_->config().log_dirs) {
         claims_.removed(machine_.disk(path), fmt::format("{}/{}", path, event.text("partition").value_or("")));
       }
       return;
     case EventName::node_stopped:
       // A marker that this process found in a failed directory is not its claim.
-      if (!is_checked() || !failed_directories_.empty()) return;
+      if (!are_directories_checked() || !failed_directories_.empty()) return;
       for (const std::string& path : broker_->config().log_dirs) claims_.stopped(machine_.disk(path), path);
       if (const auto epoch = marker_epoch(); epoch && !broker_->config().uses_znodes()) lifecycle_->stopped(*epoch);
       return;
@@ -192,7 +243,8 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
 }
 
 void ServerObserver::log_recovered(const runtime::ProductEvent& event) {
-  if (!is_checked() || !failed_directories_.empty()) return;
+  if (!is_checked() || !failed_directories_.empty() || !cluster_.is_undamaged(id_, event.text("partition").value_or("")))
+    return;
   std::vector<std::string> copies;
   for (const std::string& directory : broker_->config().log_dirs) {
     std::string path = fmt::format("{}/{}", directory, event.text("partition").value_or(""));
@@ -207,7 +259,7 @@ void ServerObserver::log_recovered(const runtime::ProductEvent& event) {
 void ServerObserver::log_moved(const runtime::ProductEvent& event) {
   const std::string_view name = event.text("partition").value_or("");
   const auto found = by_name_.find(name);
-  if (found == by_name_.end()) return;
+  if (found == by_name_.end() || !is_observed(found->second->partition, Resume::no)) return;
   Replica& replica = *found->second;
   const log::Log& log = replica.partition.log();
   const std::string original = replica.files.path();
@@ -231,10 +283,11 @@ void ServerObserver::log_event(const runtime::ProductEvent& event) {
   const Offset offset{std::get<std::int64_t>(event.fields[1].value)};
   const auto found = by_name_.find(name);
   Replica* replica = found == by_name_.end() ? nullptr : found->second;
+  if (replica != nullptr && !is_observed(replica->partition, Resume::no)) return;
   if (replica == nullptr) {
     const auto parsed = log::parse_directory_name(name);
     const broker::Partition* partition = parsed ? broker_->partition(parsed->topic, parsed->partition.value()) : nullptr;
-    if (partition == nullptr || !partition->online()) return;
+    if (partition == nullptr || !partition->online() || !is_observed(*partition, Resume::no)) return;
     replica = &track(*partition, offset);
     if (partition->core().leader() != nullptr) replica->monitor.leads(leader_view_of(id_, *partition), Offset{0});
   }
@@ -398,7 +451,7 @@ void ServerObserver::check_flush_policy(Replica& replica, Offset end) {
 // ---- decisions ----
 
 void ServerObserver::role_applied(const broker::Partition& partition) {
-  if (!is_checked() || !partition.online()) return;
+  if (!is_checked() || !partition.online() || !is_observed(partition, Resume::if_repaired)) return;
   const log::Log& log = partition.log();
   if (recovered_logs_.erase(log.path()) > 0) claims_.starts_using(machine_.disk(log.path()), log.path());
   Replica* replica = find(partition);
@@ -425,14 +478,11 @@ void ServerObserver::role_applied(const broker::Partition& partition) {
 
 void ServerObserver::removing(const broker::Partition& partition) {
   if (PartitionMonitor* const monitor = cluster_.find(partition_key_of(partition))) monitor->removed(id_);
-  const auto found = tracked_.find(&partition);
-  if (found == tracked_.end()) return;
-  by_name_.erase(log::directory_name(partition.name()));
-  tracked_.erase(found);
+  stop_tracking(partition);
 }
 
 void ServerObserver::high_watermark_advanced(const broker::Partition& partition) {
-  Replica* replica = find(partition);
+  Replica* replica = find(partition, Resume::if_repaired);
   if (replica == nullptr) return;
   check_metadata(*replica);
   const LeaderView leader = leader_view_of(id_, partition);
@@ -480,9 +530,10 @@ void ServerObserver::truncating(const broker::Partition& partition, Offset end) 
 
 // The next fetch acknowledges the whole log.
 void ServerObserver::fetch_applied(const broker::Partition& partition) {
+  if (!is_checked() || !partition.online() || !is_observed(partition, Resume::if_repaired)) return;
   Replica* replica = find(partition);
   // A follower can append before its broker has opened the whole topic. `log_event` cannot find it by name until then.
-  if (replica == nullptr && is_checked() && partition.online() && partition.log().log_end_offset() > Offset{0}) {
+  if (replica == nullptr && partition.log().log_end_offset() > Offset{0}) {
     replica = &track(partition, partition.log().log_end_offset());
   }
   if (replica == nullptr || partition.core().follower() == nullptr) return;
@@ -495,11 +546,11 @@ void ServerObserver::fetch_applied(const broker::Partition& partition) {
 }
 
 void ServerObserver::sending(const protocol::BrokerRegistrationRequest& request) {
-  if (is_checked()) lifecycle_->sending(request);
+  if (are_directories_checked()) lifecycle_->sending(request);
 }
 
 void ServerObserver::sending(const protocol::BrokerHeartbeatRequest& request) {
-  if (is_checked()) lifecycle_->sending(request);
+  if (are_directories_checked()) lifecycle_->sending(request);
 }
 
 void ServerObserver::producer_ids_received(std::int64_t first, std::int64_t count) {

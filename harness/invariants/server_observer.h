@@ -1,6 +1,7 @@
 // Observes one broker or controller. It reads the node's logs from its disks, and passes each decision to the monitors.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -25,7 +26,7 @@ namespace squall::scenarios {
 class ServerObserver final : public broker::NodeObserver {
  public:
   ServerObserver(ClusterState& cluster, sim::Node& machine, NodeId id)
-      : cluster_{cluster}, machine_{machine}, id_{id}, quorum_{cluster, machine} {}
+      : cluster_{cluster}, machine_{machine}, id_{id}, quorum_{cluster, machine, id} {}
   virtual ~ServerObserver() = default;
   ServerObserver(const ServerObserver&) = delete;
   ServerObserver& operator=(const ServerObserver&) = delete;
@@ -64,6 +65,12 @@ class ServerObserver final : public broker::NodeObserver {
     broker::PartitionEpoch partition_epoch = broker::no_partition_epoch;  // the highest that it has had
     Offset image_end = no_offset;                                         // of the last image that it was compared with
   };
+  // A replica that a fault has damaged.
+  struct Damaged {
+    int faults = 0;
+    bool is_observed = true;
+  };
+  enum class Resume : bool { no, if_repaired };
   struct NameHash {
     using is_transparent = void;
     std::size_t operator()(std::string_view name) const {
@@ -72,10 +79,16 @@ class ServerObserver final : public broker::NodeObserver {
   };
 
   [[nodiscard]] bool is_checked() const;
+  // Whether the files outside the logs are checked too.
+  [[nodiscard]] bool are_directories_checked() const;
+  // False from a fault on the replica's files until they are repaired. It is not tracked meanwhile. Resume only between writes.
+  [[nodiscard]] bool is_observed(const broker::Partition& partition, Resume resume);
+  [[nodiscard]] bool resume_tracking(const broker::Partition& partition);
+  void stop_tracking(const broker::Partition& partition);
   // The broker epoch in the clean-shutdown markers, or -1 if they differ. Nothing if a log directory has none.
   [[nodiscard]] std::optional<std::int64_t> marker_epoch() const;
-  // Null if the replica is not tracked or offline.
-  [[nodiscard]] Replica* find(const broker::Partition& partition);
+  // Null if the replica is not tracked, damaged or offline.
+  [[nodiscard]] Replica* find(const broker::Partition& partition, Resume resume = Resume::no);
   Replica& track(const broker::Partition& partition, Offset end);
   void log_recovered(const runtime::ProductEvent& event);
   void log_moved(const runtime::ProductEvent& event);
@@ -102,7 +115,8 @@ class ServerObserver final : public broker::NodeObserver {
   const broker::Broker* broker_ = nullptr;  // null while there is no process
   int wipes_ = 0;                           // before the last process started
   std::vector<std::string> failed_directories_;
-  std::set<std::string> recovered_logs_;  // the paths of those that this process has recovered and not given a role yet
+  std::set<std::string> recovered_logs_;    // the paths of those that this process has recovered and not given a role yet
+  std::map<std::string, Damaged> damaged_;  // by directory name
   // Neither map is iterated.
   std::unordered_map<const broker::Partition*, Replica> tracked_;
   std::unordered_map<std::string, Replica*, NameHash, std::equal_to<>> by_name_;

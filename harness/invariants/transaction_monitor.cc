@@ -160,8 +160,8 @@ void TransactionMonitor::check_epoch(const std::string& id, const protocol::Tran
 
 void TransactionMonitor::check_markers(const std::string& id, const Marker& marker) {
   for (const auto& [topic, index] : std::exchange(decided_[marker], {})) {
-    check_.require(deleted_topics_.contains(topic), "the transaction of '{}' completes without a committed marker in {}/{}", id,
-                   topic, index);
+    check_.require(deleted_topics_.contains(topic) || unobserved_.contains({topic, index}),
+                   "the transaction of '{}' completes without a committed marker in {}/{}", id, topic, index);
   }
 }
 
@@ -209,6 +209,11 @@ void TransactionMonitor::partition_committed(NodeId leader, std::string_view top
     if (const auto lacking = decided_.find(one.marker); lacking != decided_.end()) lacking->second.erase(one.partition);
     return true;
   });
+}
+
+void TransactionMonitor::leader_unobserved(const Partition& partition) {
+  unobserved_.insert(partition);
+  if (partition.first == protocol::transaction_state_topic_name) has_lost_state_ = true;
 }
 
 void TransactionMonitor::topic_deleted(std::string_view topic) {

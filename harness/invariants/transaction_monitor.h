@@ -53,6 +53,8 @@ class TransactionMonitor {
   // The leader's log is committed up to `end`.
   void partition_committed(NodeId leader, std::string_view topic, std::int32_t index, Offset end);
   void topic_deleted(std::string_view topic);
+  // The partition's leader is damaged, so its appends are not seen.
+  void leader_unobserved(const Partition& partition);
 
  private:
   struct StateLog {
@@ -84,6 +86,7 @@ class TransactionMonitor {
   std::map<Marker, std::set<Partition>> decided_;  // the partitions that still lack the marker
   std::vector<UncommittedMarker> uncommitted_;
   std::set<std::string, std::less<>> deleted_topics_;
+  std::set<Partition> unobserved_;
 };
 
 }  // namespace squall::scenarios

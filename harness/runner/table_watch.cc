@@ -117,7 +117,11 @@ void TableWatch::sample() {
     run_.checks.tables().transactions_lost();
   }
   // Events show neither the fetches of a real cluster nor what a corrupt replica has lost.
-  const bool relies_on_isr = run_.inspector == nullptr || !run_.atlas.damaged_servers().empty();
+  const auto relies_on_isr = [&](const PartitionHistory& partition) {
+    return run_.inspector == nullptr || std::ranges::any_of(run_.atlas.damaged_servers(), [&](NodeId server) {
+             return run_.atlas.was_damaged(server, fmt::format("{}-{}", partition.topic(), partition.partition()));
+           });
+  };
   for (Watched& table : partitions_) {
     const auto state = run_.view().partition(history.partition(table.id).topic(), history.partition(table.id).partition());
     if (state && state->replicas.size() == 1 && run_.plan.replication_of(table.workload->topic) == 1) continue;
@@ -125,7 +129,7 @@ void TableWatch::sample() {
     // A replica may have left and rejoined the ISR since the last sample.
     const bool has_changed = !state || std::exchange(table.partition_epoch, state->partition_epoch) != state->partition_epoch;
     const bool may_lag = has_changed || state->in_sync.size() < state->replicas.size();
-    if (relies_on_isr && may_lag) run_.checks.tables().replica_lags(table.id, run_.now());
+    if (may_lag && relies_on_isr(history.partition(table.id))) run_.checks.tables().replica_lags(table.id, run_.now());
   }
 }
 
@@ -162,7 +166,8 @@ std::optional<std::string> TableWatch::find_garbage(PartitionId id, Goal& goal) 
   std::optional<std::string> found;
   for (const ServerNode& server : run_.servers) {
     const ServerInspector* const process = run_.inspect(server);
-    if (process == nullptr || run_.atlas.damaged_servers().contains(server.plan->id)) continue;
+    if (process == nullptr) continue;
+    if (run_.atlas.was_damaged(server.plan->id, fmt::format("{}-{}", history.topic(), history.partition()))) continue;
     for (const ReplicaStatus& replica : process->replicas()) {
       if (replica.topic != history.topic() || replica.partition != history.partition()) continue;
       const std::vector<LoggedBatch> log = run_.inspector->logged_batches(server.node, replica.path);

@@ -29,6 +29,8 @@ struct AppliedFault {
   std::vector<StoredDamage> damage{};
   std::function<void()> cancel{};   // ends a fault without `undo` before its time; empty if only the heal can
   std::function<bool()> is_over{};  // set if the fault can end by itself before its time
+  // Set if the damage comes later. Registers a listener that gets each place, or nothing for one outside the logs.
+  std::function<void(std::function<void(std::optional<StoredDamage>)>)> watch_damage{};
 };
 
 // The requests that a request-level fault may count.

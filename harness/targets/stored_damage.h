@@ -14,6 +14,7 @@ struct StoredDamage {
     detectable,       // a reader of the batch or snapshot gets an error
     offset_or_epoch,  // no CRC covers these fields, so a reader takes the wrong value for real
     removed,
+    lost_write,  // a phantom or misdirected write; the affected batches are unknown
   };
 
   std::string log;  // the name of the log's directory, such as orders-0

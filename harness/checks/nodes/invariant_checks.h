@@ -64,12 +64,27 @@ struct CompactionTimes {
   std::int64_t delete_retention_ms = 0;
 };
 
+struct ReplicaDamage {
+  int faults = 0;              // that have corrupted or removed its files
+  bool is_unrepaired = false;  // also if it may have copied corrupt batches from another replica
+
+  [[nodiscard]] bool has_occurred() const { return faults > 0 || is_unrepaired; }
+};
+
 // The faults of a run that weaken the invariants.
 struct InvariantScope {
   // Whether a fault corrupted a controller's disk or destroyed the metadata. No invariant holds after that.
   std::function<bool()> suspended = [] { return false; };
-  // Whether a fault corrupted any server's disk. Only the invariants of the controllers and of ZooKeeper hold after that.
+  // Whether a fault corrupted any server's disk. The next two say where.
   std::function<bool()> disk_corrupted = [] { return false; };
+  // The damage to a server's log with this directory name.
+  std::function<ReplicaDamage(NodeId, std::string_view log)> replica_damage = [](NodeId, std::string_view) {
+    return ReplicaDamage{};
+  };
+  // Whether any file of the server may be corrupt.
+  std::function<bool(NodeId)> has_unlocated_damage = [](NodeId) { return false; };
+  // Called when the checks stop because the committed metadata is no longer known.
+  std::function<void()> lost_track = [] {};
   // Whether a fault wiped a controller's disk. The quorum may then lose committed metadata.
   std::function<bool()> controller_wiped = [] { return false; };
   // How often a server's disks were wiped. Each wipe cancels what that server had stored and promised.

@@ -115,6 +115,9 @@ AppliedFault damage_disk(const StruckDisk& struck) {
   }
   const std::uint64_t writes = struck.drawn("writes");
   const auto count = static_cast<std::uint32_t>(writes);
+  strike.watch_damage = [&disk = struck.disk](const std::function<void(std::optional<StoredDamage>)>& listener) {
+    disk.on_lost_write([&disk, listener](const std::string& path) { listener(describe_lost_write(disk, path)); });
+  };
   if (struck.spec.kind == FaultKind::phantom_write) {
     strike.id = struck.disk.phantom_writes(count);
     strike.description = fmt::format("{} silently drops its next {} writes", struck.name, writes);

@@ -111,6 +111,17 @@ std::optional<StoredDamage> describe_last_flip(sim::Disk& disk) {
   return std::nullopt;
 }
 
+std::optional<StoredDamage> describe_lost_write(sim::Disk& disk, const std::string& path) {
+  const std::string directory = log::parent_of(path);
+  const sim::InodeRef inode = disk.names().find(directory);
+  if (inode == nullptr || !log::parse_directory_name(log_name_of(path))) return std::nullopt;
+  const auto is_on_disk = [&disk, directory, id = inode->id] {
+    const sim::InodeRef now = disk.names().find(directory);
+    return now != nullptr && now->id == id;
+  };
+  return StoredDamage{.log = std::string{log_name_of(path)}, .kind = StoredDamage::Kind::lost_write, .is_on_disk = is_on_disk};
+}
+
 std::optional<AppliedFault> corrupt_batches(const FaultSpec& spec, std::string_view wanted, sim::Node& node, Random& random) {
   AppliedFault fault{};
   for (std::uint64_t left = sample_count(spec, "flips", random); left > 0; --left) {

@@ -64,5 +64,7 @@ class SimulatedFaults final : public FaultInjector {
 [[nodiscard]] std::optional<AppliedFault> lose_file(const FaultSpec& spec, sim::Node& node, Random& random);
 // Empty unless the disk's newest flipped bit is in an intact batch of a segment or metadata snapshot.
 [[nodiscard]] std::optional<StoredDamage> describe_last_flip(sim::Disk& disk);
+// Empty unless `path` is a file of a log.
+[[nodiscard]] std::optional<StoredDamage> describe_lost_write(sim::Disk& disk, const std::string& path);
 
 }  // namespace squall::scenarios

@@ -62,6 +62,26 @@ TEST_F(PartitionInvariants, HighWatermarkNeedsEveryIsrMember) {
   expect_violation("isr_has_committed", "broker 3 is in the ISR of orders-0");
 }
 
+TEST_F(PartitionInvariants, OnlyADamagedReplicaIsExemptUntilItIsLoadedAgain) {
+  monitor.unobserved(three, Offset{0});
+  monitor.high_watermark_advanced(view(), Offset{1});
+  expect_violation("isr_has_committed", "broker 2 is in the ISR");
+  monitor.follower_appended(two, batch(0, 0));
+  monitor.loaded(three, {});
+  monitor.high_watermark_advanced(view(), Offset{1});
+  expect_violation("isr_has_committed", "broker 3 is in the ISR");
+}
+
+TEST_F(PartitionInvariants, FollowersOfADamagedLeaderAreStillChecked) {
+  monitor.unobserved(one, Offset{0});
+  monitor.unobserved_leader(view(), Offset{1});
+  monitor.follower_appended(two, batch(0, 0));
+  monitor.follows(two, LeaderEpoch{0}, Offset{1});
+  expect_none();
+  monitor.follower_appended(two, batch(5, 0));
+  expect_violation("logs_never_diverge", "skipped the offsets");
+}
+
 TEST_F(PartitionInvariants, HighWatermarkNeedsEveryElrMember) {
   state.set(&raft::PartitionImage::Seldom::eligible_leader_replicas, {two});
   commit(one, {one});

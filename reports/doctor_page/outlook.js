@@ -1,5 +1,5 @@
 // Anomalies, forecasts, the rebalancing plan and the journal.
-/* global make, plain, counted, byteSize, section, dataTable, quantity, byteRate, timeSpan, utcTime */
+/* global make, plain, counted, byteSize, section, dataTable, quantity, percentage, byteRate, timeSpan, utcTime */
 /* exported outlookSections */
 
 function titledTable(id, title, rows, columns, classOf) {
@@ -9,7 +9,8 @@ function titledTable(id, title, rows, columns, classOf) {
 function anomaliesSection({baseline, anomalies, history_seconds: history}) {
   const note = baseline === "none" ? "There is no baseline yet. It needs several days of history, from --history or --prometheus."
     : `${anomalies.length ? "Compared with" : "Nothing is unusual against"} the ${baseline} baseline, learned from ${timeSpan(history)} of history.`;
-  const format = (one, value) => (one.signal.includes("bytes") ? byteRate : one.signal.includes("seconds") ? timeSpan : quantity)(value);
+  const formats = {busy: percentage, produce_latency: timeSpan, errors: value => `${quantity(value)}/s`};
+  const format = (one, value) => (/bytes|network/.test(one.signal) ? byteRate : formats[one.signal] ?? quantity)(value);
   const columns = [["Subject", one => one.subject.replace(":", " ")], ["Signal", one => one.signal.replaceAll("_", " ")],
     ["Now", one => format(one, one.value), String], ["Usual range", one => `${format(one, one.low)} to ${format(one, one.high)}`, String],
     ["Direction", one => one.deviations > 0 ? "\u25b2 above" : "\u25bc below", String]];

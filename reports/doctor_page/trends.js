@@ -1,9 +1,9 @@
 // Charts of the observed window, with the findings as bands. A missing sample is a gap in its line, never a zero.
 /* global make, plain, section, themedAxis, chartCanvas, drawChart, drawFaultBands, seriesColors, bandLabelRows, bandLabelHeight */
-/* global quantity, byteRate, timeSpan, utcTime, findingTitle */
+/* global quantity, percentage, byteRate, timeSpan, utcTime, findingTitle */
 /* exported trendsSection */
 
-const trendFormats = {bytes_per_second: byteRate, seconds: timeSpan, count: quantity, ratio: value => `${quantity(100 * value)}%`};
+const trendFormats = {bytes_per_second: byteRate, seconds: timeSpan, count: quantity, ratio: percentage};
 
 function trendConfig(chart, times, bands, colorOf) {
   const format = trendFormats[chart.unit];

@@ -1,9 +1,13 @@
 // Number and time formats of the doctor's page.
 /* global byteSize, duration */
-/* exported quantity, recordRate, byteRate, timeSpan, utcTime */
+/* exported quantity, percentage, recordRate, byteRate, timeSpan, utcTime */
 
 function quantity(value) {
   return value.toLocaleString("en", Math.abs(value) < 100 ? {maximumSignificantDigits: 3} : {maximumFractionDigits: 0});
+}
+
+function percentage(share) {
+  return `${quantity(100 * share)}%`;
 }
 
 function recordRate(value) {

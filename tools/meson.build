@@ -7,5 +7,5 @@ allocator = get_option('b_sanitize') == 'none' and not get_option('poison') ? ['
 # What tools/profiled needs to lay the code out anew (docs/adr/0016-laid-out-by-bolt.md).
 relocations = get_option('b_sanitize') == 'none' ? ['-Wl,--emit-relocs', '-Wl,-z,now'] : []
 squall = executable('squall', files('squall/main.cc'), override_options: cold_options,
-  implicit_include_directories: false, include_directories: root, dependencies: [commands, cli11],
+  implicit_include_directories: false, include_directories: root, dependencies: [commands, doctor_command, cli11],
   link_with: build_stamp, link_args: allocator + relocations, install: true)

@@ -39,8 +39,9 @@ LagForecast forecast_partition_lag(const LagHistory& partition) {
   forecast.change_per_second = slope;
   if (!partition.commits) {
     forecast.trend = LagTrend::stalled;
-  } else if (std::abs(slope) * seconds <= noise / 2) {
-    forecast.trend = LagTrend::steady;
+  } else if (std::abs(slope) * seconds <= noise) {
+    // The timing of commits alone can explain this change.
+    forecast.trend = seconds >= 10 * commit_delay_seconds ? LagTrend::steady : LagTrend::unknown;
   } else if (slope > 0) {
     forecast.trend = LagTrend::growing;
   } else {

@@ -25,8 +25,7 @@ struct SignalDefinition {
   SignalUnit unit;
   AnomalyRule rule;
   std::string_view metric;
-  std::array<std::string_view, 2> fallback{};  // summed, where `metric` is missing
-  std::string_view divisor{};                  // makes it a mean per Produce request
+  std::string_view divisor{};  // makes it a mean per Produce request
 };
 
 // A broker's traffic may drop for good in a reassignment, so only a rise is an anomaly.
@@ -34,25 +33,14 @@ constexpr auto signal_definitions = std::to_array<SignalDefinition>({
     {"produced_bytes", SignalScope::cluster_and_topics, SignalUnit::bytes, {10'000, true}, "squall_topic_produced_bytes_total"},
     {"fetched_bytes", SignalScope::cluster_and_topics, SignalUnit::bytes, {10'000, true}, "squall_topic_fetched_bytes_total"},
     {"errors", SignalScope::cluster, SignalUnit::count, {1, false}, "squall_broker_request_errors_total"},
-    {"network_in",
-     SignalScope::brokers,
-     SignalUnit::bytes,
-     {100'000, false},
-     "squall_network_received_bytes_total",
-     {"squall_broker_produced_bytes_total", "squall_broker_replication_received_bytes_total"}},
-    {"network_out",
-     SignalScope::brokers,
-     SignalUnit::bytes,
-     {100'000, false},
-     "squall_network_sent_bytes_total",
-     {"squall_topic_fetched_bytes_total", "squall_broker_replication_sent_bytes_total"}},
+    {"network_in", SignalScope::brokers, SignalUnit::bytes, {100'000, false}, "squall_network_received_bytes_total"},
+    {"network_out", SignalScope::brokers, SignalUnit::bytes, {100'000, false}, "squall_network_sent_bytes_total"},
     {"busy", SignalScope::brokers, SignalUnit::share, {0.1, false}, "squall_event_loop_busy_seconds_total"},
     {"produce_latency",
      SignalScope::brokers,
      SignalUnit::seconds,
      {0.005, false},
      "squall_broker_request_seconds_sum",
-     {},
      "squall_broker_request_seconds_count"},
 });
 
@@ -94,13 +82,7 @@ std::vector<TimedValue> broker_points(const SignalDefinition& signal, const Seri
     if (counts.empty()) return {};
     return signal_points(metrics.select(signal.metric, {{"instance", instance}, {"api", "Produce"}}), counts, now_ms);
   }
-  std::vector<const Series*> counters = metrics.select(signal.metric, {{"instance", instance}});
-  if (counters.empty()) {
-    for (const std::string_view part : signal.fallback) {
-      std::ranges::copy(metrics.select(part, {{"instance", instance}}), std::back_inserter(counters));
-    }
-  }
-  return signal_points(counters, {}, now_ms);
+  return signal_points(metrics.select(signal.metric, {{"instance", instance}}), {}, now_ms);
 }
 
 // Ranked by all bytes since the brokers started, so that a topic does not drop out when its traffic stops.
@@ -153,15 +135,16 @@ std::string signal_query(const SignalKey& key, const ClusterInfo& cluster, const
       matchers += fmt::format("instance={},", Json{node.instance}.dump());
   }
   const auto rate = [&](std::string_view metric) {
-    const std::string series = metric.empty() ? "" : select(metric, matchers);
-    return series.empty() ? "" : fmt::format("sum(rate({}[{}ms]))", series, signal_step_ms);
+    std::string sum;
+    for (const std::string& series : select(metric, matchers)) {
+      sum += fmt::format("{}sum(rate({}[{}ms]))", sum.empty() ? "" : " + ", series, signal_step_ms);
+    }
+    return sum;
   };
   std::string query = rate(signal.metric);
-  if (!query.empty()) return signal.divisor.empty() ? query : fmt::format("{} / ({} > 0)", query, rate(signal.divisor));
-  for (const std::string_view part : signal.fallback) {
-    if (const std::string term = rate(part); !term.empty()) query += (query.empty() ? "" : " + ") + term;
-  }
-  return query;
+  if (query.empty() || signal.divisor.empty()) return query;
+  const std::string divisor = rate(signal.divisor);
+  return divisor.empty() ? "" : fmt::format("({}) / ({} > 0)", query, divisor);
 }
 
 void prepend_history(Signals& signals, const Signals& older) {

@@ -25,10 +25,10 @@ using Signals = std::map<SignalKey, std::vector<TimedValue>>;
 // The last step ends at `now_ms`. `cluster` says which broker an `instance` label is.
 [[nodiscard]] Signals extract_signals(const SeriesSet& metrics, const ClusterInfo& cluster, TimeMs now_ms);
 
-// Returns PromQL for the series of a metric that also satisfy `matchers`, which are empty or end with a comma.
-using MetricSelector = std::function<std::string(std::string_view metric, std::string_view matchers)>;
+// Returns PromQL selectors whose sum is a metric. They must also satisfy `matchers`, which are empty or end with a comma.
+using MetricSelector = std::function<std::vector<std::string>(std::string_view metric, std::string_view matchers)>;
 
-// Returns PromQL that computes a signal as extract_signals() does, or "" if `select` returns "" for its metrics.
+// Returns PromQL that computes a signal as extract_signals() does, or "" if `select` returns nothing for its metrics.
 [[nodiscard]] std::string signal_query(const SignalKey& key, const ClusterInfo& cluster, const MetricSelector& select);
 
 // Adds the points of `older` that precede each signal's own. It adds no signal.

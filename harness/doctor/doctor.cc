@@ -2,20 +2,94 @@
 
 #include <fmt/core.h>
 
-#include "doctor/diagnosis/diagnose.h"
+#include <charconv>
+#include <cstdio>
+#include <ctime>
+#include <thread>
+
+#include "harness/doctor/doctor_rounds.h"
 #include "harness/host/exit_codes.h"
-#include "reports/doctor/doctor_report.h"
+#include "harness/host/output_paths.h"
+#include "reports/doctor/outlook_report.h"
 
 namespace squall::tools {
+namespace {
+
+using DoctorResult = std::expected<doctor::Status, std::string>;
+
+int print_doctor_journal(const DoctorArguments& arguments) {
+  auto history = reports::HistoryDatabase::open(arguments.history, false);
+  if (!history) return complain(history.error(), arguments.json, exit_usage);
+  const auto entries = history->journal(INT64_MAX);
+  if (!entries) return complain(entries.error(), arguments.json, exit_usage);
+  if (arguments.json) {
+    fmt::print("{}\n", Json::object({{"journal", Json::array(*entries, reports::journal_entry_json)}}).dump());
+    return exit_held;
+  }
+  if (entries->empty()) fmt::print("The journal is empty.\n");
+  for (const doctor::JournalEntry& entry : *entries) fmt::print("{}", reports::journal_entry_text(entry));
+  return exit_held;
+}
+
+DoctorResult diagnose_once(const DoctorArguments& arguments) {
+  auto observation = doctor::observe(arguments.sources);
+  if (!observation) return std::unexpected{observation.error()};
+  return DoctorRounds{arguments}.run(*std::move(observation));
+}
+
+DoctorResult watch_cluster(const DoctorArguments& arguments) {
+  if (arguments.sources.metrics_file == "-") return std::unexpected{"--watch cannot read standard input again; name a file"};
+  auto sampler = doctor::Sampler::create(arguments.sources);
+  if (!sampler) return std::unexpected{sampler.error()};
+  // A wrong address should not cost a whole interval.
+  const bool is_live = !arguments.sources.bootstrap_servers.empty() || !arguments.sources.metrics_endpoints.empty();
+  if (is_live) {
+    sampler->sample_for(Duration::zero());
+    if (const auto first = sampler->observation(); !first) return std::unexpected{first.error()};
+  }
+  const Duration kept = std::max<Duration>(std::chrono::minutes{15}, arguments.watch_interval);
+  DoctorRounds rounds{arguments};
+  for (std::int64_t round = 1;; ++round) {
+    if (is_live) {
+      sampler->sample_for(arguments.watch_interval);
+      sampler->drop_before(doctor_host_time_ms() - to_ms(kept));
+    } else if (round > 1) {
+      std::this_thread::sleep_for(arguments.watch_interval);  // allowed: a watch follows the host's clock
+    }
+    auto observation = sampler->observation();
+    if (!observation && round == 1) return std::unexpected{observation.error()};
+    DoctorResult result = observation ? rounds.run(*std::move(observation)) : rounds.run_blind(observation.error());
+    if (!result || round == arguments.rounds || std::ferror(stdout) != 0) return result;
+  }
+}
+
+}  // namespace
 
 int doctor_command(const DoctorArguments& arguments) {
-  std::expected<doctor::Observation, std::string> observation = doctor::observe(arguments.sources);
-  if (!observation) return complain(observation.error(), arguments.json, exit_usage);
-  doctor::complete_cluster(*observation);
-  const doctor::Report report = doctor::diagnose(*observation);
-  fmt::print("{}",
-             arguments.json ? reports::doctor_json(report).dump() + "\n" : reports::doctor_text(report, arguments.verbose));
-  return report.status() == doctor::Status::healthy ? exit_held : exit_failed;
+  if (arguments.journal) return print_doctor_journal(arguments);
+  const auto paths = check_output_paths({{"--metrics", arguments.sources.metrics_file}}, {{"--page", arguments.page},
+                                                                                          {"--plan", arguments.plan},
+                                                                                          {"--scenario", arguments.scenario},
+                                                                                          {"--history", arguments.history}});
+  if (!paths) return complain(paths.error(), arguments.json, exit_usage);
+  const DoctorResult result = arguments.watch ? watch_cluster(arguments) : diagnose_once(arguments);
+  if (!result) return complain(result.error(), arguments.json, exit_usage);
+  return *result == doctor::Status::healthy ? exit_held : exit_failed;
+}
+
+std::optional<doctor::TimeMs> parse_doctor_time(const std::string& text) {
+  const char* end = text.data() + text.size();
+  std::int64_t seconds = 0;
+  if (const auto [read_to, error] = std::from_chars(text.data(), end, seconds); error != std::errc{} || read_to != end) {
+    std::tm fields{};
+    if (strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S%z", &fields) != end) return std::nullopt;
+    const int day = fields.tm_mday;
+    const long offset = fields.tm_gmtoff;
+    seconds = timegm(&fields) - offset;
+    if (fields.tm_mday != day) return std::nullopt;  // such as February 30
+  }
+  if (seconds <= 0 || seconds >= 100'000'000'000) return std::nullopt;
+  return seconds * 1'000;
 }
 
 }  // namespace squall::tools

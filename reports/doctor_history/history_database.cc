@@ -177,14 +177,14 @@ std::expected<HistoryDatabase, std::string> HistoryDatabase::open(const std::str
   return HistoryDatabase{path, std::move(connection)};
 }
 
-std::expected<void, std::string> HistoryDatabase::check_cluster(const doctor::ClusterInfo& cluster) {
+std::expected<void, std::string> HistoryDatabase::check_cluster(const std::string& id, bool needs_id) {
   HistorySteps steps{connection_.get()};
   const std::string stored = steps.text_of("SELECT id FROM cluster");
   if (steps.failed()) return steps.failure(path_);
-  if (stored.empty() || stored == cluster.id || (cluster.id.empty() && cluster.nodes.empty())) return {};
+  if (stored.empty() || stored == id || (id.empty() && !needs_id)) return {};
   return std::unexpected{fmt::format("{}: has the history of cluster {}, but {}", path_, stored,
-                                     cluster.id.empty() ? "this cluster's id was not seen; add --bootstrap-server"
-                                                        : fmt::format("this is cluster {}; name another file", cluster.id))};
+                                     id.empty() ? "this cluster's id was not seen; add --bootstrap-server"
+                                                : fmt::format("this is cluster {}; name another file", id))};
 }
 
 std::expected<std::vector<doctor::JournalEntry>, std::string> HistoryDatabase::record(
@@ -192,7 +192,7 @@ std::expected<std::vector<doctor::JournalEntry>, std::string> HistoryDatabase::r
   HistorySteps steps{connection_.get()};
   steps.script("BEGIN IMMEDIATE");
   // Checked under the write lock, because another process may just have claimed the file.
-  if (const auto same = check_cluster(report.cluster); !same) {
+  if (const auto same = check_cluster(report.cluster.id, false); !same) {
     steps.script("ROLLBACK");
     return std::unexpected{same.error()};
   }
@@ -229,10 +229,13 @@ std::expected<doctor::Signals, std::string> HistoryDatabase::signals() {
   return signals;
 }
 
-std::expected<std::vector<doctor::JournalEntry>, std::string> HistoryDatabase::journal() {
+std::expected<std::vector<doctor::JournalEntry>, std::string> HistoryDatabase::journal(std::int64_t count) {
   HistorySteps steps{connection_.get()};
   std::vector<doctor::JournalEntry> entries;
-  Statement read = steps.prepare("SELECT time_ms, kind, subject, name, old, new FROM journal ORDER BY time_ms, entry");
+  Statement read = steps.prepare(
+      "SELECT time_ms, kind, subject, name, old, new FROM (SELECT * FROM journal ORDER BY entry DESC LIMIT ?1) "
+      "ORDER BY time_ms, entry");
+  read.bind(1, count);
   while (steps.next_row(read)) {
     entries.push_back({read.integer(0), read.text(1), read.text(2), read.text(3), read.text(4), read.text(5)});
   }

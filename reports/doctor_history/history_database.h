@@ -17,8 +17,8 @@ class HistoryDatabase {
   // With `create`, a missing or empty file becomes a new history.
   [[nodiscard]] static std::expected<HistoryDatabase, std::string> open(const std::string& path, bool create);
 
-  // Fails if the file has the history of another cluster, or if `cluster` has nodes but lacks the id to tell.
-  [[nodiscard]] std::expected<void, std::string> check_cluster(const doctor::ClusterInfo& cluster);
+  // Fails if the file has the history of another cluster. An empty `id` is unknown, and passes unless `needs_id` is set.
+  [[nodiscard]] std::expected<void, std::string> check_cluster(const std::string& id, bool needs_id);
 
   // Stores one diagnosis in one transaction, deletes what has expired, and returns the new journal entries. A report that is
   // not newer than the last one is ignored.
@@ -26,8 +26,8 @@ class HistoryDatabase {
       const doctor::Report& report, const doctor::Signals& signals, const std::map<NodeId, doctor::TimeMs>& start_times);
 
   [[nodiscard]] std::expected<doctor::Signals, std::string> signals();
-  // Oldest first.
-  [[nodiscard]] std::expected<std::vector<doctor::JournalEntry>, std::string> journal();
+  // Returns the last `count` entries, oldest first.
+  [[nodiscard]] std::expected<std::vector<doctor::JournalEntry>, std::string> journal(std::int64_t count);
 
  private:
   HistoryDatabase(std::string path, Connection connection) : path_{std::move(path)}, connection_{std::move(connection)} {}

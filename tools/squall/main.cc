@@ -21,6 +21,7 @@
 #include "harness/host/out_of_memory.h"
 #include "harness/language/error.h"
 #include "harness/sweep/sweep.h"
+#include "tools/squall/doctor_options.h"
 
 namespace {
 
@@ -274,6 +275,9 @@ void add_calibrate_options(CLI::App& command, squall::tools::CalibrateArguments&
 }
 
 void add_shrink_options(CLI::App& command, squall::tools::ShrinkArguments& arguments) {
+  command.footer(
+      "Exit codes: 0 found a smaller scenario; 1 found none; 2 bad usage, or the run does not fail a check within --seconds; "
+      "3 internal error.");
   command
       .add_option("id", arguments.id, "a bundle file, a .toml scenario file, or a run id such as broker/gc_pause@17#1a2b3c4d")
       ->required();
@@ -400,12 +404,12 @@ int main(int argc, char** argv) {
   CLI::App* shrink_app =
       app.add_subcommand("shrink", "find the smallest scenario that fails like a given run, and its event chain");
   add_shrink_options(*shrink_app, shrink);
-  shrink_app->footer(
-      "Exit codes: 0 found a smaller scenario; 1 found none; 2 bad usage, or the run does not fail a check within --seconds; "
-      "3 internal error.");
 
   squall::tools::CtlArguments ctl;
   const CLI::App* ctl_app = add_ctl_command(app, ctl);
+
+  squall::tools::DoctorArguments doctor;
+  const CLI::App* doctor_app = add_doctor_command(app, doctor, output_file());
 
   std::string what;
   bool list_json = false;
@@ -426,6 +430,7 @@ int main(int argc, char** argv) {
                      : compare_app->parsed()   ? squall::tools::compare_command(compare)
                      : calibrate_app->parsed() ? squall::tools::calibrate_command(calibrate)
                      : ctl_app->parsed()       ? squall::tools::ctl_command(ctl)
+                     : doctor_app->parsed()    ? squall::tools::doctor_command(doctor)
                      : report_app->parsed()    ? squall::tools::report_command(databases, page)
                      : shrink_app->parsed()    ? squall::tools::shrink_command(shrink)
                                                : squall::tools::list_command(what, list_json);

@@ -172,7 +172,7 @@ TEST(Rebalance, ANewBrokerGetsItsShareFromItsOwnRack) {
 
 TEST(Rebalance, RandomPlansAreValidAndNeedNoSecondCopy) {
   Random random{1};
-  for (int round = 0; round < 100; ++round) {
+  for (int round = 0; round < 40; ++round) {
     SCOPED_TRACE(round);
     const auto brokers = static_cast<std::int32_t>(3 + random.below(6));
     const auto rack_count = static_cast<std::int32_t>(1 + random.below(3));

@@ -1,0 +1,135 @@
+#!/usr/bin/python3
+"""Anomalies, forecasts and the rebalancing plan of `squall doctor`."""
+
+import collections
+import json
+import sys
+import unittest
+
+from generated_cluster import DAY, HOUR, MONDAY, TOP, WEEK, DoctorCase, GeneratedCluster
+
+sys.path.append(str(TOP / "tools" / "monitoring"))
+from prometheus_server import running_prometheus
+
+PEAK, QUIET = 5_000_000, 200_000
+MONDAY_MORNING = MONDAY + 2 * WEEK + 10 * HOUR
+SUNDAY_NIGHT = MONDAY + 3 * WEEK - HOUR
+
+
+def usual(time):
+    return PEAK if 8 * HOUR <= (time - MONDAY) % WEEK < 12 * HOUR else QUIET
+
+
+def traffic(times, rate):
+    cluster = GeneratedCluster(times)
+    cluster.topic("orders")
+    cluster.count("topic_produced_bytes_total", 1, rate, topic="orders")
+    return cluster
+
+
+def weeks_until(end, now, days=15):
+    """The usual traffic, with `now` in the last hour."""
+    return traffic(range(end - days * DAY, end + 1, HOUR // 2), lambda time: now if time >= end - HOUR else usual(time))
+
+
+class Anomalies(DoctorCase):
+    def assert_peak_is_an_anomaly(self, report):
+        self.assertEqual(report["outlook"]["baseline"], "weekly")
+        anomalies = {one["subject"]: one for one in report["outlook"]["anomalies"]}
+        self.assertEqual(set(anomalies), {"cluster", "topic:orders"})
+        self.assertAlmostEqual(anomalies["topic:orders"]["value"], PEAK, delta=1)
+        self.assertAlmostEqual(anomalies["topic:orders"]["expected"], QUIET, delta=QUIET / 10)
+        self.assertEqual(self.subjects(report, "anomaly"), ["cluster"])
+
+    def test_the_monday_peak_is_an_anomaly_only_on_sunday_night(self):
+        monday = self.report(weeks_until(MONDAY_MORNING, PEAK))
+        self.assertEqual((monday["outlook"]["baseline"], monday["outlook"]["anomalies"]), ("weekly", []))
+        self.assert_peak_is_an_anomaly(self.report(weeks_until(SUNDAY_NIGHT, PEAK)))
+
+    def test_a_short_history_is_said_to_be_short(self):
+        cluster = weeks_until(SUNDAY_NIGHT, PEAK, days=2)
+        self.assertEqual(self.report(cluster)["outlook"]["anomalies"], [])
+        self.assertIn("Too little history to find anomalies: 2 days", self.doctor(cluster).stdout)
+
+    def test_the_history_database_supplies_the_baseline(self):
+        self.doctor(weeks_until(SUNDAY_NIGHT - DAY, QUIET), "--history", "history.db")
+        now = traffic(range(SUNDAY_NIGHT - 300, SUNDAY_NIGHT + 1, 30), lambda _: PEAK)
+        self.assert_peak_is_an_anomaly(self.report(now, "--history", "history.db"))
+
+    def test_prometheus_supplies_the_baseline(self):
+        hours = [range(end - HOUR, end + 1, 60) for end in (SUNDAY_NIGHT - 2 * WEEK, SUNDAY_NIGHT - WEEK, SUNDAY_NIGHT)]
+        cluster = traffic([time for hour in hours for time in hour], lambda time: PEAK if time >= SUNDAY_NIGHT - HOUR else QUIET)
+        with running_prometheus(metrics=cluster.write(self.metrics)) as server:
+            run = self.squall("doctor", "--prometheus", server.url, "--end", SUNDAY_NIGHT, "--json")
+        self.assert_peak_is_an_anomaly(json.loads(run.stdout))
+
+
+class Forecasts(DoctorCase):
+    def test_lag(self):
+        cluster = GeneratedCluster()
+        cluster.topic("orders")
+        for name, lag in {"caught-up": lambda _: 0, "draining": lambda time: max(0, min(100 * time, 9000 - 20 * time)),
+                          "growing": lambda time: 30 * time, "stalled": lambda time: 100 * time}.items():
+            cluster.group(name, "orders", lag)
+        groups = {one["group"]: one for one in self.report(cluster)["outlook"]["lag"]}
+        self.assertEqual({name: (one["trend"], one["seconds_to_zero"]) for name, one in groups.items()},
+                         {"caught-up": ("caught-up", 0), "draining": ("draining", 150), "growing": ("growing", None), "stalled": ("stalled", None)})
+        self.assertIn("group draining is 3,000 records behind; zero in 150 s", self.doctor(cluster).stdout)
+
+    def disk_report(self, settings):
+        """Broker 1 writes 300 kB/s and has 3 GB free."""
+        cluster = GeneratedCluster()
+        cluster.topic("orders", size=0, settings=settings)
+        cluster.set("disk_size_bytes", 1, 10**10, dir="/data")
+        cluster.set("disk_free_bytes", 1, lambda time: 3 * 10**9 + 300_000 * (cluster.times[-1] - time), dir="/data")
+        report = self.report(cluster)
+        return report["outlook"]["disks"][0], self.subjects(report, "disk-filling")
+
+    def test_a_disk_fills_unless_retention_stops_it(self):
+        for settings in ({"retention.ms": 1000 * WEEK}, {"retention.ms": -1, "retention.bytes": -1}, {}):
+            disk, findings = self.disk_report(settings)
+            self.assertAlmostEqual(disk["seconds_to_full"], 10_000, delta=1)
+            self.assertEqual((disk["uses_retention"], findings), (bool(settings), ["broker:1"]))
+        for settings in ({"retention.ms": 5_000_000}, {"retention.ms": -1, "retention.bytes": 5 * 10**8}):
+            disk, findings = self.disk_report({**settings, "segment.bytes": 10**8})
+            self.assertEqual((disk["seconds_to_full"], findings), (None, []))
+            self.assertAlmostEqual(disk["final_used_bytes"], 7 * 10**9 + 3 * 6 * 10**8, delta=1000)
+
+    def test_the_network_fills_at_the_growth_of_its_peak(self):
+        cluster = GeneratedCluster(range(MONDAY, MONDAY + 15 * DAY + 1, HOUR))
+        cluster.count("network_sent_bytes_total", 2, lambda time: 90e6 + 1e6 * (time - MONDAY) / DAY)
+        self.assertIn("--network-capacity", self.doctor(cluster).stdout)
+        report = self.report(cluster, "--network-capacity", "1Gbps")
+        self.assertAlmostEqual(report["outlook"]["network"][0]["seconds_to_full"] / DAY, 20, delta=0.2)
+        self.assertEqual(self.subjects(report, "network-filling"), ["broker:2"])
+        self.assertIn("--network-capacity", self.doctor(cluster, "--network-capacity", "fast", codes=[2]).stderr)
+
+
+class Plan(DoctorCase):
+    def test_the_file_has_the_format_of_the_reassignment_tool(self):
+        cluster = GeneratedCluster()
+        cluster.topic("orders", [(1, 2, 3)] * 6)
+        self.doctor(cluster, "--plan", "plan.json")
+        plan = json.loads((self.directory / "plan.json").read_text())
+        self.assertEqual(plan["version"], 1)
+        self.assertEqual(collections.Counter(move["replicas"][0] for move in plan["partitions"]), {2: 2, 3: 2})
+        for move in plan["partitions"]:
+            self.assertEqual((set(move), move["topic"], sorted(move["replicas"])), ({"topic", "partition", "replicas"}, "orders", [1, 2, 3]))
+
+    def test_a_cluster_with_a_missing_broker_gets_an_empty_plan(self):
+        cluster = GeneratedCluster()
+        cluster.topic("orders", [(1, 2, 3)] * 6)
+        self.doctor(cluster, "--plan", "plan.json")
+        cluster.down.add(3)
+        self.assertIn("plan.json has no moves", self.doctor(cluster, "--plan", "plan.json").stderr)
+        self.assertEqual(json.loads((self.directory / "plan.json").read_text())["partitions"], [])
+        self.assertTrue(self.report(cluster)["outlook"]["plan"]["withheld"])
+
+    def test_an_output_never_replaces_the_input(self):
+        for option in ("--plan", "--scenario", "--history"):
+            self.assertIn(option, self.doctor(GeneratedCluster(), option, self.metrics, codes=[2]).stderr)
+            self.assertTrue(self.metrics.read_text().endswith("# EOF\n"))
+
+
+if __name__ == "__main__":
+    unittest.main()

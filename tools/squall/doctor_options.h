@@ -1,0 +1,82 @@
+// The options of `squall doctor`. Only main.cc includes this, so that CLI11 is compiled once.
+#pragma once
+
+#include <CLI/CLI.hpp>
+
+#include <string>
+
+#include "harness/doctor/doctor.h"
+#include "harness/language/value.h"
+
+namespace squall::tools {
+
+inline std::int64_t positive_quantity(const std::string& option, const std::string& text, scenarios::Unit unit) {
+  const auto quantity = scenarios::parse_quantity(text, unit);
+  if (!quantity) throw CLI::ValidationError{option, quantity.error()};
+  if (*quantity <= 0) throw CLI::ValidationError{option, "must be above 0"};
+  return *quantity;
+}
+
+inline CLI::Option* add_time_option(CLI::App& command, const std::string& name, Duration& into, const std::string& help) {
+  const auto read = [name, &into](const std::string& text) {
+    into = Duration{positive_quantity(name, text, scenarios::Unit::duration)};
+  };
+  return command.add_option_function<std::string>(name, read, help)->type_name("TIME");
+}
+
+inline void add_doctor_source_options(CLI::App& command, doctor::SourceOptions& sources) {
+  command.add_option("--metrics", sources.metrics_file, "read a file of OpenMetrics or Prometheus text; - is standard input")
+      ->type_name("FILE");
+  command.add_option("--bootstrap-server", sources.bootstrap_servers, "brokers to query through the admin API")
+      ->delimiter(',')
+      ->type_name("HOST:PORT");
+  command.add_option("--metrics-endpoint", sources.metrics_endpoints, "a node's metrics or JMX exporter; may be repeated")
+      ->delimiter(',')
+      ->type_name("[ID=]URL");
+  command.add_option("--prometheus", sources.prometheus, "read the metrics from this Prometheus server")->type_name("URL");
+  command.add_option("--selector", sources.selector, "label matchers that select one cluster there, such as 'job=\"kafka\"'");
+  add_time_option(command, "--range", sources.range, "time range to diagnose from Prometheus (default: 15m)");
+  const auto read_end = [&sources](const std::string& text) {
+    sources.end_ms = parse_doctor_time(text);
+    if (!sources.end_ms) throw CLI::ValidationError{"--end", "must be Unix seconds, or a time such as 2026-03-02T09:15:00Z"};
+  };
+  command.add_option_function<std::string>("--end", read_end,
+                                           "its end, in Unix seconds or as 2026-03-02T09:15:00Z (default: now)");
+  add_time_option(command, "--duration", sources.duration, "time for which brokers and endpoints are sampled (default: 60s)");
+  add_time_option(command, "--interval", sources.interval, "time between samples (default: 2s)");
+  add_time_option(command, "--timeout", sources.timeout, "time limit of a request (default: 5s)");
+}
+
+inline CLI::App* add_doctor_command(CLI::App& app, DoctorArguments& arguments, const CLI::Validator& output_file) {
+  CLI::App* command = app.add_subcommand("doctor", "diagnose a Squall or Kafka cluster, or a file of its metrics");
+  command->footer("Exit codes: 0 healthy; 1 findings or a partial result; 2 bad usage or unreadable input.");
+  add_doctor_source_options(*command, arguments.sources);
+  const auto read_capacity = [&arguments](const std::string& text) {
+    arguments.network_capacity = static_cast<double>(positive_quantity("--network-capacity", text, scenarios::Unit::bytes));
+  };
+  command->add_option_function<std::string>("--network-capacity", read_capacity,
+                                            "a broker's bandwidth for the forecast, such as 10Gbps (default: as reported)");
+  command->add_option("--page", arguments.page, "write an HTML report")->check(output_file);
+  command->add_option("--plan", arguments.plan, "write a rebalancing plan for kafka-reassign-partitions")->check(output_file);
+  command->add_option("--scenario", arguments.scenario, "write the cluster and its load as a scenario")->check(output_file);
+  CLI::Option* history =
+      command->add_option("--history", arguments.history, "record baselines and a journal in this SQLite file")
+          ->check(output_file);
+  CLI::Option* watch = command->add_flag("--watch", arguments.watch, "repeat the diagnosis until Ctrl-C")->needs(history);
+  watch->excludes("--duration");
+  add_time_option(*command, "--watch-interval", arguments.watch_interval, "time between diagnoses (default: 1m)")->needs(watch);
+  const auto read_rounds = [&arguments](const std::string& text) {
+    arguments.rounds = positive_quantity("--rounds", text, scenarios::Unit::count);
+  };
+  command->add_option_function<std::string>("--rounds", read_rounds, "stop after this many diagnoses")
+      ->type_name("N")
+      ->needs(watch);
+  CLI::Option* journal =
+      command->add_flag("--journal", arguments.journal, "print the history's journal, and exit")->needs(history);
+  for (const char* other : {"--watch", "--page", "--plan", "--scenario"}) journal->excludes(other);
+  command->add_flag("--json", arguments.json, "print JSON on standard output");
+  command->add_flag("--verbose,-v", arguments.verbose, "print every finding and forecast in full");
+  return command;
+}
+
+}  // namespace squall::tools

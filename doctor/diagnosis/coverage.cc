@@ -38,6 +38,7 @@ void add_scrape_problems(const ClusterView& view, std::vector<BlindSpot>& found)
   for (const Series* up : view.metrics.select("up")) {
     const auto failures = std::ranges::count(up->samples(), 0.0, &Sample::value);
     if (failures == 0 || !failed.insert(up->label("instance")).second) continue;
+    if (std::ranges::count(found, fmt::format("metrics of {}", up->label("instance")), &BlindSpot::what) > 0) continue;
     found.push_back({"metrics of " + instance_title(view, up->label("instance")),
                      fmt::format("{} of {} failed", failures, counted(up->size(), "scrape"))});
   }
@@ -69,13 +70,13 @@ void add_counter_resets(const ClusterView& view, std::vector<BlindSpot>& found) 
 
 }  // namespace
 
-std::vector<BlindSpot> find_blind_spots(const ClusterView& view) {
-  std::vector<BlindSpot> found;
+void add_blind_spots(const ClusterView& view, std::vector<BlindSpot>& found) {
   add_scrape_problems(view, found);
   add_counter_resets(view, found);
   if (std::ranges::any_of(view.nodes, &NodeView::has_metrics)) {
     for (const NodeView& node : view.nodes) {
-      if (!node.has_metrics) found.push_back({"metrics of " + node.name(), "no source has them"});
+      const bool was_tried = node.scraped.min(view.time.all()) == 0 && !view.series_of(node, "up").empty();
+      if (!node.has_metrics && !was_tried) found.push_back({"metrics of " + node.name(), "no source has them"});
     }
   }
   for (const auto& [kind, series] : by_label(view.metrics.select("squall_metrics_omitted"), "kind")) {
@@ -83,7 +84,6 @@ std::vector<BlindSpot> find_blind_spots(const ClusterView& view) {
     if (count > 0)
       found.push_back({fmt::format("{} {}", number_text(count), kind), "the brokers' limit on series was reached"});
   }
-  return found;
 }
 
 }  // namespace squall::doctor

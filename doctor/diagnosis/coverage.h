@@ -7,6 +7,7 @@
 
 namespace squall::doctor {
 
-[[nodiscard]] std::vector<BlindSpot> find_blind_spots(const ClusterView& view);
+// Adds nothing about an instance whose failed scrapes a source has already explained in `found`.
+void add_blind_spots(const ClusterView& view, std::vector<BlindSpot>& found);
 
 }  // namespace squall::doctor

@@ -35,7 +35,7 @@ Report diagnose(const Observation& observation) {
                 .window = view.time.window(),
                 .cluster = observation.cluster,
                 .blind_spots = observation.blind_spots};
-  for (BlindSpot& one : find_blind_spots(view)) report.blind_spots.push_back(std::move(one));
+  add_blind_spots(view, report.blind_spots);
 
   std::vector<Suspect> suspects;
   for (const Cause& cause : causes()) {

@@ -58,7 +58,7 @@ void add_health(const ClusterView& view, Report& report) {
   }
   // With the mean alone, six healthy components would hide an outage.
   const Points all{0, scores.values.size()};
-  report.score = if_known((scores.min(all) + scores.mean(all)) / 2);
+  report.score = if_known((2 * scores.min(all) + scores.mean(all)) / 3);
 }
 
 }  // namespace squall::doctor

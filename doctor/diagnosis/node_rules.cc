@@ -103,6 +103,16 @@ Candidates find_slow_disks(const ClusterView& view) {
                 one.recent / operation.floor_seconds, time.onset(one.signal, one.recent / 3));
     }
   }
+  // Kafka does not time its writes, but they take most of the local time of a Produce request.
+  const auto local_seconds = [&](const NodeView& node) {
+    if (!view.series_of(node, "squall_disk_operation_seconds_count", {{"operation", "write"}}).empty()) return time.blank();
+    return view.mean_seconds(node, "squall_broker_request_phase_seconds", {{"api", "Produce"}, {"phase", "local"}});
+  };
+  for (const NodeComparison& one : compare_nodes(view, &Signal::median, local_seconds)) {
+    if (!one.is_outlier(5, 0.02)) continue;
+    found.add(*one.node, one.evidence("Appends take", "squall_broker_request_phase_seconds", duration_text), one.recent / 0.02,
+              time.onset(one.signal, one.recent / 3));
+  }
   for (const NodeView& node : view.nodes) {
     const Signal in_flight = time.sum(view.series_of(node, "squall_disk_operations_in_flight"));
     const Points last = time.last(std::max(15.0, 2 * time.step_seconds()));

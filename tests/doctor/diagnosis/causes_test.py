@@ -1,0 +1,351 @@
+"""Each cause is found, its near misses are not, and a root cause comes before its symptoms."""
+
+import unittest
+
+from synthetic import BROKERS, END, EPOCH, ONSET, STEP, DoctorTest, changes, during, every, total_of
+
+
+class Faults(DoctorTest):
+    def slow_syncs(self, node, seconds):
+        self.cluster.timer(node, "disk_operation_seconds", seconds, dir="/data", operation="sync")
+
+    def slow_produce(self, node):
+        self.cluster.timer(node, "broker_request_seconds", changes(0.003, 0.4), rate=50, api="Produce")
+
+    def pause(self, node, seconds=3):
+        self.cluster.timer(node, "event_loop_stall_seconds", seconds, rate=every(45, 1 / STEP))
+
+    def cut(self, source, target, seconds=lambda t: max(t - ONSET, 0.2)):
+        self.cluster.gauge(source, "peer_unanswered_seconds", seconds, channel="replica_fetch", peer=target)
+
+    def churn(self, follower):
+        self.cluster.counter(1, "follower_isr_shrinks_total", every(60, 2 / STEP), follower=follower)
+
+    def elections(self):
+        self.cluster.counter(1, "controller_elections_total", every(60, 1 / STEP))
+
+    def fall_behind(self, at=ONSET):
+        for index in range(6):
+            self.cluster.consume(index, changes(100, 40, at))
+
+    def drop_from_isr(self, follower, since=ONSET):
+        labels = {"topic": "orders", "partition": 0}
+        self.cluster.gauge(1, "partition_in_sync_replicas", changes(3, 2, since), **labels)
+        self.cluster.gauge(1, "partition_follower_lag_records", changes(None, 500, since), follower=follower, **labels)
+        self.cluster.gauge(1, "broker_under_replicated_partitions", changes(0, 1, since))
+
+
+class Nodes(Faults):
+    def test_slow_disk_is_compared_with_peers_and_dated(self):
+        self.slow_syncs(2, changes(0.002, 0.08))
+        finding = self.assert_finds("slow-disk broker:2")
+        self.assertAlmostEqual(finding["evidence"][0]["value"], 0.08)
+        self.assertAlmostEqual(finding["evidence"][0]["reference"], 0.002)
+        self.assertEqual(finding["since_ms"], (EPOCH + ONSET) * 1000)
+
+    def test_disk_that_was_slow_before_the_window_is_found(self):
+        self.slow_syncs(2, 0.08)
+        self.assertIsNone(self.assert_finds("slow-disk broker:2")["since_ms"])
+
+    def test_equally_slow_disks_are_the_hardware(self):
+        for node in BROKERS:
+            self.slow_syncs(node, 0.08)
+        self.assert_finds()
+
+    def test_disks_that_all_slow_down_are_found(self):
+        for node in BROKERS:
+            self.slow_syncs(node, changes(0.002, 0.2))
+        self.assert_finds("slow-disk broker:1", "slow-disk broker:2", "slow-disk broker:3")
+
+    def test_one_slow_interval_is_no_slow_disk(self):
+        self.slow_syncs(2, during(540, 555, 0.5, 0.002))
+        self.assert_finds()
+
+    def test_disk_that_stops_responding_is_slow(self):
+        self.cluster.timer(2, "disk_operation_seconds", 0.002, rate=changes(10, 0), dir="/data", operation="sync")
+        self.cluster.gauge(2, "disk_operations_in_flight", changes(0, 4), dir="/data")
+        self.assert_finds("slow-disk broker:2")
+
+    def test_stalls_in_writes_are_no_pauses(self):
+        self.cluster.timer(2, "disk_operation_seconds", changes(0.0001, 0.2), rate=1, dir="/data", operation="write")
+        self.cluster.timer(2, "event_loop_stall_seconds", 0.2, rate=changes(0, 1))
+        self.assert_finds("slow-disk broker:2")
+
+    def test_slow_appends_show_a_slow_disk_without_disk_metrics(self):
+        self.cluster.remove("disk_")
+        for node in BROKERS:
+            self.cluster.timer(node, "broker_request_phase_seconds", 0.1 if node == 2 else 0.001, api="Produce", phase="local")
+        self.assert_finds("slow-disk broker:2")
+
+    def test_full_disk(self):
+        self.cluster.gauge(3, "disk_free_bytes", 1e10, dir="/data")
+        self.assert_finds("disk-full broker:3")
+
+    def test_pauses(self):
+        self.pause(3)
+        self.assert_finds("pauses broker:3")
+
+    def test_short_rare_stalls_are_no_pauses(self):
+        self.pause(3, 0.06)
+        self.assert_finds()
+
+    def test_cpu_saturation(self):
+        self.cluster.counter(1, "event_loop_busy_seconds_total", changes(0.1, 0.95))
+        self.assert_finds("cpu-saturation broker:1")
+
+    def test_busy_time_is_shared_among_threads(self):
+        self.cluster.counter(1, "event_loop_busy_seconds_total", 0.95)
+        self.cluster.gauge(1, "event_loop_threads", 8)
+        self.assert_finds()
+
+    def test_traffic_peak_is_no_finding(self):
+        for node in BROKERS:
+            self.cluster.counter(node, "event_loop_busy_seconds_total", changes(0.1, 0.5))
+        for index in range(6):
+            self.cluster.produce(index, changes(100, 400))
+            self.cluster.consume(index, changes(100, 400))
+        self.assert_finds()
+
+    def test_network_at_its_capacity(self):
+        self.cluster.counter(2, "network_sent_bytes_total", changes(1e6, 9.5e7))
+        self.assert_finds("network-saturation broker:2")
+
+    def test_network_that_queues_below_its_nominal_capacity(self):
+        self.cluster.gauge(2, "network_rtt_seconds", changes(0.0003, 0.2))
+        self.assert_finds("network-saturation broker:2")
+
+    def test_distant_broker_is_not_saturated(self):
+        self.cluster.gauge(2, "network_rtt_seconds", 0.03)
+        self.assert_finds()
+
+
+class Membership(Faults):
+    def test_broker_down(self):
+        self.cluster.is_up[3] = changes(True, False)
+        self.cluster.gauge(1, "controller_broker_fenced", changes(0, 1), broker=3)
+        self.cut(1, 3)
+        self.cluster.series = {key: value for key, value in self.cluster.series.items() if key[:2] != ("squall_partition_info", 3)}
+        self.drop_from_isr(3)
+        self.assert_finds("broker-down broker:3", "under-replicated cluster <- 0")
+
+    def test_broken_exporter_is_no_broker_down(self):
+        self.cluster.is_up[3] = changes(True, False)
+        self.assert_finds()
+
+    def test_rolling_restart_is_no_finding(self):
+        for node in BROKERS:
+            at = 330 + 75 * node
+            self.cluster.is_up[node] = during(at - 2 * STEP, at - STEP, False, True)
+            self.cluster.restarts[node] = [at]
+            self.cluster.counter(node % 3 + 1, "follower_isr_shrinks_total", during(at - STEP, at, 0.2), follower=node)
+        self.assert_finds()
+
+    def test_isolated_broker_is_the_subject_and_not_its_peers(self):
+        for peer in (1, 3):
+            self.cut(peer, 2)
+            self.cut(2, peer)
+        self.assert_finds("network-partition broker:2")
+
+    def test_healed_partition_is_no_finding(self):
+        self.cut(1, 2, during(300, 420, 30, 0.2))
+        self.assert_finds()
+
+    def test_broker_that_clients_cannot_reach(self):
+        self.cluster.gauge(2, "broker_leader_partitions", 2)
+        self.cluster.timer(2, "broker_request_seconds", 0.003, rate=changes(50, 0), api="Produce")
+        self.assert_finds("network-partition broker:2")
+
+    def test_controller_flapping(self):
+        self.elections()
+        self.assert_finds("controller-flapping cluster")
+
+    def test_one_election_is_no_flapping(self):
+        self.cluster.counter(1, "controller_elections_total", during(540, 555, 1 / STEP))
+        self.assert_finds()
+
+    def test_isr_churn_names_the_follower(self):
+        self.churn(3)
+        self.assert_finds("isr-churn broker:3")
+
+    def test_replica_that_stays_out_is_no_churn(self):
+        self.cluster.counter(1, "follower_isr_shrinks_total", during(450, 465, 2), follower=3)
+        self.drop_from_isr(3, 450)
+        self.assert_finds("under-replicated cluster")
+
+    def test_offline_partitions_are_critical(self):
+        self.cluster.gauge(1, "controller_offline_partitions", changes(0, 2))
+        self.assertEqual(self.assert_finds("offline-partitions cluster")["severity"], "critical")
+
+    def reassign(self):
+        self.cluster.counter(3, "broker_reassignment_received_bytes_total", changes(0, 5e7))
+        self.cluster.counter(1, "topic_reassignment_sent_bytes_total", changes(0, 5e7), topic="archive")
+
+    def test_reassignment_explains_the_saturated_network(self):
+        self.reassign()
+        self.slow_produce(1)
+        self.cluster.counter(1, "network_sent_bytes_total", changes(1e6, 9.5e7))
+        self.assert_finds("reassignment-starvation topic:archive", "network-saturation broker:1 <- 0")
+
+    def test_reassignment_that_clients_do_not_feel_is_no_finding(self):
+        self.reassign()
+        self.assert_finds()
+
+
+class Groups(Faults):
+    def test_slow_consumer(self):
+        self.fall_behind()
+        self.assertEqual(self.assert_finds("slow-consumer group:billing")["evidence"][1]["value"], 240)
+
+    def test_backlog_that_drains_is_no_finding(self):
+        for index in range(6):
+            self.cluster.consume(index, 150, lag=60_000)
+        self.assert_finds()
+
+    def test_group_without_members_is_no_slow_consumer(self):
+        self.fall_behind()
+        self.cluster.gauge(1, "group_members", 0, group="billing")
+        self.assert_finds()
+
+    def test_slow_partition(self):
+        self.cluster.consume(4, changes(100, 20))
+        self.assert_finds("slow-partition partition:orders/4")
+
+    def test_rebalance_storm_explains_lag(self):
+        self.cluster.counter(1, "group_rebalances_total", changes(0, 0.1), group="billing")
+        self.fall_behind()
+        self.assert_finds("rebalance-storm group:billing", "slow-consumer group:billing <- 0")
+
+    def test_deployment_is_no_rebalance_storm(self):
+        self.cluster.counter(1, "group_rebalances_total", during(510, 600, 1 / STEP), group="billing")
+        self.assert_finds()
+
+    def rewind(self, records):
+        for index in range(6):
+            offset = total_of(100, 99_800)
+            self.cluster.gauge(1, "group_committed_offset", lambda t, offset=offset: offset(t) - (records if t > ONSET else 0),
+                               group="billing", topic="orders", partition=index)
+
+    def test_offset_rewind(self):
+        self.rewind(50_000)
+        self.assert_finds("offset-rewind group:billing")
+
+    def test_slightly_older_commit_is_no_rewind(self):
+        self.cluster.counter(1, "group_rewound_records_total", during(450, 465, 10), group="billing")
+        self.assert_finds()
+
+    def read_cold(self, client):
+        self.cluster.counter(2, "disk_cold_read_bytes_total", changes(0, 5e7), dir="/data")
+        self.cluster.counter(2, "client_cold_read_bytes_total", changes(0, 5e7), client=client)
+
+    def test_page_cache_thrashing_explains_the_slow_disk(self):
+        self.read_cold("reader")
+        self.slow_syncs(2, changes(0.002, 0.08))
+        self.assert_finds("page-cache-thrashing group:billing", "slow-disk broker:2 <- 0")
+
+    def test_follower_that_catches_up_is_no_thrashing(self):
+        self.read_cold("broker-3-fetcher-0")
+        self.assert_finds()
+
+
+class Producers(Faults):
+    def test_hot_key_explains_lag_on_its_partition(self):
+        self.cluster.produce(1, changes(100, 900))
+        self.assert_finds("hot-key partition:orders/1", "slow-partition partition:orders/1 <- 0")
+
+    def test_mild_skew_and_single_bursts_are_no_hot_key(self):
+        for index, rate in ((1, 180), (2, during(540, 555, 9000, 100))):
+            self.cluster.produce(index, rate)
+            self.cluster.consume(index, rate)
+        self.assert_finds()
+
+    def test_retry_storm_of_errors(self):
+        self.cluster.counter(1, "client_errors_total", changes(0, 40), client="writer", error="REQUEST_TIMED_OUT")
+        self.assert_finds("retry-storm client:writer")
+
+    def test_retry_storm_of_duplicates(self):
+        self.cluster.counter(1, "client_duplicate_batches_total", changes(0, 40), client="writer")
+        self.assert_finds("retry-storm client:writer")
+
+    def test_errors_of_one_failover_are_no_retry_storm(self):
+        self.cluster.counter(1, "client_errors_total", during(540, 555, 200), client="writer", error="NOT_LEADER_OR_FOLLOWER")
+        self.assert_finds()
+
+    def test_hanging_transaction_explains_the_stuck_partition(self):
+        self.cluster.gauge(1, "partition_open_transaction_age_seconds", lambda t: t - ONSET if t > ONSET else None,
+                           topic="orders", partition=3)
+        self.cluster.consume(3, changes(100, 0))
+        self.assert_finds("hanging-transaction partition:orders/3", "slow-partition partition:orders/3 <- 0")
+
+    def test_hanging_transaction_shows_in_the_last_stable_offset_alone(self):
+        self.cluster.gauge(1, "partition_last_stable_offset_lag_records", total_of(changes(0, 100)), topic="orders", partition=3)
+        self.assert_finds("hanging-transaction partition:orders/3")
+
+    def test_short_transactions_do_not_hang(self):
+        self.cluster.gauge(1, "partition_open_transaction_age_seconds", 8, topic="orders", partition=3)
+        self.cluster.gauge(2, "partition_last_stable_offset_lag_records", 800, topic="orders", partition=4)
+        self.assert_finds()
+
+
+class Layout(Faults):
+    def test_leader_skew(self):
+        self.cluster.add_topic("clicks", 9, 100, leader=2)
+        self.assert_finds("leader-skew broker:2")
+
+    def test_two_extra_leaders_are_no_skew(self):
+        self.cluster.add_topic("clicks", 2, 100, leader=2)
+        self.assert_finds()
+
+    def test_over_partitioning(self):
+        self.cluster.times = self.cluster.times[:4]
+        self.cluster.add_topic("clicks", 150, 0.2)
+        self.assert_finds("over-partitioning topic:clicks")
+
+    def test_many_busy_partitions_are_no_finding(self):
+        self.cluster.times = self.cluster.times[:4]
+        self.cluster.add_topic("clicks", 150, 500)
+        self.assert_finds()
+
+    def test_risky_settings_name_their_remedy(self):
+        for name, value, remedy in (("min.insync.replicas", 1, "min.insync.replicas=2"), ("min.insync.replicas", 3, "min.insync.replicas=2"),
+                                    ("unclean.leader.election.enable", 1, "unclean.leader.election.enable=false")):
+            with self.subTest(name=name, value=value):
+                self.setUp()
+                self.cluster.setting(name, value)
+                self.assertIn(remedy, self.assert_finds("risky-durability topic:orders")["remedy"])
+
+    def test_single_replica_ranks_before_weak_acks(self):
+        self.cluster.add_topic("clicks", 3, 100, factor=1)
+        self.cluster.gauge(1, "client_acks", 1, client="writer", topic="orders")
+        self.assert_finds("risky-durability topic:clicks", "risky-durability topic:orders")
+
+
+class Ranking(Faults):
+    def test_slow_disk_explains_isr_churn_and_lag_but_no_setting(self):
+        self.slow_syncs(2, changes(0.002, 0.5))
+        self.slow_produce(2)
+        self.churn(2)
+        self.fall_behind()
+        self.cluster.setting("min.insync.replicas", 1)
+        finding = self.assert_finds("slow-disk broker:2", "isr-churn broker:2 <- 0", "slow-consumer group:billing <- 0",
+                                    "risky-durability topic:orders")
+        self.assertEqual(finding["severity"], "critical")
+
+    def test_pauses_of_one_node_explain_elections(self):
+        self.pause(1)
+        self.elections()
+        self.assert_finds("pauses broker:1", "controller-flapping cluster <- 0")
+
+    def test_trouble_that_follows_the_active_controller_is_flapping(self):
+        self.pause(1)
+        self.pause(2)
+        self.elections()
+        self.assertEqual(self.report()["findings"][0]["cause"], "controller-flapping")
+
+    def test_lag_that_began_long_before_is_no_symptom(self):
+        self.slow_syncs(2, changes(0.002, 0.5, END - 150))
+        self.fall_behind(60)
+        self.assert_finds("slow-disk broker:2", "slow-consumer group:billing")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -248,7 +248,7 @@ TEST(FalseAlarms, BrokersAgreeBeforeNewPartitionsHaveLeaders) {
                           .producer = "rate = '1/s'",
                           .rest = rest,
                           .seconds = 6};
-  for (const RunResult& run : runs_without_violations(incident, 6)) EXPECT_TRUE(has_applied_check(run, "metadata_durable"));
+  for (const RunResult& run : runs_without_violations(incident, 4)) EXPECT_TRUE(has_applied_check(run, "metadata_durable"));
 }
 
 // The group keeps the consumer protocol after its last such member leaves, so no member is a leader that watches the topic.

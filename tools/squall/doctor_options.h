@@ -42,7 +42,16 @@ inline void add_doctor_source_options(CLI::App& command, doctor::SourceOptions& 
   };
   command.add_option_function<std::string>("--end", read_end,
                                            "its end, in Unix seconds or as 2026-03-02T09:15:00Z (default: now)");
-  add_time_option(command, "--duration", sources.duration, "time for which brokers and endpoints are sampled (default: 60s)");
+  const auto read_duration = [&sources](const std::string& text) {
+    const auto duration = scenarios::parse_quantity(text, scenarios::Unit::duration);
+    if (!duration || *duration < 0)
+      throw CLI::ValidationError{"--duration", duration ? "must be at least 0s" : duration.error()};
+    sources.duration = Duration{*duration};
+  };
+  command
+      .add_option_function<std::string>("--duration", read_duration,
+                                        "time for which brokers and endpoints are sampled; 0s: once (default: 60s)")
+      ->type_name("TIME");
   add_time_option(command, "--interval", sources.interval, "time between samples (default: 2s)");
   add_time_option(command, "--timeout", sources.timeout, "time limit of a request (default: 5s)");
 }

@@ -44,6 +44,7 @@ constexpr auto all_jmx_rules = std::to_array<JmxRule>({
      active_controller},
     {"kafka.controller.kafkacontroller.preferredreplicaimbalancecount", gauge, "squall_controller_preferred_leader_imbalance",
      active_controller},
+    {"kafka.controller.kafkacontroller.brokerregistrationstate", gauge, "squall_controller_broker_fenced", active_controller},
     {"kafka.controller.kafkacontroller.newactivecontrollerscount", gauge, "squall_quorum_leader_changes_total"},
     {"kafka.controller.controllerstats.uncleanleaderelections", meter, "squall_broker_unclean_leader_elections_total"},
     {"kafka.server.sessionexpirelistener.zookeeperexpires", meter, "squall_zookeeper_session_expirations_total"},

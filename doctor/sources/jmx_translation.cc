@@ -4,6 +4,7 @@
 #include <array>
 #include <cmath>
 #include <limits>
+#include <set>
 
 #include "doctor/sources/jmx_names.h"
 
@@ -13,7 +14,16 @@ namespace {
 using ScrapeValues = std::vector<double>;  // one for each scrape of a node
 using TargetLabels = std::vector<std::pair<std::string_view, std::string_view>>;
 constexpr double not_scraped = std::numeric_limits<double>::quiet_NaN();
+constexpr double running_broker_state = 3;
+constexpr double fenced_registration_state = 10;
 constexpr double stall_seconds_min = 0.05;  // as in squall_event_loop_stall_seconds
+
+// Replaces the values of an enumeration by 1 where it has this one, and otherwise by 0.
+void mark_state(ScrapeValues& states, double wanted) {
+  for (double& state : states) {
+    if (!std::isnan(state)) state = state == wanted ? 1 : 0;
+  }
+}
 
 // The first sample counts as growth from zero, and a decrease is a reset.
 ScrapeValues growth_per_scrape(ScrapeValues counter) {
@@ -38,8 +48,13 @@ std::optional<TargetLabels> translate_jmx_labels(const JmxRule& rule, const Seri
   std::string_view directory = source.label("logdirectory");
   if (directory.size() >= 2 && directory.starts_with('"') && directory.ends_with('"'))
     directory = directory.substr(1, directory.size() - 2);
-  TargetLabels labels{{"api", api},       {"error", source.label("error")},         {"topic", topic},
-                      {"dir", directory}, {"partition", source.label("partition")}, {rule.label_name, rule.label_value}};
+  TargetLabels labels{{"api", api},
+                      {"error", source.label("error")},
+                      {"topic", topic},
+                      {"dir", directory},
+                      {"partition", source.label("partition")},
+                      {"broker", source.label("broker")},
+                      {rule.label_name, rule.label_value}};
   std::erase_if(labels, [](const auto& label) { return label.second.empty(); });
   return labels;
 }
@@ -50,10 +65,10 @@ class KafkaNodeTranslator {
 
   KafkaNodeTranslator(Sources sources, SeriesSet& into) : sources_{std::move(sources)}, into_{into} {
     // The CPU time changes with every scrape, so its times are exact. A Series evens out the times of equal values.
-    const Series* clock = sources_.contains("process.cpu_seconds") ? sources_["process.cpu_seconds"].front() : nullptr;
+    const auto cpu_time = sources_.find("process.cpu_seconds");
+    const Series* clock = (cpu_time != sources_.end() ? cpu_time : sources_.begin())->second.front();
     for (const auto& [name, all] : sources_) {
-      if (sources_.contains("process.cpu_seconds")) break;
-      if (clock == nullptr || all.front()->samples().size() > clock->samples().size()) clock = all.front();
+      if (all.front()->size() > clock->size()) clock = all.front();
     }
     instance_ = clock->label("instance");
     job_ = clock->label("job");
@@ -160,6 +175,7 @@ class KafkaNodeTranslator {
         add_to_total(target, *labels, growth_per_scrape(std::move(values)));
       } else {
         restrict_to_scope(rule, *source, values);
+        if (rule.target == "squall_controller_broker_fenced") mark_state(values, fenced_registration_state);
         if (source->label("partition").empty()) {
           gauges_.insert(target);
           add_to_total(target, *labels, values);
@@ -230,9 +246,8 @@ class KafkaNodeTranslator {
   }
 
   void store_identity(std::optional<NodeId> id) {
-    constexpr double running = 3;
     ScrapeValues ready = single("kafka.server.kafkaserver.brokerstate");
-    for (double& state : ready) state = std::isnan(state) ? not_scraped : state == running ? 1 : 0;
+    mark_state(ready, running_broker_state);
     store("squall_node_ready", {}, ready);
     if (!id) return;
     const bool is_broker = sources_.contains("kafka.server.replicamanager.partitioncount");

@@ -17,6 +17,7 @@ benchmark('load generator', python, args: files('load_generator.py'), suite: 'cl
 benchmark('request costs', python, args: files('request_costs.py'), timeout: 300, depends: [squall_broker],
   env: {'SQUALL_BUILD': meson.project_build_root()})
 benchmark('scrub cost', python, args: [files('scrub_cost.py'), squall_broker], timeout: 300)
+benchmark('metrics cost', python, args: [files('metrics_cost.py'), squall_broker], timeout: 400)
 # Only where somebody has installed liburing-dev: the product does not use it.
 uring = dependency('liburing', required: false)
 if uring.found()

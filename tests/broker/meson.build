@@ -13,6 +13,8 @@ test('replicas', executable('replicas_test',
 test('voters', executable('voters_test',
   files('dynamic_voters_random_test.cc', 'dynamic_voters_test.cc', 'format_options_test.cc', 'voter_cluster.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [broker, client, sim, gtest, gmock]), suite: 'unit', timeout: 600)
+test('metric parts', executable('metrics_test', files('metrics_test.cc'),
+  implicit_include_directories: false, override_options: test_options, dependencies: [broker, gtest, gmock]), suite: 'unit')
 subdir('groups')
 subdir('replication')
 subdir('transactions')

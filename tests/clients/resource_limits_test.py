@@ -49,7 +49,7 @@ class OpenFiles(BrokerTest):
             self.addCleanup(connect(broker).close)
         for _ in range(1000):
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{metrics}/metrics", timeout=20) as page:
-                if b"squall_accept_shortages_total" in page.read():
+                if b"\nsquall_accept_shortages_total 0\n" not in page.read():
                     break
         else:
             self.fail("the clients never reached the limit")

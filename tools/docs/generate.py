@@ -154,6 +154,12 @@ def database_page(squall: pathlib.Path) -> str:
     return page("Columns of the results database", "a database that `squall sweep` creates", *blocks)
 
 
+def metrics_page(broker: pathlib.Path) -> str:
+    """The page's own text up to its first generated table, and the tables."""
+    introduction = (ROOT / "docs/reference/metrics.md").read_text(encoding="utf-8").partition("\n### ")[0]
+    return introduction + output_of(broker, "--print-metrics-reference")
+
+
 def generate(squall: pathlib.Path, broker: pathlib.Path) -> dict[str, str]:
     """The text of each page, by its path in docs/reference/."""
     return {
@@ -163,6 +169,7 @@ def generate(squall: pathlib.Path, broker: pathlib.Path) -> dict[str, str]:
         "costs.md": costs_page(squall),
         "options.md": options_page({"squall": squall, "squall-broker": broker, "squall-cluster": ROOT / "tools/cluster"}),
         "configuration.md": output_of(broker, "--print-config-reference"),
+        "metrics.md": metrics_page(broker),
         "formats/results-columns.md": database_page(squall),
     }
 

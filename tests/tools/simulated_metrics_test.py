@@ -14,7 +14,7 @@ BROKERS = ("broker-1", "broker-2", "broker-3")
 CLUSTER = """
 title = "t"
 cluster = { brokers = 3, controllers = %d, ensemble = %d, config = { offsets.topic.num.partitions = 1, \
-transaction.state.log.num.partitions = 1, replica.lag.time.max.ms = 2000, group.initial.rebalance.delay.ms = 0 } }
+transaction.state.log.num.partitions = 1, replica.lag.time.max.ms = 2000, group.initial.rebalance.delay.ms = 0%s } }
 topic = [{ name = "orders", partitions = 3, replication = %d, config = { min.insync.replicas = %d } }]
 workload = [%s]
 fault = [%s]
@@ -51,9 +51,10 @@ class Recording:
 
 
 class SimulatedMetricsTest(unittest.TestCase):
-    def record(self, faults, workloads=PRODUCER, seconds=8, controllers=1, replication=3, min_isr=1):
+    def record(self, faults, workloads=PRODUCER, seconds=8, controllers=1, replication=3, min_isr=1, config=""):
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (directory / "t.toml").write_text(CLUSTER % (controllers, controllers == 0, replication, min_isr, workloads, faults, seconds))
+        scenario = CLUSTER % (controllers, controllers == 0, config, replication, min_isr, workloads, faults, seconds)
+        (directory / "t.toml").write_text(scenario)
         run = subprocess.run([SQUALL, "run", "t.toml", "--json", "--metrics", "run.om"], cwd=directory, capture_output=True, text=True,
                              timeout=250)
         self.assertEqual(run.returncode, 0, run.stdout[:2000] + run.stderr)
@@ -118,7 +119,9 @@ class SimulatedMetricsTest(unittest.TestCase):
         self.assertEqual(run.over_time("broker_under_replicated_partitions")[began], 0, "a replica that is being added is not missing")
         self.assertGreater(run.last("broker_reassignment_received_bytes_total"), 2 * 2 * 30 * 4000 * 0.9)
         self.assertEqual(run.last("topic_reassignment_sent_bytes_total"), run.last("broker_reassignment_sent_bytes_total"))
-        self.assertEqual(run.last("broker_reassignment_sent_bytes_total"), run.last("broker_reassignment_received_bytes_total"))
+        # A response is in flight when its follower joins the ISR.
+        self.assertAlmostEqual(run.last("broker_reassignment_sent_bytes_total"), run.last("broker_reassignment_received_bytes_total"),
+                               delta=50_000)
 
     def test_a_late_group_lags_and_reads_from_disk(self):
         run = self.record('{ at = "4500ms", page_cache = { node = "all.brokers", bytes = "1MB" } }', """
@@ -132,6 +135,16 @@ class SimulatedMetricsTest(unittest.TestCase):
         self.assertEqual(run.last("group_rebalances_total"), run.last("broker_group_rebalances_total"))
         self.assertGreater(run.last("client_cold_read_bytes_total", client="client-3"), 300_000)
         self.assertEqual(run.last("client_cold_read_bytes_total", client="client-2"), 0)
+
+    def test_a_coordinator_with_a_metrics_port_polls_other_leaders_and_survives_restarts(self):
+        run = self.record("""
+            { at = "6s", crash = { node = "all.brokers", for = "1s" } },
+            { at = "18s", restart = { node = "all.brokers", for = "1s" } }""",
+                          PRODUCER + ', { consume = "orders", group = "g", work = "200ms", poll_records = 1, commit = "manual" }',
+                          seconds=20, replication=1, config=", squall.metrics.port = 9404")
+        for index in range(3):
+            self.assertGreater(run.peak("group_lag_records", partition=index), 10)
+        self.assertGreater(run.peak("client_requests_total", api="ListOffsets", client=".*lag-monitor.*"), 0)
 
     def test_retries_and_a_long_transaction(self):
         run = self.record("""

@@ -20,10 +20,15 @@ function statusCard(report) {
     make("a", {id: "score", href: "#health"}, make("strong", {}, report.score ?? "?"), report.partial ? "partial score, of 100" : "health score, of 100"));
 }
 
+// A remedy puts commands in backquotes.
+function withCommands(text) {
+  return plain(text).split(/(`[^`]+`)/).map((part, index) => index % 2 ? make("code", {}, part.slice(1, -1)) : part);
+}
+
 function findingBody(finding) {
-  const evidence = finding.evidence.map(one => make("li", {}, plain(one.text), one.metric ? make("code", {class: "soft"}, plain(one.metric)) : ""));
+  const evidence = finding.evidence.map(one => make("li", {}, `${plain(one.text)} `, one.metric ? make("code", {class: "soft"}, plain(one.metric)) : ""));
   return make("dl", {}, make("dt", {}, "Evidence"), make("dd", {}, make("ul", {}, ...evidence)),
-    make("dt", {}, "Remedy"), make("dd", {class: "remedy"}, plain(finding.remedy)));
+    make("dt", {}, "Remedy"), make("dd", {class: "remedy"}, ...withCommands(finding.remedy)));
 }
 
 function findingCard(finding, rank, symptoms) {

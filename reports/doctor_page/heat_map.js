@@ -1,5 +1,5 @@
 // Heat maps of load and lag, with one cell per partition.
-/* global make, plain, integer, counted, byteSize, timeSpan, groupBy, section, recordRate, byteRate */
+/* global make, plain, integer, counted, byteCount, timeSpan, groupBy, section, recordRate, byteRate */
 /* exported loadSection, lagSection */
 
 const heatRowsPerBatch = 12;
@@ -109,7 +109,7 @@ function loadSection(partitions) {
   const measures = [
     ["Records in", "records_per_second", recordRate],
     ["Bytes in", "bytes_per_second", byteRate],
-    ["Size", "size_bytes", byteSize],
+    ["Size", "size_bytes", byteCount],
   ].filter(([, key]) => partitions.some(partition => partition[key] !== null));
   if (!measures.length) return section("load", "Load by partition", make("p", {class: "soft"}, "No traffic or size was observed for any partition."));
   const groupings = [["topic", partition => [partition.topic]], ["leader", partition => [leaderName(partition)]]];

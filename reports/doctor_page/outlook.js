@@ -1,5 +1,5 @@
 // Anomalies, forecasts, the rebalancing plan and the journal.
-/* global make, plain, counted, byteSize, section, dataTable, quantity, percentage, byteRate, timeSpan, utcTime */
+/* global make, plain, counted, byteCount, section, dataTable, quantity, percentage, byteRate, timeSpan, utcTime */
 /* exported outlookSections */
 
 function titledTable(id, title, rows, columns, classOf) {
@@ -7,7 +7,7 @@ function titledTable(id, title, rows, columns, classOf) {
 }
 
 function anomaliesSection({baseline, anomalies, history_seconds: history}) {
-  const note = baseline === "none" ? "There is no baseline yet. It needs several days of history, from --history or --prometheus."
+  const note = baseline === "none" ? "Anomalies were not judged, because there is no baseline yet."
     : `${anomalies.length ? "Compared with" : "Nothing is unusual against"} the ${baseline} baseline, learned from ${timeSpan(history)} of history.`;
   const formats = {busy: percentage, produce_latency: timeSpan, errors: value => `${quantity(value)}/s`};
   const format = (one, value) => (/bytes|network/.test(one.signal) ? byteRate : formats[one.signal] ?? quantity)(value);
@@ -26,7 +26,7 @@ function forecastsSection({lag, disks, network, notes}) {
   const urgency = ({seconds_to_full: seconds}) => seconds === null || seconds > 7 * 86400 ? "" : seconds > 86400 ? "warning" : "critical";
   const share = (part, whole) => whole ? part / whole : null;
   const diskEnd = one => one.seconds_to_full !== null ? `full in ${timeSpan(one.seconds_to_full)}`
-    : one.final_used_bytes !== null ? `levels off at ${byteSize(one.final_used_bytes)}` : "not filling";
+    : one.final_used_bytes !== null ? `levels off at ${byteCount(one.final_used_bytes)}` : "not filling";
   const linkEnd = one => one.seconds_to_full !== null ? (one.seconds_to_full > 0 ? `full in ${timeSpan(one.seconds_to_full)}` : "full now")
     : one.capacity_bytes_per_second === null ? "capacity unknown" : one.peak_growth_per_day === null ? "too little history" : "not filling";
   return section("forecasts", "Forecasts",
@@ -37,11 +37,11 @@ function forecastsSection({lag, disks, network, notes}) {
       one => ["growing", "stalled"].includes(one.trend) ? "warning" : ""),
     titledTable("disk-forecast", "Disks", soonestFirst(disks),
       [["Broker", "broker"], ["Directory", "directory"], ["Used", one => share(one.total_bytes - one.free_bytes, one.total_bytes), usageBar],
-        ["Free", "free_bytes", byteSize], ["Growth", "growth_bytes_per_second", byteRate], ["Forecast", diskEnd, String]], urgency),
+        ["Free", "free_bytes", byteCount], ["Growth", "growth_bytes_per_second", byteRate], ["Forecast", diskEnd, String]], urgency),
     titledTable("network-forecast", "Network", soonestFirst(network),
       [["Broker", "broker"], ["Direction", "direction"], ["Used at peak", one => share(one.peak_bytes_per_second, one.capacity_bytes_per_second), usageBar],
         ["Peak", "peak_bytes_per_second", byteRate], ["Capacity", "capacity_bytes_per_second", byteRate], ["Forecast", linkEnd, String]], urgency),
-    ...notes.map(note => make("p", {class: "soft"}, `Note: ${plain(note)}.`)));
+    ...notes.map(note => make("p", {class: "soft"}, plain(note))));
 }
 
 function planSection(plan) {
@@ -51,9 +51,9 @@ function planSection(plan) {
   if (!plan.moves.length) return section("plan", heading, make("p", {class: "soft"}, `No move would help.${election}`));
   const skew = kind => `${kind} load goes from ${plan[`${kind}_skew_before`].toFixed(2)} to ${plan[`${kind}_skew_after`].toFixed(2)} times the mean`;
   const columns = [["Partition", move => `${move.topic}/${move.partition}`], ["Replicas now", move => move.from.join(", ")],
-    ["Planned", move => move.to.join(", ")], ["To copy", move => move.leader_only ? "leader only" : byteSize(move.bytes), String]];
+    ["Planned", move => move.to.join(", ")], ["To copy", move => move.leader_only ? "leader only" : byteCount(move.bytes), String]];
   return section("plan", heading, make("div", {class: "card"},
-    make("p", {}, `${counted(plan.moves.length, "move")}, with ${byteSize(plan.moves.reduce((sum, move) => sum + move.bytes, 0))} to copy. `,
+    make("p", {}, `${counted(plan.moves.length, "move")}, with ${byteCount(plan.moves.reduce((sum, move) => sum + move.bytes, 0))} to copy. `,
       `The busiest broker's ${skew("leader")}, and its ${skew("replica")}.`),
     dataTable(plan.moves, columns),
     make("p", {class: "soft"}, make("code", {}, "--plan FILE"), " writes the moves for Kafka's reassignment tool.",

@@ -172,8 +172,9 @@ Json trends_json(const doctor::Observation& observation) {
   Json charts = Json::array();
   if (grid.times.size() > 2) {
     const TrendReader read{observation, grid};
-    add_trend(charts, "Produced bytes", "bytes_per_second", true,
-              read.by_node("squall_broker_produced_bytes_total", rate_points));
+    Lines produced = read.by_node("squall_broker_produced_bytes_total", rate_points);
+    std::erase_if(produced, [](const auto& line) { return line.first.starts_with("controller "); });
+    add_trend(charts, "Produced bytes", "bytes_per_second", true, produced);
     add_trend(charts, "Mean produce request time", "seconds", true,
               read.mean_by_node("squall_broker_request_seconds", {{"api", "Produce"}}));
     add_trend(charts, "Consumer lag (records)", "count", false, read.lag_by_group());

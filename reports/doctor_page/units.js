@@ -1,6 +1,6 @@
 // Number and time formats of the doctor's page.
-/* global byteSize, duration */
-/* exported quantity, percentage, recordRate, byteRate, timeSpan, utcTime */
+/* global duration */
+/* exported quantity, percentage, recordRate, byteCount, byteRate, timeSpan, utcTime */
 
 function quantity(value) {
   return value.toLocaleString("en", Math.abs(value) < 100 ? {maximumSignificantDigits: 3} : {maximumFractionDigits: 0});
@@ -14,8 +14,14 @@ function recordRate(value) {
   return `${quantity(value)} records/s`;
 }
 
+// Decimal units, as in the text of the findings.
+function byteCount(value) {
+  const power = [1, 2, 3, 4, 5].filter(one => Math.abs(value) >= 0.9995 * 1000 ** one).length;
+  return `${quantity(value / 1000 ** power)} ${["B", "kB", "MB", "GB", "TB", "PB"][power]}`;
+}
+
 function byteRate(value) {
-  return `${value < 0 ? "-" : ""}${byteSize(Math.abs(value))}/s`;
+  return `${byteCount(value)}/s`;
 }
 
 function timeSpan(seconds) {

@@ -56,6 +56,8 @@ void add_setting_from_series(Settings& settings, const Series& series) {
   const double value = series.last().value;
   if (name == "cleanup.policy.compact") {
     settings.try_emplace("cleanup.policy", value != 0 ? "compact" : "delete");
+  } else if (value < 0 && (name.starts_with("flush.") || name.ends_with(".throttled.rate"))) {
+    settings.try_emplace(std::string{name}, std::to_string(INT64_MAX));  // Kafka's value for "unlimited"
   } else if (name.ends_with(".enable")) {
     settings.try_emplace(std::string{name}, value != 0 ? "true" : "false");
   } else {

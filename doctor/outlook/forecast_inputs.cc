@@ -236,8 +236,8 @@ std::vector<NetworkForecast> network_forecasts(const SeriesSet& metrics, const R
   std::vector<NetworkForecast> forecasts;
   for (const auto& [id, node] : report.cluster.nodes) {
     const auto reported = metrics.select("squall_network_capacity_bytes_per_second", {{"instance", node.instance}});
-    for (const std::string direction : {"in", "out"}) {
-      const auto traffic = signals.find({"network_" + direction, fmt::format("broker:{}", id.value())});
+    for (const char* direction : {"in", "out"}) {
+      const auto traffic = signals.find({fmt::format("network_{}", direction), fmt::format("broker:{}", id.value())});
       if (traffic == signals.end()) continue;
       NetworkForecast link{.broker = id.value(), .direction = direction, .capacity_per_second = capacity};
       if (!capacity && !reported.empty() && reported.front()->last().value > 0) {
@@ -265,6 +265,7 @@ RebalancePlan rebalance_plan(const Report& report) {
     }
     racks[id.value()] = node.rack;
   }
+  const auto plausible = [](std::optional<double> value) { return value > 0.0 ? std::min(*value, 1e18) : 0.0; };
   std::vector<Placement> placements;
   for (const auto& [name, topic] : report.cluster.topics) {
     for (const auto& [index, partition] : topic.partitions) {
@@ -272,8 +273,8 @@ RebalancePlan rebalance_plan(const Report& report) {
       if (!obstacle.empty()) return withheld_plan(fmt::format("partition {}/{} {}", name, index, obstacle));
       const PartitionLoad& load = load_or_unknown(report, name, index);
       Placement& placement = placements.emplace_back(
-          name, index, std::vector<std::int32_t>{}, partition.leader->value(), std::max(0.0, load.size_bytes.value_or(0)),
-          std::max(0.0, load.bytes_per_second.value_or(load.records_per_second.value_or(0))));
+          name, index, std::vector<std::int32_t>{}, partition.leader->value(), plausible(load.size_bytes),
+          plausible(load.bytes_per_second ? load.bytes_per_second : load.records_per_second));
       for (const NodeId replica : partition.replicas) placement.replicas.push_back(replica.value());
     }
   }

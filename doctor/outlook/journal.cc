@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "base/sort.h"
+#include "doctor/outlook/look_ahead.h"
 
 namespace squall::doctor {
 namespace {
@@ -88,7 +89,8 @@ JournalUpdate advance_journal(const JournalState& previous, const Report& report
     bool is_gone = report.blind_spots.empty();
     if (name.starts_with(incident_key_prefix)) {
       const std::string cause = name.substr(incident_key_prefix.size());
-      is_gone = is_gone && std::ranges::count(report.not_judged, cause, &SkippedCause::cause) == 0;
+      is_gone = is_gone && std::ranges::count(report.not_judged, cause, &SkippedCause::cause) == 0 &&
+                !is_too_short_for(report, cause);
       if (is_gone) update.entries.push_back({now_ms, "incident-ended", subject, cause});
     } else if (subject.starts_with("topic:")) {
       is_gone = is_gone && !report.cluster.topics.contains(subject.substr(subject.find(':') + 1));

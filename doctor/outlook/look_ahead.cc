@@ -106,6 +106,11 @@ void look_ahead(Report& report, const SeriesSet& metrics, const Signals& signals
   if (report.window.seconds() >= outlook_finding_seconds_min) add_outlook_findings(report);
 }
 
+bool is_too_short_for(const Report& report, std::string_view cause) {
+  return report.window.seconds() < outlook_finding_seconds_min &&
+         (cause == "anomaly" || cause == "disk-filling" || cause == "network-filling");
+}
+
 std::map<NodeId, TimeMs> node_start_times(const Observation& observation) {
   std::map<NodeId, TimeMs> times;
   for (const auto& [id, node] : observation.cluster.nodes) {

@@ -14,6 +14,9 @@ namespace squall::doctor {
 // `metrics`, with any history prepended. `network_capacity` is in bytes per second.
 void look_ahead(Report& report, const SeriesSet& metrics, const Signals& signals, std::optional<double> network_capacity);
 
+// Whether `report` is too short to raise this cause, which is one of those that look_ahead() adds.
+[[nodiscard]] bool is_too_short_for(const Report& report, std::string_view cause);
+
 // Returns when the process of each node started, as far as the metrics say.
 [[nodiscard]] std::map<NodeId, TimeMs> node_start_times(const Observation& observation);
 

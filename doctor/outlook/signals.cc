@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 
 #include "base/assert.h"
 #include "base/json.h"
@@ -70,7 +71,8 @@ std::vector<TimedValue> signal_points(std::span<const Series* const> counters, s
   std::vector<TimedValue> points;
   for (const auto& [back, rate] : rates_by_step(counters, now_ms)) {
     const double count = divisors.empty() ? 1 : counts[back];
-    if (count > 0) points.push_back({static_cast<double>(now_ms - back * signal_step_ms) / 1'000, rate / count});
+    if (count > 0 && std::isfinite(rate / count))
+      points.push_back({static_cast<double>(now_ms - back * signal_step_ms) / 1'000, rate / count});
   }
   return points;
 }

@@ -171,6 +171,12 @@ class ObservedScenarioWriter {
       }
     }
     if (!first) return comment("The brokers' settings were not seen, so the defaults apply.");
+    if (const auto offsets = report_.cluster.topics.find(protocol::offsets_topic_name);
+        offsets != report_.cluster.topics.end()) {
+      const std::size_t partitions = offsets->second.partitions.size();
+      if (partitions > 0 && report_.blind_spots.empty())
+        first->used["offsets.topic.num.partitions"] = std::to_string(partitions);
+    }
     write_settings("cluster.config", *first);
     broker_settings_ = std::move(first->used);
   }

@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster_harness import Cluster
+from cluster_harness import Cluster, until
 from harness import BUILD, needs_download
 
 FETCHED = BUILD / "java"
@@ -58,6 +58,32 @@ class Java(unittest.TestCase):
         self.assertIn("Replicas: 3,2", described)
         self.assertIn("Replicas: 1,3", described)
         self.assertNotIn("throttled", described)
+
+    def test_tools_execute_the_doctors_plan(self):
+        cluster = Cluster(self.directory / "uneven", combined=3)
+        self.addCleanup(cluster.kill)
+        cluster.start()
+        plan = cluster.directory / "plan.json"
+
+        def tool(name, *arguments):
+            return self.java(NEW, f"org.apache.kafka.tools.{name}", "--bootstrap-server", cluster.bootstrap, *arguments)
+
+        def doctor():
+            command = [BUILD / "tools/squall", "doctor", "--bootstrap-server", cluster.bootstrap, "--duration", "1ms", "--plan", plan, "--json"]
+            return json.loads(subprocess.run(command, capture_output=True, timeout=60, check=False).stdout)["outlook"]["plan"]
+
+        def replicas():
+            return [one.replicas for one in sorted(cluster.metadata().partitions, key=lambda one: one.index)]
+
+        tool("TopicCommand", "--create", "--topic", "uneven", "--replica-assignment", ",".join(["1:2"] * 6))
+        cluster.wait_whole(topic="uneven", partitions=6)
+        moves = doctor()["moves"]
+        self.assertEqual({move["leader_only"] for move in moves}, {True, False})
+        wanted = [next((move["to"] for move in moves if move["partition"] == index), [1, 2]) for index in range(6)]
+        self.assertEqual(sorted(one[0] for one in wanted), [1, 1, 2, 2, 3, 3])
+        self.assertIn("Successfully started", tool(REASSIGN, "--reassignment-json-file", str(plan), "--execute"))
+        self.assertTrue(until(lambda: replicas() == wanted, 60, 0.1), replicas())
+        self.assertTrue(until(lambda: (after := doctor())["withheld"] is None and after["moves"] == [], 60, 0.1))
 
     def test_tools_describe_the_quorum(self):
         self.assertIn("MaxFollowerLag:", self.tool("MetadataQuorumCommand", "describe", "--status"))

@@ -6,10 +6,15 @@ import json
 import signal
 import sqlite3
 import subprocess
+import sys
 import time
 import unittest
 
-from generated_cluster import DAY, MONDAY, PROGRAM, DoctorCase, GeneratedCluster
+from generated_cluster import DAY, MONDAY, PROGRAM, TOP, DoctorCase, GeneratedCluster
+
+sys.path.append(str(TOP / "tests" / "clients"))
+from harness import Broker
+from ports import free_port
 
 ODD = "it's \"odd\"; \x1b[2J\n--"
 
@@ -69,6 +74,16 @@ class History(DoctorCase):
         self.assertRegex(text, r"^2024-01-01T00:01:40Z  restart +broker:2\n")
         self.assertRegex(text, r"2024-01-01T00:10:00Z  config-changed +topic:orders min.insync.replicas: 2 -> 1\n")
 
+    def test_a_short_observation_does_not_end_a_forecasts_incident(self):
+        def filling(times):
+            cluster = GeneratedCluster(times)
+            cluster.set("disk_size_bytes", 1, 10**10, dir="/data")
+            cluster.set("disk_free_bytes", 1, lambda time: 8 * 10**9 - 10**6 * (time - MONDAY), dir="/data")
+            return [entry[0] for entry in self.record(cluster) if entry[2] == "disk-filling"]
+
+        self.assertEqual(filling(range(MONDAY, MONDAY + 301, 30)), ["incident-started"])
+        self.assertEqual(filling(range(MONDAY + 600, MONDAY + 661, 10)), [])
+
     def test_a_watch_survives_signals_and_an_unreadable_source(self):
         for number, stop in enumerate([signal.SIGINT, signal.SIGTERM, signal.SIGKILL]):
             cluster_at(1000 * number).write(self.metrics)
@@ -89,6 +104,27 @@ class History(DoctorCase):
         self.assertEqual(self.sql("PRAGMA integrity_check"), [("ok",)])
         self.assertEqual(self.sql("SELECT time_ms / 1000 FROM round WHERE time_ms % 1000 = 0"), [(MONDAY + 500 * n,) for n in range(6)])
         self.assertEqual(self.sql("SELECT kind FROM journal WHERE name = 'partial-result'"), [("incident-started",), ("incident-ended",)] * 3)
+
+    def test_a_watch_sees_a_real_broker_restart_with_another_setting(self):
+        port = free_port()
+        broker = Broker(self.directory, squall_metrics_port=port)
+        self.addCleanup(broker.kill)
+        broker.start()
+        command = [PROGRAM, "doctor", "--bootstrap-server", broker.address, "--metrics-endpoint", f"http://127.0.0.1:{port}/metrics", "--json",
+                   "--history", self.history, "--watch", "--watch-interval", "1s", "--interval", "250ms", "--rounds", "90"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE) as watch:
+            try:
+                reports = map(json.loads, watch.stdout)
+                next(reports)
+                next(reports)
+                broker.stop()
+                broker.properties["replica.lag.time.max.ms"] = "20000"
+                broker.start()
+                next(one for one in reports if {"restart", "config-changed"} <= {entry["kind"] for entry in one["journal"]})
+            finally:
+                watch.terminate()
+        self.assertEqual(self.sql("SELECT kind, subject, name, old, new FROM journal WHERE kind NOT LIKE 'incident%' ORDER BY time_ms"),
+                         [("restart", "broker:1", "", "", ""), ("config-changed", "broker:1", "replica.lag.time.max.ms", "30000", "20000")])
 
     def test_rounds_end_a_watch(self):
         output = self.doctor(cluster_at(0), "--history", self.history, "--watch", "--watch-interval", "10ms", "--rounds", "3").stdout

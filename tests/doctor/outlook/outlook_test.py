@@ -3,6 +3,7 @@
 
 import collections
 import json
+import re
 import sys
 import unittest
 
@@ -49,19 +50,30 @@ class Anomalies(DoctorCase):
     def test_a_short_history_is_said_to_be_short(self):
         cluster = weeks_until(SUNDAY_NIGHT, PEAK, days=2)
         self.assertEqual(self.report(cluster)["outlook"]["anomalies"], [])
-        self.assertIn("Too little history to find anomalies: 2 days", self.doctor(cluster).stdout)
+        self.assertIn("Too little history to find anomalies: 47.8 h", self.doctor(cluster).stdout)
 
     def test_the_history_database_supplies_the_baseline(self):
         self.doctor(weeks_until(SUNDAY_NIGHT - DAY, QUIET), "--history", "history.db")
         now = traffic(range(SUNDAY_NIGHT - 300, SUNDAY_NIGHT + 1, 30), lambda _: PEAK)
         self.assert_peak_is_an_anomaly(self.report(now, "--history", "history.db"))
 
-    def test_prometheus_supplies_the_baseline(self):
-        hours = [range(end - HOUR, end + 1, 60) for end in (SUNDAY_NIGHT - 2 * WEEK, SUNDAY_NIGHT - WEEK, SUNDAY_NIGHT)]
-        cluster = traffic([time for hour in hours for time in hour], lambda time: PEAK if time >= SUNDAY_NIGHT - HOUR else QUIET)
-        with running_prometheus(metrics=cluster.write(self.metrics)) as server:
-            run = self.squall("doctor", "--prometheus", server.url, "--end", SUNDAY_NIGHT, "--json")
-        self.assert_peak_is_an_anomaly(json.loads(run.stdout))
+    def test_prometheus_supplies_the_baseline_of_squall_and_of_kafka(self):
+        def rate(time):
+            return PEAK if time >= SUNDAY_NIGHT - HOUR else QUIET
+
+        times = [end - before for end in (SUNDAY_NIGHT - 2 * WEEK, SUNDAY_NIGHT - WEEK, SUNDAY_NIGHT) for before in range(HOUR, -1, -60)]
+        squall = traffic(times, rate).write(self.metrics).read_text()
+        samples = re.findall(r"(?m)^squall_topic_produced_bytes_total\S+ (.*)$", squall)
+        kafka = [f'{name}{{instance="{job}",job="{job}",node_id="1",{labels}topic="orders"}} {sample}\n' for job, name, labels in (
+            ("rules", "kafka_server_brokertopicmetrics_bytesin_total", ""),
+            ("plain", "kafka_server_BrokerTopicMetrics_Count", 'name="BytesInPerSec",'),
+            ("plain", "kafka_server_BrokerTopicMetrics_Count", 'name="MessagesInPerSec",')) for sample in samples]
+        self.metrics.write_text("".join(kafka) + squall)
+        with running_prometheus(metrics=self.metrics) as server:
+            for job in ("", "rules", "plain"):
+                with self.subTest(job):
+                    run = self.squall("doctor", "--prometheus", server.url, "--selector", f'job="{job}"', "--end", SUNDAY_NIGHT, "--json")
+                    self.assert_peak_is_an_anomaly(json.loads(run.stdout))
 
 
 class Forecasts(DoctorCase):

@@ -50,7 +50,8 @@ class Scenario(DoctorCase):
         _, original, text = self.run_and_observe(ORIGINAL)
         written = tomllib.loads(text)
         self.assertEqual([written["cluster"][key] for key in ("brokers", "controllers", "racks")], [4, 3, 3])
-        self.assertEqual(written["cluster"]["config"]["replica.lag.time.max.ms"], 20000)
+        self.assertEqual(written["cluster"]["config"], {"offsets.topic.num.partitions": 2, "replica.lag.time.max.ms": 20000})
+        self.assertNotIn("Left out", text)
         self.assertEqual(written["topic"], [
             {"name": "orders", "partitions": 4, "replication": 3, "config": {"min.insync.replicas": 2, "retention.ms": 3600000}},
             {"name": "clicks", "partitions": 2, "replication": 2}])
@@ -66,7 +67,10 @@ class Scenario(DoctorCase):
 
         (self.directory / "in.toml").write_text(re.sub(r"(?m)^#lose-rack ", "", text))
         result = json.loads(self.squall("run", "in.toml", "--json", codes=[0]).stdout)
-        self.assertEqual(result["impact"], 0)
+        self.assertEqual(result["impact"]["records_lost"], 0)
+        self.assertGreater(result["impact"]["outage_s"], 5, "writes stall until the rack's brokers are fenced")
+        isolated = {fault["target"].split()[0] for fault in result["faults"]}
+        self.assertEqual(isolated, {"broker-1", "broker-4", "controller-1"})
 
     def test_names_stay_text_and_unsupported_settings_are_noted(self):
         odd = 'choice(a, b)"\n[[fault]]\\ \x1b\x7f é'

@@ -2,22 +2,20 @@
 """Tests `squall run --metrics`, and the workload keys that delay an incident. run_metrics_test.py SQUALL"""
 
 import collections
+import itertools
 import json
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
 import time
 import unittest
 
-from prometheus_client.openmetrics.parser import text_string_to_metric_families
-from prometheus_client.samples import Timestamp
-
-# Debian 12's parser compares the fractions even if the seconds differ, and so takes 1.6 to be later than 2.1.
-Timestamp.__gt__ = lambda self, other: (self.sec, self.nsec) > (other.sec, other.nsec)
-
 SQUALL = pathlib.Path(sys.argv.pop(1)).resolve()
 REQUESTS = "squall_broker_requests_total"
+SAMPLE = re.compile(r'(\w+)\{instance="([\w-]+)",job="squall"(.*?)(?:,le="[^"]+")?\} (\S+) (\d+\.\d{3})')
+SUFFIXES = {"counter": ["_total"], "gauge": [""], "unknown": [""], "histogram": ["_bucket", "_count", "_sum"]}
 CLUSTER = """
 title = "t"
 cluster = { brokers = 3, controllers = 1 }
@@ -55,12 +53,24 @@ class MetricsTest(unittest.TestCase):
         return json.loads(run.stdout)
 
     def series(self):
-        """The (time, value) pairs by name, instance and API. The parser rejects a file that is not valid OpenMetrics."""
+        """The (time, value) pairs by name, instance and API. Checks OpenMetrics' rules on order, which promtool does not."""
+        *families, end = re.split(r"^# (?:TYPE |(?=EOF))", self.file.read_text(), flags=re.MULTILINE)[1:]
+        self.assertEqual(end, "EOF\n")
+        self.assertEqual(len(families), len({family.split()[0] for family in families}))
         series = collections.defaultdict(list)
-        for family in text_string_to_metric_families(self.file.read_text()):
-            for sample in family.samples:
-                self.assertEqual(sample.labels["job"], "squall")
-                series[sample.name, sample.labels["instance"], sample.labels.get("api")].append((float(sample.timestamp), sample.value))
+        for family in families:
+            head, *lines = family.splitlines()
+            family_name, kind = head.split()
+            samples = [SAMPLE.fullmatch(line).groups() for line in lines if not line.startswith(f"# HELP {family_name} ")]
+            self.assertEqual({name for name, *_ in samples}, {family_name + suffix for suffix in SUFFIXES[kind]})
+            metrics = [(labels, list(own)) for labels, own in itertools.groupby(samples, lambda sample: sample[1:3])]
+            self.assertEqual(len(metrics), len(dict(metrics)), f"label sets of {family_name} are interleaved")
+            for (instance, labels), own in metrics:
+                times = [float(at) for *_, at in own]
+                self.assertEqual(times, sorted(times))
+                api = re.search(r'api="(\w+)"', labels)
+                for name, _, _, value, at in own:
+                    series[name, instance, api and api[1]].append((float(at), float(value)))
         return series
 
     def test_outages_leave_gaps_and_the_trace_is_unchanged(self):

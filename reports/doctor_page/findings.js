@@ -3,7 +3,7 @@
 /* exported statusCard, findingsSection, healthSection, blindSpotsSection, findingTitle */
 
 function findingTitle(finding) {
-  const cause = finding.cause.replaceAll("-", " ").replace(/^(cpu|isr|.)/, start => start.toUpperCase());
+  const cause = finding.cause.replace(/(?<!^under|^over)-/g, " ").replace(/^(cpu|isr|.)/, start => start.toUpperCase());
   return plain(`${cause}: ${finding.subject.replace(":", " ")}`);
 }
 

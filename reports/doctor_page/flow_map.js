@@ -84,7 +84,8 @@ function flowSection({flows, findings}) {
   const measures = [flowMeasure(produced), flowMeasure(consumed)];
   const edges = measures.map(({key}, index) => flowEdges(columns[index], columns[index + 1], key));
   const lines = edges.map((some, index) => drawFlowEdges(some, measures[index].format, height));
-  const boxes = columns.map((nodes, index) => make("div", {class: "nodes"}, ...nodes.map(node => drawFlowNode(node, edges.flat(), index === 2))));
+  const boxes = columns.map((nodes, index) => make("div", {class: "nodes"}, nodes.length ? "" : make("span", {class: "soft"}, "none seen"),
+    ...nodes.map(node => drawFlowNode(node, edges.flat(), index === 2))));
   const tableColumns = [["Direction", "kind"], ["Client or group", flow => flow.client || "unknown"], ["Topic", "topic"],
     ["Records/s", "records_per_second", quantity], ["Traffic", "bytes_per_second", byteRate], ["Lag", "lag_records", quantity]];
   return section("flows", heading, make("div", {class: "card"},

@@ -23,10 +23,11 @@ function nodesSection({cluster, load}) {
 
 function showReport() {
   const [report, trends] = ["doctor-data", "trend-data"].map(id => JSON.parse(document.getElementById(id).textContent));
-  const title = `${{kafka: "Kafka cluster", squall: "Squall cluster"}[report.cluster.software] ?? "Cluster"} ${plain(report.cluster.id)}`.trim();
-  document.title = `${title}: ${report.status} - Squall doctor`;
+  const kind = {kafka: "Kafka cluster", squall: "Squall cluster"}[report.cluster.software] ?? "Cluster";
+  const id = plain(report.cluster.id);
+  document.title = `${report.status}: ${id || kind} - Squall doctor`;
   document.querySelector("main").append(
-    make("h1", {}, title),
+    make("h1", {}, `${kind} `, make("code", {class: "soft"}, id)),
     overviewLine(report),
     statusCard(report),
     findingsSection(report.findings),

@@ -25,22 +25,23 @@ function forecastsSection({lag, disks, network, notes}) {
   const soonestFirst = rows => [...rows].sort((a, b) => (a.seconds_to_full ?? Number.MAX_VALUE) - (b.seconds_to_full ?? Number.MAX_VALUE));
   const urgency = ({seconds_to_full: seconds}) => seconds === null || seconds > 7 * 86400 ? "" : seconds > 86400 ? "warning" : "critical";
   const share = (part, whole) => whole ? part / whole : null;
+  const lagEnd = one => one.trend === "caught-up" ? "caught up" : one.seconds_to_zero !== null ? `zero in ${timeSpan(one.seconds_to_zero)}`
+    : one.trend === "unknown" ? "too few samples" : `${one.trend}, not catching up`;
   const diskEnd = one => one.seconds_to_full !== null ? `full in ${timeSpan(one.seconds_to_full)}`
     : one.final_used_bytes !== null ? `levels off at ${byteCount(one.final_used_bytes)}` : "not filling";
   const linkEnd = one => one.seconds_to_full !== null ? (one.seconds_to_full > 0 ? `full in ${timeSpan(one.seconds_to_full)}` : "full now")
     : one.capacity_bytes_per_second === null ? "capacity unknown" : one.peak_growth_per_day === null ? "too little history" : "not filling";
   return section("forecasts", "Forecasts",
     titledTable("lag-forecast", "Consumer lag", [...lag].sort((a, b) => b.records - a.records),
-      [["Group", "group"], ["Trend", one => one.trend.replace("-", " ")], ["Records", "records", quantity], ["Change per second", "change_per_second", quantity],
-        ["Time to zero", one => ["growing", "stalled", "steady"].includes(one.trend) ? "not catching up" : one.seconds_to_zero,
-          value => typeof value === "string" ? value : timeSpan(value)]],
+      [["Group", "group"], ["Forecast", lagEnd], ["Records", "records", quantity], ["Change per second", "change_per_second", quantity]],
       one => ["growing", "stalled"].includes(one.trend) ? "warning" : ""),
     titledTable("disk-forecast", "Disks", soonestFirst(disks),
-      [["Broker", "broker"], ["Directory", "directory"], ["Used", one => share(one.total_bytes - one.free_bytes, one.total_bytes), usageBar],
-        ["Free", "free_bytes", byteCount], ["Growth", "growth_bytes_per_second", byteRate], ["Forecast", diskEnd, String]], urgency),
+      [["Broker", "broker"], ["Directory", "directory"], ["Forecast", diskEnd], ["Used", one => share(one.total_bytes - one.free_bytes, one.total_bytes), usageBar],
+        ["Free", "free_bytes", byteCount], ["Growth", "growth_bytes_per_second", byteRate]], urgency),
     titledTable("network-forecast", "Network", soonestFirst(network),
-      [["Broker", "broker"], ["Direction", "direction"], ["Used at peak", one => share(one.peak_bytes_per_second, one.capacity_bytes_per_second), usageBar],
-        ["Peak", "peak_bytes_per_second", byteRate], ["Capacity", "capacity_bytes_per_second", byteRate], ["Forecast", linkEnd, String]], urgency),
+      [["Broker", "broker"], ["Direction", "direction"], ["Forecast", linkEnd],
+        ["Used at peak", one => share(one.peak_bytes_per_second, one.capacity_bytes_per_second), usageBar],
+        ["Peak", "peak_bytes_per_second", byteRate], ["Capacity", "capacity_bytes_per_second", byteRate]], urgency),
     ...notes.map(note => make("p", {class: "soft"}, plain(note))));
 }
 
@@ -62,7 +63,8 @@ function planSection(plan) {
 
 function journalSection(journal) {
   if (!journal?.length) return "";
-  const change = entry => [entry.name, [entry.old, entry.new].filter(Boolean).join(" \u2192 ")].filter(Boolean).join(": ");
+  const change = entry => [entry.name, [entry.old, entry.new].filter(Boolean).join(" \u2192 ")].filter(Boolean).join(": ") +
+    (/^(topic|partitions)-/.test(entry.kind) && entry.new ? " partitions" : "");
   const columns = [["Time (UTC)", entry => utcTime(entry.time_ms)], ["Event", entry => entry.kind.replaceAll("-", " ")],
     ["Subject", entry => entry.subject.replace(":", " ")], ["Detail", change]];
   return section("journal", "Journal", make("div", {class: "card"},

@@ -5,6 +5,15 @@
 
 const trendFormats = {bytes_per_second: byteRate, seconds: timeSpan, count: quantity, ratio: percentage};
 
+// Chart.js would choose round numbers of milliseconds, which are not round times of day.
+function roundTimeTicks(axis) {
+  const steps = [1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21600].map(seconds => 1000 * seconds);
+  const span = axis.max - axis.min;
+  const step = steps.find(one => span <= 6 * one) ?? 86400e3 * Math.ceil(span / 6 / 86400e3);
+  const first = Math.ceil(axis.min / step);
+  axis.ticks = Array.from({length: Math.floor(axis.max / step) - first + 1}, (_, index) => ({value: (first + index) * step}));
+}
+
 function trendConfig(chart, times, bands, colorOf) {
   const format = trendFormats[chart.unit];
   const clockTime = time => utcTime(time).slice(...(times.at(-1) - times[0] > 86400e3 ? [5, 16] : [11]));
@@ -21,7 +30,7 @@ function trendConfig(chart, times, bands, colorOf) {
       layout: {padding: {top: bands.length ? bandLabelRows * bandLabelHeight + 2 : 0}},
       interaction: {mode: "index", intersect: false},
       scales: {
-        x: {...themedAxis("linear", {callback: clockTime, includeBounds: false, maxRotation: 0, maxTicksLimit: 6}), min: times[0], max: times.at(-1)},
+        x: {...themedAxis("linear", {callback: clockTime, maxRotation: 0}), min: times[0], max: times.at(-1), afterBuildTicks: roundTimeTicks},
         y: {...themedAxis("linear", {callback: format, maxTicksLimit: 5, ...(chart.unit === "count" && {precision: 0})}), min: 0, grace: "5%"},
       },
       plugins: {

@@ -3,3 +3,4 @@ test('reports', executable('reports_test', files('comparison_test.cc', 'database
 foreach name : ['sweep_impact', 'sweep_vary', 'upgrade']
   test('reports ' + name, python, args: [files(name + '_test.py')], env: {'SQUALL': squall.full_path()}, depends: [squall], suite: 'clients', timeout: 300)
 endforeach
+test('doctor page', python, args: [files('doctor_page_test.py'), squall], suite: 'clients', timeout: 300)

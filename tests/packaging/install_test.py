@@ -83,6 +83,12 @@ class Installation:
             self.assertTrue(sample.with_suffix(".toml").is_file(), name)
             self.assertTrue(sample.with_suffix(".py").stat().st_mode & 0o100, name)
 
+    def test_try_alerts_runs_the_installed_rules_next_to_the_dashboard(self):
+        monitoring = self.prefix / "share/squall/monitoring"
+        self.assertTrue(json.loads((monitoring / "dashboard.json").read_text())["panels"])
+        (self.home / "m.om").write_text('up{job="squall"} 1 1000\n# EOF\n')
+        self.assertEqual(self.installed(monitoring / "try-alerts", "m.om"), "no alert fires\n")
+
     def test_quickstart_scenario_injects_its_four_faults_and_writes_a_page(self):
         result = self.squall("run", "examples/quickstart", "--page", "run.html")
         self.assertEqual({fault["kind"] for fault in result["faults"] if fault["effects"]},

@@ -70,7 +70,7 @@ def wait_until_ready(process: "subprocess.Popen[bytes]", log: Path) -> Prometheu
 
 @contextlib.contextmanager
 def running_prometheus(*, targets: Sequence[str] = (), rules: Sequence[Path] = (), metrics: Path | None = None,
-                       job: str = "squall") -> Iterator[Prometheus]:
+                       job: str = "squall", lookback_s: int = 300) -> Iterator[Prometheus]:
     """Runs a server that scrapes `targets` (host:port) every second, and has the samples of the OpenMetrics file `metrics`."""
     with tempfile.TemporaryDirectory(prefix="squall-prometheus-") as name:
         directory = Path(name)
@@ -84,7 +84,7 @@ def running_prometheus(*, targets: Sequence[str] = (), rules: Sequence[Path] = (
             "scrape_configs": [{"job_name": job, "static_configs": [{"targets": list(targets)}]}],
         }))
         command = ["timeout", str(LIFETIME_S), "prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data",
-                   "--storage.tsdb.retention.time=100y", "--web.listen-address=127.0.0.1:0"]
+                   "--storage.tsdb.retention.time=100y", "--web.listen-address=127.0.0.1:0", f"--query.lookback-delta={lookback_s}s"]
         with (directory / "log").open("wb") as log:
             process = subprocess.Popen(command, cwd=directory, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         try:

@@ -4,6 +4,7 @@
 Each page runs in one shell, in a temporary directory that looks like a built checkout. Its fenced blocks are:
 
   toml, properties  A file. The first line is a comment with its name.
+  yaml              Likewise.
   sh                One command per line. It must exit 0, or N if it ends in `# exits N`.
                     A command that installs or builds is marked `# setup`, and is not run.
   text              Consecutive output lines of the preceding sh block. `…` stands for any lines, or for any text within a line.
@@ -59,6 +60,7 @@ def create_checkout(directory):
     (directory / "scenarios").symlink_to(ROOT / "scenarios")
     (directory / "examples").symlink_to(ROOT / "examples")
     shutil.copytree(ROOT / "tools/lib", directory / "tools/lib")
+    (directory / "tools/monitoring").symlink_to(ROOT / "tools/monitoring")
     shutil.copy(ROOT / "tools/cluster", directory / "tools")
 
 

@@ -40,9 +40,8 @@ bool is_group_rebalancing(std::string_view state) { return state == "PreparingRe
 
 double rebalances_between(const GroupSnapshot& before, const GroupSnapshot& after) {
   if (before.epoch && after.epoch) return std::max(as_sample(*after.epoch) - as_sample(*before.epoch), 0.0);
-  if (is_group_rebalancing(before.state)) return 0;  // counted when it began
   const bool members_changed = before.client_ids && after.client_ids && *before.client_ids != *after.client_ids;
-  return is_group_rebalancing(after.state) || members_changed ? 1 : 0;
+  return members_changed || (is_group_rebalancing(after.state) && !is_group_rebalancing(before.state)) ? 1 : 0;
 }
 
 struct ReplicationCounts {

@@ -13,7 +13,7 @@
 namespace squall::doctor {
 
 // The series of consecutive snapshots. Their `instance` label is the node id. A counter counts the changes between snapshots,
-// so it is a lower bound.
+// so it misses those that are undone in between.
 class AdminHistory {
  public:
   void add(AdminSnapshot snapshot);

@@ -1,19 +1,19 @@
 #!/usr/bin/env bash
 # fetch_kafka.sh DIRECTORY: downloads Apache Kafka's broker and tools through Maven, each version into DIRECTORY/VERSION,
-# and Kafka Streams into DIRECTORY/streams-VERSION.
+# Kafka Streams into DIRECTORY/streams-VERSION, and the Prometheus JMX exporter into DIRECTORY/jmx-exporter.
 set -eu
 mkdir -p "$1"
 directory=$(cd "$1" && pwd)
 
-# fetch NAME VERSION ARTIFACT...: downloads the artifacts and their dependencies into DIRECTORY/NAME.
+# fetch NAME GROUP VERSION ARTIFACT...: downloads the artifacts and their dependencies into DIRECTORY/NAME.
 fetch() {
-  local target=$directory/$1 version=$2 artifact dependencies=
-  shift 2
+  local target=$directory/$1 group=$2 version=$3 artifact dependencies=
+  shift 3
   if [[ -e $target/complete ]]; then return; fi
   mkdir -p "$target"
   rm -f "$target"/*.jar # an interrupted copy may be incomplete
   for artifact in "$@"; do
-    dependencies+="<dependency><groupId>org.apache.kafka</groupId><artifactId>$artifact</artifactId><version>$version</version></dependency>"
+    dependencies+="<dependency><groupId>$group</groupId><artifactId>$artifact</artifactId><version>$version</version></dependency>"
   done
   cat >"$target/pom.xml" <<POM
 <project xmlns="http://maven.apache.org/POM/4.0.0">
@@ -32,6 +32,7 @@ POM
   touch "$target/complete"
 }
 
-fetch 4.4.0 4.4.0 kafka_2.13 kafka-tools
-fetch 3.9.1 3.9.1 kafka_2.13 kafka-tools
-fetch streams-4.4.0 4.4.0 kafka-streams
+fetch 4.4.0 org.apache.kafka 4.4.0 kafka_2.13 kafka-tools
+fetch 3.9.1 org.apache.kafka 3.9.1 kafka_2.13 kafka-tools
+fetch streams-4.4.0 org.apache.kafka 4.4.0 kafka-streams
+fetch jmx-exporter io.prometheus.jmx 1.0.1 jmx_prometheus_javaagent

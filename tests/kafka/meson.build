@@ -2,6 +2,7 @@
 kafka_tests = [
   'differential',
   'directory',
+  'doctor',
   'exactly_once',
   'replacement',
   'properties',

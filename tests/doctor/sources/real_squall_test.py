@@ -1,0 +1,96 @@
+#!/usr/bin/python3
+"""`squall doctor` on real squall-broker processes. The tests share one cluster, and run in the order of their names."""
+
+import contextlib
+import re
+import signal
+import unittest
+import urllib.request
+
+from real_cluster import Cluster, Incidents, until
+from run_doctor import blind_spots, findings, rejection, report
+
+# isort: split
+from prometheus_server import running_prometheus
+
+READ_ONLY = {"ApiVersions", "Metadata", "ListOffsets", "DescribeLogDirs", "DescribeConfigs", "DescribeQuorum", "ListPartitionReassignments",
+             "ListGroups", "DescribeGroups", "ConsumerGroupDescribe", "OffsetFetch", "DescribeProducers", "ListTransactions",
+             "DescribeTransactions"}
+
+
+def start_squall(node):
+    node.properties["squall.metrics.port"] = node.metrics_port
+    node.start_squall(wait=False)
+
+
+class RealSquall(Incidents, unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(Cluster(start_squall))
+        cls.report_when_empty = report(*cls.cluster.sources(), "--duration", "0s")
+        cls.topics_after_the_doctor = set(cls.cluster.metadata().topics)
+        cls.cluster.start_traffic()
+
+    def test_1_a_healthy_cluster_has_no_findings(self):
+        self.assertEqual(self.check_healthy("squall", 2)["status"], "healthy")
+
+    def test_2_the_doctor_creates_no_topic_and_sends_only_read_only_requests(self):
+        self.assertEqual((len(self.report_when_empty["cluster"]["nodes"]), self.topics_after_the_doctor), (3, set()))
+        self.watch(0)
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        pages = [opener.open(f"http://{endpoint}/metrics", timeout=60).read().decode() for endpoint in self.cluster.endpoints]
+        sent = {api for page in pages for line in page.splitlines() if 'client="squall-doctor"' in line
+                for api in re.findall(r'api="(\w+)"', line)}
+        self.assertLessEqual(sent, READ_ONLY)
+        self.assertLessEqual({"Metadata", "ListOffsets", "OffsetFetch", "DescribeConfigs"}, sent)
+
+    def test_3_the_admin_api_alone_shows_load_and_lag_and_is_partial(self):
+        result = self.watch(1, ["--bootstrap-server", self.cluster.nodes[1].address])
+        self.assertEqual((result["status"], result["cluster"]["software"], result["cluster"]["groups"]), ("partial", "squall", 1))
+        self.assertIn("slow-disk", [one["cause"] for one in result["not_judged"]])
+        self.assertEqual(len(result["lag"]), 6)
+        self.assert_sees_traffic(result)
+
+    def test_3_a_wrong_node_id_is_rejected(self):
+        self.assertIn("is node 1, not node 2", rejection("--metrics-endpoint", f"2={self.cluster.endpoints[0]}", "--duration", "0s"))
+
+    def test_4_hot_key_also_through_prometheus(self):
+        with running_prometheus(targets=self.cluster.endpoints) as server:
+            self.check_hot_key(2)
+            until("Prometheus to scrape", lambda: len(server.query("count_over_time(squall_node_info[1m]) >= 2")) == 3)
+            result = report("--prometheus", server.url, "--selector", 'job="squall"')
+            self.assertEqual([node["instance"] for node in result["cluster"]["nodes"]], self.cluster.endpoints)
+            self.assert_sees_traffic(result)
+
+    def test_4_leader_skew(self):
+        self.check_leader_skew()
+
+    def test_4_risky_durability(self):
+        self.check_risky_durability()
+
+    def test_4_offset_rewind(self):
+        self.check_offset_rewind(2)
+
+    def test_4_rebalance_storm(self):
+        self.check_rebalance_storm(4)
+
+    def test_5_pauses(self):
+        self.check_pauses(0.8, 0.3, 4)
+
+    def test_6_a_hung_broker_is_named_and_the_others_are_read(self):
+        node = self.cluster.nodes[2]
+        with contextlib.ExitStack() as stack:
+            node.process.send_signal(signal.SIGSTOP)
+            stack.callback(node.process.send_signal, signal.SIGCONT)
+            result = report(*self.cluster.sources(), "--duration", "0s", "--timeout", "1s")
+        self.assertIn(f"the admin API of broker 3: {node.address}: no response to ApiVersions within 1000 ms", blind_spots(result))
+        self.assertIn(f"metrics of {self.cluster.endpoints[2]}: no complete response within 1000 ms", blind_spots(result))
+        self.assertEqual(result["cluster"]["partitions"], 7)
+        self.assertNotIn(("broker-down", "broker:1"), findings(result))
+
+    def test_7_broker_down(self):
+        self.check_broker_down(1)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -37,10 +37,14 @@ TEST(DamageRun, CorruptFollowerIsCheckedAgainAfterItsRepair) {
 
 TEST(DamageRun, PhantomWriteWaivesOnlyTheReplicaThatItHits) {
   const Played run{{.cluster = kraft_mode + "\nconfig.metadata.max.idle.interval.ms = 0",
-                    .rest = fault_at("3s", "phantom_write = { node = 'follower(orders/0)', writes = 1 }"),
+                    .rest = "[[topic]]\nname = 'idle'\nreplication = 3\npartitions = 3\n" +
+                            fault_at("3s", "phantom_write = { node = 'follower(orders/0)', writes = 1 }"),
                     .seconds = 4}};
-  EXPECT_THAT(subjects_waived_for(run, "isr_has_committed"), testing::ElementsAre(testing::StartsWith("orders-0 on broker-")));
-  EXPECT_THAT(subjects_waived_for(run, "acknowledged_survive"), testing::IsEmpty());
+  // The final shutdown may elect the damaged follower, which waives its whole partition.
+  const std::vector<std::string> subjects = subjects_waived_for(run, "isr_has_committed");
+  EXPECT_THAT(subjects, testing::Contains(testing::StartsWith("orders-0 on broker-")));
+  EXPECT_THAT(subjects, testing::Each(testing::StartsWith("orders-0")));
+  EXPECT_THAT(subjects_waived_for(run, "acknowledged_survive"), testing::Each("orders/0"));
 }
 
 TEST(DamageRun, StartMissesALogThatWasNeverFlushed) {

@@ -45,8 +45,7 @@ function flowEdges(left, right, key) {
     .map(flows => ({from, to: targets.get(flows[0]), rate: flowTotal(flows, key)})));
 }
 
-function drawFlowEdges(edges, format, height) {
-  const max = Math.max(...edges.map(edge => edge.rate ?? 0));
+function drawFlowEdges(edges, format, max, height) {
   for (const edge of edges) {
     const [from, to] = [edge.from.y, edge.to.y];
     const label = `${plain(edge.from.name)} \u2192 ${plain(edge.to.name)}: ${edge.rate === null ? "rate unknown" : format(edge.rate)}`;
@@ -60,7 +59,7 @@ function drawFlowNode(node, edges, showLag) {
   const {key, format} = flowMeasure(node.measured);
   const rate = flowTotal(node.measured, key);
   const lag = showLag && flowTotal(node.flows, "lag_records");
-  const detail = [rate === null ? "rate unknown" : format(rate), ...(lag ? [`lag ${quantity(lag)}`] : [])].join(", ");
+  const detail = [...(lag ? [`lag ${quantity(lag)}`] : []), rate === null ? "rate unknown" : format(rate)].join(", ");
   const element = make("div", {class: `node ${node.severity ?? ""}`, tabindex: 0, title: `${plain(node.name)}\n${detail}`},
     make("strong", {}, plain(node.name)), make("span", {class: "soft"}, detail));
   element.style.top = `${node.y - flowRowHeight / 2}px`;
@@ -83,7 +82,8 @@ function flowSection({flows, findings}) {
   for (const nodes of columns) nodes.forEach((node, row) => { node.y = height * (row + 0.5) / nodes.length; });
   const measures = [flowMeasure(produced), flowMeasure(consumed)];
   const edges = measures.map(({key}, index) => flowEdges(columns[index], columns[index + 1], key));
-  const lines = edges.map((some, index) => drawFlowEdges(some, measures[index].format, height));
+  const comparable = index => measures[0].key === measures[1].key ? edges.flat() : edges[index];
+  const lines = edges.map((some, index) => drawFlowEdges(some, measures[index].format, Math.max(...comparable(index).map(edge => edge.rate ?? 0)), height));
   const boxes = columns.map((nodes, index) => make("div", {class: "nodes"}, nodes.length ? "" : make("span", {class: "soft"}, "none seen"),
     ...nodes.map(node => drawFlowNode(node, edges.flat(), index === 2))));
   const tableColumns = [["Direction", "kind"], ["Client or group", flow => flow.client || "unknown"], ["Topic", "topic"],

@@ -9,7 +9,8 @@ const trendFormats = {bytes_per_second: byteRate, seconds: timeSpan, count: quan
 function roundTimeTicks(axis) {
   const steps = [1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21600].map(seconds => 1000 * seconds);
   const span = axis.max - axis.min;
-  const step = steps.find(one => span <= 6 * one) ?? 86400e3 * Math.ceil(span / 6 / 86400e3);
+  const count = Math.max(2, Math.floor(axis.chart.width / 90));
+  const step = steps.find(one => span <= count * one) ?? 86400e3 * Math.ceil(span / count / 86400e3);
   const first = Math.ceil(axis.min / step);
   axis.ticks = Array.from({length: Math.floor(axis.max / step) - first + 1}, (_, index) => ({value: (first + index) * step}));
 }

@@ -163,7 +163,7 @@ class DoctorPageTest(unittest.TestCase):
         self.show(metrics)
         self.assertEqual(self.texts("#flows path title"),
                          ["checkout → orders: 920 records/s", "web → clicks: 120 records/s", "orders → billing: 920 records/s"])
-        self.assertEqual(self.texts("#flows .node")[-1], "billing920 records/s, lag 50,000")
+        self.assertEqual(self.texts("#flows .node")[-1], "billinglag 50,000, 920 records/s")
         self.assertEqual(self.text("#load .readout"), "Highest: orders/2: 900 records/s, broker 3")
         self.assertEqual([cell.get_attribute("class") for cell in self.element("#load .cells").find_elements(By.TAG_NAME, "i")],
                          ["heat-1", "heat-1", "heat-5", "heat-0"])

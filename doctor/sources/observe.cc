@@ -4,13 +4,15 @@
 
 #include <future>
 #include <set>
+#include <thread>
+#include <utility>
 
 #include "doctor/sources/admin_sampler.h"
 #include "doctor/sources/endpoints.h"
 #include "doctor/sources/jmx_translation.h"
 #include "doctor/sources/metrics_file.h"
 #include "doctor/sources/prometheus.h"
-#include "runtime/linux/linux_world.h"
+#include "runtime/linux/clock.h"
 
 namespace squall::doctor {
 namespace {
@@ -105,8 +107,8 @@ struct Sampler::State {
     failures.add_round(now_ms, std::move(all));
   }
 
-  [[nodiscard]] std::expected<RawMetrics, std::string> read_metrics(Observation& observation) const {
-    RawMetrics raw;
+  // Adds the file or Prometheus to the scraped samples in `raw`.
+  [[nodiscard]] std::expected<RawMetrics, std::string> read_metrics(RawMetrics raw, Observation& observation) const {
     if (!options.metrics_file.empty()) {
       const auto spots = read_metrics_file(options.metrics_file, raw);
       if (!spots) return std::unexpected{spots.error()};
@@ -123,7 +125,6 @@ struct Sampler::State {
       }
     } else if (endpoints) {
       for (const HttpUrl& url : endpoints->urls()) observation.sources.push_back(url.shown());
-      raw.merge(scraped);
     }
     return raw;
   }
@@ -161,8 +162,7 @@ void Sampler::sample_for(Duration duration) {
   const SamplingClock::time_point start = SamplingClock::now();
   SamplingClock::time_point due = std::max(state.next_sample.value_or(start), start);
   do {
-    runtime::LinuxWorld world;
-    world.run([&] { world.sleep_until(world.now() + (due - SamplingClock::now())); });
+    std::this_thread::sleep_until(due);  // allowed: sampling follows the host's clock
     state.sample();
     due = std::max(due + state.options.interval, SamplingClock::now());
   } while (due - start <= duration);
@@ -175,10 +175,18 @@ void Sampler::drop_before(TimeMs time_ms) {
   if (state_->admin) state_->admin->drop_before(time_ms);
 }
 
-std::expected<Observation, std::string> Sampler::observation() const {
+std::expected<Observation, std::string> Sampler::observation() const& {
+  RawMetrics copy;
+  copy.merge(state_->scraped);
+  return assemble(std::move(copy));
+}
+
+std::expected<Observation, std::string> Sampler::observation() && { return assemble(std::exchange(state_->scraped, {})); }
+
+std::expected<Observation, std::string> Sampler::assemble(RawMetrics scraped) const {
   const State& state = *state_;
   Observation observation{.sources = state.options.bootstrap_servers, .blind_spots = state.failures.blind_spots()};
-  auto raw = state.read_metrics(observation);
+  auto raw = state.read_metrics(std::move(scraped), observation);
   if (!raw) return std::unexpected{raw.error()};
   const bool has_admin = state.admin && state.admin->history().latest();
   const std::set<std::string_view> kafka_nodes = kafka_instances(raw->jmx);
@@ -212,14 +220,14 @@ std::expected<Observation, std::string> Sampler::observation() const {
 std::expected<Observation, std::string> observe(const SourceOptions& options) {
   auto sampler = Sampler::create(options);
   if (!sampler) return std::unexpected{sampler.error()};
-  // A wrong address should not cost the whole duration.
   sampler->sample_for(Duration::zero());
-  if (options.duration < options.interval || (options.bootstrap_servers.empty() && options.metrics_endpoints.empty())) {
-    return sampler->observation();
+  const bool is_live = !options.bootstrap_servers.empty() || !options.metrics_endpoints.empty();
+  if (is_live && options.duration >= options.interval) {
+    // A wrong address should not cost the whole duration.
+    if (auto first = sampler->observation(); !first) return first;
+    sampler->sample_for(options.duration);
   }
-  if (auto first = sampler->observation(); !first) return first;
-  sampler->sample_for(options.duration);
-  return sampler->observation();
+  return std::move(*sampler).observation();
 }
 
 }  // namespace squall::doctor

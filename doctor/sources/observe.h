@@ -13,6 +13,8 @@
 
 namespace squall::doctor {
 
+struct RawMetrics;
+
 struct SourceOptions {
   std::string metrics_file{};                    // "-" is standard input
   std::vector<std::string> bootstrap_servers{};  // HOST:PORT
@@ -42,11 +44,14 @@ class Sampler {
   void drop_before(TimeMs time_ms);
   // Returns the samples so far, together with what the file or Prometheus holds now. Fails if no source can be read at all.
   // Anything else that is missing becomes a blind spot.
-  [[nodiscard]] std::expected<Observation, std::string> observation() const;
+  [[nodiscard]] std::expected<Observation, std::string> observation() const&;
+  // The same without a copy of the samples.
+  [[nodiscard]] std::expected<Observation, std::string> observation() &&;
 
  private:
   struct State;
   explicit Sampler(std::unique_ptr<State> state);
+  [[nodiscard]] std::expected<Observation, std::string> assemble(RawMetrics scraped) const;
 
   std::unique_ptr<State> state_;
 };

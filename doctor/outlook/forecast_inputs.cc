@@ -57,6 +57,19 @@ void read_lag_samples(LagHistory& history, std::span<const Series* const> commit
   history.commits = newest.at(last.time_ms - 60'000).value_or(newest.first().value) != last.value;
 }
 
+// Leaves out the intervals in which the log shrank, because retention hides what was written in them.
+std::optional<double> log_growth_rate(const Series& size, Window window) {
+  const std::vector<TimedValue> points = timed_values(size, window);
+  double bytes = 0;
+  double seconds = 0;
+  for (std::size_t i = 1; i < points.size(); ++i) {
+    if (points[i].value < points[i - 1].value) continue;
+    bytes += points[i].value - points[i - 1].value;
+    seconds += points[i].time - points[i - 1].time;
+  }
+  return seconds > 0 ? std::optional{bytes / seconds} : std::nullopt;
+}
+
 // Returns `no_limit` for a negative value, and nothing if the setting is unknown.
 std::optional<double> limit_setting(const Settings& settings, std::string_view name) {
   const auto found = settings.find(name);
@@ -180,6 +193,31 @@ RebalancePlan withheld_plan(std::string why) {
 }
 
 }  // namespace
+
+void estimate_write_rates(const SeriesSet& metrics, Report& report) {
+  if (std::ranges::all_of(report.load, [](const PartitionLoad& load) { return load.bytes_per_second.has_value(); })) return;
+  const Window recent{std::max(report.window.from_ms, report.window.to_ms - 300'000), report.window.to_ms};
+  auto counters = by_label(metrics.select("squall_topic_produced_bytes_total"), "topic");
+  OffsetSeries sizes = offset_series(metrics, "squall_partition_size_bytes");
+  std::map<std::string_view, double> records;
+  for (const PartitionLoad& load : report.load) records[load.topic] += load.records_per_second.value_or(0);
+  for (PartitionLoad& load : report.load) {
+    if (load.bytes_per_second) continue;
+    const std::optional<double> of_topic = total_rate(counters[load.topic], recent);
+    if (of_topic && load.records_per_second && records[load.topic] > 0) {
+      load.bytes_per_second = *of_topic * *load.records_per_second / records[load.topic];
+      continue;
+    }
+    const std::string partition = std::to_string(load.partition);
+    const auto replicas = sizes.find({"", load.topic, partition});
+    if (replicas == sizes.end()) continue;
+    std::vector<double> rates;
+    for (const Series* size : replicas->second) {
+      if (const auto rate = log_growth_rate(*size, recent)) rates.push_back(*rate);
+    }
+    if (!rates.empty()) load.bytes_per_second = robust_median(std::move(rates));
+  }
+}
 
 std::vector<LagForecast> lag_forecasts(const SeriesSet& metrics, const Report& report) {
   OffsetSeries commits = offset_series(metrics, "squall_group_committed_offset");

@@ -9,6 +9,9 @@
 
 namespace squall::doctor {
 
+// Fills in `bytes_per_second` of the partitions that lack it, as Kafka's do: from the topic's rate, or else the log's growth.
+void estimate_write_rates(const SeriesSet& metrics, Report& report);
+
 [[nodiscard]] std::vector<LagForecast> lag_forecasts(const SeriesSet& metrics, const Report& report);
 [[nodiscard]] std::vector<DiskForecast> disk_forecasts(const SeriesSet& metrics, const Report& report, const Signals& signals);
 // `capacity` is in bytes per second, and overrides what the brokers report.

@@ -97,6 +97,7 @@ void add_outlook_findings(Report& report) {
 
 void look_ahead(Report& report, const SeriesSet& metrics, const Signals& signals, std::optional<double> network_capacity) {
   Outlook& outlook = report.outlook;
+  estimate_write_rates(metrics, report);
   find_anomalies(report, signals);
   outlook.lag = lag_forecasts(metrics, report);
   outlook.disks = disk_forecasts(metrics, report, signals);

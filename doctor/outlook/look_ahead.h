@@ -10,8 +10,9 @@
 
 namespace squall::doctor {
 
-// Fills `report.outlook`, and appends a finding for anomalies and for each resource that runs out soon. `signals` are those of
-// `metrics`, with any history prepended. `network_capacity` is in bytes per second.
+// Fills `report.outlook` and the missing write rates in `report.load`, and appends a finding for anomalies and for each
+// resource that runs out soon. `signals` are those of `metrics`, with any history prepended. `network_capacity` is in bytes per
+// second.
 void look_ahead(Report& report, const SeriesSet& metrics, const Signals& signals, std::optional<double> network_capacity);
 
 // Whether `report` is too short to raise this cause, which is one of those that look_ahead() adds.

@@ -232,6 +232,7 @@ class ObservedScenarioWriter {
     if (rate >= simulated_rate_min) {
       const double size = topic.bytes_per_second / topic.records_per_second - record_overhead_bytes;
       out_ += fmt::format("\n[[workload]]\nproduce = {}\n", toml_text(name));
+      if (topic.bytes_per_second <= 0) comment("The record size was not seen, so this is the smallest one.");
       if (topic.busiest_partition_per_second > 2 * topic.records_per_second / partitions) {
         comment(fmt::format("The load is spread evenly here, but one partition had {} of it.",
                             doctor::percent_text(topic.busiest_partition_per_second / topic.records_per_second)));

@@ -40,7 +40,8 @@ ScenarioSettings scenario_broker_settings(const doctor::Settings& observed) {
   for (const auto& [key, value] : observed) {
     if (scenarios::is_placement_setting(key) || scenarios::is_security_setting(key)) continue;
     if (scenarios::is_topic_creation_setting(key) || value.empty()) continue;
-    if (key.ends_with(".throttled.rate") && broker::parse_integer(value) == INT64_MAX) continue;
+    if ((key.ends_with(".throttled.rate") || key.ends_with(".bytes.per.second")) && broker::parse_integer(value) == INT64_MAX)
+      continue;
     const broker::ConfigKey* row = broker::find_broker_config_key(key);
     if (row == nullptr || row->default_value != value) add_scenario_setting(row, key, value, settings);
   }

@@ -107,6 +107,15 @@ class Forecasts(DoctorCase):
             self.assertEqual((disk["seconds_to_full"], findings), (None, []))
             self.assertAlmostEqual(disk["final_used_bytes"], 7 * 10**9 + 3 * 6 * 10**8, delta=1000)
 
+    def test_kafkas_write_rates_come_from_the_topic_or_from_the_size_of_the_log(self):
+        cluster = GeneratedCluster()
+        for name in ("counted", "sized"):
+            cluster.topic(name, [(1, 2, 3), (2, 3, 1)])
+        cluster.series = {name: value for name, value in cluster.series.items() if "partition_produced_bytes" not in name}
+        cluster.count("topic_produced_bytes_total", 1, lambda _: 5000, topic="counted")
+        cluster.set("partition_size_bytes", 1, lambda time: 700 * ((time - MONDAY) % 200), topic="sized", partition=0)
+        self.assertEqual([round(load["bytes_per_second"]) for load in self.report(cluster)["load"]], [2500, 2500, 700, 0])
+
     def test_the_network_fills_at_the_growth_of_its_peak(self):
         cluster = GeneratedCluster(range(MONDAY, MONDAY + 15 * DAY + 1, HOUR))
         cluster.count("network_sent_bytes_total", 2, lambda time: 90e6 + 1e6 * (time - MONDAY) / DAY)

@@ -16,7 +16,8 @@ from hunks import TOKEN, Source
 
 INCLUDED = ("raft/", "broker/", "log/", "zookeeper/")
 # Configuration parsing, metrics, files of assertions, and the ZooKeeper client and codec.
-OMITTED = ("broker/config/", "broker/metrics/", "broker/storage/format_options.", "raft/quorum/invariants.", "raft/metadata/image_checks.",
+OMITTED = ("broker/config/", "broker/metrics/", "broker/monitoring/", "broker/storage/format_options.",
+           "raft/quorum/invariants.", "raft/metadata/image_checks.",
            "zookeeper/client/", "zookeeper/wire/", "zookeeper/config_file.")
 # Assertions, logging, coverage probes, metrics and cost accounting.
 OBSERVER = re.compile(r"SQUALL_ASSERT|static_assert|assert_failed|check_invariants|emit|reached|charge|metrics_?|counters?_?")

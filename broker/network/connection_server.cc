@@ -92,8 +92,7 @@ void ConnectionServer::stop_now() {
 
 // Moving the deadline at every request would cost a timer each: it is moved when an eighth of the idle time has gone, so that
 // an idle connection lives for the configured time and at most an eighth more.
-void ConnectionServer::refresh_deadline() {
-  const Instant now = setup_.world.now();
+void ConnectionServer::refresh_deadline(Instant now) {
   if (now < deadline_holds_until_) return;
   const Duration idle = setup_.config.connections_max_idle;
   deadline_holds_until_ = runtime::later(now, idle / 8);
@@ -104,7 +103,7 @@ void ConnectionServer::refresh_deadline() {
 ConnectionServer::Ended ConnectionServer::fill(std::size_t wanted) {
   if (end_ - begin_ < wanted) make_room(wanted);
   while (end_ - begin_ < wanted) {
-    refresh_deadline();
+    refresh_deadline(setup_.world.now());
     const auto got = connection_.read(buffer_.from(end_));
     if (!got) return reason_of(got.error());
     if (*got == 0) return end_ == begin_ ? std::string_view{"peer-closed"} : std::string_view{"truncated"};
@@ -245,9 +244,9 @@ ConnectionServer::Ended ConnectionServer::respond(RequestContext& context, Dispo
 }
 
 // A peer that reads slowly is not idle: each piece that it takes counts, as each that it sends does.
-ConnectionServer::Ended ConnectionServer::send_bytes(ByteView bytes, runtime::More more) {
+ConnectionServer::Ended ConnectionServer::send_bytes(ByteView bytes, runtime::More more, std::optional<Instant> now) {
   while (!bytes.empty()) {
-    refresh_deadline();
+    refresh_deadline(now ? *std::exchange(now, std::nullopt) : setup_.world.now());
     const std::array<ByteView, 1> one{bytes};
     const auto taken = connection_.writev(one, more);
     if (!taken) return reason_of(taken.error());
@@ -258,7 +257,7 @@ ConnectionServer::Ended ConnectionServer::send_bytes(ByteView bytes, runtime::Mo
 
 ConnectionServer::Ended ConnectionServer::send_range(const log::FileRange& range, runtime::More more) {
   for (std::uint64_t sent = 0; sent < range.bytes;) {
-    refresh_deadline();
+    refresh_deadline(setup_.world.now());
     const auto taken = connection_.send_file(*range.file, range.position + sent, range.bytes - sent, more);
     if (!taken) return reason_of(taken.error());
     if (*taken == 0) return reason_of(runtime::IoError::io_failure);  // the file is shorter than its index says
@@ -286,7 +285,7 @@ ConnectionServer::Ended ConnectionServer::send_joined(const protocol::Writer& wr
     if (*got < range.bytes) return reason_of(runtime::IoError::io_failure);  // the file is shorter than its index says
   }
   if (!splices.empty()) times_.sending = setup_.world.now();
-  return send_bytes(response_, runtime::More::no);
+  return send_bytes(response_, runtime::More::no, times_.sending);
 }
 
 // The encoded pieces and, between them, file ranges that go from the page cache to the socket.

@@ -50,14 +50,15 @@ class ConnectionServer {
   void shrink();
   std::size_t drop_frame();
   void forget_large_messages(std::size_t request_bytes);
-  void refresh_deadline();
+  void refresh_deadline(Instant now);
   Ended handle(Frame& frame);
   Ended dispatch(RequestContext& context);
   Ended respond(RequestContext& context, Disposition disposition);
   Ended send(protocol::Writer& writer);
   Ended send_joined(const protocol::Writer& writer);
   Ended send_pieces(const protocol::Writer& writer);
-  Ended send_bytes(ByteView bytes, runtime::More more);
+  // `now` saves a clock read if the caller has just made one.
+  Ended send_bytes(ByteView bytes, runtime::More more, std::optional<Instant> now = {});
   Ended send_range(const log::FileRange& range, runtime::More more);
   Ended reject(std::string_view reason, std::int16_t api_key, std::int16_t version);
 

@@ -82,8 +82,10 @@ Result<std::size_t> LinuxFile::pwritev(std::span<const ByteView> from, std::uint
   const auto pinned = pin(FileCache::Access::write);
   if (!pinned) return std::unexpected{pinned.error()};
   Duration took{};
+  const Instant called = core_.clock.now();
+  const bool by_helper = called < core_.writes_wait_until;
   const auto write = [&]() -> Result<std::size_t> {
-    const Instant begun = core_.clock.now();
+    const Instant begun = by_helper ? core_.clock.now() : called;
     const ssize_t count = uninterrupted(
         [&] { return ::pwritev(fd(), vectors.data(), static_cast<int>(vectors.count()), static_cast<off_t>(at)); });
     if (count < 0) return last_error();
@@ -91,7 +93,6 @@ Result<std::size_t> LinuxFile::pwritev(std::span<const ByteView> from, std::uint
     if (count == 0) return std::unexpected{IoError::no_space};
     return static_cast<std::size_t>(count);
   };
-  const bool by_helper = core_.clock.now() < core_.writes_wait_until;
   auto written = by_helper ? core_.run_timed(disk_, disk_.writes, write) : write();
   if (!by_helper) disk_.writes.observe(took);
   if (written) disk_.written_bytes += *written;

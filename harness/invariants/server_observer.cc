@@ -101,6 +101,7 @@ bool ServerObserver::is_observed(const broker::Partition& partition, Resume resu
   if (known.is_observed) return true;
   stop_tracking(partition);
   cleaner_.forget(partition.log().path());
+  recovered_logs_.erase(partition.log().path());
   PartitionMonitor& monitor = cluster_.monitor(partition_key_of(partition), name.topic);
   monitor.unobserved(id_, partition.log().log_start_offset());
   if (partition.core().leader() != nullptr) {

@@ -141,7 +141,7 @@ protocol::LeaderAndIsrResponse ZnodePlane::take(const protocol::LeaderAndIsrRequ
           setup_.partitions.is_loaded() ? setup_.partitions.table().find(topic.topic_id, told.partition_index) : nullptr;
       // The controller has nobody else to elect, and would not elect this replica again after its repair.
       const bool awaits_repair = partition != nullptr && !partition->directory().is_zero() && !partition->log().is_offline() &&
-                                 told.leader == setup_.config.node_id.value() && told.isr.size() == 1 &&
+                                 told.isr.size() == 1 && told.isr.front() == setup_.config.node_id.value() &&
                                  log::damage_of(partition->log());
       const bool broken = partition != nullptr && !partition->online() && !awaits_repair;
       const ErrorCode result = broken ? ErrorCode::kafka_storage_error : ErrorCode::none;

@@ -114,6 +114,7 @@ void Controller::begin(const RolesTaken& job) {
   const auto broker = cluster_.brokers.find(job.broker);
   if (broker == cluster_.brokers.end() || broker->second.epoch != job.broker_epoch || job.response.error_code != 0) return;
   std::vector<PartitionRef> lost;
+  bool has_returned = false;
   for (const auto& answered : job.response.topics) {
     const Topic* const topic = cluster_.find(answered.topic_id);
     if (topic == nullptr) continue;
@@ -122,12 +123,12 @@ void Controller::begin(const RolesTaken& job) {
       if (result.error_code == protocol::to_wire(protocol::ErrorCode::kafka_storage_error)) {
         if (cluster_.find(ref) != nullptr && broker->second.offline.insert(ref).second) lost.push_back(ref);
       } else if (result.error_code == 0) {
-        broker->second.offline.erase(ref);
+        has_returned = broker->second.offline.erase(ref) > 0 || has_returned;
       }
     }
   }
+  if (has_returned || !lost.empty()) elect_missing();
   if (lost.empty()) return;
-  elect_missing();
   work_.then([this, id = job.broker, lost] { leave_isrs(id, lost); });
 }
 

@@ -490,6 +490,19 @@ TEST(ZnodeController, AsksABrokerThatNotesAFailedDirectoryWhatStoodThere) {
   EXPECT_THAT(cluster.tree().find(std::string{log_dir_events_path})->children, IsEmpty());
 }
 
+TEST(ZnodeController, ElectsTheLastIsrMemberWhenItReportsItsReplicaOnlineAgain) {
+  Cluster3 cluster;
+  cluster.node(1).broker.broken.emplace("orders", PartitionIndex{0});
+  cluster.create_topic("orders", {ids({1})});
+  cluster.settle();
+  EXPECT_EQ(cluster.state("orders")->leader, no_node);
+  cluster.node(1).broker.broken.clear();
+  cluster.tree().create(child_path(log_dir_events_path, "log_dir_event_"), encode_log_dir_event(NodeId{1}),
+                        CreateMode::persistent_sequential);
+  cluster.settle();
+  EXPECT_EQ(cluster.state("orders")->leader, NodeId{1});
+}
+
 // Nobody noticed that they had gone; and what they had not flushed may be lost.
 TEST(ZnodeController, WhoDiedAndCameBackWithoutAControllerLeavesTheIsr) {
   Cluster3 cluster;

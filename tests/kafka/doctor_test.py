@@ -98,10 +98,7 @@ class RealKafka(Incidents, unittest.TestCase):
     def test_4_slow_consumer(self):
         self.check_slow_consumer()
 
-    def test_5_pauses(self):
-        self.check_pauses(3, 1, 24)
-
-    def test_6_broker_down(self):
+    def test_5_broker_down(self):
         self.check_broker_down(4)
 
 

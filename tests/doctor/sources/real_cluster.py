@@ -5,7 +5,6 @@ import itertools
 import json
 import logging
 import pathlib
-import signal
 import subprocess
 import tempfile
 import threading
@@ -132,7 +131,7 @@ class Cluster(contextlib.ExitStack):
         consumer.subscribe(["orders"])
         read = []
         until("the backlog", lambda: read.extend(consumer.consume(10000, 0.1)) or len(read) >= PARTITIONS * BACKLOG)
-        consumer.commit(asynchronous=False)
+        consumer.commit(offsets=[confluent_kafka.TopicPartition("orders", index, BACKLOG) for index in range(PARTITIONS)], asynchronous=False)
         self.enter_context(repeating(lambda: self.produce(list(range(PARTITIONS)) * 2), 0.1))
         self.enter_context(repeating(lambda: consumer.consume(10000, 0.05), 0))
 
@@ -243,17 +242,6 @@ class Incidents:
             self.assert_first_finding("hanging-transaction", "partition:orders/1", 5)
         finally:
             stuck.abort_transaction(TIMEOUT)
-
-    def check_pauses(self, pause_seconds, gap_share, seconds):
-        process = self.cluster.nodes[1].process
-
-        def pause():
-            process.send_signal(signal.SIGSTOP)
-            time.sleep(pause_seconds)
-            process.send_signal(signal.SIGCONT)
-
-        with repeating(pause, pause_seconds * gap_share):
-            self.assert_first_finding("pauses", "broker:2", seconds)
 
     def check_broker_down(self, seconds):
         """The broker stays down."""

@@ -4,10 +4,11 @@
 import contextlib
 import re
 import signal
+import time
 import unittest
 import urllib.request
 
-from real_cluster import Cluster, Incidents, until
+from real_cluster import Cluster, Incidents, repeating, until
 from run_doctor import blind_spots, findings, rejection, report
 
 # isort: split
@@ -75,7 +76,15 @@ class RealSquall(Incidents, unittest.TestCase):
         self.check_rebalance_storm(4)
 
     def test_5_pauses(self):
-        self.check_pauses(0.8, 0.3, 4)
+        process = self.cluster.nodes[1].process
+
+        def pause():
+            process.send_signal(signal.SIGSTOP)
+            time.sleep(0.8)
+            process.send_signal(signal.SIGCONT)
+
+        with repeating(pause, 0.25):
+            self.assert_first_finding("pauses", "broker:2", 4)
 
     def test_6_a_hung_broker_is_named_and_the_others_are_read(self):
         node = self.cluster.nodes[2]

@@ -171,8 +171,10 @@ Result<void> LinuxFile::warm(std::uint64_t at, std::uint64_t length) {
   const auto pinned = pin();
   if (!pinned) return std::unexpected{pinned.error()};
   if (cached(at, length)) return {};
-  core_.metrics.count_cold_read(disk_, core_.scheduler.current(), length);
-  const auto warmed = core_.run_timed(disk_, disk_.cold_reads, [&]() -> Result<void> {
+  // A file system without RWF_NOWAIT, such as tmpfs, cannot tell what is cached. Its reads are not counted as cold.
+  const bool is_cold = byte_cached(at) || (errno != EOPNOTSUPP && errno != ENOSYS);
+  if (is_cold) core_.metrics.count_cold_read(disk_, core_.scheduler.current(), length);
+  const auto read = [&]() -> Result<void> {
     (void)readahead(fd(), static_cast<off_t>(at), length);
     std::vector<char> buffer(std::min(length, readahead_bytes));
     for (std::uint64_t done = 0; done < length;) {  // reading is what waits until the pages have arrived
@@ -184,7 +186,8 @@ Result<void> LinuxFile::warm(std::uint64_t at, std::uint64_t length) {
       done += static_cast<std::uint64_t>(count);
     }
     return {};
-  });
+  };
+  const auto warmed = is_cold ? core_.run_timed(disk_, disk_.cold_reads, read) : core_.offload.run(read);
   if (warmed && !cached(at, length) && probes_cached(at, at + length)) cachestat_sees_ = false;
   return warmed;
 }

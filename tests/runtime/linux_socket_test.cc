@@ -262,7 +262,8 @@ TEST_F(LinuxSocketTest, AfterAWaitForThePeerThePageCacheIsAskedAgain) {
     ASSERT_EQ(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
     char byte = 0;
     const iovec last{.iov_base = &byte, .iov_len = 1};
-    const bool forgotten = preadv2(fd, &last, 1, (32 << 20) - 1, RWF_NOWAIT) < 1;  // not every file system does as it is told
+    const ssize_t probed = preadv2(fd, &last, 1, (32 << 20) - 1, RWF_NOWAIT);
+    const bool forgotten = probed == 0 || (probed < 0 && errno == EAGAIN);  // not every file system does as it is told
     const Counter& cold = world_.metrics().counter("squall_disk_cold_reads_total");
     const std::uint64_t before = cold.value;
     EXPECT_TRUE(read_to_end(server) == bytes);

@@ -32,16 +32,21 @@ class RealSquall(Incidents, unittest.TestCase):
         cls.topics_after_the_doctor = set(cls.cluster.metadata().topics)
         cls.cluster.start_traffic()
 
+    def scraped_lines(self):
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        pages = [opener.open(f"http://{endpoint}/metrics", timeout=60).read().decode() for endpoint in self.cluster.endpoints]
+        return "".join(pages).splitlines()
+
+    def test_1_reads_from_tmpfs_are_not_cold(self):
+        self.assertEqual([line.split()[1] for line in self.scraped_lines() if line.startswith("squall_disk_cold_reads_total ")], ["0"] * 3)
+
     def test_1_a_healthy_cluster_has_no_findings(self):
         self.assertEqual(self.check_healthy("squall", 2)["status"], "healthy")
 
     def test_2_the_doctor_creates_no_topic_and_sends_only_read_only_requests(self):
         self.assertEqual((len(self.report_when_empty["cluster"]["nodes"]), self.topics_after_the_doctor), (3, set()))
         self.watch(0)
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        pages = [opener.open(f"http://{endpoint}/metrics", timeout=60).read().decode() for endpoint in self.cluster.endpoints]
-        sent = {api for page in pages for line in page.splitlines() if 'client="squall-doctor"' in line
-                for api in re.findall(r'api="(\w+)"', line)}
+        sent = {api for line in self.scraped_lines() if 'client="squall-doctor"' in line for api in re.findall(r'api="(\w+)"', line)}
         self.assertLessEqual(sent, READ_ONLY)
         self.assertLessEqual({"Metadata", "ListOffsets", "OffsetFetch", "DescribeConfigs"}, sent)
 

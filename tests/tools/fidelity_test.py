@@ -117,17 +117,17 @@ class CalibrateTest(Case):
     MEASURE = ("calibrate", "--target", "simulator", "--faults", "broker-shutdown", "--partitions", "12,60", "--warm-up", "3s")
 
     def test_the_fit_recovers_known_costs(self):
-        self.write("known.toml", 'hardware = "squall"\ncosts.role_update = "400ms"\ncosts.replica_role = "15ms"\n')
-        self.squall(*self.MEASURE, "--check-partitions", "36", "--profile", "known.toml", "--shared-cores", "2", "--save", "times.json")
+        # Both costs are well above the 0.5 s by which a follower's pending fetch can delay a run.
+        self.write("known.toml", 'hardware = "squall"\ncosts.role_update = "1500ms"\ncosts.replica_role = "60ms"\n')
+        self.squall(*self.MEASURE[:-1], "10s", "--check-partitions", "36", "--profile", "known.toml", "--shared-cores", "2", "--save", "times.json")
         fit = self.json("calibrate", "--from", "times.json", "--write", "fitted.toml")
-        # Retry back-off makes the times jump between seeds, so one cost can stand in for part of the other. Both start near zero.
-        for cost, known_ns in (("role_update", 400e6), ("replica_role", 15e6)):
-            self.assertTrue(known_ns / 3 < fit["costs"][cost]["measured_ns"] < known_ns * 3, fit["costs"])
+        self.assertAlmostEqual(fit["costs"]["role_update"]["measured_ns"], 1500e6, delta=450e6)
+        self.assertAlmostEqual(fit["costs"]["replica_role"]["measured_ns"], 60e6, delta=18e6)
         self.assertEqual({one["partitions"]: one["in_fit"] for one in fit["points"]}, {12: True, 36: False, 60: True})
         (held_out,) = (one for one in fit["errors"] if not one["in_fit"])
-        self.assertGreater(held_out["before"]["max"], 0.7)
-        self.assertLess(held_out["fitted"]["median"], 0.35)
-        again = self.json(*SHUTDOWN[:-2], "--target", "simulator", "--profile", "fitted.toml")
+        self.assertGreater(held_out["before"]["median"], 0.7)
+        self.assertLess(held_out["fitted"]["median"], 0.25)
+        again = self.json(*SHUTDOWN[:-2], "--warm-up", "10s", "--target", "simulator", "--profile", "fitted.toml")
         self.assertEqual(again["shared_cores"], 2)
         self.assertEqual(again["client_times"][0]["outage"]["median_s"], fit["points"][0]["outage"]["fitted_s"])
 

@@ -30,6 +30,7 @@ test('squall sweep', python, args: [files('sweep_test.py'), squall], suite: ['un
 test('process target', python, args: [files('process_target_test.py'), squall], depends: [squall_broker], suite: 'clients', timeout: 600)
 test('run metrics', python, args: [files('run_metrics_test.py'), squall], depends: [squall_broker], suite: 'clients', timeout: 300)
 test('simulated metrics', python, args: [files('simulated_metrics_test.py'), squall], suite: 'commands', timeout: 600)
+test('doctor score', python, args: [files('doctor_score_test.py'), squall], suite: 'clients', timeout: 1800)
 test('squall fuzz', python, args: [files('fuzz_test.py'), squall], suite: ['unit', 'commands'], timeout: 900)
 test('squall compare', python, args: [files('compare_test.py'), squall], suite: ['unit', 'commands'], timeout: 600)
 test('squall calibrate', python, args: [files('calibrate_test.py'), squall], suite: 'clients', timeout: 600)

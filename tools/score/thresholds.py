@@ -39,7 +39,7 @@ def resource_alerts(samples: Samples) -> Iterator[Alert]:
         yield "controller-flapping", "cluster"
     if max(samples.mean("squall_broker_request_seconds", "node", api="Produce").values(), default=0) > 0.1:
         yield from above("reassignment-starvation", "topic", samples.latest("squall_partition_adding_replicas", "topic"), 0)
-    if sum(samples.rate("squall_disk_cold_reads_total", "node").values()) > 1:
+    if sum(samples.rate("squall_disk_cold_reads_total", "node").values()) > 0.1:
         yield from above("page-cache-thrashing", "group", by_first_label(consumer_lag(samples)), 0)
     disk_times = samples.mean("squall_disk_operation_seconds", "node operation")
     yield from above("slow-disk", "broker", {node: max(partitions_of(disk_times, node).values()) for node in by_first_label(disk_times)}, 0.05)
@@ -59,7 +59,7 @@ def replication_alerts(samples: Samples) -> Iterator[Alert]:
 
 
 def client_alerts(samples: Samples) -> Iterator[Alert]:
-    yield from above("hanging-transaction", "partition", samples.latest("squall_partition_open_transaction_age_seconds", "topic partition"), 60)
+    yield from above("hanging-transaction", "partition", samples.latest("squall_partition_open_transaction_age_seconds", "topic partition"), 30)
     yield from above("offset-rewind", "group", samples.latest("squall_group_offset_rewinds_total", "group"), 0)
     yield from above("rebalance-storm", "group", samples.increase("squall_group_rebalances_total", "group"), 5)
     yield from above("retry-storm", "client", samples.rate("squall_client_errors_total", "client"), 1)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <span>
 
 #include "base/assert.h"
 
@@ -58,17 +59,24 @@ bool Series::is_constant() const {
   return std::ranges::all_of(runs_, [this](const Run& run) { return run.value == runs_.front().value; });
 }
 
+std::size_t Series::runs_before(TimeMs time_ms) const {
+  const auto ends_earlier = [time_ms](const Run& run) { return static_cast<TimeMs>(run.end_ms) < time_ms; };
+  return static_cast<std::size_t>(std::ranges::partition_point(runs_, ends_earlier) - runs_.begin());
+}
+
 std::vector<Sample> Series::samples() const { return samples({0, static_cast<TimeMs>(run_end_ms_max)}); }
 
 std::vector<Sample> Series::samples(Window window) const {
   std::vector<Sample> all;
-  all.reserve(size_);
-  TimeMs start_ms = 0;
-  for (const Run& run : runs_) {
+  if (!empty() && window.from_ms <= first().time_ms && window.to_ms >= last().time_ms) all.reserve(size_);
+  const std::size_t skipped = runs_before(window.from_ms);
+  TimeMs start_ms = skipped == 0 ? 0 : static_cast<TimeMs>(runs_[skipped - 1].end_ms);
+  for (const Run& run : std::span{runs_}.subspan(skipped)) {
     const auto end_ms = static_cast<TimeMs>(run.end_ms);
     const auto count = static_cast<TimeMs>(run.count);
     const TimeMs length_ms = end_ms - start_ms;
-    for (TimeMs i = 1; i <= count && end_ms >= window.from_ms; ++i) {
+    const TimeMs too_early = (std::max(window.from_ms, start_ms) - start_ms) / (length_ms / count + 1);
+    for (TimeMs i = std::max<TimeMs>(too_early, 1); i <= count; ++i) {
       const TimeMs time_ms = start_ms + length_ms / count * i + length_ms % count * i / count;
       if (time_ms > window.to_ms) return all;
       if (time_ms >= window.from_ms) all.push_back({time_ms, run.value});
@@ -101,7 +109,7 @@ std::optional<double> Series::max(Window window) const {
 
 std::optional<double> Series::increase(Window window) const {
   std::optional<double> sum;
-  for (std::size_t i = 1; i < runs_.size(); ++i) {
+  for (std::size_t i = std::max<std::size_t>(runs_before(window.from_ms), 1); i < runs_.size(); ++i) {
     const auto from_ms = static_cast<TimeMs>(runs_[i - 1].end_ms);
     const auto to_ms = static_cast<TimeMs>(runs_[i].end_ms);
     if (from_ms >= window.to_ms) break;

@@ -78,6 +78,9 @@ class Series {
     double value;
   };
 
+  // Returns the number of runs that end before this time.
+  [[nodiscard]] std::size_t runs_before(TimeMs time_ms) const;
+
   std::vector<StoredLabel> labels_;
   std::vector<Run> runs_;  // Invariant: a run with a count above 1 follows a run of the same value.
   std::size_t size_ = 0;

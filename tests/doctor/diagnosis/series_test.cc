@@ -32,6 +32,23 @@ TEST(Series, RunOfEqualValuesKeepsItsGap) {
   EXPECT_EQ(series.at(5000), 7);
 }
 
+TEST(Series, EveryWindowSelectsExactlyItsSamples) {
+  Series series{{}};
+  for (TimeMs i = 0; i < 20; ++i) series.append(10 * i + i % 3, i < 12 ? 0 : static_cast<double>(i));
+  const auto times_in = [](const std::vector<Sample>& samples, Window window) {
+    std::vector<TimeMs> times;
+    for (const Sample& sample : samples) {
+      if (sample.time_ms >= window.from_ms && sample.time_ms <= window.to_ms) times.push_back(sample.time_ms);
+    }
+    return times;
+  };
+  for (TimeMs from_ms = -40; from_ms < 210; ++from_ms) {
+    const Window window{from_ms, from_ms + 35};
+    EXPECT_EQ(times_in(series.samples(window), {0, 1000}), times_in(series.samples(), window)) << from_ms;
+    EXPECT_NEAR(series.increase({-50, from_ms}).value_or(0) + series.increase({from_ms, 250}).value_or(0), 19, 1e-9);
+  }
+}
+
 TEST(Series, DecreaseOfACounterIsAReset) {
   const Series series = series_with({{0, 100}, {1000, 110}, {2000, 4}, {3000, 14}});
   EXPECT_EQ(series.increase({0, 3000}), 24);

@@ -12,6 +12,19 @@ Status Report::status() const {
   return is_partial() ? Status::partial : Status::healthy;
 }
 
+std::optional<double> health_score(const std::vector<HealthComponent>& components) {
+  double worst = 100;
+  double sum = 0;
+  double count = 0;
+  for (const HealthComponent& component : components) {
+    if (!component.score) continue;
+    worst = std::min(worst, *component.score);
+    sum += *component.score;
+    ++count;
+  }
+  return count > 0 ? std::optional{(2 * worst + sum / count) / 3} : std::nullopt;
+}
+
 std::string_view name_of(Severity severity) { return severity == Severity::critical ? "critical" : "warning"; }
 
 std::string_view name_of(Status status) {

@@ -98,6 +98,9 @@ struct Report {
   [[nodiscard]] Status status() const;
 };
 
+// Two thirds of the worst component plus one third of the mean. Empty if no component has a score.
+[[nodiscard]] std::optional<double> health_score(const std::vector<HealthComponent>& components);
+
 [[nodiscard]] std::string_view name_of(Severity severity);
 [[nodiscard]] std::string_view name_of(Status status);
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cmath>
 #include <numeric>
@@ -180,11 +181,14 @@ std::string placement_obstacle(const PartitionInfo& partition, const std::map<st
   if (distinct.empty() || distinct.size() < partition.replicas.size()) return "has unknown replicas; add --bootstrap-server";
   if (!partition.adding.empty()) return "is being reassigned";
   if (!partition.leader) return "has no leader";
+  if (!distinct.contains(*partition.leader)) return "has unknown replicas; add --bootstrap-server";
   for (const NodeId replica : partition.replicas) {
     if (!racks.contains(replica.value())) return fmt::format("is on broker {}, which was not seen", replica.value());
   }
   return !partition.isr.empty() && partition.isr.size() < partition.replicas.size() ? "is under-replicated" : "";
 }
+
+bool has_write_rate(const PartitionLoad& load) { return load.bytes_per_second || load.records_per_second; }
 
 RebalancePlan withheld_plan(std::string why) {
   RebalancePlan plan;
@@ -288,9 +292,12 @@ std::vector<NetworkForecast> network_forecasts(const SeriesSet& metrics, const R
   return forecasts;
 }
 
-RebalancePlan rebalance_plan(const Report& report) {
+RebalancePlan rebalance_plan(const SeriesSet& metrics, const Report& report) {
+  // A plan could move replicas or leaders to the affected broker.
+  constexpr auto obstacles = std::to_array<std::string_view>(
+      {"broker-down", "network-partition", "disk-full", "offline-partitions", "under-replicated"});
   for (const Finding& finding : report.findings) {
-    if (finding.cause == "broker-down" || finding.cause == "offline-partitions" || finding.cause == "under-replicated") {
+    if (std::ranges::count(obstacles, finding.cause) > 0) {
       return withheld_plan(fmt::format("fix {} {} first", finding.cause, finding.subject));
     }
   }
@@ -304,12 +311,20 @@ RebalancePlan rebalance_plan(const Report& report) {
     racks[id.value()] = node.rack;
   }
   const auto plausible = [](std::optional<double> value) { return value > 0.0 ? std::min(*value, 1e18) : 0.0; };
+  // Without a list, the replicas are only the brokers that were scraped, in any order. A plan would remove the others.
+  const OffsetSeries replica_lists = offset_series(metrics, "squall_partition_info");
+  const bool weighs_traffic = std::ranges::any_of(report.load, has_write_rate);
   std::vector<Placement> placements;
   for (const auto& [name, topic] : report.cluster.topics) {
     for (const auto& [index, partition] : topic.partitions) {
-      const std::string obstacle = placement_obstacle(partition, racks);
-      if (!obstacle.empty()) return withheld_plan(fmt::format("partition {}/{} {}", name, index, obstacle));
       const PartitionLoad& load = load_or_unknown(report, name, index);
+      std::string obstacle = placement_obstacle(partition, racks);
+      if (obstacle.empty() && !replica_lists.contains({"", name, std::to_string(index)})) {
+        obstacle = "has unknown replicas; add --bootstrap-server";
+      } else if (obstacle.empty() && weighs_traffic && !has_write_rate(load) && !name.starts_with("__")) {
+        obstacle = "has an unknown write rate";  // its broker would seem idle, and get more load
+      }
+      if (!obstacle.empty()) return withheld_plan(fmt::format("partition {}/{} {}", name, index, obstacle));
       Placement& placement = placements.emplace_back(
           name, index, std::vector<std::int32_t>{}, partition.leader->value(), plausible(load.size_bytes),
           plausible(load.bytes_per_second ? load.bytes_per_second : load.records_per_second));

@@ -17,6 +17,6 @@ void estimate_write_rates(const SeriesSet& metrics, Report& report);
 // `capacity` is in bytes per second, and overrides what the brokers report.
 [[nodiscard]] std::vector<NetworkForecast> network_forecasts(const SeriesSet& metrics, const Report& report,
                                                              const Signals& signals, std::optional<double> capacity);
-[[nodiscard]] RebalancePlan rebalance_plan(const Report& report);
+[[nodiscard]] RebalancePlan rebalance_plan(const SeriesSet& metrics, const Report& report);
 
 }  // namespace squall::doctor

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <set>
 
 #include "base/sort.h"
 #include "doctor/model/units.h"
@@ -93,6 +94,17 @@ void add_outlook_findings(Report& report) {
   }
 }
 
+// Adds the outlook's findings, those from index `first`, to the health score.
+void add_outlook_health(Report& report, std::size_t first) {
+  std::set<std::string_view> causes;
+  for (const Finding& finding : std::span{report.findings}.subspan(first)) causes.insert(finding.cause);
+  if (causes.empty()) return;
+  report.components.push_back({.name = "outlook",
+                               .score = 100 * std::pow(0.7, static_cast<double>(causes.size())),
+                               .detail = fmt::format("{}", fmt::join(causes, "; "))});
+  report.score = health_score(report.components);
+}
+
 }  // namespace
 
 void look_ahead(Report& report, const SeriesSet& metrics, const Signals& signals, std::optional<double> network_capacity) {
@@ -102,9 +114,12 @@ void look_ahead(Report& report, const SeriesSet& metrics, const Signals& signals
   outlook.lag = lag_forecasts(metrics, report);
   outlook.disks = disk_forecasts(metrics, report, signals);
   outlook.network = network_forecasts(metrics, report, signals, network_capacity);
-  outlook.plan = rebalance_plan(report);
+  outlook.plan = rebalance_plan(metrics, report);
   add_forecast_notes(outlook);
-  if (report.window.seconds() >= outlook_finding_seconds_min) add_outlook_findings(report);
+  if (report.window.seconds() < outlook_finding_seconds_min) return;
+  const std::size_t diagnosed = report.findings.size();
+  add_outlook_findings(report);
+  add_outlook_health(report, diagnosed);
 }
 
 bool is_too_short_for(const Report& report, std::string_view cause) {

@@ -67,10 +67,11 @@ DoctorResult watch_cluster(const DoctorArguments& arguments) {
 
 int doctor_command(const DoctorArguments& arguments) {
   if (arguments.journal) return print_doctor_journal(arguments);
-  const auto paths = check_output_paths({{"--metrics", arguments.sources.metrics_file}}, {{"--page", arguments.page},
-                                                                                          {"--plan", arguments.plan},
-                                                                                          {"--scenario", arguments.scenario},
-                                                                                          {"--history", arguments.history}});
+  const std::string input = arguments.sources.metrics_file == "-" ? "/dev/stdin" : arguments.sources.metrics_file;
+  const auto paths = check_output_paths({{"--metrics", input}}, {{"--page", arguments.page},
+                                                                 {"--plan", arguments.plan},
+                                                                 {"--scenario", arguments.scenario},
+                                                                 {"--history", arguments.history}});
   if (!paths) return complain(paths.error(), arguments.json, exit_usage);
   const DoctorResult result = arguments.watch ? watch_cluster(arguments) : diagnose_once(arguments);
   if (!result) return complain(result.error(), arguments.json, exit_usage);

@@ -2,13 +2,16 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
+#include <utility>
 
 #include "base/plural.h"
 #include "base/text.h"
 #include "doctor/diagnosis/diagnose.h"
+#include "doctor/model/units.h"
 #include "doctor/outlook/look_ahead.h"
 #include "doctor/outlook/rebalance.h"
 #include "harness/doctor/observed_scenario.h"
@@ -22,6 +25,7 @@ namespace squall::tools {
 namespace {
 
 constexpr doctor::TimeMs doctor_hour_ms = 3'600'000;
+constexpr double unchanged_source_seconds_max = 300;
 constexpr std::int64_t reported_journal_entries_max = 200;
 
 // Delays Ctrl-C, so that it leaves no rollback journal or temporary file.
@@ -77,6 +81,7 @@ doctor::TimeMs doctor_host_time_ms() {
 std::expected<doctor::Status, std::string> DoctorRounds::run(doctor::Observation observation) {
   const doctor::Signals observed = split_off_signals(observation, !arguments_.sources.metrics_file.empty());
   doctor::Report report = doctor::diagnose(observation);
+  check_for_new_samples(report);
   doctor::Signals signals = observed;
   if (const Result opened = open_history(report); !opened) return std::unexpected{opened.error()};
   if (const Result added = add_history(signals, report); !added) return std::unexpected{added.error()};
@@ -95,6 +100,14 @@ std::expected<doctor::Status, std::string> DoctorRounds::run_blind(const std::st
   report.outlook.plan.withheld = "the cluster was not seen";
   if (const Result written = write_plan_and_scenario(report); !written) return std::unexpected{written.error()};
   return finish({}, report, {});
+}
+
+void DoctorRounds::check_for_new_samples(doctor::Report& report) {
+  const doctor::TimeMs now_ms = doctor_host_time_ms();
+  if (std::exchange(newest_sample_ms_, report.window.to_ms) != report.window.to_ms) newest_sample_read_ms_ = now_ms;
+  const double seconds = doctor::Window{newest_sample_read_ms_, now_ms}.seconds();
+  if (seconds <= std::min(report.window.seconds(), unchanged_source_seconds_max)) return;
+  report.blind_spots.push_back({"the present", "the source has had no new sample for " + doctor::duration_text(seconds)});
 }
 
 DoctorRounds::Result DoctorRounds::open_history(const doctor::Report& report) {
@@ -118,7 +131,7 @@ DoctorRounds::Result DoctorRounds::add_history(doctor::Signals& signals, doctor:
       from_prometheus_ = *std::move(read);
       prometheus_read_ms_ = now_ms;
     } else {
-      report.outlook.notes.push_back("The history in Prometheus could not be read: " + read.error());
+      report.blind_spots.push_back({"the history in Prometheus", read.error()});
     }
   }
   doctor::prepend_history(signals, from_prometheus_);

@@ -27,6 +27,8 @@ class DoctorRounds {
  private:
   using Result = std::expected<void, std::string>;
 
+  // Adds a blind spot if a watch keeps reading the same samples.
+  void check_for_new_samples(doctor::Report& report);
   [[nodiscard]] Result open_history(const doctor::Report& report);
   [[nodiscard]] Result add_history(doctor::Signals& signals, doctor::Report& report);
   [[nodiscard]] Result write_plan_and_scenario(const doctor::Report& report) const;
@@ -38,6 +40,8 @@ class DoctorRounds {
   doctor::Signals from_prometheus_;
   std::optional<doctor::TimeMs> prometheus_read_ms_;
   std::optional<doctor::TimeMs> last_round_ms_;
+  std::optional<doctor::TimeMs> newest_sample_ms_;
+  doctor::TimeMs newest_sample_read_ms_ = 0;  // by the host's clock
 };
 
 }  // namespace squall::tools

@@ -130,6 +130,11 @@ class History(DoctorCase):
         output = self.doctor(cluster_at(0), "--history", self.history, "--watch", "--watch-interval", "10ms", "--rounds", "3").stdout
         self.assertEqual(output.count("\n2024-01-01T00:00:00Z"), 2)
 
+    def test_a_watch_notices_that_no_new_samples_arrive(self):
+        cluster = GeneratedCluster([MONDAY, MONDAY + 0.25, MONDAY + 0.5])
+        output = self.doctor(cluster, "--history", self.history, "--watch", "--watch-interval", "600ms", "--rounds", "2", "--json").stdout
+        self.assertEqual(["no new sample" in line for line in output.splitlines()], [False, True])
+
     def test_old_and_surplus_rows_are_deleted(self):
         self.record(cluster_at(0))
         numbers = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {})"

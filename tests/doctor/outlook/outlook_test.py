@@ -2,12 +2,15 @@
 """Anomalies, forecasts and the rebalancing plan of `squall doctor`."""
 
 import collections
+import http.server
 import json
 import re
+import subprocess
 import sys
+import threading
 import unittest
 
-from generated_cluster import DAY, HOUR, MONDAY, TOP, WEEK, DoctorCase, GeneratedCluster
+from generated_cluster import DAY, HOUR, MONDAY, PROGRAM, TOP, WEEK, DoctorCase, GeneratedCluster
 
 sys.path.append(str(TOP / "tools" / "monitoring"))
 from prometheus_server import running_prometheus
@@ -33,6 +36,21 @@ def weeks_until(end, now, days=15):
     return traffic(range(end - days * DAY, end + 1, HOUR // 2), lambda time: now if time >= end - HOUR else usual(time))
 
 
+class PrometheusWithoutHistory(http.server.BaseHTTPRequestHandler):
+    """Has one recent counter, and rejects range queries."""
+
+    def do_GET(self):
+        name = "squall_topic_produced_bytes_total"
+        series = {"metric": {"__name__": name, "topic": "orders"}, "values": [[MONDAY + time, str(time)] for time in (0, 30, 60)]}
+        body = {"status": "success", "data": [name] if "/label/" in self.path else {"resultType": "matrix", "result": [series]}}
+        self.send_response(503 if "/query_range" in self.path else 200)
+        self.end_headers()
+        self.wfile.write(json.dumps(body).encode())
+
+    def log_message(self, *_):
+        pass
+
+
 class Anomalies(DoctorCase):
     def assert_peak_is_an_anomaly(self, report):
         self.assertEqual(report["outlook"]["baseline"], "weekly")
@@ -41,6 +59,15 @@ class Anomalies(DoctorCase):
         self.assertAlmostEqual(anomalies["topic:orders"]["value"], PEAK, delta=1)
         self.assertAlmostEqual(anomalies["topic:orders"]["expected"], QUIET, delta=QUIET / 10)
         self.assertEqual(self.subjects(report, "anomaly"), ["cluster"])
+        self.assertEqual(report["components"][-1], {"name": "outlook", "score": 70, "detail": "anomaly"})
+        self.assertLess(report["score"], 80)
+
+    def test_a_history_that_cannot_be_read_is_a_blind_spot(self):
+        server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), PrometheusWithoutHistory))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.shutdown)
+        run = self.squall("doctor", "--prometheus", f"127.0.0.1:{server.server_port}", "--end", MONDAY + 60, "--json", codes=[1])
+        self.assertIn({"what": "the history in Prometheus", "why": "HTTP 503"}, json.loads(run.stdout)["blind_spots"])
 
     def test_the_monday_peak_is_an_anomaly_only_on_sunday_night(self):
         monday = self.report(weeks_until(MONDAY_MORNING, PEAK))
@@ -146,9 +173,33 @@ class Plan(DoctorCase):
         self.assertEqual(json.loads((self.directory / "plan.json").read_text())["partitions"], [])
         self.assertTrue(self.report(cluster)["outlook"]["plan"]["withheld"])
 
+    def test_no_plan_moves_load_to_a_full_disk(self):
+        cluster = GeneratedCluster()
+        cluster.topic("orders", [(1, 2, 3)] * 6)
+        cluster.set("disk_size_bytes", 3, 10**10, dir="/data")
+        cluster.set("disk_free_bytes", 3, 10**6, dir="/data")
+        self.assertEqual(self.report(cluster)["outlook"]["plan"], {"withheld": "fix disk-full broker:3 first", "moves": []})
+
+    def test_a_partition_with_an_unknown_rate_does_not_count_as_idle(self):
+        cluster = GeneratedCluster()
+        cluster.topic("orders")
+        cluster.series = {name: value for name, value in cluster.series.items() if 'partition="1"' not in name or "_info" in name}
+        self.assertEqual(self.report(cluster)["outlook"]["plan"]["withheld"], "partition orders/1 has an unknown write rate")
+
+    def test_no_plan_removes_a_replica_that_was_not_scraped(self):
+        for leader in (1, 3):
+            cluster = GeneratedCluster()
+            for broker in (1, 2):
+                cluster.set("partition_leader", broker, leader, topic="orders", partition=0)
+            self.assertIn("orders/0 has unknown replicas", self.report(cluster)["outlook"]["plan"]["withheld"])
+
     def test_an_output_never_replaces_the_input(self):
         for option in ("--plan", "--scenario", "--history"):
             self.assertIn(option, self.doctor(GeneratedCluster(), option, self.metrics, codes=[2]).stderr)
+            with self.metrics.open() as redirected:
+                run = subprocess.run([PROGRAM, "doctor", "--metrics", "-", option, self.metrics], stdin=redirected, capture_output=True,
+                                     timeout=60, check=False)
+            self.assertEqual(run.returncode, 2)
             self.assertTrue(self.metrics.read_text().endswith("# EOF\n"))
 
 

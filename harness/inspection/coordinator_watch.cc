@@ -12,6 +12,7 @@
 #include "harness/checks/history/transaction_checks.h"
 #include "harness/checks/nodes/node_checks.h"
 #include "harness/inspection/member_progress.h"
+#include "harness/targets/node_inspector.h"
 
 namespace squall::scenarios {
 
@@ -175,7 +176,13 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
     timers_checked_ = {run_.now(), at.now};
     process_.shared.progress.cluster_changed();
     const std::int64_t end = partition_.log().log_end_offset().value();
-    if (partition_.log().log_start_offset().value() < end) audit_->log_ends_at(end);
+    const auto has_record_from = [this](std::int64_t offset) {
+      const log::Log& log = partition_.log();
+      return std::ranges::any_of(run_.inspector->logged_batches(process_.node, log.path()), [&](const LoggedBatch& batch) {
+        return !batch.records.empty() && batch.records.back().offset >= std::max(Offset{offset}, log.log_start_offset());
+      });
+    };
+    if (partition_.log().log_start_offset().value() < end) audit_->log_ends_at(end, has_record_from);
     const PartitionHistory* const history = run_.checks.history().find(offsets_topic, partition_.name().partition.value());
     if (history == nullptr) return;
     // A broker with stale metadata may load in an old epoch, and need not have what later leaders acknowledged.

@@ -100,8 +100,8 @@ void CoordinatorAudit::replay(std::int64_t offset, std::optional<ByteView> key, 
   if (auto* const entry = apply(key, value, transaction)) entry->second.change = {};
 }
 
-void CoordinatorAudit::log_ends_at(std::int64_t offset) {
-  if (end_offset_ == offset) {
+void CoordinatorAudit::log_ends_at(std::int64_t offset, const std::function<bool(std::int64_t)>& has_record_from) {
+  if (end_offset_ == offset || (end_offset_ < offset && has_record_from && !has_record_from(end_offset_))) {
     checks_.matches_log->passed();
   } else {
     host_.fail(*checks_.matches_log,

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -23,8 +24,9 @@ class CoordinatorAudit {
   // A record of the log, before the step that ends the load.
   void replay(std::int64_t offset, std::optional<ByteView> key, std::optional<ByteView> value,
               const std::optional<broker::RecordTransaction>& transaction = std::nullopt);
-  // The log ends here when the load ends.
-  void log_ends_at(std::int64_t offset);
+  // The log ends here when the load ends. The cleaner may have emptied its last batches, so `has_record_from` tells whether it
+  // has a record at or after an offset.
+  void log_ends_at(std::int64_t offset, const std::function<bool(std::int64_t)>& has_record_from = nullptr);
   void stepped(const broker::GroupStep& step);
   // Timers were suspended, and restart.
   void resume(Instant now);

@@ -201,6 +201,12 @@ TEST_F(Audited, ALoadMustReplayEveryRecord) {
   expect_violation("group_state_matches_log", "the log ends at");
 }
 
+TEST_F(Audited, ALoadMayEndBeforeBatchesThatTheCleanerHasEmptied) {
+  audit->log_ends_at(std::ssize(log) + 1, [](std::int64_t) { return false; });
+  audit->log_ends_at(std::ssize(log) + 2, [](std::int64_t) { return true; });
+  expect_violation("group_state_matches_log", "the log ends at " + std::to_string(log.size() + 2));
+}
+
 class AuditedTransaction : public Audited {
  protected:
   static broker::TransactionalCommit pending_commit(const std::string& member, std::int32_t generation) {

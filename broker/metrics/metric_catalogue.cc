@@ -86,7 +86,7 @@ constexpr MetricFamily peer_families[] = {
     {"squall_peer_request_failures_total", counter_type, "channel, peer", "Those that got no response."},
     {"squall_peer_request_seconds_total", counter_type, "channel, peer",
      "Duration of those that got a response. Fetches include their long poll.",
-     "kafka.server:type=forwarding-metrics remote-time-ms"},
+     "kafka.server:type=ForwardingManager RemoteTimeMs.p99"},
     {"squall_peer_unanswered_seconds", gauge_type, "channel, peer",
      "How long this node has been trying without a response; 0 if it is not trying. A long poll takes up to 0.5 s."},
 };
@@ -257,7 +257,7 @@ constexpr MetricFamily group_families[] = {
     {"squall_broker_groups", gauge_type, "state", "Groups that this broker coordinates, by Kafka's name of their state.",
      "kafka.server:type=group-coordinator-metrics group-count"},
     {"squall_broker_group_rebalances_total", counter_type, "", "Rebalances that have begun in them.",
-     "kafka.server:type=group-coordinator-metrics group-completed-rebalance-count"},
+     "kafka.server:type=group-coordinator-metrics group-completed-rebalance-count, consumer-group-rebalance-count"},
     {"squall_group_info", gauge_type, "group, protocol, state", "Always 1. The protocol is classic or consumer."},
     {"squall_group_members", gauge_type, "group", "Members of the group."},
     {"squall_group_client_members", gauge_type, "group, client", "Members with this client.id."},

@@ -206,7 +206,10 @@ tests:
   - interval: 15s
     input_series:
       - {series: 'squall_group_lag_seconds{group="a",topic="t"}', values: 100+15x9}
+      - {series: 'squall_group_lag_records{group="a",topic="t"}', values: 2x9}
       - {series: 'squall_group_lag_seconds{group="b",topic="t"}', values: 100x9}
+      - {series: 'squall_group_lag_seconds{group="before-marker",topic="t"}', values: 100+15x9}
+      - {series: 'squall_group_lag_records{group="before-marker",topic="t"}', values: 1x9}
     promql_expr_test:
       - {expr: *firing, eval_time: 135s, exp_samples: [{labels: '{alertname="SquallConsumerLagging",group="a",topic="t"}', value: 1}]}
     alert_rule_test:

@@ -180,8 +180,9 @@ groups:
 
   - name: squall-consumers
     rules:
+      # One record of lag is usually the commit marker at the end of an idle transactional topic.
       - alert: SquallConsumerLagging
-        expr: max by (group, topic) (squall_group_lag_seconds) > 120
+        expr: max by (group, topic) (squall_group_lag_seconds unless squall_group_lag_records <= 1) > 120
         for: 1m
         labels: {severity: warning}
         annotations:

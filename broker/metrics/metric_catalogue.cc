@@ -121,7 +121,7 @@ constexpr MetricFamily quorum_families[] = {
      "kafka.server:type=raft-metrics current-leader"},
     {"squall_quorum_leader_changes_total", counter_type, "", "Times that this node learned of a leader in a new epoch."},
     {"squall_quorum_voters", gauge_type, "", "Number of voters.", "kafka.server:type=raft-metrics number-of-voters"},
-    {"squall_quorum_high_watermark", gauge_type, "", "Committed offset of the metadata log.",
+    {"squall_quorum_high_watermark", gauge_type, "", "Committed offset of the metadata log; -1 if unknown.",
      "kafka.server:type=raft-metrics high-watermark"},
     {"squall_quorum_log_end_offset", gauge_type, "", "End of this node's metadata log.",
      "kafka.server:type=raft-metrics log-end-offset"},

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The metrics and health endpoints of real squall-broker processes."""
 
+import concurrent.futures
 import contextlib
 import http.client
 import os
@@ -9,6 +10,7 @@ import re
 import shutil
 import signal
 import subprocess
+import threading
 import time
 import unittest
 
@@ -144,6 +146,32 @@ class MetricsTest(BrokerTest):
         self.create("orders")
         self.produce(self.call, "orders")
         self.assertEqual(values("client_produced_batches_total", topic="orders"), [1])
+
+    def test_scrapes_during_topic_deletion_stop_and_recovery(self):
+        def scrape():
+            pages = 0
+            while not done.wait(0.005):
+                with contextlib.suppress(OSError, http.client.HTTPException):  # a stop closes open connections
+                    pages += self.endpoint.get("/metrics")[0] == 200
+            return pages
+
+        self.start()
+        done = threading.Event()
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            scraper = pool.submit(scrape)
+            try:
+                for name in ("first", "second"):
+                    self.create(name, partitions=8)
+                    self.wait_for(lambda topic=name: self.produce(self.call, topic), 0)
+                    self.commit("billing", name, 1)
+                self.call("DeleteTopics", 5, topic_names=["first"], timeout_ms=30_000)
+                self.assertEqual(self.node.stop(), 0, self.node.output())
+                self.node.start()
+                self.wait_for(lambda: self.endpoint.values("group_lag_records", topic="second"), [4])
+                self.assertEqual(self.node.stop(), 0, self.node.output())
+            finally:
+                done.set()
+            self.assertGreater(scraper.result(), 0)
 
     def test_client_ids_are_escaped_and_bounded(self):
         values = self.start()

@@ -48,7 +48,12 @@ std::optional<Candidate> hot_partition(const ClusterView& view, std::string_view
                       "a suffix to it or choose a finer key; more partitions will not help.",
                       shell_quoted(topic), index),
                   .since_ms = time.onset(share, limit)};
-  return Candidate{.finding = std::move(finding), .strength = rate - others, .topics = {topic}};
+  const auto& partitions = view.cluster.topics.find(topic)->second.partitions;
+  const NodeId leader = partitions.contains(index) ? partitions.at(index).leader.value_or(no_node) : no_node;
+  return Candidate{.finding = std::move(finding),
+                   .strength = rate - others,
+                   .node = view.node(std::to_string(leader.value())),
+                   .topics = {topic}};
 }
 
 bool is_broker_client(std::string_view client) { return client.starts_with("broker-") && client.contains("-fetcher-"); }

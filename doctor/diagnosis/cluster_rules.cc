@@ -22,6 +22,7 @@ struct BrokenLink {
   const NodeView* from = nullptr;
   const NodeView* to = nullptr;
   double seconds = 0;  // of the recent time
+  double waited = 0;   // seconds since the last response
   Signal broken{};     // 1 where it was
 };
 
@@ -52,7 +53,8 @@ std::vector<BrokenLink> broken_links(const ClusterView& view) {
       if (!(time.max(series).max(time.recent()) >= unanswered_seconds_min)) continue;
       Signal broken = unanswered_points(view, from, peer, series);
       const double seconds = static_cast<double>(broken.count_at_least(1, time.recent())) * time.step_seconds();
-      links.push_back({.from = &from, .to = to, .seconds = seconds, .broken = std::move(broken)});
+      links.push_back(
+          {.from = &from, .to = to, .seconds = seconds, .waited = time.max(series).latest(), .broken = std::move(broken)});
     }
   }
   return links;
@@ -167,8 +169,8 @@ Candidates find_network_partitions(const ClusterView& view) {
   const Timeline& time = view.time;
   std::vector<BrokenLink> links = broken_links(view);
   std::erase_if(links, [&](const BrokenLink& link) {
-    // A link that comes and goes shows as ISR churn.
-    return link.broken.share_at_least(1, time.recent()) < 0.8 || !has_run_throughout(view, *link.from) ||
+    // A link that is slow, or comes and goes, shows as ISR churn.
+    return !(link.waited >= std::min(30.0, time.seconds(time.recent()) / 2)) || !has_run_throughout(view, *link.from) ||
            !has_run_throughout(view, *link.to);
   });
   Candidates found;
@@ -232,11 +234,15 @@ Candidates find_controller_flapping(const ClusterView& view) {
   changes.raise_to(elections);
   // A rolling restart may hit the active controller once with each node.
   double excused = 0;
+  double restarts = 0;
   for (std::size_t n = 0; n < view.nodes.size(); ++n) {
     const bool was_active = is_active[n].max(time.all()) == 1;
     excused += was_active && view.nodes[n].restarts.sum(time.all()) == 1 ? 1 : 0;
+    restarts += view.nodes[n].restarts.sum(time.all());
   }
   const double count = or_zero(changes.sum(time.all()));
+  // It does not hit the active one every time.
+  if (count >= 4 && restarts <= count) excused = 0;
   if (count - excused < 3 || !(changes.sum(time.recent()) >= 1)) return {};
   Finding finding{.subject = "cluster",
                   .severity = Severity::critical,

@@ -14,14 +14,20 @@ class CurrentSeries {
  public:
   explicit CurrentSeries(const SeriesSet& metrics) : metrics_{metrics}, time_{metrics} {}
 
-  // Leaves out series that their instance has stopped exporting. The most recently scraped come first.
-  [[nodiscard]] std::vector<const Series*> select(std::string_view name) const {
+  // The most recently scraped come first.
+  [[nodiscard]] std::vector<const Series*> select_with_ended(std::string_view name) const {
     std::vector<const Series*> all = metrics_.select(name);
+    stable_sort_by(all, [](const Series* one) { return one->last().time_ms; }, std::greater{});
+    return all;
+  }
+
+  // Leaves out series that their instance has stopped exporting.
+  [[nodiscard]] std::vector<const Series*> select(std::string_view name) const {
+    std::vector<const Series*> all = select_with_ended(name);
     std::erase_if(all, [this](const Series* one) {
       const auto pulse = time_.pulses().find(one->label("instance"));
       return pulse != time_.pulses().end() && is_older(*one, pulse->second->last().time_ms, 0.5);
     });
-    stable_sort_by(all, [](const Series* one) { return one->last().time_ms; }, std::greater{});
     return all;
   }
 
@@ -128,6 +134,9 @@ void complete_partitions(const CurrentSeries& current, const std::map<std::strin
   auto out_of_sync = by_partition(current.select("squall_partition_follower_lag_records"));
   auto isr_sizes = by_partition(current.select("squall_partition_in_sync_replicas"));
   for (const auto& [key, series] : infos) leaders.try_emplace(key);
+  // Only the leader lists the replicas, and there may be none at the moment.
+  for (auto& [key, series] : by_partition(current.select_with_ended("squall_partition_info")))
+    infos.try_emplace(key, std::move(series));
   for (const auto& [key, opinions] : leaders) {
     const auto [entry, is_new] = cluster.topics[std::string{key.first}].partitions.try_emplace(key.second);
     if (!is_new) continue;

@@ -52,20 +52,83 @@ void add_scrape_problems(const ClusterView& view, std::vector<BlindSpot>& found)
 
 void add_counter_resets(const ClusterView& view, std::vector<BlindSpot>& found) {
   std::map<std::string_view, std::size_t> resets;
+  std::set<std::string_view> negative;
   for (const std::string_view name : view.metrics.names()) {
     // The counters of groups and partitions also start again when those move.
     if (!name.starts_with("squall_") || name.starts_with("squall_group_") || name.starts_with("squall_partition_")) continue;
     if (!name.ends_with("_total") && !name.ends_with("_count")) continue;
     for (const Series* one : view.metrics.select(name)) {
+      if (one->first().value < 0 || one->last().value < 0) negative.insert(one->label("instance"));
       if (!one->label("client").empty() || !one->label("topic").empty() || one->resets() == 0) continue;
       std::size_t& count = resets[one->label("instance")];
       count = std::max(count, one->resets());
     }
   }
+  for (const std::string_view instance : negative)
+    found.push_back({"counts of " + instance_title(view, instance), "a counter is negative"});
   for (const auto& [instance, count] : resets) {
     found.push_back({"counts of " + instance_title(view, instance),
                      fmt::format("{}, as after a restart; rates around a reset are too low", counted(count, "counter reset"))});
   }
+}
+
+// Finds nodes that are scraped, but lack a metric that they had earlier or that their peers have.
+void add_missing_families(const ClusterView& view, std::vector<BlindSpot>& found) {
+  std::map<NodeId, std::string> missing;
+  for (const char* name :
+       {"squall_disk_operation_seconds_count", "squall_disk_free_bytes", "squall_event_loop_busy_seconds_total",
+        "squall_event_loop_stall_seconds_sum", "squall_network_sent_bytes_total", "squall_network_rtt_seconds",
+        "squall_broker_isr_shrinks_total"}) {
+    // Kafka creates its flush timer with the first flush.
+    if (view.cluster.software == "kafka" && std::string_view{name}.starts_with("squall_disk_operation")) continue;
+    std::set<bool> roles;
+    for (const NodeView& node : view.nodes) {
+      if (!view.series_of(node, name).empty()) roles.insert(node.info->is_broker);
+    }
+    for (const NodeView& node : view.nodes) {
+      if (!node.has_metrics || node.scraped.values.back() == 0 || !roles.contains(node.info->is_broker)) continue;
+      if (is_known(view.time.max(view.series_of(node, name)).latest())) continue;
+      std::string& names = missing[node.id];
+      names.append(names.empty() ? "" : ", ").append(name);
+    }
+  }
+  for (const NodeView& node : view.nodes) {
+    if (missing.contains(node.id)) found.push_back({"metrics of " + node.name(), "no current sample of " + missing[node.id]});
+  }
+}
+
+void add_missing_offsets(const ClusterView& view, std::vector<BlindSpot>& found) {
+  const auto add = [&found](std::string_view what, const std::vector<std::string>& names, const char* why) {
+    if (names.empty()) return;
+    found.push_back(
+        {fmt::format("{} {}{}", what, names.front(), names.size() > 1 ? fmt::format(" and {} more", names.size() - 1) : ""),
+         why});
+  };
+  std::vector<std::string> partitions;
+  for (const auto& [name, topic] : view.cluster.topics) {
+    for (const auto& [index, partition] : topic.partitions) {
+      const auto one = view.partitions.find({name, index});
+      const bool has_end = one != view.partitions.end() && is_known(one->second.end_offset.latest());
+      if (!has_end && !view.partitions.empty() && !is_internal_topic(name)) partitions.push_back(partition_name({name, index}));
+    }
+  }
+  add("load and lag of partition", partitions, "no current end offset");
+
+  std::vector<std::string> groups;
+  for (const auto& [name, group] : view.groups) {
+    const bool had_lag = is_known(group.lag_records.max(view.time.all()));
+    if (had_lag && group.partitions.empty() && group.members.latest() != 0) groups.emplace_back(name);
+  }
+  add("lag of group", groups, "no current offsets");
+
+  std::vector<std::string> metrics;
+  for (const char* name : {"squall_partition_info", "squall_partition_high_watermark", "squall_group_committed_offset"}) {
+    const auto is_invalid = [](const Series* one) {
+      return one->label("topic").empty() || !parse_index(one->label("partition"));
+    };
+    if (std::ranges::any_of(view.metrics.select(name), is_invalid)) metrics.emplace_back(name);
+  }
+  add("some series of", metrics, "the topic or partition label is missing or invalid");
 }
 
 }  // namespace
@@ -73,6 +136,8 @@ void add_counter_resets(const ClusterView& view, std::vector<BlindSpot>& found) 
 void add_blind_spots(const ClusterView& view, std::vector<BlindSpot>& found) {
   add_scrape_problems(view, found);
   add_counter_resets(view, found);
+  add_missing_families(view, found);
+  add_missing_offsets(view, found);
   if (std::ranges::any_of(view.nodes, &NodeView::has_metrics)) {
     for (const NodeView& node : view.nodes) {
       const bool was_tried = node.scraped.min(view.time.all()) == 0 && !view.series_of(node, "up").empty();

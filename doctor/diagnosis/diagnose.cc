@@ -15,6 +15,8 @@ namespace squall::doctor {
 namespace {
 
 constexpr std::size_t findings_per_cause_max = 20;
+// With room for the jitter of scrapes.
+constexpr double conclusive_seconds_min = 29;
 
 // Returns the strongest candidates, strongest first.
 Candidates strongest_candidates(Candidates all) {
@@ -40,7 +42,9 @@ Report diagnose(const Observation& observation) {
   std::vector<Suspect> suspects;
   for (const Cause& cause : causes()) {
     const bool is_too_short = cause.needs_time && view.time.all().size() < 3;
-    const std::string_view missing = is_too_short ? "fewer than three samples" : cause.missing(view);
+    std::string_view missing = is_too_short ? "fewer than three samples" : cause.missing(view);
+    if (missing.empty() && cause.needs_time && report.window.seconds() < conclusive_seconds_min)
+      missing = "a window under 30 s cannot rule them out";
     // A rule may find its cause in other metrics than those that it needs to rule it out.
     Candidates found = is_too_short ? Candidates{} : strongest_candidates(cause.find(view));
     if (!missing.empty() && found.empty()) report.not_judged.push_back({std::string{cause.name}, std::string{missing}});

@@ -37,8 +37,11 @@ Evidence group_lag_evidence(const Timeline& time, const GroupView& group) {
 
 // A backlog that shrinks is no fault: the consumer is faster than the producers.
 bool is_falling_behind(const ConsumedPartition& one) {
-  return one.lag_seconds >= lag_seconds_min && one.lag_seconds >= one.recent_lag_seconds_min + 3 &&
-         one.produced_per_second > 0 && one.consumed_per_second < 0.9 * one.produced_per_second;
+  const bool is_stuck = one.consumed_per_second == 0 && one.lag_records >= 1000 && one.lag_seconds >= 4 * lag_seconds_min;
+  const bool is_far_behind = one.lag_seconds >= 300 && one.consumed_per_second < one.produced_per_second;
+  const bool is_losing = one.lag_seconds >= lag_seconds_min && one.lag_seconds >= one.recent_lag_seconds_min + 3 &&
+                         one.consumed_per_second < 0.9 * one.produced_per_second;
+  return is_stuck || is_far_behind || is_losing;
 }
 
 // Empty for a group that has had no members all along, such as a batch job between its runs.
@@ -80,6 +83,30 @@ std::map<std::string_view, double> cold_reads_by_group(const ClusterView& view) 
   return rates;
 }
 
+// Reading from disk is harmless as long as the disks have time to spare and nobody else has to.
+std::vector<Evidence> harm_of_cold_reads(const ClusterView& view, double other_groups_rate) {
+  std::vector<Evidence> harm;
+  if (other_groups_rate > 0) {
+    harm.push_back({.text = fmt::format("Other groups read {}/s from disk too.", bytes_text(other_groups_rate)),
+                    .metric = "squall_client_cold_read_bytes_total",
+                    .value = other_groups_rate});
+  }
+  for (const NodeView& node : view.nodes) {
+    if (harm.size() >= 3) break;
+    const double reading = view.time.rate(view.series_of(node, "squall_disk_operation_seconds_sum", {{"operation", "read"}}))
+                               .mean(view.time.recent());
+    if (std::optional<Evidence> slower = slower_produce(view, node)) {
+      harm.push_back(std::move(*slower));
+    } else if (reading >= 0.2) {
+      harm.push_back(
+          {.text = fmt::format("The disks of {} spend {} of the time on such reads.", node.name(), percent_text(reading)),
+           .metric = "squall_disk_operation_seconds",
+           .value = reading});
+    }
+  }
+  return harm;
+}
+
 }  // namespace
 
 Candidates find_cache_thrashing(const ClusterView& view) {
@@ -104,16 +131,19 @@ Candidates find_cache_thrashing(const ClusterView& view) {
           : !(group.lag_seconds.median(time.recent()) >= 4 * lag_seconds_min)) {
     return {};
   }
+  double other_groups_rate = 0;
+  for (const auto& [other, other_rate] : by_group) other_groups_rate += other != name && other_rate < own_rate ? other_rate : 0;
+  const std::vector<Evidence> harm = harm_of_cold_reads(view, other_groups_rate);
+  if (harm.empty()) return {};
   const NodeComparison reads{.recent = rate, .earlier = cold.mean(time.earlier())};
-  Finding finding{
-      .subject = group_subject(name),
-      .summary = fmt::format("Group {} reads old records from disk, which evicts the records that others need.", name),
-      .evidence = {reads.evidence("Each second, reads that miss the page cache fetch", "squall_disk_cold_read_bytes_total",
-                                  bytes_text)},
-      .remedy =
-          "Limit the group with a consumer_byte_rate quota (`kafka-configs.sh --alter --entity-type clients`), let "
-          "it skip ahead with `kafka-consumer-groups.sh --reset-offsets`, or give the brokers more memory.",
-      .since_ms = time.onset(cold, rate / 10)};
+  Finding finding{.subject = group_subject(name),
+                  .summary = fmt::format("Group {} reads old records from disk, which competes with other clients.", name),
+                  .evidence = {reads.evidence("Each second, reads that miss the page cache fetch",
+                                              "squall_disk_cold_read_bytes_total", bytes_text)},
+                  .remedy =
+                      "Limit the group with a consumer_byte_rate quota (`kafka-configs.sh --alter --entity-type clients`), let "
+                      "it skip ahead with `kafka-consumer-groups.sh --reset-offsets`, or give the brokers more memory.",
+                  .since_ms = time.onset(cold, rate / 10)};
   if (own_rate > 0) {
     finding.evidence.push_back({.text = fmt::format("The group's members read {}/s from disk.", bytes_text(own_rate)),
                                 .metric = "squall_client_cold_read_bytes_total",
@@ -121,6 +151,7 @@ Candidates find_cache_thrashing(const ClusterView& view) {
                                 .reference = rate});
   }
   if (is_known(group.lag_records.latest())) finding.evidence.push_back(group_lag_evidence(time, group));
+  finding.evidence.insert(finding.evidence.end(), harm.begin(), harm.end());
   return {{.finding = std::move(finding), .strength = rate, .topics = topics_of(group)}};
 }
 
@@ -131,14 +162,15 @@ Candidates find_rebalance_storms(const ClusterView& view) {
     const Signal rebalances = time.growth(series);
     const auto group = view.groups.find(name);
     const double members = group == view.groups.end() ? 0 : or_zero(group->second.members.max(time.all()));
-    const double count = rebalances.sum(time.after_earlier());
+    const Points lately = time.last(std::max(120.0, time.seconds(time.after_earlier())));
+    const double count = rebalances.sum(lately);
     // A rolling deployment costs two rebalances per member.
     if (!(count >= std::max(5.0, 2 * members + 2)) || rebalances.count_at_least(0.5, time.recent()) < 2) continue;
     Finding finding{
         .subject = group_subject(name),
         .summary = fmt::format("Group {} rebalances again and again.", name),
         .evidence = {{.text = fmt::format("It began {} rebalances in {}, with at most {} members.", number_text(count),
-                                          duration_text(time.seconds(time.after_earlier())), number_text(members)),
+                                          duration_text(time.seconds(lately)), number_text(members)),
                       .metric = "squall_group_rebalances_total",
                       .value = count,
                       .reference = members}},

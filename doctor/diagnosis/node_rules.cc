@@ -199,7 +199,8 @@ Candidates find_cpu_saturation(const ClusterView& view) {
   for (const NodeComparison& one :
        compare_nodes(view, &Signal::median, [&](const NodeView& node) { return busy_share(view, node); })) {
     // Queues grow steeply above 80%. Below that, only a node that is far busier than its peers is suspect.
-    if (!(one.recent >= 0.8) && !one.is_outlier(4, 0.4)) continue;
+    const bool is_felt = one.is_outlier(10, 0.2) && slower_produce(view, *one.node);
+    if (!(one.recent >= 0.8) && !one.is_outlier(4, 0.4) && !is_felt) continue;
     found.add(*one.node,
               one.evidence("The busy time of its request threads is", "squall_event_loop_busy_seconds_total", percent_text),
               one.recent, view.time.onset(one.signal, 0.7 * one.recent));
@@ -217,8 +218,9 @@ Candidates find_network_saturation(const ClusterView& view) {
     return compare_nodes(view, &Signal::median, [&](const NodeView& node) { return time.max(view.series_of(node, name)); });
   };
   for (const NodeComparison& one : gauge("squall_network_rtt_seconds")) {
-    // A distant node has always had a long round trip.
-    if (!one.is_outlier(4, 0.005) || (one.recent < 2 * one.earlier && one.recent < 0.1)) continue;
+    // The round trip of a distant node is long but steady.
+    if (!one.is_outlier(4, 0.005) || (one.signal.max(time.all()) < 2 * one.signal.min(time.all()) && one.recent < 0.1))
+      continue;
     found.add(*one.node, one.evidence("Its TCP round trips take", "squall_network_rtt_seconds", duration_text), one.recent,
               time.onset(one.signal, one.recent / 3));
   }

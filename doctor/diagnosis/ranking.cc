@@ -17,6 +17,13 @@ bool began_much_earlier(const Timeline& time, const Finding& symptom, const Find
   return lead > std::max(45.0, 4 * time.step_seconds());
 }
 
+// A saturated broker gets fewer records, not more, so a hot partition on it is the cause.
+bool saturates(const Suspect& hot, const Suspect& other) {
+  const bool is_saturation = other.cause->name == "cpu-saturation" || other.cause->name == "network-saturation";
+  return hot.cause->name == "hot-key" && is_saturation && hot.candidate.node == other.candidate.node &&
+         hot.candidate.finding.since_ms.has_value() == other.candidate.finding.since_ms.has_value();
+}
+
 bool can_explain(const Suspect& root, const Suspect& other) {
   const Origin from = root.cause->origin;
   const std::string_view name = other.cause->name;
@@ -29,13 +36,15 @@ bool can_explain(const Suspect& root, const Suspect& other) {
   switch (other.cause->origin) {
     case Origin::overload: return false;
     case Origin::node:
+      if (root.cause->name == "hot-key") return saturates(root, other);
       if (from == Origin::overload) return name == "slow-disk" || name == "network-saturation" || name == "cpu-saturation";
+      if (root.cause->name == "controller-flapping") return other.candidate.node->info->is_controller;
       return from == Origin::node &&
              (node == other.candidate.node || name == "network-partition" || name == "network-saturation");
     case Origin::cluster:
-      if (name == "controller-flapping") return from == Origin::node && (node->info->is_controller || node->info->is_broker);
+      if (name == "controller-flapping") return from <= Origin::node;
       return from <= Origin::cluster;
-    case Origin::client: return disrupts_clients && name != "offset-rewind" && name != "hanging-transaction";
+    case Origin::client: return disrupts_clients && name != "offset-rewind";
     case Origin::lag:
       if (disrupts_clients || root.candidate.finding.subject == other.candidate.finding.subject) return true;
       return (root.cause->name == "hot-key" || root.cause->name == "hanging-transaction") &&
@@ -48,7 +57,7 @@ bool can_explain(const Suspect& root, const Suspect& other) {
 // A fault that follows the active controller from node to node is no fault of one node.
 void promote_controller_flapping(std::vector<Suspect>& suspects) {
   const auto flapping = std::ranges::find(suspects, "controller-flapping", [](const Suspect& one) { return one.cause->name; });
-  if (flapping == suspects.end()) return;
+  if (flapping == suspects.end() || suspects.front().cause->origin == Origin::overload) return;
   std::set<NodeId> nodes;
   for (const Suspect& one : suspects) {
     if (one.cause->origin == Origin::node) nodes.insert(one.candidate.node->id);
@@ -56,9 +65,17 @@ void promote_controller_flapping(std::vector<Suspect>& suspects) {
   if (nodes.size() > 1) std::rotate(suspects.begin(), flapping, flapping + 1);
 }
 
+void promote_hot_keys(std::vector<Suspect>& suspects) {
+  for (auto hot = suspects.begin(); hot != suspects.end(); ++hot) {
+    const auto saturated = std::find_if(suspects.begin(), hot, [&hot](const Suspect& other) { return saturates(*hot, other); });
+    std::rotate(saturated, hot, hot + 1);
+  }
+}
+
 }  // namespace
 
 std::vector<Finding> rank_findings(const ClusterView& view, std::vector<Suspect> suspects) {
+  promote_hot_keys(suspects);
   promote_controller_flapping(suspects);
   // Each family starts with a root cause.
   std::vector<std::vector<Suspect*>> families;

@@ -134,8 +134,16 @@ Candidates find_starving_reassignments(const ClusterView& view) {
        .metric = "squall_broker_reassignment_received_bytes_total",
        .value = rate,
        .reference = if_known(produced)}};
+  // If the window has no time without the reassignment, there is no usual latency to compare with.
+  const bool predates_window = copied.median(time.earlier()) >= rate / 10;
   for (const NodeView& node : view.nodes) {
     std::optional<Evidence> harm = slower_produce(view, node);
+    const NodeComparison produce{.recent = produce_seconds(view, node).median(time.recent())};
+    if (!harm && predates_window && produce.recent >= 0.25) {
+      harm = produce.evidence(fmt::format("Produce requests to {} take", node.name()), "squall_broker_request_seconds",
+                              duration_text);
+    }
+
     if (harm && evidence.size() < 4) evidence.push_back(std::move(*harm));
   }
   if (evidence.size() == 1) return {};

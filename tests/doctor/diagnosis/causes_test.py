@@ -150,6 +150,11 @@ class Membership(Faults):
         self.cut(1, 2, during(300, 420, 30, 0.2))
         self.assert_finds()
 
+    def test_link_that_responds_slowly_is_no_partition(self):
+        self.cut(1, 2, changes(0.2, 12))
+        self.churn(1)
+        self.assert_finds("isr-churn broker:1")
+
     def test_broker_that_clients_cannot_reach(self):
         self.cluster.gauge(2, "broker_leader_partitions", 2)
         self.cluster.timer(2, "broker_request_seconds", 0.003, rate=changes(50, 0), api="Produce")
@@ -162,6 +167,14 @@ class Membership(Faults):
     def test_one_election_is_no_flapping(self):
         self.cluster.counter(1, "controller_elections_total", during(540, 555, 1 / STEP))
         self.assert_finds()
+
+    def test_restarts_that_always_hit_the_active_controller_are_flapping(self):
+        for node, at in ((1, 360), (2, 420), (3, 480)):
+            self.cluster.restarts[node] = [at]
+            self.cluster.gauge(node, "controller_active", lambda t, node=node: int(max(t - 300, 0) // 60 % 3 + 1 == node and t < 540))
+        self.assert_finds()
+        self.cluster.gauge(2, "controller_active", lambda t: int(360 <= t < 420 or t >= 540))
+        self.assert_finds("controller-flapping cluster")
 
     def test_isr_churn_names_the_follower(self):
         self.churn(3)
@@ -186,6 +199,12 @@ class Membership(Faults):
         self.cluster.counter(1, "network_sent_bytes_total", changes(1e6, 9.5e7))
         self.assert_finds("reassignment-starvation topic:archive", "network-saturation broker:1 <- 0")
 
+    def test_reassignment_that_began_before_the_window(self):
+        self.reassign()
+        self.slow_produce(1)
+        self.cluster.times = [t for t in self.cluster.times if t > ONSET]
+        self.assert_finds("reassignment-starvation topic:archive")
+
     def test_reassignment_that_clients_do_not_feel_is_no_finding(self):
         self.reassign()
         self.assert_finds()
@@ -200,6 +219,17 @@ class Groups(Faults):
         for index in range(6):
             self.cluster.consume(index, 150, lag=60_000)
         self.assert_finds()
+
+    def test_stuck_group_on_an_idle_topic(self):
+        for index in range(6):
+            self.cluster.produce(index, 0)
+            self.cluster.consume(index, 0, lag=15_000)
+        self.assert_finds("slow-consumer group:billing")
+
+    def test_group_that_is_far_behind_and_slightly_too_slow(self):
+        for index in range(6):
+            self.cluster.consume(index, 95, lag=90_000)
+        self.assert_finds("slow-consumer group:billing")
 
     def test_group_without_members_is_no_slow_consumer(self):
         self.fall_behind()
@@ -239,11 +269,17 @@ class Groups(Faults):
 
     def test_page_cache_thrashing_explains_the_slow_disk(self):
         self.read_cold("reader")
+        self.slow_produce(2)
         self.slow_syncs(2, changes(0.002, 0.08))
         self.assert_finds("page-cache-thrashing group:billing", "slow-disk broker:2 <- 0")
 
     def test_follower_that_catches_up_is_no_thrashing(self):
         self.read_cold("broker-3-fetcher-0")
+        self.slow_produce(2)
+        self.assert_finds()
+
+    def test_backfill_that_nobody_feels_is_no_thrashing(self):
+        self.read_cold("reader")
         self.assert_finds()
 
 
@@ -251,6 +287,15 @@ class Producers(Faults):
     def test_hot_key_explains_lag_on_its_partition(self):
         self.cluster.produce(1, changes(100, 900))
         self.assert_finds("hot-key partition:orders/1", "slow-partition partition:orders/1 <- 0")
+
+    def test_hot_key_explains_the_saturation_of_its_leader_only(self):
+        self.cluster.produce(1, changes(100, 900))
+        self.cluster.consume(1, changes(100, 900))
+        self.cluster.counter(2, "event_loop_busy_seconds_total", changes(0.1, 0.95))
+        self.assert_finds("hot-key partition:orders/1", "cpu-saturation broker:2 <- 0")
+        self.cluster.counter(2, "event_loop_busy_seconds_total", 0.1)
+        self.cluster.counter(3, "event_loop_busy_seconds_total", changes(0.1, 0.95))
+        self.assertEqual(self.report()["findings"][0]["subject"], "broker:3")
 
     def test_mild_skew_and_single_bursts_are_no_hot_key(self):
         for index, rate in ((1, 180), (2, during(540, 555, 9000, 100))):
@@ -339,7 +384,7 @@ class Ranking(Faults):
         self.pause(1)
         self.pause(2)
         self.elections()
-        self.assertEqual(self.report()["findings"][0]["cause"], "controller-flapping")
+        self.assert_finds("controller-flapping cluster", "pauses broker:1 <- 0", "pauses broker:2 <- 0")
 
     def test_lag_that_began_long_before_is_no_symptom(self):
         self.slow_syncs(2, changes(0.002, 0.5, END - 150))

@@ -79,6 +79,28 @@ class IncompleteData(DoctorTest):
                          {"slow-disk", "disk-full", "page-cache-thrashing", "pauses", "cpu-saturation", "network-saturation"})
         self.assertEqual([one["name"] for one in report["components"] if one["score"] is None], ["brokers"])
 
+    def test_metric_that_one_node_stops_exporting(self):
+        self.cluster.gauge(2, "event_loop_busy_seconds_total", changes(5, None))
+        self.assert_partial("no current sample of squall_event_loop_busy_seconds_total")
+
+    def test_partition_without_an_end_offset(self):
+        self.cluster.gauge(1, "partition_high_watermark", None, topic="orders", partition=0)
+        self.assert_partial("no current end offset")
+
+    def test_group_whose_offsets_end(self):
+        for index in range(6):
+            self.cluster.gauge(1, "group_committed_offset", changes(100_000, None), group="billing", topic="orders", partition=index)
+        self.assert_partial("no current offsets")
+
+    def test_invalid_label_and_negative_counter(self):
+        self.cluster.gauge(1, "group_committed_offset", 5, group="billing", topic="orders", partition="x")
+        self.cluster.gauge(1, "broker_isr_shrinks_total", -5)
+        self.assert_partial("(?s)a counter is negative.*label is missing or invalid")
+
+    def test_short_window_rules_nothing_out(self):
+        self.cluster.times = [0, 1, 2]
+        self.assert_partial("a window under 30 s")
+
     def test_one_scrape_judges_only_settings_and_state(self):
         self.cluster.times = [0]
         self.assert_partial("fewer than three samples")

@@ -41,7 +41,8 @@ class RealSquall(Incidents, unittest.TestCase):
         self.assertEqual([line.split()[1] for line in self.scraped_lines() if line.startswith("squall_disk_cold_reads_total ")], ["0"] * 3)
 
     def test_1_a_healthy_cluster_has_no_findings(self):
-        self.assertEqual(self.check_healthy("squall", 2)["status"], "healthy")
+        result = self.check_healthy("squall", 2)
+        self.assertEqual({one["why"] for one in result["not_judged"]}, {"a window under 30 s cannot rule them out"})
 
     def test_2_the_doctor_creates_no_topic_and_sends_only_read_only_requests(self):
         self.assertEqual((len(self.report_when_empty["cluster"]["nodes"]), self.topics_after_the_doctor), (3, set()))

@@ -127,7 +127,7 @@ class CalibrateTest(Case):
         (held_out,) = (one for one in fit["errors"] if not one["in_fit"])
         self.assertGreater(held_out["before"]["median"], 0.7)
         self.assertLess(held_out["fitted"]["median"], 0.25)
-        again = self.json(*SHUTDOWN[:-2], "--warm-up", "10s", "--target", "simulator", "--profile", "fitted.toml")
+        again = self.json(*SHUTDOWN[:-len(QUICK)], "--warm-up", "10s", "--target", "simulator", "--profile", "fitted.toml")
         self.assertEqual(again["shared_cores"], 2)
         self.assertEqual(again["client_times"][0]["outage"]["median_s"], fit["points"][0]["outage"]["fitted_s"])
 

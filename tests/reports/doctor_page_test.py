@@ -140,7 +140,7 @@ class DoctorPageTest(unittest.TestCase):
             metrics = MetricsFile(scrapes=scrapes, step_s=900)
             metrics.topic(topic, [100] * 6, group="billing", replicas=["1,2,3"])
             metrics.add("topic_produced_bytes_total", 1, lambda t: 100_000 * t + 900_000 * max(0, t - 4 * 86400), topic=topic)
-            metrics.add("disk_size_bytes", 1, 10**12, dir="/data")
+            metrics.add("disk_size_bytes", 1, 4 * 10**11, dir="/data")
             metrics.add("disk_free_bytes", 1, lambda t: 10**6 * (metrics.times[-1] + 36_000 - t), dir="/data")
             return metrics
 
@@ -148,7 +148,7 @@ class DoctorPageTest(unittest.TestCase):
         self.assertIn("Nothing is unusual against the daily baseline", self.text("#anomalies"))
         report = self.show(days(390, MARKUP), "--history", "h.db")
         self.assertIn("clusterproduced bytes1 MB/s100 kB/s to 100 kB/s▲ above", self.texts("#anomalies tr"))
-        self.assertEqual(self.texts("#disk-forecast tr.critical td"), ["1", "/data", "full in 10 h", "96%", "36 GB", "1 MB/s"])
+        self.assertEqual(self.texts("#disk-forecast tr.critical td"), ["1", "/data", "full in 10 h", "91%", "36 GB", "1 MB/s"])
         self.assertEqual(len(self.texts("#plan tbody tr")), 4)
         self.assertIn("leader load goes from 3.00 to 1.00 times the mean", self.text("#plan"))
         self.assertEqual(len(self.texts("#journal tbody tr")), len(report["journal"]))

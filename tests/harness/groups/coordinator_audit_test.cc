@@ -203,6 +203,7 @@ TEST_F(Audited, ALoadMustReplayEveryRecord) {
 
 TEST_F(Audited, ALoadMayEndBeforeBatchesThatTheCleanerHasEmptied) {
   audit->log_ends_at(std::ssize(log) + 1, [](std::int64_t) { return false; });
+  EXPECT_THAT(violations, IsEmpty());
   audit->log_ends_at(std::ssize(log) + 2, [](std::int64_t) { return true; });
   expect_violation("group_state_matches_log", "the log ends at " + std::to_string(log.size() + 2));
 }

@@ -51,14 +51,10 @@ HealthComponent score_component(Component component, const Report& report, const
 
 void add_health(const ClusterView& view, Report& report) {
   const PartitionCounts counts = count_partitions(view);
-  Signal scores;
   for (std::size_t i = 0; i < component_names.size(); ++i) {
     report.components.push_back(score_component(static_cast<Component>(i), report, counts));
-    scores.values.push_back(report.components.back().score.value_or(unknown));
   }
-  // With the mean alone, six healthy components would hide an outage.
-  const Points all{0, scores.values.size()};
-  report.score = if_known((2 * scores.min(all) + scores.mean(all)) / 3);
+  report.score = health_score(report.components);
 }
 
 }  // namespace squall::doctor

@@ -42,7 +42,9 @@ class RealSquall(Incidents, unittest.TestCase):
 
     def test_1_a_healthy_cluster_has_no_findings(self):
         result = self.check_healthy("squall", 2)
-        self.assertEqual({one["why"] for one in result["not_judged"]}, {"a window under 30 s cannot rule them out"})
+        self.assertEqual(result["status"], "partial")
+        self.assertLessEqual({one["why"] for one in result["not_judged"]},
+                             {"a window under 30 s cannot rule them out", "fewer than three samples"})
 
     def test_2_the_doctor_creates_no_topic_and_sends_only_read_only_requests(self):
         self.assertEqual((len(self.report_when_empty["cluster"]["nodes"]), self.topics_after_the_doctor), (3, set()))

@@ -88,6 +88,8 @@ class Cluster(contextlib.ExitStack):
                             "offsets.topic.replication.factor": 3, "transaction.state.log.replication.factor": 3,
                             "transaction.state.log.min.isr": 2, "broker.heartbeat.interval.ms": 500,
                             "log.index.size.max.bytes": 65536, "auto.create.topics.enable": "true"}
+        # A stall of the test machine must not move the leaders, on which later tests rely.
+        node.properties |= {"broker.session.timeout.ms": 300000, "replica.lag.time.max.ms": 300000}
         if node.id != 1:
             node.properties |= {"process.roles": "broker", "listeners": f"PLAINTEXT://{node.address}"}
         subprocess.run([PROGRAM, "format", "--config", node.write_properties(), "--cluster-id", CLUSTER_ID], check=True, capture_output=True)

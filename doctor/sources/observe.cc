@@ -192,7 +192,7 @@ std::expected<Observation, std::string> Sampler::assemble(RawMetrics scraped) co
   const std::set<std::string_view> kafka_nodes = kafka_instances(raw->jmx);
   if (!has_admin && kafka_nodes.empty() && !raw->squall.window()) {
     std::string error = state.options.metrics_file.empty() ? "no source could be read" : "the file has no usable samples";
-    for (const BlindSpot& spot : observation.blind_spots) error += fmt::format("\n  {}: {}", spot.what, spot.why);
+    for (const BlindSpot& spot : observation.blind_spots) error += fmt::format("; {}: {}", spot.what, spot.why);
     return std::unexpected{error};
   }
 

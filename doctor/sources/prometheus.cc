@@ -71,6 +71,26 @@ bool read_prometheus_matrix(JsonView data, Window window, SampleSink& sink) {
   return true;
 }
 
+// Returns the time from the newest sample to `end_ms`, if that is more than three scrape intervals and half a minute.
+std::optional<double> stale_seconds(const RawMetrics& raw, TimeMs end_ms) {
+  const Series* longest = nullptr;
+  TimeMs newest_ms = 0;
+  for (const SeriesSet* set : {&raw.squall, &raw.jmx}) {
+    for (const std::string_view name : set->names()) {
+      if (!name.starts_with("squall_") && !name.starts_with("kafka.")) continue;
+      for (const Series* series : set->select(name)) {
+        newest_ms = std::max(newest_ms, series->last().time_ms);
+        if (longest == nullptr || series->size() > longest->size()) longest = series;
+      }
+    }
+  }
+  if (longest == nullptr) return std::nullopt;
+  const double intervals = std::max(static_cast<double>(longest->size()) - 1, 1.0);
+  const double interval = Window{longest->first().time_ms, longest->last().time_ms}.seconds() / intervals;
+  const double age = Window{newest_ms, end_ms}.seconds();
+  return age > std::max(3 * interval, 30.0) ? std::optional{age} : std::nullopt;
+}
+
 }  // namespace
 
 std::expected<PrometheusClient, std::string> PrometheusClient::create(const SourceOptions& options) {
@@ -185,6 +205,10 @@ std::expected<std::vector<BlindSpot>, std::string> PrometheusClient::read_cluste
   if (!sink.found_cluster()) {
     return std::unexpected{fmt::format("it has no metrics of Squall or of Kafka's JMX exporter in this time range{}",
                                        matchers_.empty() ? "" : " that match --selector")};
+  }
+  if (const std::optional<double> age = stale_seconds(into, window.to_ms)) {
+    blind_spots.push_back(
+        {"the end of the time range", fmt::format("the newest sample in Prometheus is {:.0f} s older", *age)});
   }
   return blind_spots;
 }

@@ -70,7 +70,7 @@ class RealKafka(Incidents, unittest.TestCase):
         self.assert_sees_traffic(result)
 
     def test_3_prometheus_with_the_admin_api(self):
-        with running_prometheus(targets=self.cluster.endpoints, job="kafka") as server:
+        with running_prometheus(targets=self.cluster.endpoints, job="kafka", interval_s=5) as server:
             until("Prometheus to scrape", lambda: len(server.query("count_over_time(process_cpu_seconds_total[1m]) >= 3")) == 3)
             result = self.watch(4, ["--prometheus", server.url, "--bootstrap-server", self.cluster.bootstrap])
         self.assertEqual([node["instance"] for node in result["cluster"]["nodes"]], self.cluster.endpoints)

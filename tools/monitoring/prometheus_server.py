@@ -70,8 +70,8 @@ def wait_until_ready(process: "subprocess.Popen[bytes]", log: Path) -> Prometheu
 
 @contextlib.contextmanager
 def running_prometheus(*, targets: Sequence[str] = (), rules: Sequence[Path] = (), metrics: Path | None = None,
-                       job: str = "squall", lookback_s: int = 300) -> Iterator[Prometheus]:
-    """Runs a server that scrapes `targets` (host:port) every second, and has the samples of the OpenMetrics file `metrics`."""
+                       job: str = "squall", lookback_s: int = 300, interval_s: int = 1) -> Iterator[Prometheus]:
+    """Runs a server that scrapes `targets` (host:port) every `interval_s`, and has the samples of the OpenMetrics file `metrics`."""
     with tempfile.TemporaryDirectory(prefix="squall-prometheus-") as name:
         directory = Path(name)
         if metrics:
@@ -79,7 +79,7 @@ def running_prometheus(*, targets: Sequence[str] = (), rules: Sequence[Path] = (
         for number, path in enumerate(rules):  # Prometheus would read a name as a glob pattern
             (directory / f"rules-{number}.yml").write_bytes(path.read_bytes())
         (directory / "prometheus.yml").write_text(json.dumps({
-            "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
+            "global": {"scrape_interval": f"{interval_s}s", "evaluation_interval": "1s"},
             "rule_files": ["rules-*.yml"],
             "scrape_configs": [{"job_name": job, "static_configs": [{"targets": list(targets)}]}],
         }))

@@ -236,7 +236,9 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
     case EventName::node_stopped:
       // A marker that this process found in a failed directory is not its claim.
       if (!are_directories_checked() || !failed_directories_.empty()) return;
-      for (const std::string& path : broker_->config().log_dirs) claims_.stopped(machine_.disk(path), path);
+      for (const std::string& path : broker_->config().log_dirs) {
+        claims_.stopped(machine_.disk(path), path, [this](std::string_view log) { return !cluster_.is_undamaged(id_, log); });
+      }
       if (const auto epoch = marker_epoch(); epoch && !broker_->config().uses_znodes()) lifecycle_->stopped(*epoch);
       return;
     default: return;

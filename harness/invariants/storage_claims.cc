@@ -112,7 +112,8 @@ void StorageClaims::opened(const StoredLog& log) const {
 
 // The next start trusts the segments without reading them, and goes on from the last indexes and the last producer snapshot.
 // Older indexes and snapshots are only hints, which an earlier process may have left unsynced.
-void StorageClaims::stopped(sim::Disk& disk, const std::string& path) const {
+void StorageClaims::stopped(sim::Disk& disk, const std::string& path,
+                            const std::function<bool(std::string_view)>& was_damaged) const {
   constexpr std::string_view moment = "wrote a clean-shutdown marker";
   if (disk.names().find(fmt::format("{}/{}", path, log::clean_shutdown_name)) == nullptr) return;
   for (const std::string& directory : entries_of(disk, path)) {
@@ -128,7 +129,7 @@ void StorageClaims::stopped(sim::Disk& disk, const std::string& path) const {
       const auto parsed = log::parse_segment_file_name(name);
       if (!parsed || parsed->suffix != ".log") continue;
       last = parsed->base;
-      check(name);
+      if (!was_damaged || !was_damaged(directory)) check(name);
     }
     if (!last) continue;
     for (const std::string_view suffix : {".index", ".timeindex"}) check(log::segment_file_name(*last, suffix));

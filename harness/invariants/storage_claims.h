@@ -1,6 +1,7 @@
 // Compares what a node claims about its logs with what its disk would keep in a power cut.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -36,7 +37,9 @@ class StorageClaims {
   // The node reports that it has lost durable records, although no fault has corrupted a disk.
   void reported_damage(std::string_view partition, std::string_view reason) const;
   // The process has stopped using the log directory `path`.
-  void stopped(sim::Disk& disk, const std::string& path) const;
+  // A crash can leave the repair of a segment unsynced, so the segments of a log that `was_damaged` are exempt.
+  void stopped(sim::Disk& disk, const std::string& path,
+               const std::function<bool(std::string_view log)>& was_damaged = nullptr) const;
 
  private:
   Invariant& check_;

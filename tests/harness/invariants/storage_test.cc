@@ -201,6 +201,10 @@ TEST_F(StorageInvariants, CleanShutdownMarkerNeedsDurableLogs) {
   append("/data/.kafka_cleanshutdown", as_bytes("{}"));
   claims.stopped(disk, "/data");
   expect_violation("durability_claims_true", "wrote a clean-shutdown marker");
+  claims.stopped(disk, "/data", [](std::string_view) { return true; });
+  expect_none();
+  claims.stopped(disk, "/data", [](std::string_view) { return false; });
+  expect_violation("durability_claims_true", "wrote a clean-shutdown marker");
   sync(file);
   claims.stopped(disk, "/data");
   expect_none();

@@ -221,6 +221,8 @@ Candidates find_network_saturation(const ClusterView& view) {
     // The round trip of a distant node is long but steady.
     if (!one.is_outlier(4, 0.005) || (one.signal.max(time.all()) < 2 * one.signal.min(time.all()) && one.recent < 0.1))
       continue;
+    // Delayed acknowledgements add up to 40 ms to the kernel's estimate on a healthy link.
+    if (one.recent < 0.05 && !(one.recent >= 10 * one.earlier && slower_produce(view, *one.node))) continue;
     found.add(*one.node, one.evidence("Its TCP round trips take", "squall_network_rtt_seconds", duration_text), one.recent,
               time.onset(one.signal, one.recent / 3));
   }

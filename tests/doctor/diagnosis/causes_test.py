@@ -114,8 +114,14 @@ class Nodes(Faults):
         self.cluster.gauge(2, "network_rtt_seconds", changes(0.0003, 0.2))
         self.assert_finds("network-saturation broker:2")
 
+    def test_round_trips_as_short_as_a_delayed_ack_count_only_if_clients_suffer(self):
+        self.cluster.gauge(2, "network_rtt_seconds", changes(0.0003, 0.02))
+        self.assert_finds()
+        self.slow_produce(2)
+        self.assert_finds("network-saturation broker:2")
+
     def test_distant_broker_is_not_saturated(self):
-        self.cluster.gauge(2, "network_rtt_seconds", 0.03)
+        self.cluster.gauge(2, "network_rtt_seconds", 0.07)
         self.assert_finds()
 
 

@@ -74,7 +74,8 @@ class RealKafka(Incidents, unittest.TestCase):
             until("Prometheus to scrape", lambda: len(server.query("count_over_time(process_cpu_seconds_total[1m]) >= 3")) == 3)
             result = self.watch(4, ["--prometheus", server.url, "--bootstrap-server", self.cluster.bootstrap])
         self.assertEqual([node["instance"] for node in result["cluster"]["nodes"]], self.cluster.endpoints)
-        self.assertNotIn("cpu-saturation", [one["cause"] for one in result["not_judged"]])
+        # Only the JMX metrics count bytes.
+        self.assertTrue(any(one["topic"] == "orders" and one["bytes_per_second"] for one in result["flows"]), result["flows"])
         self.assert_sees_traffic(result)
 
     def test_4_hanging_transaction(self):

@@ -227,9 +227,13 @@ class Incidents:
 
     def check_slow_consumer(self):
         with self.cluster.coordinator("reports"), self.cluster.consumer("reports") as member:
+            # The same backlog everywhere, also after a hot key.
+            starts = [confluent_kafka.TopicPartition("orders", index) for index in range(PARTITIONS)]
+            for start in starts:
+                start.offset = member.get_watermark_offsets(start, TIMEOUT)[1] - BACKLOG
+            member.commit(offsets=starts, asynchronous=False)
             member.subscribe(["orders"])
             until("a record", lambda: member.poll(0.1))
-            member.commit(offsets=[confluent_kafka.TopicPartition("orders", index, 0) for index in range(PARTITIONS)], asynchronous=False)
             with repeating(lambda: member.poll(0.1), 0.2):
                 self.assert_first_finding("slow-consumer", "group:reports", 12)
 

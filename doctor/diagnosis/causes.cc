@@ -25,7 +25,12 @@ std::string_view needs_topics(const ClusterView& view) {
 
 std::string_view needs_settings(const ClusterView& view) {
   const auto has_settings = [](const auto& topic) { return topic.second.settings.contains("min.insync.replicas"); };
-  return std::ranges::all_of(view.cluster.topics, has_settings) ? needs_topics(view) : "no settings of some topics";
+  if (!std::ranges::all_of(view.cluster.topics, has_settings)) return "no settings of some topics";
+  for (const auto& [name, topic] : view.cluster.topics) {
+    const auto is_unlisted = [](const auto& partition) { return partition.second.replicas.empty(); };
+    if (std::ranges::any_of(topic.partitions, is_unlisted)) return "no list of the replicas of some partitions";
+  }
+  return needs_topics(view);
 }
 
 std::string_view needs_offsets(const ClusterView& view) {

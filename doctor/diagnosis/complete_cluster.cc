@@ -43,11 +43,14 @@ class CurrentSeries {
   Timeline time_;
 };
 
+// Returns no id if one is invalid, because the rest would pass for the whole list.
 std::vector<NodeId> parse_node_list(std::string_view text) {
   std::vector<NodeId> ids;
   while (!text.empty()) {
     const std::size_t comma = std::min(text.find(','), text.size());
-    if (const std::optional<std::int32_t> id = parse_index(text.substr(0, comma))) ids.emplace_back(*id);
+    const std::optional<std::int32_t> id = parse_index(text.substr(0, comma));
+    if (!id) return {};
+    ids.emplace_back(*id);
     text.remove_prefix(std::min(comma + 1, text.size()));
   }
   return ids;
@@ -135,23 +138,25 @@ void complete_partitions(const CurrentSeries& current, const std::map<std::strin
   auto isr_sizes = by_partition(current.select("squall_partition_in_sync_replicas"));
   for (const auto& [key, series] : infos) leaders.try_emplace(key);
   // Only the leader lists the replicas, and there may be none at the moment.
-  for (auto& [key, series] : by_partition(current.select_with_ended("squall_partition_info")))
-    infos.try_emplace(key, std::move(series));
+  auto ended_infos = by_partition(current.select_with_ended("squall_partition_info"));
   for (const auto& [key, opinions] : leaders) {
     const auto [entry, is_new] = cluster.topics[std::string{key.first}].partitions.try_emplace(key.second);
     if (!is_new) continue;
     PartitionInfo& partition = entry->second;
     partition.leader = majority_leader(current, opinions);
-    if (infos.contains(key)) {
-      const Series& info = leaders_series(infos[key], partition, ids);
+    if (ended_infos.contains(key)) {
+      const bool has_ended = !infos.contains(key);
+      const Series& info = leaders_series(has_ended ? ended_infos[key] : infos[key], partition, ids);
       const auto exporter = ids.find(info.label("instance"));
       partition.replicas = parse_node_list(info.label("replicas"));
       if (opinions.empty() && exporter != ids.end() && current.is_fresh(info)) partition.leader = exporter->second;
+      partition.is_list_outdated =
+          has_ended || !current.is_fresh(info) || exporter == ids.end() || exporter->second != partition.leader;
     }
     if (partition.replicas.empty()) {
       for (const Series* one : opinions) {
         const auto id = ids.find(one->label("instance"));
-        if (id != ids.end()) partition.replicas.push_back(id->second);
+        if (id != ids.end()) partition.scraped_replicas.push_back(id->second);
       }
     }
     if (!partition.leader) continue;

@@ -138,7 +138,8 @@ Candidates find_over_partitioning(const ClusterView& view) {
   double replicas = 0;
   std::size_t largest = 0;
   for (const auto& [name, topic] : view.cluster.topics) {
-    for (const auto& [index, partition] : topic.partitions) replicas += static_cast<double>(partition.replicas.size());
+    for (const auto& [index, partition] : topic.partitions)
+      replicas += static_cast<double>(partition.replicas.size() + partition.scraped_replicas.size());
     largest = std::max(largest, topic.partitions.size());
   }
   bool is_crowded = replicas / brokers > replicas_per_broker_max;

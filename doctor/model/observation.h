@@ -27,7 +27,9 @@ struct NodeInfo {
 
 struct PartitionInfo {
   std::optional<NodeId> leader{};
-  std::vector<NodeId> replicas{};  // the preferred leader first, if the source knows it
+  std::vector<NodeId> replicas{};          // all of them, the preferred leader first; empty if no source lists them
+  bool is_list_outdated = false;           // `replicas` does not come from a current scrape of the leader
+  std::vector<NodeId> scraped_replicas{};  // only if `replicas` is empty; the partition may have more
   std::vector<NodeId> isr{};
   std::vector<NodeId> adding{};  // replicas that a reassignment adds
   std::optional<double> size_bytes{};

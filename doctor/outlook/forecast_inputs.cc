@@ -124,7 +124,7 @@ std::map<NodeId, BrokerReplicas> replicas_by_broker(const Report& report, const 
       const double bytes = load.size_bytes.value_or(0);
       const bool is_idle = load.bytes_per_second == 0.0 || load.records_per_second == 0.0;
       const std::optional<Retention> retention = retention_of(topic.settings, bytes);
-      for (const NodeId replica : partition.replicas) {
+      for (const NodeId replica : partition.replicas.empty() ? partition.scraped_replicas : partition.replicas) {
         BrokerReplicas& broker = brokers[replica];
         if (retention && load.bytes_per_second && load.size_bytes) {
           broker.replicas.push_back({bytes, *load.bytes_per_second * factor, *retention});
@@ -181,7 +181,8 @@ std::string placement_obstacle(const PartitionInfo& partition, const std::map<st
   if (distinct.empty() || distinct.size() < partition.replicas.size()) return "has unknown replicas; add --bootstrap-server";
   if (!partition.adding.empty()) return "is being reassigned";
   if (!partition.leader) return "has no leader";
-  if (!distinct.contains(*partition.leader)) return "has unknown replicas; add --bootstrap-server";
+  if (partition.is_list_outdated || !distinct.contains(*partition.leader))
+    return "has unknown replicas; add --bootstrap-server";
   for (const NodeId replica : partition.replicas) {
     if (!racks.contains(replica.value())) return fmt::format("is on broker {}, which was not seen", replica.value());
   }
@@ -189,6 +190,10 @@ std::string placement_obstacle(const PartitionInfo& partition, const std::map<st
 }
 
 bool has_write_rate(const PartitionLoad& load) { return load.bytes_per_second || load.records_per_second; }
+
+bool has_node_info(const SeriesSet& metrics, NodeId id) {
+  return !metrics.select("squall_node_info", {{"node_id", std::to_string(id.value())}}).empty();
+}
 
 RebalancePlan withheld_plan(std::string why) {
   RebalancePlan plan;
@@ -293,6 +298,7 @@ std::vector<NetworkForecast> network_forecasts(const SeriesSet& metrics, const R
 }
 
 RebalancePlan rebalance_plan(const SeriesSet& metrics, const Report& report) {
+  constexpr double reassignment_seconds_max = 60;  // the age of a sample that still counts
   // A plan could move replicas or leaders to the affected broker.
   constexpr auto obstacles = std::to_array<std::string_view>(
       {"broker-down", "network-partition", "disk-full", "offline-partitions", "under-replicated"});
@@ -311,17 +317,20 @@ RebalancePlan rebalance_plan(const SeriesSet& metrics, const Report& report) {
     racks[id.value()] = node.rack;
   }
   const auto plausible = [](std::optional<double> value) { return value > 0.0 ? std::min(*value, 1e18) : 0.0; };
-  // Without a list, the replicas are only the brokers that were scraped, in any order. A plan would remove the others.
-  const OffsetSeries replica_lists = offset_series(metrics, "squall_partition_info");
+  // The list of a partition in mid-reassignment has both its old and its new replicas.
+  for (const Series* adding : metrics.select("squall_partition_adding_replicas")) {
+    if (adding->last().value > 0 && Window{adding->last().time_ms, report.window.to_ms}.seconds() <= reassignment_seconds_max) {
+      return withheld_plan(
+          fmt::format("partition {}/{} is being reassigned", adding->label("topic"), adding->label("partition")));
+    }
+  }
   const bool weighs_traffic = std::ranges::any_of(report.load, has_write_rate);
   std::vector<Placement> placements;
   for (const auto& [name, topic] : report.cluster.topics) {
     for (const auto& [index, partition] : topic.partitions) {
       const PartitionLoad& load = load_or_unknown(report, name, index);
       std::string obstacle = placement_obstacle(partition, racks);
-      if (obstacle.empty() && !replica_lists.contains({"", name, std::to_string(index)})) {
-        obstacle = "has unknown replicas; add --bootstrap-server";
-      } else if (obstacle.empty() && weighs_traffic && !has_write_rate(load) && !name.starts_with("__")) {
+      if (obstacle.empty() && weighs_traffic && !has_write_rate(load) && !name.starts_with("__")) {
         obstacle = "has an unknown write rate";  // its broker would seem idle, and get more load
       }
       if (!obstacle.empty()) return withheld_plan(fmt::format("partition {}/{} {}", name, index, obstacle));
@@ -332,6 +341,12 @@ RebalancePlan rebalance_plan(const SeriesSet& metrics, const Report& report) {
     }
   }
   if (placements.empty()) return withheld_plan("no partition was seen");
+  for (const auto& [id, node] : report.cluster.nodes) {
+    // Its rack and its other partitions are unknown.
+    if (node.is_broker && node.instance.empty() && node.address.empty() && !has_node_info(metrics, id)) {
+      return withheld_plan(fmt::format("broker {} was not seen; add its metrics or --bootstrap-server", id.value()));
+    }
+  }
   return plan_rebalance(racks, placements);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <numeric>
 #include <optional>
+#include <set>
 
 #include "base/assert.h"
 #include "base/json.h"
@@ -189,6 +190,8 @@ class RebalancePlanner {
     const Placement& placement = *partition.placement;
     std::vector<std::int32_t> target;
     for (const std::size_t broker : partition.replicas) target.push_back(ids_[broker]);
+    const std::set<std::int32_t> distinct{target.begin(), target.end()};
+    SQUALL_ASSERT(distinct.size() == placement.replicas.size(), "a plan keeps the replication factor");
     if (target.front() != placement.leader) ++plan.elections;
     const auto copies =
         std::ranges::count_if(target, [&](std::int32_t id) { return std::ranges::count(placement.replicas, id) == 0; });

@@ -62,9 +62,11 @@ std::vector<ObservedTopic> observed_topics(const doctor::Report& report) {
     if (protocol::is_internal_topic(name) || name == raft::metadata_topic_name || info.partitions.empty()) continue;
     std::map<std::size_t, std::size_t> counts;  // of partitions, by replication factor
     for (const auto& [index, partition] : info.partitions) {
+      if (partition.replicas.empty()) continue;
       ++counts[partition.replicas.size() - std::min(partition.adding.size(), partition.replicas.size())];
     }
-    const std::size_t usual = std::ranges::max_element(counts, {}, [](const auto& one) { return one.second; })->first;
+    const std::size_t usual =
+        counts.empty() ? 0 : std::ranges::max_element(counts, {}, [](const auto& one) { return one.second; })->first;
     by_name[name] = {.name = name, .info = &info, .replication = usual};
   }
   for (const doctor::PartitionLoad& load : report.load) {
@@ -222,7 +224,7 @@ class ObservedScenarioWriter {
     std::string name = topic.name;
     for (std::size_t number = 1; !reserve_topic_name(name); ++number) name = fmt::format("renamed-{}", number);
     if (name != topic.name) comment("Renamed, because Kafka would reject its name: " + topic.name);
-    if (topic.replication == 0) comment("The replication factor was not seen.");
+    if (topic.replication == 0) comment("The replication factor was not seen, so this is a guess.");
     const auto partitions = static_cast<double>(topic.info->partitions.size());
     const auto simulated = static_cast<std::size_t>(std::max(1.0, std::round(partitions * partition_scale_)));
     out_ += fmt::format("name = {}\npartitions = {}\nreplication = {}\n", toml_text(name), simulated, replication_of(topic));

@@ -193,6 +193,39 @@ class Plan(DoctorCase):
                 cluster.set("partition_leader", broker, leader, topic="orders", partition=0)
             self.assertIn("orders/0 has unknown replicas", self.report(cluster)["outlook"]["plan"]["withheld"])
 
+    def test_the_metrics_of_one_broker_do_not_lower_a_replication_factor(self):
+        cluster = GeneratedCluster(racks=["", "", ""])
+        cluster.topic("orders", [(1, 2, 3), (2, 1, 3), (3, 1, 2)])
+        cluster.set("topic_setting", 1, 2, topic="elsewhere", name="min.insync.replicas")
+        for topic, index, leader in (("orders", 0, 1), ("orders", 1, 2), ("orders", 2, 3), ("elsewhere", 0, 2)):
+            cluster.set("partition_leader", 1, leader, topic=topic, partition=index)
+        cluster.brokers = [1]
+        cluster.series = {name: value for name, value in cluster.series.items() if value[0] == 1}
+        report = self.report(cluster, "--plan", "plan.json", "--scenario", "observed.toml")
+        self.assertIn("has unknown replicas", report["outlook"]["plan"]["withheld"])
+        self.assertEqual(json.loads((self.directory / "plan.json").read_text())["partitions"], [])
+        self.assertEqual(self.subjects(report, "risky-durability"), [])
+        self.assertIn({"cause": "risky-durability", "why": "no list of the replicas of some partitions"}, report["not_judged"])
+        self.assertEqual(re.findall(r"^replication = (\d+)", (self.directory / "observed.toml").read_text(), re.M), ["3", "3"])
+
+    def test_no_plan_is_based_on_a_doubtful_list_of_replicas(self):
+        def withheld(*series, replicas="1,2,3", exporter=1):
+            cluster = GeneratedCluster()
+            cluster.set("partition_info", exporter, 1, topic="orders", partition=0, replicas=replicas)
+            for metric in ("partition_leader", *series):
+                cluster.set(metric, 1, 1, topic="orders", partition=0)
+            return self.report(cluster)["outlook"]["plan"]["withheld"]
+
+        self.assertFalse(withheld())
+        self.assertIn("has unknown replicas", withheld(replicas="1,x,3"))
+        self.assertIn("has unknown replicas", withheld(exporter=2))
+        self.assertIn("is being reassigned", withheld("partition_adding_replicas"))
+
+    def test_no_plan_involves_a_broker_that_was_not_seen(self):
+        cluster = GeneratedCluster(racks=["", ""])
+        cluster.topic("orders", [(1, 2, 3)] * 6)
+        self.assertIn("broker 3 was not seen", self.report(cluster)["outlook"]["plan"]["withheld"])
+
     def test_an_output_never_replaces_the_input(self):
         for option in ("--plan", "--scenario", "--history"):
             self.assertIn(option, self.doctor(GeneratedCluster(), option, self.metrics, codes=[2]).stderr)

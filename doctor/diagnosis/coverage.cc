@@ -18,19 +18,40 @@ std::string instance_title(const ClusterView& view, std::string_view instance) {
   return instance.empty() ? "the cluster" : std::string{instance};
 }
 
-// Returns the longest time without a sample, if that is well above the usual interval.
-std::optional<double> longest_gap_seconds(const Timeline& time, const Series& pulse) {
+struct ScrapeGaps {
+  double longest_seconds = 0;
+  std::optional<TimeMs> until_ms = 0;  // the first good scrape after the last gap or failure; empty if there is none
+};
+
+// A gap is a time without a sample that is well above the usual interval. With `is_up`, a sample of 0 is a failed scrape.
+ScrapeGaps scrape_gaps(const Timeline& time, const Series& pulse, bool is_up) {
+  const std::vector<Sample> samples = pulse.samples();
   std::vector<double> intervals;
   TimeMs previous_ms = pulse.first().time_ms;
-  for (const Sample& sample : pulse.samples()) {
+  for (const Sample& sample : samples) {
     if (sample.time_ms > previous_ms) intervals.push_back(Window{previous_ms, sample.time_ms}.seconds());
     previous_ms = sample.time_ms;
   }
   const double usual = intervals.size() > 2 ? median_of(intervals) : time.step_seconds();
-  intervals.push_back(Window{time.window().from_ms, pulse.first().time_ms}.seconds());
-  intervals.push_back(Window{previous_ms, time.window().to_ms}.seconds());
-  const double longest = std::ranges::max(intervals);
-  return time.all().size() > 1 && longest >= 1.9 * usual && longest >= usual + 1 ? std::optional{longest} : std::nullopt;
+  ScrapeGaps gaps;
+  const auto add_interval = [&](Window interval) {
+    const double seconds = interval.seconds();
+    if (time.all().size() <= 1 || seconds < 1.9 * usual || seconds < usual + 1) return;
+    gaps.longest_seconds = std::max(gaps.longest_seconds, seconds);
+    gaps.until_ms.reset();
+  };
+  previous_ms = time.window().from_ms;
+  for (const Sample& sample : samples) {
+    add_interval({previous_ms, sample.time_ms});
+    previous_ms = sample.time_ms;
+    if (is_up && sample.value == 0) {
+      gaps.until_ms.reset();
+    } else if (!gaps.until_ms) {
+      gaps.until_ms = sample.time_ms;
+    }
+  }
+  add_interval({previous_ms, time.window().to_ms});
+  return gaps;
 }
 
 void add_scrape_problems(const ClusterView& view, std::vector<BlindSpot>& found) {
@@ -40,18 +61,31 @@ void add_scrape_problems(const ClusterView& view, std::vector<BlindSpot>& found)
     if (failures == 0 || !failed.insert(up->label("instance")).second) continue;
     if (std::ranges::count(found, fmt::format("metrics of {}", up->label("instance")), &BlindSpot::what) > 0) continue;
     found.push_back({"metrics of " + instance_title(view, up->label("instance")),
-                     fmt::format("{} of {} failed", failures, counted(up->size(), "scrape"))});
+                     fmt::format("{} of {} failed", failures, counted(up->size(), "scrape")),
+                     scrape_gaps(view.time, *up, true).until_ms});
   }
   for (const auto& [instance, pulse] : view.time.pulses()) {
     if (failed.contains(instance)) continue;
-    if (const std::optional<double> seconds = longest_gap_seconds(view.time, *pulse)) {
-      found.push_back({"metrics of " + instance_title(view, instance), "a gap of " + duration_text(*seconds)});
+    if (const ScrapeGaps gaps = scrape_gaps(view.time, *pulse, false); gaps.longest_seconds > 0) {
+      found.push_back(
+          {"metrics of " + instance_title(view, instance), "a gap of " + duration_text(gaps.longest_seconds), gaps.until_ms});
     }
   }
 }
 
+TimeMs last_reset_ms(const Series& counter) {
+  TimeMs time_ms = 0;
+  double previous = counter.first().value;
+  for (const Sample& sample : counter.samples()) {
+    if (sample.value < previous) time_ms = sample.time_ms;
+    previous = sample.value;
+  }
+  return time_ms;
+}
+
 void add_counter_resets(const ClusterView& view, std::vector<BlindSpot>& found) {
   std::map<std::string_view, std::size_t> resets;
+  std::map<std::string_view, TimeMs> last_ms;
   std::set<std::string_view> negative;
   for (const std::string_view name : view.metrics.names()) {
     // The counters of groups and partitions also start again when those move.
@@ -62,13 +96,16 @@ void add_counter_resets(const ClusterView& view, std::vector<BlindSpot>& found) 
       if (!one->label("client").empty() || !one->label("topic").empty() || one->resets() == 0) continue;
       std::size_t& count = resets[one->label("instance")];
       count = std::max(count, one->resets());
+      TimeMs& time_ms = last_ms[one->label("instance")];
+      time_ms = std::max(time_ms, last_reset_ms(*one));
     }
   }
   for (const std::string_view instance : negative)
     found.push_back({"counts of " + instance_title(view, instance), "a counter is negative"});
   for (const auto& [instance, count] : resets) {
     found.push_back({"counts of " + instance_title(view, instance),
-                     fmt::format("{}, as after a restart; rates around a reset are too low", counted(count, "counter reset"))});
+                     fmt::format("{}, as after a restart; rates around a reset are too low", counted(count, "counter reset")),
+                     last_ms[instance]});
   }
 }
 

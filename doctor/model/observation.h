@@ -57,8 +57,9 @@ struct ClusterInfo {
 
 // Something that should have been visible. Any blind spot makes the result partial.
 struct BlindSpot {
-  std::string what;  // "metrics of 10.0.0.2:9404"
-  std::string why;   // "connection refused"
+  std::string what;                  // "metrics of 10.0.0.2:9404"
+  std::string why;                   // "connection refused"
+  std::optional<TimeMs> until_ms{};  // when the data was complete again; empty if it still is not
 
   bool operator==(const BlindSpot&) const = default;
 };

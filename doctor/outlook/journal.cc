@@ -15,6 +15,15 @@ constexpr std::string_view incident_key_prefix = "incident:";
 constexpr std::string_view setting_key_prefix = "setting:";
 // A start time that is computed from the uptime varies a little between scrapes.
 constexpr TimeMs start_time_jitter_ms = 1'000;
+// Less data cannot rule out a cause.
+constexpr TimeMs complete_data_ms_min = 30'000;
+
+// An outage leaves failed scrapes and counter resets in the window for long after it has ended.
+bool has_complete_end(const Report& report) {
+  return std::ranges::all_of(report.blind_spots, [&report](const BlindSpot& spot) {
+    return spot.until_ms && *spot.until_ms + complete_data_ms_min <= report.window.to_ms;
+  });
+}
 
 void add_setting_states(const std::string& subject, const Settings& settings, JournalState& state) {
   for (const auto& [name, value] : settings) {
@@ -26,20 +35,20 @@ void add_setting_states(const std::string& subject, const Settings& settings, Jo
 JournalState observed_state(const Report& report, const std::map<NodeId, TimeMs>& start_times) {
   JournalState state;
   const ClusterInfo& cluster = report.cluster;
+  const bool is_complete = has_complete_end(report);
   if (cluster.active_controller) state[{"cluster", "controller"}] = std::to_string(cluster.active_controller->value());
   for (const auto& [id, node] : cluster.nodes) add_setting_states(fmt::format("broker:{}", id.value()), node.settings, state);
   for (const auto& [id, time_ms] : start_times)
     state[{fmt::format("broker:{}", id.value()), "started"}] = std::to_string(time_ms);
   for (const auto& [name, topic] : cluster.topics) {
     add_setting_states("topic:" + name, topic.settings, state);
-    if (report.blind_spots.empty()) state[{"topic:" + name, "partitions"}] = std::to_string(topic.partitions.size());
+    if (is_complete) state[{"topic:" + name, "partitions"}] = std::to_string(topic.partitions.size());
   }
   for (const Finding& finding : report.findings) {
     state[{finding.subject, fmt::format("{}{}", incident_key_prefix, finding.cause)}] = finding.summary;
   }
-  if (report.blind_spots.empty()) {
-    state[{"cluster", "listed"}] = "true";
-  } else {
+  if (is_complete) state[{"cluster", "listed"}] = "true";
+  if (!report.blind_spots.empty()) {
     const BlindSpot& first = report.blind_spots.front();
     state[{"cluster", fmt::format("{}partial-result", incident_key_prefix)}] = fmt::format("{}: {}", first.what, first.why);
   }
@@ -75,6 +84,7 @@ bool describe_change(JournalEntry& entry, bool is_new, bool topics_were_listed) 
 JournalUpdate advance_journal(const JournalState& previous, const Report& report, const std::map<NodeId, TimeMs>& start_times) {
   JournalUpdate update{{}, observed_state(report, start_times)};
   const TimeMs now_ms = report.window.to_ms;
+  const bool is_complete = has_complete_end(report);
   const bool topics_were_listed = previous.contains({"cluster", "listed"});
   for (auto& [key, value] : update.state) {
     const auto known = previous.find(key);
@@ -86,7 +96,7 @@ JournalUpdate advance_journal(const JournalState& previous, const Report& report
   for (const auto& [key, value] : previous) {
     if (update.state.contains(key)) continue;
     const auto& [subject, name] = key;
-    bool is_gone = report.blind_spots.empty();
+    bool is_gone = is_complete;
     if (name.starts_with(incident_key_prefix)) {
       const std::string cause = name.substr(incident_key_prefix.size());
       is_gone = is_gone && std::ranges::count(report.not_judged, cause, &SkippedCause::cause) == 0 &&

@@ -27,7 +27,7 @@ struct JournalUpdate {
   JournalState state;
 };
 
-// A report with blind spots ends no incident and deletes no topic, because either may only be hidden.
+// A report ends no incident and deletes no topic unless its last 30 s have no blind spot, because either may only be hidden.
 [[nodiscard]] JournalUpdate advance_journal(const JournalState& previous, const Report& report,
                                             const std::map<NodeId, TimeMs>& start_times);
 

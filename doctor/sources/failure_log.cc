@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 
@@ -21,6 +22,7 @@ std::vector<BlindSpot> FailureLog::blind_spots() const {
   struct Summary {
     std::string_view why;
     std::set<const Round*> rounds;
+    TimeMs last_ms = 0;
   };
   std::map<std::string_view, Summary> by_subject;
   for (const Round& round : rounds_) {
@@ -28,6 +30,7 @@ std::vector<BlindSpot> FailureLog::blind_spots() const {
       Summary& summary = by_subject[failure.spot.what];
       summary.why = failure.spot.why;
       summary.rounds.insert(&round);
+      summary.last_ms = round.time_ms;
     }
   }
   std::vector<BlindSpot> spots;
@@ -35,7 +38,8 @@ std::vector<BlindSpot> FailureLog::blind_spots() const {
     std::string why{summary.why};
     if (summary.rounds.size() < rounds_.size())
       why += fmt::format(" (in {} of {} samples)", summary.rounds.size(), rounds_.size());
-    spots.push_back({std::string{what}, std::move(why)});
+    const auto next = std::ranges::upper_bound(rounds_, summary.last_ms, {}, &Round::time_ms);
+    spots.push_back({std::string{what}, std::move(why), next == rounds_.end() ? std::nullopt : std::optional{next->time_ms}});
   }
   return spots;
 }

@@ -74,6 +74,29 @@ class History(DoctorCase):
         self.assertRegex(text, r"^2024-01-01T00:01:40Z  restart +broker:2\n")
         self.assertRegex(text, r"2024-01-01T00:10:00Z  config-changed +topic:orders min.insync.replicas: 2 -> 1\n")
 
+    def test_an_incident_ends_once_the_outage_has_left_the_end_of_the_window(self):
+        def changes(seconds, gap):
+            """Broker 2 is away from 570 s to 600 s, and its counters then start again."""
+            cluster = cluster_at(seconds)
+            cluster.set("topic_setting", 1, 2 if seconds else 1, topic="orders", name="min.insync.replicas")
+            cluster.set("network_sent_bytes_total", 2, lambda time: (time - MONDAY - 630) % 10_000)
+            for broker in (1, 3):
+                cluster.count("network_sent_bytes_total", broker, lambda _: 1)
+            lines = []
+            for line in cluster.write(self.metrics).read_text().splitlines(keepends=True):
+                if 'instance="b2"' not in line or int(line.split()[-1]) - MONDAY not in (570, 600):
+                    lines.append(line)
+                elif line.startswith("up{") and not gap:
+                    lines.append(line.replace("} 1 ", "} 0 "))
+            self.metrics.write_text("".join(lines))
+            report = json.loads(self.squall("doctor", "--metrics", self.metrics, "--history", self.history, "--json").stdout)
+            self.assertEqual(bool(report["blind_spots"]), seconds > 0)
+            return [one["kind"] for one in report["changes"] if one["name"] == "risky-durability"]
+
+        for gap in (False, True):
+            self.history.unlink(missing_ok=True)
+            self.assertEqual([changes(seconds, gap) for seconds in (0, 600, 630, 660)], [["incident-started"], [], [], ["incident-ended"]])
+
     def test_a_short_observation_does_not_end_a_forecasts_incident(self):
         def filling(times):
             cluster = GeneratedCluster(times)

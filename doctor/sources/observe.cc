@@ -13,6 +13,7 @@
 #include "doctor/sources/metrics_file.h"
 #include "doctor/sources/prometheus.h"
 #include "runtime/linux/clock.h"
+#include "runtime/metric_page.h"
 
 namespace squall::doctor {
 namespace {
@@ -84,6 +85,34 @@ void link_nodes_to_instances(const NodeIds& ids, Observation& observation) {
     newest_ms[id] = last_ms;
     observation.cluster.nodes[id].instance = instance;
   }
+}
+
+// Squall shortens and escapes long or unprintable group names and client ids in its labels. The admin API has the originals,
+// and a group would otherwise appear under both names.
+void restore_escaped_names(const AdminSnapshot& snapshot, SeriesSet& metrics) {
+  std::map<std::string, std::string_view, std::less<>> originals;
+  const auto add = [&originals](const std::string& name) {
+    if (std::string label = runtime::label_value(name); label != name) originals.emplace(std::move(label), name);
+  };
+  for (const auto& [name, group] : snapshot.groups) {
+    add(name);
+    if (!group.client_ids) continue;
+    for (const auto& [member, client] : *group.client_ids) add(client);
+  }
+  if (originals.empty()) return;
+  SeriesSet restored;
+  for (const std::string_view name : metrics.names()) {
+    for (const Series* source : metrics.select(name)) {
+      std::vector<Label> labels;
+      for (const StoredLabel& label : source->labels()) {
+        const auto original = originals.find(*label.value);
+        labels.push_back({*label.name, original == originals.end() ? std::string_view{*label.value} : original->second});
+      }
+      Series& target = restored.series(name, labels);
+      for (const Sample& sample : source->samples()) target.append(sample.time_ms, sample.value);
+    }
+  }
+  metrics = std::move(restored);
 }
 
 }  // namespace
@@ -213,7 +242,9 @@ std::expected<Observation, std::string> Sampler::assemble(RawMetrics scraped) co
   if (auto single = check_single_cluster(observation, *ids); !single) return std::unexpected{single.error()};
   add_scrapes_of_cluster(raw->scrapes, observation.metrics);
   link_nodes_to_instances(*ids, observation);
-  if (has_admin) add_admin_series(state.admin->history(), observation);
+  if (!has_admin) return observation;
+  if (const auto& latest = state.admin->history().latest()) restore_escaped_names(*latest, observation.metrics);
+  add_admin_series(state.admin->history(), observation);
   return observation;
 }
 

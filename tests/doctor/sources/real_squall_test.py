@@ -8,6 +8,8 @@ import time
 import unittest
 import urllib.request
 
+from confluent_kafka import Consumer, TopicPartition
+from confluent_kafka.admin import AdminClient
 from real_cluster import Cluster, Incidents, repeating, until
 from run_doctor import blind_spots, findings, rejection, report
 
@@ -62,6 +64,20 @@ class RealSquall(Incidents, unittest.TestCase):
 
     def test_3_a_wrong_node_id_is_rejected(self):
         self.assertIn("is node 1, not node 2", rejection("--metrics-endpoint", f"2={self.cluster.endpoints[0]}", "--duration", "0s"))
+
+    def test_4_a_group_whose_label_is_escaped_counts_once(self):
+        names = ["two\nlines", "long" * 100]
+        for name in names:
+            with contextlib.closing(Consumer({**self.cluster.settings({}), "group.id": name})) as consumer:
+                consumer.commit(offsets=[TopicPartition("orders", 0, 0)], asynchronous=False)
+        admin = AdminClient(self.cluster.settings({}))
+        try:
+            result = self.watch(0)
+        finally:
+            for deletion in admin.delete_consumer_groups(names).values():
+                deletion.result()
+        self.assertEqual(result["cluster"]["groups"], 3)
+        self.assertLessEqual(set(names), {one["group"] for one in result["lag"]})
 
     def test_4_hot_key_also_through_prometheus(self):
         with running_prometheus(targets=self.cluster.endpoints) as server:

@@ -290,14 +290,14 @@ constexpr MetricFamily transaction_families[] = {
     {"squall_broker_transaction_verifications_total", counter_type, "", "Writes that were verified with the coordinator."},
     {"squall_broker_transaction_verification_failures_total", counter_type, "", "Verifications that failed.",
      "kafka.server:type=AddPartitionsToTxnManager,name=VerificationFailureRate"},
-    {"squall_broker_transaction_verification_microseconds_total", counter_type, "", "Time spent waiting for verifications.",
+    {"squall_broker_transaction_verification_seconds_total", counter_type, "", "Time spent waiting for verifications.",
      "kafka.server:type=AddPartitionsToTxnManager,name=VerificationTimeMs"},
 };
 
 constexpr MetricFamily maintenance_families[] = {
     {"squall_broker_cleaner_passes_total", counter_type, "", "Compaction passes completed."},
     {"squall_broker_cleaner_failures_total", counter_type, "", "Compaction passes that failed."},
-    {"squall_broker_cleaner_busy_ms_total", counter_type, "", "Time spent compacting.",
+    {"squall_broker_cleaner_busy_seconds_total", counter_type, "", "Time spent compacting.",
      "kafka.log:type=LogCleaner,name=max-clean-time-secs"},
     {"squall_broker_cleaner_bytes_read_total", counter_type, "", "Bytes read by the cleaner."},
     {"squall_broker_cleaner_bytes_written_total", counter_type, "", "Bytes written by the cleaner."},

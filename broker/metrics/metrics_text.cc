@@ -20,6 +20,18 @@ bool is_in_scope(const runtime::MetricPage& page, MetricScope scope) {
   return false;
 }
 
+// A Counter is an integer, so one whose name ends in `_seconds_total` holds microseconds.
+void append_samples(std::string& out, const runtime::Metrics& metrics, std::string_view name, const std::string& lines) {
+  const auto counter = name.ends_with("_seconds_total") ? metrics.counters().find(name) : metrics.counters().end();
+  if (counter == metrics.counters().end()) {
+    out += lines;
+    return;
+  }
+  runtime::MetricPage::Family seconds{name};
+  seconds.add({}, Duration{std::chrono::microseconds{static_cast<std::int64_t>(counter->second.value)}});
+  out += seconds.lines();
+}
+
 }  // namespace
 
 std::string metrics_text(runtime::Metrics& metrics) {
@@ -39,7 +51,7 @@ std::string metrics_text(runtime::Metrics& metrics) {
       out.append("# HELP ").append(family.name).append(" ").append(family.help).append("\n");
       out.append("# TYPE ").append(family.name).append(" ").append(to_string(family.type)).append("\n");
       if (has_samples) {
-        out += found->second.lines();
+        append_samples(out, metrics, family.name, found->second.lines());
       } else {
         out.append(family.name).append(" 0\n");
       }

@@ -108,7 +108,7 @@ TransactionVerifier::TransactionVerifier(runtime::World& world, const BrokerConf
       is_enabled_{config.boolean(verification_setting)},
       verifications_{world.metrics().counter("squall_broker_transaction_verifications_total")},
       failures_{world.metrics().counter("squall_broker_transaction_verification_failures_total")},
-      wait_us_{world.metrics().counter("squall_broker_transaction_verification_microseconds_total")} {}
+      wait_us_{world.metrics().counter("squall_broker_transaction_verification_seconds_total")} {}
 
 void TransactionVerifier::verify(const ProducerToVerify& producer, std::span<WriteToVerify> writes,
                                  const std::function<void()>& before_waiting) {

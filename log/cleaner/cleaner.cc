@@ -109,7 +109,7 @@ Duration Cleaner::backoff() const {
 }
 
 void Cleaner::run_worker(std::int64_t index) {
-  for (const std::string_view name : {"passes", "bytes_read", "bytes_written", "records_removed", "failures", "busy_ms"}) {
+  for (const std::string_view name : {"passes", "bytes_read", "bytes_written", "records_removed", "failures", "busy_seconds"}) {
     (void)world_.metrics().counter("squall_broker_cleaner_" + std::string{name} + "_total");
   }
   (void)world_.metrics().gauge("squall_broker_cleaner_map_bytes");
@@ -185,7 +185,9 @@ bool Cleaner::clean(const std::shared_ptr<Log>& log) {
   if (!random_) random_ = world_.fork_random("log-cleaner");
   const Instant started = world_.now();
   const PassResult result = run_pass(state, *std::move(plan), options, *random_);
-  metrics.counter("squall_broker_cleaner_busy_ms_total").add(static_cast<std::uint64_t>(to_ms(world_.now() - started)));
+  const auto busy = std::chrono::duration_cast<std::chrono::microseconds>(world_.now() - started);
+  metrics.counter("squall_broker_cleaner_busy_seconds_total")
+      .add(static_cast<std::uint64_t>(busy.count()));  // a scrape converts it
   metrics.counter("squall_broker_cleaner_records_removed_total").add(static_cast<std::uint64_t>(result.records_removed));
   if (result.error) {
     note_failure(log, result);

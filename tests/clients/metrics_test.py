@@ -23,8 +23,6 @@ from wire_codec import Client, squall_messages
 TOP = pathlib.Path(__file__).resolve().parents[2]
 MESSAGES = squall_messages()
 BATCH = batch([record(delta) for delta in range(5)])
-# Released before the others, with units that Prometheus' conventions do not allow.
-LEGACY_UNITS = ("squall_broker_cleaner_busy_ms_total", "squall_broker_transaction_verification_microseconds_total")
 
 
 def documented_labels():
@@ -92,7 +90,7 @@ class MetricsTest(BrokerTest):
     def assert_well_formed(self, endpoint):
         page = endpoint.get("/metrics")[1]
         lint = subprocess.run(["promtool", "check", "metrics"], input=page, capture_output=True, text=True, timeout=60)
-        self.assertEqual([line for line in (lint.stdout + lint.stderr).splitlines() if not line.startswith(LEGACY_UNITS)], [])
+        self.assertEqual((lint.returncode, lint.stdout + lint.stderr), (0, ""))
         documented, samples = documented_labels(), endpoint.samples()
         self.assertGreater(len(samples), 50)
         self.assertEqual(len({(sample.name, frozenset(sample.labels.items())) for sample in samples}), len(samples))

@@ -419,7 +419,7 @@ TEST_F(CleanerTest, RateLimitSlowsAPassButNotTheRemovalOfItsLog) {
     put_two_versions(log);
     ASSERT_TRUE(clean());
     const auto due_ms = static_cast<double>(counter("bytes_read_total") + counter("bytes_written_total")) * 10;
-    EXPECT_NEAR(static_cast<double>(counter("busy_ms_total")), due_ms, 150);
+    EXPECT_NEAR(static_cast<double>(counter("busy_seconds_total")) / 1'000, due_ms, 150);  // held in microseconds
     put_two_versions(log);
     auto pass = runtime::start_task(*world_, "pass", [&] { return clean(); });
     wait_ms(2'000);

@@ -29,11 +29,6 @@ PANELS = [panel for panel in DASHBOARD["panels"] if panel["type"] != "row"]
 SELECTOR = re.compile(r"\b(?:squall_\w+|up)\b(?:\{[^}]*\})?")
 # Virtual machines and containers do not know the speed of their network. The simulator does.
 CAPACITY = "squall_network_capacity_bytes_per_second"
-# Two names are older than the rule to use base units.
-KNOWN_LINT = {
-    "squall_broker_cleaner_busy_ms_total metric names should not contain abbreviated units",
-    'squall_broker_transaction_verification_microseconds_total use base unit "seconds" instead of "microseconds"',
-}
 INCIDENT = """title = "t"
 cluster = { brokers = 3, controllers = 1 }
 topic = [{ name = "orders", replication = 3, config = { min.insync.replicas = 2 } }]
@@ -189,7 +184,7 @@ class RealCluster(Case):
         exchange_records = self.start_clients(cluster.start())
         exchange_records()
         self.assertTrue(until(lambda: len(server.query("up == 1")) == len(targets), 60, 0.2), server.api("targets"))
-        self.assertEqual(set().union(*(self.lint(server, address) for address in targets)), KNOWN_LINT)
+        self.assertEqual(set().union(*(self.lint(server, address) for address in targets)), set())
         cluster.nodes[-1].stop()  # some series exist only after a follower has left an ISR
 
         empty = {query for query in [*dashboard_queries(), *alert_operands(server)] if CAPACITY not in query}
@@ -202,7 +197,7 @@ class RealCluster(Case):
 
         self.assertTrue(until(all_have_data, 60, 0.3), "\n".join(sorted(empty)))
         self.assertEqual([rule for rule in server.rules() if rule["health"] == "err"], [])
-        self.assertEqual(set().union(*(self.lint(server, address) for address in targets[:-1])), KNOWN_LINT)
+        self.assertEqual(set().union(*(self.lint(server, address) for address in targets[:-1])), set())
 
 
 if __name__ == "__main__":

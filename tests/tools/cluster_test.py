@@ -113,6 +113,17 @@ class ClusterTest(unittest.TestCase):
         self.assertRegex(properties, r"listeners=PLAINTEXT://127.0.0.1:\d+,CONTROLLER://127.0.0.1:\d+")
         self.assertRegex(properties, r"controller.quorum.voters=1@127.0.0.1:\d+,2@127.0.0.1:\d+\n")
 
+    def test_each_node_gets_its_own_metrics_port(self):
+        layout = ("--controllers", "1", "--brokers", "2")
+        for words, wanted in ((["0"], "must be from 1 to 65533"), (["65534"], "must be from 1 to 65533"),
+                              (["9000", "--base-port", "9002"], "listens on 9002"),
+                              (["9000", "--config", "squall.metrics.port=1"], "excludes --config")):
+            self.assertIn(wanted, self.start(*layout, "--metrics-base-port", *words, code=2))
+        self.assertIn("metrics endpoints: 127.0.0.1:9000,127.0.0.1:9001,127.0.0.1:9002\n", self.start(*layout, "--metrics-base-port", "9000"))
+        for port, name in enumerate(("broker-1", "broker-2", "controller-1"), 9000):
+            self.assertIn(f"squall.metrics.port={port}\n", (self.root / "c" / name / "server.properties").read_text())
+        self.assertIn("has metrics_base_port = 9000", self.cluster("start", "--metrics-base-port", "9100", code=2))
+
     def test_a_rolling_restart_replaces_every_process(self):
         self.start("--controllers", "1", "--brokers", "2")
         before = [self.pid(name) for name in ("broker-1", "broker-2", "controller-1")]

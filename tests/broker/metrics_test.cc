@@ -34,6 +34,12 @@ TEST(MetricsText, HistogramBucketsAreCumulativeAndIncludeTheirBound) {
   }
 }
 
+TEST(MetricsText, ACounterOfTimeIsExportedInSeconds) {
+  runtime::Metrics metrics;
+  metrics.counter("squall_broker_cleaner_busy_seconds_total").add(1'500'001);
+  EXPECT_THAT(metrics_text(metrics), HasSubstr("\nsquall_broker_cleaner_busy_seconds_total 1.500001\n"));
+}
+
 TEST(MetricsText, ACollectorEndsWithItsHandle) {
   runtime::Metrics metrics;
   auto handle = metrics.add_collector([](runtime::MetricPage& page) { page.set("squall_node_ready", true); });

@@ -8,12 +8,11 @@ import time
 import unittest
 import urllib.request
 
-from confluent_kafka import Consumer, TopicPartition
-from confluent_kafka.admin import AdminClient
 from real_cluster import Cluster, Incidents, repeating, until
 from run_doctor import blind_spots, findings, rejection, report
 
 # isort: split
+from confluent_kafka import TopicPartition
 from prometheus_server import running_prometheus
 
 READ_ONLY = {"ApiVersions", "Metadata", "ListOffsets", "DescribeLogDirs", "DescribeConfigs", "DescribeQuorum", "ListPartitionReassignments",
@@ -68,14 +67,13 @@ class RealSquall(Incidents, unittest.TestCase):
     def test_4_a_group_whose_label_is_escaped_counts_once(self):
         names = ["two\nlines", "long" * 100]
         for name in names:
-            with contextlib.closing(Consumer({**self.cluster.settings({}), "group.id": name})) as consumer:
+            with self.cluster.consumer(name) as consumer:
                 consumer.commit(offsets=[TopicPartition("orders", 0, 0)], asynchronous=False)
-        admin = AdminClient(self.cluster.settings({}))
         try:
             result = self.watch(0)
         finally:
-            for deletion in admin.delete_consumer_groups(names).values():
-                deletion.result()
+            for deletion in self.cluster.admin.delete_consumer_groups(names).values():
+                deletion.result(120)
         self.assertEqual(result["cluster"]["groups"], 3)
         self.assertLessEqual(set(names), {one["group"] for one in result["lag"]})
 

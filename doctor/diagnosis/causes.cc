@@ -103,6 +103,12 @@ std::string_view needs_clients(const ClusterView& view) {
   return unless_any(view, {"squall_client_requests_total", "squall_metrics_omitted"}, "no requests and errors by client");
 }
 
+std::string_view needs_requests(const ClusterView& view) {
+  return needs_clients(view).empty()
+             ? ""
+             : unless_any(view, {"squall_broker_request_seconds_count"}, "no requests and errors by API");
+}
+
 std::string_view needs_transactions(const ClusterView& view) {
   return unless_any(view, {"squall_broker_transactions_open", "squall_partition_last_stable_offset_lag_records"},
                     "no last stable offsets");
@@ -123,6 +129,7 @@ constexpr std::array cause_table{
     Cause{"isr-churn", find_isr_churn, Origin::cluster, replication, true, needs_isr_changes},
     Cause{"offline-partitions", find_offline_partitions, Origin::cluster, availability, false, needs_topics},
     Cause{"under-replicated", find_under_replication, Origin::cluster, replication, false, needs_topics},
+    Cause{"write-outage", find_write_outage, Origin::cluster, availability, true, needs_requests},
     Cause{"hanging-transaction", find_hanging_transactions, Origin::client, producers, false, needs_transactions},
     Cause{"offset-rewind", find_offset_rewinds, Origin::client, consumers, true, needs_commits},
     Cause{"rebalance-storm", find_rebalance_storms, Origin::client, consumers, true, needs_rebalances},

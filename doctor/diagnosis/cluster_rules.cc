@@ -60,8 +60,10 @@ std::vector<BrokenLink> broken_links(const ClusterView& view) {
   return links;
 }
 
-bool has_run_throughout(const ClusterView& view, const NodeView& node) {
-  return node.scraped.share_at_least(1, view.time.recent()) >= 0.9 && node.restarts.max(view.time.recent()) == 0;
+// Whether the network is the only known reason for the node's silence.
+bool could_respond(const ClusterView& view, const NodeView& node) {
+  return node.scraped.share_at_least(1, view.time.recent()) >= 0.9 && node.restarts.max(view.time.recent()) == 0 &&
+         !(node.info->is_alive == false && has_unusable_disk(view, node));
 }
 
 // Returns the time since the last successful scrape, or the whole window if there was none.
@@ -83,7 +85,7 @@ std::size_t replicas_outside_isr(const ClusterInfo& cluster, NodeId id) {
 
 void add_membership_evidence(const ClusterView& view, const NodeView& node, std::vector<Evidence>& evidence) {
   if (node.info->is_alive == false) {
-    evidence.push_back({.text = "The cluster's metadata lists it as fenced or not at all.",
+    evidence.push_back({.text = fmt::format("The cluster's metadata lists {} as fenced or not at all.", node.name()),
                         .metric = "squall_controller_broker_fenced",
                         .value = 1});
   }
@@ -170,8 +172,8 @@ Candidates find_network_partitions(const ClusterView& view) {
   std::vector<BrokenLink> links = broken_links(view);
   std::erase_if(links, [&](const BrokenLink& link) {
     // A link that is slow, or comes and goes, shows as ISR churn.
-    return !(link.waited >= std::min(30.0, time.seconds(time.recent()) / 2)) || !has_run_throughout(view, *link.from) ||
-           !has_run_throughout(view, *link.to);
+    return !(link.waited >= std::min(30.0, time.seconds(time.recent()) / 2)) || !could_respond(view, *link.from) ||
+           !could_respond(view, *link.to);
   });
   Candidates found;
   // The node with the most broken links explains them all. Repeat with the links that are left.
@@ -202,7 +204,7 @@ Candidates find_network_partitions(const ClusterView& view) {
   };
   for (const NodeComparison& requests : compare_nodes(view, &Signal::median, client_requests)) {
     const NodeView& node = *requests.node;
-    if (!has_run_throughout(view, node) || std::ranges::count(found, &node, &Candidate::node) > 0) continue;
+    if (!could_respond(view, node) || std::ranges::count(found, &node, &Candidate::node) > 0) continue;
     const Signal fenced = fenced_signal(view, node);
     std::vector<Evidence> evidence;
     if (fenced.share_at_least(1, time.recent()) >= 0.8 && node.info->is_alive == false && !is_warming_up(node)) {
@@ -210,7 +212,12 @@ Candidates find_network_partitions(const ClusterView& view) {
     } else if (std::optional<Evidence> lost = lost_clients(view, requests)) {
       evidence.push_back(std::move(*lost));
     }
-    if (!evidence.empty()) found.push_back(isolated_node(node, std::move(evidence), 0, time.onset(fenced, 1)));
+    if (evidence.empty()) continue;
+    found.push_back(isolated_node(node, std::move(evidence), 0, time.onset(fenced, 1)));
+    if (node.info->is_alive == false) {
+      found.back().finding.remedy.insert(
+          0, "Read its log first: a broker also stays fenced during log recovery or after a storage error. ");
+    }
   }
   return found;
 }

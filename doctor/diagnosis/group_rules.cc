@@ -44,12 +44,24 @@ bool is_falling_behind(const ConsumedPartition& one) {
   return is_stuck || is_far_behind || is_losing;
 }
 
-// Empty for a group that has had no members all along, such as a batch job between its runs.
+// Consumers that assign their own partitions commit offsets without being members.
+bool has_no_consumers(const ClusterView& view, const GroupView& group) {
+  const bool never_had_members = group.members.max(view.time.all()) == 0;
+  return group.members.latest() == 0 && !(never_had_members && group.consumed_per_second.max(view.time.all()) > 0);
+}
+
 std::vector<const ConsumedPartition*> lagging_partitions(const ClusterView& view, const GroupView& group) {
+  const bool had_members = group.members.max(view.time.all()) != 0;
+  const bool is_stopped = has_no_consumers(view, group);
+  const auto lags = [&](const ConsumedPartition& one) {
+    if (had_members) return is_falling_behind(one);
+    // Without members, a backlog that does not grow is a leftover, and commits may be as rare as a job's checkpoints.
+    return one.produced_per_second > 0 &&
+           (is_stopped ? one.lag_seconds >= lag_seconds_min : one.lag_seconds >= 300 && is_falling_behind(one));
+  };
   std::vector<const ConsumedPartition*> lagging;
-  if (group.members.max(view.time.all()) == 0) return lagging;
   for (const ConsumedPartition& one : group.partitions) {
-    if (is_falling_behind(one)) lagging.push_back(&one);
+    if (lags(one)) lagging.push_back(&one);
   }
   stable_sort_by(lagging, &ConsumedPartition::lag_seconds, std::greater{});
   return lagging;
@@ -140,9 +152,11 @@ Candidates find_cache_thrashing(const ClusterView& view) {
                   .summary = fmt::format("Group {} reads old records from disk, which competes with other clients.", name),
                   .evidence = {reads.evidence("Each second, reads that miss the page cache fetch",
                                               "squall_disk_cold_read_bytes_total", bytes_text)},
-                  .remedy =
-                      "Limit the group with a consumer_byte_rate quota (`kafka-configs.sh --alter --entity-type clients`), let "
-                      "it skip ahead with `kafka-consumer-groups.sh --reset-offsets`, or give the brokers more memory.",
+                  .remedy = fmt::format(
+                      "{}, let it skip ahead with `kafka-consumer-groups.sh --reset-offsets`, or give the brokers more memory.",
+                      view.has_quotas()
+                          ? "Limit the group with a consumer_byte_rate quota (`kafka-configs.sh --alter --entity-type clients`)"
+                          : "Slow the group down with fewer members or a lower fetch.max.bytes"),
                   .since_ms = time.onset(cold, rate / 10)};
   if (own_rate > 0) {
     finding.evidence.push_back({.text = fmt::format("The group's members read {}/s from disk.", bytes_text(own_rate)),
@@ -220,24 +234,31 @@ Candidates find_slow_consumers(const ClusterView& view) {
   Candidates found;
   for (const auto& [name, group] : view.groups) {
     const std::vector<const ConsumedPartition*> lagging = lagging_partitions(view, group);
-    if (lagging.empty() || stands_alone(group, *lagging.front())) continue;
+    const bool is_stopped = has_no_consumers(view, group);
+    if (lagging.empty() || (!is_stopped && stands_alone(group, *lagging.front()))) continue;
     double consumed = 0;
     double produced = 0;
     for (const ConsumedPartition& one : group.partitions) {
       consumed += or_zero(one.consumed_per_second);
       produced += or_zero(one.produced_per_second);
     }
-    Finding finding{
-        .subject = group_subject(name),
-        .summary = fmt::format("Group {} {} on {} of its {} partitions.", name,
-                               group.members.latest() == 0 ? "has lost all its members, and falls behind" : "falls behind",
-                               lagging.size(), group.partitions.size()),
-        .evidence = {group_lag_evidence(view.time, group), pace_evidence(consumed, produced)},
-        .remedy =
-            fmt::format("Profile the consumers' processing and the services that they call, or add members, up to one per "
+    Finding finding{.subject = group_subject(name),
+                    .summary = fmt::format("Group {} {} on {} of its {} partitions.", name,
+                                           is_stopped ? "has no members, and falls behind" : "falls behind", lagging.size(),
+                                           group.partitions.size()),
+                    .evidence = {group_lag_evidence(view.time, group), pace_evidence(consumed, produced)},
+                    .remedy = fmt::format(
+                        "Profile the consumers' processing and the services that they call, or add members, up to one per "
                         "partition. `kafka-consumer-groups.sh --describe --group {}` shows which members lag.",
                         shell_quoted(name)),
-        .since_ms = view.time.onset(group.lag_seconds, lag_seconds_min / 2)};
+                    .since_ms = view.time.onset(group.lag_seconds, lag_seconds_min / 2)};
+    if (is_stopped) {
+      finding.remedy = fmt::format(
+          "Find out why its consumers have stopped, and start them before retention deletes the unread records. "
+          "A batch job between runs needs no action. If the group is no longer used, run `kafka-consumer-groups.sh --delete "
+          "--group {}`.",
+          shell_quoted(name));
+    }
     found.push_back({.finding = std::move(finding), .strength = lagging.front()->lag_seconds, .topics = topics_of(group)});
   }
   return found;
@@ -247,7 +268,7 @@ Candidates find_slow_partitions(const ClusterView& view) {
   Candidates found;
   for (const auto& [name, group] : view.groups) {
     const std::vector<const ConsumedPartition*> lagging = lagging_partitions(view, group);
-    if (lagging.empty() || !stands_alone(group, *lagging.front())) continue;
+    if (lagging.empty() || has_no_consumers(view, group) || !stands_alone(group, *lagging.front())) continue;
     const ConsumedPartition& worst = *lagging.front();
     std::vector<double> others;
     for (const ConsumedPartition& one : group.partitions) {

@@ -54,7 +54,9 @@ void add_health(const ClusterView& view, Report& report) {
   for (std::size_t i = 0; i < component_names.size(); ++i) {
     report.components.push_back(score_component(static_cast<Component>(i), report, counts));
   }
-  report.score = health_score(report.components);
+  // A finding lowers the score whatever else was missed, but the absence of findings counts only if most causes were judged.
+  const bool has_seen_enough = !view.nodes.empty() && 2 * report.not_judged.size() <= causes().size();
+  if (has_seen_enough || !report.findings.empty()) report.score = health_score(report.components);
 }
 
 }  // namespace squall::doctor

@@ -85,6 +85,12 @@ Signal busy_share(const ClusterView& view, const NodeView& node) {
   return busy;
 }
 
+// Whether a latency was high for long enough to tell it from the noise of a busy host.
+bool is_sustained(const Timeline& time, const Signal& seconds, double limit) {
+  const std::size_t points = seconds.count_at_least(limit, time.after_earlier());
+  return points >= 2 && static_cast<double>(points) * time.step_seconds() >= 10;
+}
+
 std::string byte_rate_text(double bytes) { return bytes_text(bytes) + "/s"; }
 
 }  // namespace
@@ -98,7 +104,7 @@ Candidates find_slow_disks(const ClusterView& view) {
       // Disk latency does not follow traffic closely, so a shared volume that slows all nodes shows against the past.
       const bool has_slowed = one.recent >= 5 * operation.floor_seconds && one.recent >= 10 * one.earlier;
       if (!one.is_outlier(5, operation.floor_seconds) && !has_slowed) continue;
-      if (one.signal.count_at_least(operation.floor_seconds, time.after_earlier()) < 2) continue;
+      if (!is_sustained(time, one.signal, operation.floor_seconds)) continue;
       found.add(*one.node, one.evidence(operation.what, "squall_disk_operation_seconds", duration_text),
                 one.recent / operation.floor_seconds, time.onset(one.signal, one.recent / 3));
     }
@@ -109,7 +115,7 @@ Candidates find_slow_disks(const ClusterView& view) {
     return view.mean_seconds(node, "squall_broker_request_phase_seconds", {{"api", "Produce"}, {"phase", "local"}});
   };
   for (const NodeComparison& one : compare_nodes(view, &Signal::median, local_seconds)) {
-    if (!one.is_outlier(5, 0.02)) continue;
+    if (!one.is_outlier(5, 0.02) || !is_sustained(time, one.signal, 0.02)) continue;
     found.add(*one.node, one.evidence("Appends take", "squall_broker_request_phase_seconds", duration_text), one.recent / 0.02,
               time.onset(one.signal, one.recent / 3));
   }
@@ -118,7 +124,9 @@ Candidates find_slow_disks(const ClusterView& view) {
     const Points last = time.last(std::max(15.0, 2 * time.step_seconds()));
     const Signal syncs = time.growth(view.series_of(node, "squall_disk_operation_seconds_count", {{"operation", "sync"}}));
     const Signal reads = time.growth(view.series_of(node, "squall_disk_operation_seconds_count", {{"operation", "read"}}));
-    if (in_flight.share_at_least(1, last) < 1 || last.size() < 2 || syncs.sum(last) != 0 || reads.sum(last) > 0) continue;
+    if (in_flight.share_at_least(1, last) < 1 || last.size() < 2 || time.seconds(last) < 10 || syncs.sum(last) != 0 ||
+        reads.sum(last) > 0)
+      continue;
     found.add(node,
               {.text = fmt::format("Disk calls in flight: {}. No sync or read has returned for {}.",
                                    number_text(in_flight.latest()), duration_text(time.seconds(last))),
@@ -136,30 +144,41 @@ Candidates find_full_disks(const ClusterView& view) {
   NodeCandidates found{view};
   for (const NodeView& node : view.nodes) {
     for (const auto& [directory, series] : by_label(view.series_of(node, "squall_disk_free_bytes"), "dir")) {
-      const double free = view.time.max(series).latest();
-      const double size = view.time.max(view.series_of(node, "squall_disk_size_bytes", {{"dir", directory}})).latest();
+      const double free = last_reported(node, view.time.max(series));
+      const double size =
+          last_reported(node, view.time.max(view.series_of(node, "squall_disk_size_bytes", {{"dir", directory}})));
       if (!(size > 0 && free < 0.05 * size)) continue;
       found.add(node,
                 {.text = fmt::format("{} has {} free of {}.", directory, bytes_text(free), bytes_text(size)),
                  .metric = "squall_disk_free_bytes",
                  .value = free,
                  .reference = size},
-                1 - free / size, std::nullopt);
+                1 - free / size, view.time.onset(used_disk_share(view, node, directory), 0.95));
     }
     for (const Series* one : view.series_of(node, "squall_broker_log_directory_offline")) {
       const Signal offline = view.time.level(*one);
-      if (offline.latest() != 1) continue;
+      if (last_reported(node, offline) != 1) continue;
       found.add(node,
-                {.text = fmt::format("Log directory {} is offline.", one->label("dir")),
+                {.text = fmt::format("Log directory {} of {} is offline.", one->label("dir"), node.name()),
                  .metric = "squall_broker_log_directory_offline",
                  .value = 1},
                 2, view.time.onset(offline, 1));
     }
   }
-  return found.finish(
-      "A disk of {} is full, nearly full or has failed.",
-      "Lower retention.ms or retention.bytes of the largest topics (`kafka-log-dirs.sh --describe`), or enlarge "
-      "the volume. An offline directory needs a restart of the broker after the repair.");
+  Candidates all = found.finish(
+      "A disk of {} is nearly full.",
+      "Lower retention.ms or retention.bytes of the largest topics (`kafka-log-dirs.sh --describe`), or enlarge the volume.");
+  for (Candidate& one : all) {
+    one.is_node_fault = has_unusable_disk(view, *one.node);
+    one.finding.severity = one.is_node_fault ? Severity::critical : Severity::warning;
+    if (!one.is_node_fault) continue;
+    one.finding.summary = fmt::format("A disk of {} is full or has failed{}.", one.node->name(),
+                                      one.node->info->is_alive == false ? ", and the broker is out of service" : "");
+    one.finding.remedy =
+        "Enlarge the volume, free space on it or replace the disk, and restart the broker. Do not delete segment files. "
+        "If it was full, lower retention.ms or retention.bytes of the largest topics (`kafka-log-dirs.sh --describe`).";
+  }
+  return all;
 }
 
 Candidates find_pauses(const ClusterView& view) {
@@ -221,6 +240,7 @@ Candidates find_network_saturation(const ClusterView& view) {
     // The round trip of a distant node is long but steady.
     if (!one.is_outlier(4, 0.005) || (one.signal.max(time.all()) < 2 * one.signal.min(time.all()) && one.recent < 0.1))
       continue;
+    if (!is_sustained(time, one.signal, one.recent / 3)) continue;
     // Delayed acknowledgements add up to 40 ms to the kernel's estimate on a healthy link.
     if (one.recent < 0.05 && !(one.recent >= 10 * one.earlier && slower_produce(view, *one.node))) continue;
     found.add(*one.node, one.evidence("Its TCP round trips take", "squall_network_rtt_seconds", duration_text), one.recent,
@@ -246,8 +266,9 @@ Candidates find_network_saturation(const ClusterView& view) {
   }
   return found.finish(
       "The network link of {} is saturated or slow.",
-      "Check the interface and the instance's bandwidth allowance (`sar -n DEV 5`, `ss -ti`). Set compression.type "
-      "on producers, set a consumer_byte_rate quota, or move partitions to other brokers.");
+      fmt::format("Check the interface and the instance's bandwidth allowance (`sar -n DEV 5`, `ss -ti`). Set compression.type "
+                  "on producers{} or move partitions to other brokers.",
+                  view.has_quotas() ? ", set a consumer_byte_rate quota," : ""));
 }
 
 }  // namespace squall::doctor

@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "doctor/model/units.h"
 
 namespace squall::doctor {
@@ -47,6 +49,29 @@ std::optional<Evidence> slower_produce(const ClusterView& view, const NodeView& 
 
 Signal fenced_signal(const ClusterView& view, const NodeView& node) {
   return view.time.max(view.metrics.select("squall_controller_broker_fenced", {{"broker", std::to_string(node.id.value())}}));
+}
+
+Signal used_disk_share(const ClusterView& view, const NodeView& node, std::string_view directory) {
+  const auto bytes = [&](const char* name) { return view.time.max(view.series_of(node, name, {{"dir", directory}})); };
+  Signal share = bytes("squall_disk_free_bytes").divided_by(bytes("squall_disk_size_bytes"));
+  for (double& value : share.values) value = 1 - value;
+  return share;
+}
+
+double last_reported(const NodeView& node, const Signal& signal) {
+  if (node.scraped.values.back() == 1) return signal.latest();
+  const auto last = std::find_if(signal.values.rbegin(), signal.values.rend(), is_known);
+  return last == signal.values.rend() ? unknown : *last;
+}
+
+bool has_unusable_disk(const ClusterView& view, const NodeView& node) {
+  constexpr double exhausted_bytes_max = 16e6;
+  if (last_reported(node, view.time.max(view.series_of(node, "squall_broker_log_directory_offline"))) == 1) return true;
+  return std::ranges::any_of(view.series_of(node, "squall_disk_free_bytes"), [&](const Series* free) {
+    if (!(last_reported(node, used_disk_share(view, node, free->label("dir"))) >= 0.99)) return false;
+    // A broker exits when its disk fills, so its last sample still shows some space.
+    return last_reported(node, view.time.level(*free)) < exhausted_bytes_max || node.info->is_alive == false;
+  });
 }
 
 bool is_warming_up(const NodeView& node) { return node.uptime_seconds < 30; }

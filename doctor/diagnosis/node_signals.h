@@ -37,6 +37,12 @@ using Statistic = double (Signal::*)(Points) const;
 [[nodiscard]] std::optional<Evidence> slower_produce(const ClusterView& view, const NodeView& node);
 // 1 where the active controller has fenced the broker, and 0 where it has not.
 [[nodiscard]] Signal fenced_signal(const ClusterView& view, const NodeView& node);
+// The share of a log directory's volume that is in use.
+[[nodiscard]] Signal used_disk_share(const ClusterView& view, const NodeView& node, std::string_view directory);
+// The latest value of one of the node's signals. For a node that is no longer scraped, the last one before that.
+[[nodiscard]] double last_reported(const NodeView& node, const Signal& signal);
+// Whether a log directory is offline, or so full that writes to it fail.
+[[nodiscard]] bool has_unusable_disk(const ClusterView& view, const NodeView& node);
 // Whether the node has started so recently that it may still be catching up.
 [[nodiscard]] bool is_warming_up(const NodeView& node);
 

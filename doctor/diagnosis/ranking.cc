@@ -6,6 +6,12 @@
 namespace squall::doctor {
 namespace {
 
+Origin origin_of(const Suspect& one) { return one.candidate.is_node_fault ? Origin::node : one.cause->origin; }
+
+bool is_slowness(std::string_view cause) {
+  return cause == "slow-disk" || cause == "network-saturation" || cause == "cpu-saturation";
+}
+
 bool share_a_topic(const Candidate& a, const Candidate& b) {
   return std::ranges::find_first_of(a.topics, b.topics) != a.topics.end();
 }
@@ -25,7 +31,7 @@ bool saturates(const Suspect& hot, const Suspect& other) {
 }
 
 bool can_explain(const Suspect& root, const Suspect& other) {
-  const Origin from = root.cause->origin;
+  const Origin from = origin_of(root);
   const std::string_view name = other.cause->name;
   const NodeView* node = root.candidate.node;
   const bool disrupts_clients = from <= Origin::cluster && root.cause->name != "under-replicated";
@@ -33,11 +39,12 @@ bool can_explain(const Suspect& root, const Suspect& other) {
     // The peers of a saturated node have slow connections to it, and one transaction can span partitions.
     return name == "network-saturation" || name == "hanging-transaction";
   }
-  switch (other.cause->origin) {
+  if (root.cause->name == "write-outage") return name == "retry-storm";
+  switch (origin_of(other)) {
     case Origin::overload: return false;
     case Origin::node:
       if (root.cause->name == "hot-key") return saturates(root, other);
-      if (from == Origin::overload) return name == "slow-disk" || name == "network-saturation" || name == "cpu-saturation";
+      if (from == Origin::overload) return is_slowness(name);
       if (root.cause->name == "controller-flapping") return other.candidate.node->info->is_controller;
       return from == Origin::node &&
              (node == other.candidate.node || name == "network-partition" || name == "network-saturation");
@@ -65,6 +72,25 @@ void promote_controller_flapping(std::vector<Suspect>& suspects) {
   if (nodes.size() > 1) std::rotate(suspects.begin(), flapping, flapping + 1);
 }
 
+void promote_unusable_disks(std::vector<Suspect>& suspects) {
+  auto next = suspects.begin();
+  for (auto one = suspects.begin(); one != suspects.end(); ++one) {
+    if (one->candidate.is_node_fault) std::rotate(next++, one, one + 1);
+  }
+}
+
+// The last few samples of a node that is down say little, unless its clients suffered then.
+void drop_slowness_of_down_nodes(std::vector<Suspect>& suspects) {
+  std::set<const NodeView*> down;
+  for (const Suspect& one : suspects) {
+    if (one.cause->name == "broker-down") down.insert(one.candidate.node);
+  }
+  std::erase_if(suspects, [&down](const Suspect& one) {
+    return is_slowness(one.cause->name) && down.contains(one.candidate.node) &&
+           one.candidate.finding.severity != Severity::critical;
+  });
+}
+
 void promote_hot_keys(std::vector<Suspect>& suspects) {
   for (auto hot = suspects.begin(); hot != suspects.end(); ++hot) {
     const auto saturated = std::find_if(suspects.begin(), hot, [&hot](const Suspect& other) { return saturates(*hot, other); });
@@ -75,8 +101,10 @@ void promote_hot_keys(std::vector<Suspect>& suspects) {
 }  // namespace
 
 std::vector<Finding> rank_findings(const ClusterView& view, std::vector<Suspect> suspects) {
+  drop_slowness_of_down_nodes(suspects);
   promote_hot_keys(suspects);
   promote_controller_flapping(suspects);
+  promote_unusable_disks(suspects);
   // Each family starts with a root cause.
   std::vector<std::vector<Suspect*>> families;
   for (Suspect& one : suspects) {

@@ -15,6 +15,7 @@ struct Candidate {
   double strength = 0;     // orders the candidates of one cause
   const NodeView* node{};  // the node that it concerns, if there is one
   std::vector<std::string_view> topics{};
+  bool is_node_fault = false;  // its cause is usually a mere risk, but this one has put its node out of service
 };
 using Candidates = std::vector<Candidate>;
 
@@ -42,6 +43,7 @@ using Candidates = std::vector<Candidate>;
 // client_rules.cc
 [[nodiscard]] Candidates find_hot_keys(const ClusterView& view);
 [[nodiscard]] Candidates find_retry_storms(const ClusterView& view);
+[[nodiscard]] Candidates find_write_outage(const ClusterView& view);
 [[nodiscard]] Candidates find_hanging_transactions(const ClusterView& view);
 // layout_rules.cc
 [[nodiscard]] Candidates find_leader_skew(const ClusterView& view);

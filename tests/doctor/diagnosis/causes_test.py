@@ -79,7 +79,20 @@ class Nodes(Faults):
 
     def test_full_disk(self):
         self.cluster.gauge(3, "disk_free_bytes", 1e10, dir="/data")
-        self.assert_finds("disk-full broker:3")
+        self.assertEqual(self.assert_finds("disk-full broker:3")["severity"], "warning")
+
+    def test_a_few_seconds_of_latency_are_no_slow_disk_or_network(self):
+        self.slow_syncs(2, 0.08)
+        self.cluster.gauge(3, "network_rtt_seconds", 0.2)
+        self.cluster.times = list(range(31))
+        self.cluster.gauge(2, "disk_operation_seconds_sum", lambda t: 0.8 * t, dir="/data", operation="sync")
+        self.cluster.gauge(2, "disk_operation_seconds_count", lambda t: 10 * t, dir="/data", operation="sync")
+        self.cluster.gauge(1, "disk_operation_seconds_sum", lambda t: 0.02 * t, dir="/data", operation="sync")
+        self.cluster.gauge(1, "disk_operation_seconds_count", lambda t: 10 * t, dir="/data", operation="sync")
+        self.cluster.remove("group_", "partition_high")
+        self.assert_finds("slow-disk broker:2", "network-saturation broker:3 <- 0")
+        self.cluster.times = list(range(7))
+        self.assert_finds()
 
     def test_pauses(self):
         self.pause(3)
@@ -133,6 +146,42 @@ class Membership(Faults):
         self.cluster.series = {key: value for key, value in self.cluster.series.items() if key[:2] != ("squall_partition_info", 3)}
         self.drop_from_isr(3)
         self.assert_finds("broker-down broker:3", "under-replicated cluster <- 0")
+
+    def fence(self, node, at=ONSET):
+        self.cluster.gauge(1, "controller_broker_fenced", changes(0, 1, at), broker=node)
+
+    def kill(self, node, at):
+        self.cluster.is_up[node] = changes(True, False, at)
+        self.fence(node, at)
+        self.cluster.series = {key: value for key, value in self.cluster.series.items() if key[:2] != ("squall_partition_info", node)}
+
+    def test_unusable_disk_explains_a_fenced_broker(self):
+        for metric, value in (("disk_free_bytes", changes(5e11, 0)), ("broker_log_directory_offline", changes(0, 1))):
+            with self.subTest(metric):
+                self.setUp()
+                self.cluster.gauge(2, metric, value, dir="/data")
+                self.fence(2)
+                self.cut(1, 2)
+                self.drop_from_isr(2)
+                finding = self.assert_finds("disk-full broker:2", "under-replicated cluster <- 0")
+                self.assertEqual((finding["severity"], finding["since_ms"]), ("critical", (EPOCH + ONSET) * 1000))
+
+    def test_full_disk_explains_a_broker_that_exited(self):
+        self.cluster.gauge(3, "disk_free_bytes", 1e9, dir="/data")
+        self.kill(3, ONSET)
+        self.assert_finds("disk-full broker:3", "broker-down broker:3 <- 0")
+
+    def test_disk_with_space_left_does_not_explain_a_fenced_broker(self):
+        self.cluster.gauge(2, "disk_free_bytes", 4e10, dir="/data")
+        self.fence(2)
+        self.assertRegex(self.assert_finds("network-partition broker:2", "disk-full broker:2")["remedy"], "^Read its log first")
+
+    def test_last_samples_of_a_dead_broker_count_only_if_clients_suffered(self):
+        self.slow_syncs(3, changes(0.002, 0.08))
+        self.kill(3, 480)
+        self.assert_finds("broker-down broker:3")
+        self.slow_produce(3)
+        self.assert_finds("slow-disk broker:3", "broker-down broker:3 <- 0")
 
     def test_broken_exporter_is_no_broker_down(self):
         self.cluster.is_up[3] = changes(True, False)
@@ -237,10 +286,33 @@ class Groups(Faults):
             self.cluster.consume(index, 95, lag=90_000)
         self.assert_finds("slow-consumer group:billing")
 
-    def test_group_without_members_is_no_slow_consumer(self):
-        self.fall_behind()
+    def test_group_without_members_has_stopped(self):
+        for members, rate in ((0, 0), (changes(3, 0), changes(100, 0))):
+            self.cluster.gauge(1, "group_members", members, group="billing")
+            for index in range(6):
+                self.cluster.consume(index, rate)
+            finding = self.assert_finds("slow-consumer group:billing")
+            self.assertIn("has no members", finding["summary"])
+            self.assertRegex(finding["remedy"], "^Find out why its consumers have stopped.*--delete --group billing")
+
+    def test_stopped_group_is_the_subject_even_if_one_partition_lags(self):
+        self.cluster.gauge(1, "group_members", changes(3, 0), group="billing")
+        self.cluster.consume(4, changes(100, 0))
+        self.assert_finds("slow-consumer group:billing")
+
+    def test_group_without_members_on_an_idle_topic_is_no_finding(self):
         self.cluster.gauge(1, "group_members", 0, group="billing")
+        for index in range(6):
+            self.cluster.produce(index, 0)
+            self.cluster.consume(index, 0, lag=15_000)
         self.assert_finds()
+
+    def test_consumers_that_commit_without_joining_may_lag_for_five_minutes(self):
+        self.cluster.gauge(1, "group_members", 0, group="billing")
+        self.fall_behind()
+        self.assert_finds()
+        self.fall_behind(0)
+        self.assertNotIn("no members", self.assert_finds("slow-consumer group:billing")["summary"])
 
     def test_slow_partition(self):
         self.cluster.consume(4, changes(100, 20))
@@ -311,7 +383,63 @@ class Producers(Faults):
 
     def test_retry_storm_of_errors(self):
         self.cluster.counter(1, "client_errors_total", changes(0, 40), client="writer", error="REQUEST_TIMED_OUT")
-        self.assert_finds("retry-storm client:writer")
+        self.assertEqual(self.assert_finds("retry-storm client:writer")["severity"], "warning")
+
+    def reject_writes(self, error, rate=None, requests=50):
+        for node in BROKERS:
+            self.cluster.timer(node, "broker_request_seconds", 0.003, rate=requests, api="Produce")
+            self.cluster.counter(node, "broker_request_errors_total", rate or changes(0, requests), api="Produce", error=error)
+
+    def stop_appends(self):
+        for index in range(6):
+            self.cluster.produce(index, changes(100, 0))
+            self.cluster.consume(index, changes(100, 0), lag=0)
+
+    def reject_client(self, error):
+        for node in BROKERS:
+            self.cluster.counter(node, "client_errors_total", changes(0, 50), client="writer", error=error)
+            self.cluster.counter(node, "client_produced_bytes_total", changes(2e5, 0), client="writer", topic="orders")
+
+    def test_write_outage_is_critical_and_explains_the_retries(self):
+        self.reject_writes("NOT_ENOUGH_REPLICAS")
+        self.reject_client("NOT_ENOUGH_REPLICAS")
+        self.stop_appends()
+        finding = self.assert_finds("write-outage cluster", "retry-storm client:writer <- 0")
+        self.assertEqual((finding["severity"], finding["since_ms"]), ("critical", (EPOCH + ONSET) * 1000))
+        self.assertIn("min.insync.replicas", finding["remedy"])
+
+    def test_write_outage_needs_neither_client_metrics_nor_many_requests(self):
+        self.cluster.remove("client_")
+        self.reject_writes("KAFKA_STORAGE_ERROR", requests=0.2)
+        self.stop_appends()
+        self.assertIn("failed disk", self.assert_finds("write-outage cluster")["remedy"])
+
+    def test_errors_are_no_write_outage_if_records_are_appended_or_the_errors_are_brief(self):
+        self.reject_writes("NOT_LEADER_OR_FOLLOWER")
+        self.assert_finds()
+        self.reject_writes("NOT_LEADER_OR_FOLLOWER", changes(0, 200, END - STEP))
+        self.stop_appends()
+        self.assert_finds()
+
+    def test_rejected_client_is_critical_and_the_remedy_follows_the_error(self):
+        for error, remedy in (("MESSAGE_TOO_LARGE", "max.message.bytes"), ("NOT_LEADER_OR_FOLLOWER", "advertised.listeners"),
+                              ("UNKNOWN_SERVER_ERROR", "reason of UNKNOWN_SERVER_ERROR")):
+            with self.subTest(error):
+                self.setUp()
+                self.reject_client(error)
+                finding = self.assert_finds("retry-storm client:writer")
+                self.assertEqual(finding["severity"], "critical")
+                self.assertIn(remedy, finding["remedy"])
+
+    def test_no_remedy_for_squall_names_a_quota(self):
+        self.cluster.counter(1, "client_errors_total", changes(0, 40), client="writer", error="REQUEST_TIMED_OUT")
+        self.cluster.counter(2, "network_sent_bytes_total", changes(1e6, 9.5e7))
+        self.cluster.counter(2, "disk_cold_read_bytes_total", changes(0, 5e7), dir="/data")
+        self.cluster.counter(2, "client_cold_read_bytes_total", changes(0, 5e7), client="reader")
+        self.slow_produce(2)
+        remedies = {one["cause"]: one["remedy"] for one in self.report()["findings"]}
+        self.assertEqual(set(remedies), {"page-cache-thrashing", "network-saturation", "retry-storm"})
+        self.assertNotIn("quota", " ".join(remedies.values()))
 
     def test_retry_storm_of_duplicates(self):
         self.cluster.counter(1, "client_duplicate_batches_total", changes(0, 40), client="writer")

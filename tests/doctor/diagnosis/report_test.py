@@ -78,6 +78,7 @@ class IncompleteData(DoctorTest):
         self.assertEqual({one["cause"] for one in report["not_judged"]},
                          {"slow-disk", "disk-full", "page-cache-thrashing", "pauses", "cpu-saturation", "network-saturation"})
         self.assertEqual([one["name"] for one in report["components"] if one["score"] is None], ["brokers"])
+        self.assertEqual(report["score"], 100)
 
     def test_metric_that_one_node_stops_exporting(self):
         self.cluster.gauge(2, "event_loop_busy_seconds_total", changes(5, None))
@@ -99,7 +100,12 @@ class IncompleteData(DoctorTest):
 
     def test_short_window_rules_nothing_out(self):
         self.cluster.times = [0, 1, 2]
-        self.assert_partial("a window under 30 s")
+        self.assertIsNone(self.assert_partial("a window under 30 s")["score"])
+
+    def test_no_score_without_findings_if_most_causes_were_not_judged(self):
+        self.cluster.series = {key: value for key, value in self.cluster.series.items() if key[0] == "squall_broker_isr_shrinks_total"}
+        self.assertIsNone(self.assert_partial("no disk latency")["score"])
+        self.assertRegex(self.run_doctor().stdout, "^partial: no findings, health unknown")
 
     def test_one_scrape_judges_only_settings_and_state(self):
         self.cluster.times = [0]

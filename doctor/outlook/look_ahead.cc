@@ -68,9 +68,14 @@ void add_outlook_finding(Report& report, Finding finding, std::string evidence, 
 void add_outlook_findings(Report& report) {
   for (const DiskForecast& disk : report.outlook.disks) {
     if (!disk.seconds_to_full || *disk.seconds_to_full > disk_warning_seconds) continue;
+    const std::string subject = fmt::format("broker:{}", disk.broker);
+    const auto is_full_already = [&subject](const Finding& one) {
+      return one.cause == "disk-full" && one.severity == Severity::critical && one.subject == subject;
+    };
+    if (std::ranges::any_of(report.findings, is_full_already)) continue;
     add_outlook_finding(report,
                         {.cause = "disk-filling",
-                         .subject = fmt::format("broker:{}", disk.broker),
+                         .subject = subject,
                          .summary = "A disk will be full within a day.",
                          .remedy = "Lower retention.ms or retention.bytes of the largest topics, move replicas, or add space."},
                         disk_forecast_text(disk), *disk.seconds_to_full);

@@ -12,7 +12,6 @@ from real_cluster import Cluster, Incidents, repeating, until
 from run_doctor import blind_spots, findings, rejection, report
 
 # isort: split
-from confluent_kafka import TopicPartition
 from prometheus_server import running_prometheus
 
 READ_ONLY = {"ApiVersions", "Metadata", "ListOffsets", "DescribeLogDirs", "DescribeConfigs", "DescribeQuorum", "ListPartitionReassignments",
@@ -66,14 +65,11 @@ class RealSquall(Incidents, unittest.TestCase):
 
     def test_4_a_group_whose_label_is_escaped_counts_once(self):
         names = ["two\nlines", "long" * 100]
-        for name in names:
-            with self.cluster.consumer(name) as consumer:
-                consumer.commit(offsets=[TopicPartition("orders", 0, 0)], asynchronous=False)
-        try:
+        topics = [{"name": "orders", "partitions": [{"partition_index": 0, "committed_offset": 0}]}]
+        with contextlib.ExitStack() as stack:
+            for name in names:
+                stack.enter_context(self.cluster.coordinator(name)).call("OffsetCommit", 7, group_id=name, topics=topics)
             result = self.watch(0)
-        finally:
-            for deletion in self.cluster.admin.delete_consumer_groups(names).values():
-                deletion.result(120)
         self.assertEqual(result["cluster"]["groups"], 3)
         self.assertLessEqual(set(names), {one["group"] for one in result["lag"]})
 

@@ -83,9 +83,10 @@ void look_up_for(Partition& partition, std::int64_t timestamp, Reader reader, st
   constexpr std::int16_t first_with_not_available = 5;
   const Offset end = end_for(partition.log(), reader);
   const Offset epoch_start = partition.epoch_start();
-  const Found found = look_up(partition.log(), timestamp, end);
   // An open transaction holds the last stable offset back however far the leader has committed.
+  // The high watermark is read together with `end`, because it can rise while the lookup waits for the disk.
   const Offset committed = std::max(end, partition.log().high_watermark());
+  const Found found = look_up(partition.log(), timestamp, end);
   if (reader == Reader::replica || is_available(found, timestamp, committed, epoch_start))
     return answer_with(found, version, answer);
   answer.error_code =

@@ -97,7 +97,7 @@ void end_workloads(ActiveRun& run) {
       return finished(WorkloadKind::produce) && finished(WorkloadKind::admin) && finished(WorkloadKind::znodes) &&
              finished(WorkloadKind::table);
     });
-    if (run.stopped() || finished(WorkloadKind::produce)) break;
+    if (run.stopped() || (finished(WorkloadKind::produce) && finished(WorkloadKind::table))) break;
     context.settle_clients();
     progressed = context.checks.tally().records_acked > acknowledged;
   }

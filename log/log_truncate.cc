@@ -105,9 +105,26 @@ struct Bounds {
   explicit Bounds(const LogState& log) : high_watermark{log.high_watermark}, log_start{log.log_start} {}
   Offset high_watermark;
   Offset log_start;
+  Offset gap_end = no_offset;  // the offsets from the new log end up to this one had no record
 };
 
+// The end of the gap that precedes the removed batches, but at most `offset`. `no_offset` if corruption hides it.
+SegmentResult<Offset> find_gap_end(Segment& segment, Offset offset, const TruncationPoint& point) {
+  const auto found = segment.find(offset);
+  if (!found && found.error().code != LogError::corrupt_message) return std::unexpected(found.error());
+  if (!found || point.position != (*found ? (*found)->position : segment.size())) return no_offset;
+  return *found ? std::min(offset, (*found)->base_offset) : offset;
+}
+
 void tell_truncated(LogState& log, Offset end, const Bounds& before) {
+  if (before.gap_end > end) {
+    log.world.emit(EventName::log_truncated, {{"partition", log.name()},
+                                              {"offset", end.value()},
+                                              {"high_watermark", before.high_watermark.value()},
+                                              {"log_start", before.log_start.value()},
+                                              {"gap_end", before.gap_end.value()}});
+    return;
+  }
   log.world.emit(EventName::log_truncated, {{"partition", log.name()},
                                             {"offset", end.value()},
                                             {"high_watermark", before.high_watermark.value()},
@@ -152,7 +169,12 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
   }
   const auto at = std::ranges::find(log.segments, segment);
   const auto index = static_cast<std::size_t>(at - log.segments.begin());
-  const Bounds before{log};
+  Bounds before{log};
+  if (end < offset && log.config->cleanup_compact) {
+    const auto gap_end = find_gap_end(*segment, offset, *point);
+    if (!gap_end) return log.failed(gap_end.error(), "truncate");
+    before.gap_end = *gap_end;
+  }
   if (auto lowered = lower_ends(log, end); !lowered) return std::unexpected(lowered.error());
   if (auto deleted = log.delete_segments(index + 1, log.segments.size() - index - 1); !deleted) {
     return std::unexpected(deleted.error());

@@ -153,7 +153,8 @@ void ClusterWatch::log_truncated(const runtime::ProductEvent& event) {
   const std::string_view name = event.text("partition").value_or("");
   Truncation cut{.end = offset(event, "offset"),
                  .high_watermark = offset(event, "high_watermark"),
-                 .log_start = offset(event, "log_start")};
+                 .log_start = offset(event, "log_start"),
+                 .gap_end = Offset{event.number("gap_end").value_or(-1)}};
   if (name == raft::metadata_log_name) {
     if (metadata_destroyed()) return;
     checks_.never_truncated->truncated(event.node_name, cut.end, event.at);

@@ -313,6 +313,15 @@ TEST_F(EndedWaiverTest, StaleLeaderMayLoseWhatItCommitsLater) {
   EXPECT_THAT(broken(), IsEmpty());
 }
 
+TEST_F(ClusterChecksTest, TruncationBelowTheHighWatermarkMayCoverOnlyAGap) {
+  Truncation cut{.end = Offset{1}, .high_watermark = Offset{5}, .log_start = Offset{0}, .gap_end = Offset{5}};
+  checks.high_watermarks->truncated(0, "a", "users-0", cut, now);
+  EXPECT_THAT(broken(), IsEmpty());
+  cut.gap_end = Offset{4};
+  checks.high_watermarks->truncated(1, "b", "users-0", cut, now);
+  EXPECT_THAT(broken(), ElementsAre("high_watermark_monotonic"));
+}
+
 TEST_F(ClusterChecksTest, AHighWatermarkGoesOnFromWhereATruncationLeftIt) {
   HighWatermarkMonotonic& check = *checks.high_watermarks;
   check.moved(0, "a", "orders-0", Offset{5}, now);

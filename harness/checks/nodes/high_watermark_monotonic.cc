@@ -33,9 +33,9 @@ void HighWatermarkMonotonic::truncated(std::uint32_t node, std::string_view node
   const Offset left = std::min(cut.end, cut.high_watermark);
   Mark& mark = *place(node, partition, left).known;
   mark.offset = left;
-  // What lay below the log start was deleted on purpose.
+  // What lay below the log start was deleted on purpose, and a compaction gap has no records to lose.
   const Offset gone_from = std::max(cut.end, cut.log_start);
-  if (gone_from >= cut.high_watermark || may_lose(*mark.commits, cut, gone_from)) return;
+  if (std::max(gone_from, cut.gap_end) >= cut.high_watermark || may_lose(*mark.commits, cut, gone_from)) return;
   violated(at, fmt::format("{} truncated {} to {}, but its high watermark was {}", node_name, partition, cut.end,
                            cut.high_watermark));
 }

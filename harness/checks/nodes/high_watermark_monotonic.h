@@ -21,6 +21,7 @@ struct Truncation {
   Offset log_start;                       // before
   std::int64_t excused_from = INT64_MAX;  // what lies from here on a fault may have cost
   Instant excused_until = end_of_time;    // offsets that were first committed after this time are guaranteed again
+  Offset gap_end = no_offset;             // the offsets from `end` up to this one had no record
 };
 
 class HighWatermarkMonotonic final : public Check {

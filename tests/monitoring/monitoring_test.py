@@ -51,7 +51,9 @@ def dashboard_queries():
 def alert_operands(server):
     """Each selector of the rules, and each rule without its thresholds, which also tests the label matching."""
     rules = [rule["query"] for rule in server.rules()]
-    return [*(re.sub(r" (?:[<>]=?|==) [\d.]+", "", rule) for rule in rules), *(one for rule in rules for one in SELECTOR.findall(rule))]
+    # Without its threshold, the right side of `unless` would remove every series. `and` matches labels in the same way.
+    bare = [re.sub(r" (?:[<>]=?|==) [\d.]+", "", rule).replace(" unless ", " and ") for rule in rules]
+    return [*bare, *(one for rule in rules for one in SELECTOR.findall(rule))]
 
 
 def has_data(result):

@@ -24,6 +24,11 @@ def start_squall(node):
     node.start_squall(wait=False)
 
 
+def has_rates(result):
+    """On a busy machine, a short window may have only one sample."""
+    return all(one["records_per_second"] for one in result["load"] if one["topic"] == "orders")
+
+
 class RealSquall(Incidents, unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -54,7 +59,7 @@ class RealSquall(Incidents, unittest.TestCase):
         self.assertLessEqual({"Metadata", "ListOffsets", "OffsetFetch", "DescribeConfigs"}, sent)
 
     def test_3_the_admin_api_alone_shows_load_and_lag_and_is_partial(self):
-        result = self.watch(1, ["--bootstrap-server", self.cluster.nodes[1].address])
+        result = self.eventually(has_rates, 1, ["--bootstrap-server", self.cluster.nodes[1].address])
         self.assertEqual((result["status"], result["cluster"]["software"], result["cluster"]["groups"]), ("partial", "squall", 1))
         self.assertIn("slow-disk", [one["cause"] for one in result["not_judged"]])
         self.assertEqual(len(result["lag"]), 6)
@@ -76,7 +81,7 @@ class RealSquall(Incidents, unittest.TestCase):
     def test_4_hot_key_also_through_prometheus(self):
         with running_prometheus(targets=self.cluster.endpoints) as server:
             self.check_hot_key(2)
-            until("Prometheus to scrape", lambda: len(server.query("count_over_time(squall_node_info[1m]) >= 2")) == 3)
+            until("Prometheus to scrape", lambda: len(server.query("count_over_time(squall_node_info[1m]) >= 4")) == 3)
             result = report("--prometheus", server.url, "--selector", 'job="squall"')
             self.assertEqual([node["instance"] for node in result["cluster"]["nodes"]], self.cluster.endpoints)
             self.assert_sees_traffic(result)

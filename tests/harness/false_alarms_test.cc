@@ -251,6 +251,51 @@ TEST(FalseAlarms, BrokersAgreeBeforeNewPartitionsHaveLeaders) {
   for (const RunResult& run : runs_without_violations(incident, 4)) EXPECT_TRUE(has_applied_check(run, "metadata_durable"));
 }
 
+// Each batch waits two seconds for the followers' fetches, so the backlog outlasts the time that a client has to exit.
+TEST(FalseAlarms, TableWriterFinishesItsBacklog) {
+  const Played run{
+      {.cluster = kraft_mode + "\nconfig.replica.fetch.min.bytes = 100000\nconfig.replica.fetch.wait.max.ms = 2000",
+       .producer = "rate = '1/s'",
+       .rest = "[[topic]]\nname = 'users'\nreplication = 3\nconfig.cleanup.policy = 'compact'\n"
+               "[[workload]]\ntable = 'users'\nrate = '20/s'\nbatch_size = 100\nrecord_size = 100\n"
+               "in_flight = 1\ndelivery_timeout = '10m'\n",
+       .seconds = 4}};
+  EXPECT_GT(run.entry("the final read of all data starts").at, Instant{} + std::chrono::seconds{100});
+}
+
+// The cleaned log ends in a batch that follows a gap, and no checkpoint confirms it. The replica fetches it again.
+TEST(FalseAlarms, TruncationAtTheHighWatermarkCoversACompactionGap) {
+  const std::string cluster = kraft_mode +
+                              "\nconfig.broker.session.timeout.ms = 1000\nconfig.broker.heartbeat.interval.ms = 200\n"
+                              "config.replica.high.watermark.checkpoint.interval.ms = 1000\n"
+                              "config.log.cleaner.backoff.ms = 100\nconfig.log.cleaner.max.compaction.lag.ms = 1500\n"
+                              "config.log.flush.interval.messages = 1\nconfig.transaction.state.log.num.partitions = 1";
+  const std::string rest =
+      "[[topic]]\nname = 'ledger'\nreplication = 3\n[[workload]]\ntransactions = 'ledger'\nrate = '10/s'\nstop = '1400ms'\n"
+      "[[fault]]\non = { event = 'segment-swap', where = { step = 'retired' } }\n"
+      "power_cut = { node = 'event.node', for = '500ms' }\n";
+  const auto covers_gap = [](const RunResult& run) {
+    return std::ranges::any_of(run.timeline, [](const TimelineEntry& one) { return one.text.contains("gap_end="); });
+  };
+  const Incident incident{.cluster = cluster, .producer = "rate = '1/s'", .rest = rest, .seconds = 6};
+  EXPECT_TRUE(std::ranges::any_of(runs_without_violations(incident, 3), covers_gap));
+}
+
+// After the restart, the leader's high watermark is 0. It rises while lookups wait for the disk.
+TEST(NewLeader, TimestampLookupDoesNotMissCommittedRecords) {
+  const std::string cluster = kraft_mode +
+                              "\npage_cache = 65536\nconfig.broker.session.timeout.ms = 1000\n"
+                              "config.broker.heartbeat.interval.ms = 200\n"
+                              "config.replica.high.watermark.checkpoint.interval.ms = 600000";
+  const std::string rest =
+      "[[workload]]\nadmin = 'orders'\noperations = ['list-offsets']\nclients = 8\nrate = '100/s'\nstart = '2s'\n" +
+      fault_at("1s", "disk_delay = { node = 'all.brokers', rate = '50%', max = '100ms', for = '4s' }") +
+      fault_at("2s", "crash = { node = 'all.brokers', for = '500ms' }");
+  const Incident incident{
+      .cluster = cluster, .topic = "replication = 3\nconfig.min.insync.replicas = 2", .rest = rest, .seconds = 5};
+  for (const RunResult& run : runs_without_violations(incident, 4)) EXPECT_TRUE(has_applied_check(run, "offsets_for_times"));
+}
+
 // The group keeps the consumer protocol after its last such member leaves, so no member is a leader that watches the topic.
 TEST(UpgradedGroup, ClassicMembersGetNewPartitions) {
   const std::string member = "[[workload]]\nconsume = 'orders'\ngroup = 'g'\n";

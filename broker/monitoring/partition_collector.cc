@@ -125,7 +125,7 @@ void PartitionCollector::count_leader(const Partition& partition, std::size_t ad
   if (std::ssize(in_sync) < leader.effective_min_in_sync()) ++under_min_isr_;
   if (std::ssize(in_sync) == leader.effective_min_in_sync()) ++at_min_isr_;
   for (const ReplicaProgress& follower : leader.followers()) {
-    const bool is_in_sync = squall::contains(in_sync, follower.id());
+    const bool is_in_sync = std::ranges::count(in_sync, follower.id()) > 0;
     FollowerTotals& totals = followers_[follower.id()];
     totals.out_of_sync += is_in_sync ? 0 : 1;
     totals.lag += follower_lag(partition, follower, is_in_sync);
@@ -153,7 +153,7 @@ void PartitionCollector::add_leader(const Partition& partition, std::size_t addi
   produced_.add(labels, partition.traffic().produced_bytes);
   if (adding > 0) page_.family("squall_partition_adding_replicas").add(labels, adding);
   for (const ReplicaProgress& follower : leader.followers()) {
-    if (squall::contains(leader.in_sync(), follower.id())) continue;
+    if (std::ranges::count(leader.in_sync(), follower.id()) > 0) continue;
     page_.family("squall_partition_follower_lag_records")
         .add(labels.with("follower", follower.id().value()), follower_lag(partition, follower, false));
   }

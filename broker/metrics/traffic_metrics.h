@@ -26,7 +26,7 @@ struct TopicTraffic {
   std::uint64_t reassignment_bytes = 0;
 };
 
-// Of one client on one topic.
+// The traffic of one client on one topic.
 struct ClientFlow {
   std::uint64_t produced_bytes = 0;
   std::uint64_t produced_records = 0;

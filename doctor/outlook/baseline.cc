@@ -35,7 +35,7 @@ EarlierPeriods earlier_periods(std::span<const TimedValue> history, double now, 
 }
 
 std::optional<Anomaly> outside_usual_range(EarlierPeriods periods, double value, const AnomalyRule& rule) {
-  // Of an even number of periods, the wider of the two middle values counts.
+  // With an even number of periods, use the wider of the two middle values.
   std::ranges::sort(periods.lows);
   std::ranges::sort(periods.highs);
   const double low = periods.lows[(periods.lows.size() - 1) / 2];

@@ -25,12 +25,15 @@
 
 namespace squall::client {
 
+class Security;  // security.h
+
 struct ConnectionOptions {
   std::string client_id = "squall";
   Duration setup_timeout = std::chrono::seconds{10};    // socket.connection.setup.timeout.ms, and ApiVersions
   Duration request_timeout = std::chrono::seconds{30};  // request.timeout.ms of blocking calls
   std::size_t response_bytes_max = std::size_t{256} << 20;
   std::vector<VersionLimit> version_limits{};  // to behave like an older client
+  std::shared_ptr<Security> security{};        // TLS and SASL; null means plaintext
 };
 
 // The bytes of one answer, after its header, and the memory that holds them. Reuse one for many answers: its memory is kept.

@@ -77,6 +77,8 @@ constexpr std::array every_fields{
     Fields{EventName::partitions_assigned, {"group", "generation", "partitions"}},
     Fields{EventName::partitions_revoked, {"group", "partitions", "lost"}},
     Fields{EventName::offset_committed, {"group", "generation", "topic", "partition", "offset"}},
+    Fields{EventName::authentication_failed, {"connection", "peer", "listener", "mechanism", "reason"}},
+    Fields{EventName::jwks_refresh_failed, {"listener", "reason"}},
     Fields{EventName::log_moved, {"partition", "source", "dir"}},
     Fields{EventName::log_move_failed, {"partition", "dir", "reason"}},
     Fields{EventName::log_damaged, {"partition", "from", "to", "reason", "remedy"}},

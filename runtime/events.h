@@ -74,6 +74,8 @@ namespace squall::runtime {
   X(segment_swap, 97, "segment-swap")                           \
   X(feature_not_implemented, 55, "feature-not-implemented")     \
   X(disk_full, 56, "disk-full")                                 \
+  X(authentication_failed, 120, "authentication-failed")        \
+  X(jwks_refresh_failed, 121, "jwks-refresh-failed")            \
   X(log_moved, 80, "log-moved")                                 \
   X(log_move_failed, 81, "log-move-failed")                     \
   X(transaction_state_changed, 90, "transaction-state-changed") \

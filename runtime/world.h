@@ -25,6 +25,8 @@
 namespace squall::runtime {
 
 enum class Cost : std::uint8_t;  // cost.h
+struct HttpRequest;              // http.h
+struct HttpResponse;
 
 class World {
  public:
@@ -75,6 +77,8 @@ class World {
   // ---- network ---- (may wait)
   virtual Result<std::unique_ptr<Listener>> listen(const Endpoint& endpoint) = 0;
   virtual Result<std::unique_ptr<Connection>> connect(const Endpoint& endpoint, Instant deadline) = 0;
+  // Any status code is a response. The error says why there was none, and never contains headers or the body.
+  virtual std::expected<HttpResponse, std::string> http(const HttpRequest& request);
 
   // ---- events and metrics ----
   virtual void emit(EventName name, EventFields fields) = 0;

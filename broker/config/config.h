@@ -8,6 +8,7 @@
 #include <expected>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,7 +19,13 @@
 #include "base/types.h"
 #include "runtime/io.h"
 
+namespace squall::client {
+class Security;
+}
+
 namespace squall::broker {
+
+struct SaslSettings;  // sasl_settings.h
 
 using ConfigValues = std::map<std::string, std::string, std::less<>>;
 using ConnectionOverrides = std::map<std::string, std::size_t, std::less<>>;
@@ -82,6 +89,11 @@ class BrokerConfig {
   // Has no key. squall-broker sets it for Kafka's tools; in the simulator nothing would read the files.
   bool create_empty_indexes = false;
   std::int64_t default_log_reserve_bytes = 0;  // if squall.log.reserve.bytes is unset; the program that runs the node chooses
+  std::shared_ptr<const SaslSettings> sasl;    // null if the node uses no SASL
+  // Have no key. The node sets them for its outgoing connections: to `inter_broker_listener` and to
+  // `controller_listener_name`. Null means plaintext.
+  std::shared_ptr<client::Security> inter_broker_security;
+  std::shared_ptr<client::Security> controller_security;
 
  private:
   friend struct ConfigBuilder;

@@ -15,6 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/time.h"
+#include "broker/node/principal.h"
 #include "client/connection.h"
 #include "protocol/error_code.h"
 #include "runtime/world.h"
@@ -26,12 +27,6 @@ class QuorumNode;
 
 namespace squall::broker {
 
-// In whose name a request is forwarded (KIP-590).
-struct Principal {
-  std::string type = "User";
-  std::string name = "ANONYMOUS";
-  bool token_authenticated = false;
-};
 // As it stands in an Envelope: DefaultPrincipalData behind its version.
 [[nodiscard]] ByteBuffer encode_principal(const Principal& principal);
 

@@ -48,13 +48,15 @@ std::size_t records_bytes(const protocol::ProduceRequest& request) {
 }  // namespace
 
 ConnectionServer::ConnectionServer(const ServerSetup& setup, Server& server, const ApiTable& apis,
-                                   runtime::Connection& connection, const ListenerState& listener, std::int64_t id)
+                                   runtime::Connection& connection, const ListenerState& listener, std::int64_t id,
+                                   Principal principal)
     : setup_{setup},
       server_{server},
       budget_{server.budget_of(listener)},
       apis_{apis},
       connection_{connection},
-      info_{id, connection.peer().host, &listener},
+      info_{id, connection.peer().host, &listener, std::move(principal)},
+      gate_{setup.gates != nullptr ? setup.gates->gate_for(info_) : nullptr},
       metrics_{setup.world, setup.metrics} {}
 
 ConnectionServer::~ConnectionServer() { server_.buffers().give_back(std::move(buffer_)); }
@@ -67,6 +69,7 @@ std::string_view ConnectionServer::run() {
     if (!frame) return frame.error();
     busy_ = true;
     if (const Ended ended = handle(*frame)) return *ended;
+    if (const Ended ended = gate_ != nullptr ? gate_->close_reason() : std::nullopt) return *ended;
     forget_large_messages(frame->bytes.size());
     begin_ += std::exchange(frame_bytes_, 0);
     shrink();
@@ -93,8 +96,13 @@ void ConnectionServer::stop_now() {
 // Moving the deadline at every request would cost a timer each: it is moved when an eighth of the idle time has gone, so that
 // an idle connection lives for the configured time and at most an eighth more.
 void ConnectionServer::refresh_deadline(Instant now) {
-  if (now < deadline_holds_until_) return;
   const Duration idle = setup_.config.connections_max_idle;
+  if (is_authenticating()) {
+    deadline_holds_until_ = Instant::min();
+    connection_.set_deadline(std::min(gate_->deadline(), runtime::later(now, idle)));
+    return;
+  }
+  if (now < deadline_holds_until_) return;
   deadline_holds_until_ = runtime::later(now, idle / 8);
   connection_.set_deadline(runtime::later(now, idle + idle / 8));
 }
@@ -153,17 +161,20 @@ std::expected<ConnectionServer::Frame, std::string_view> ConnectionServer::read_
   if (const Ended ended = fill(size_bytes)) return std::unexpected(*ended);
   times_.arrived = metrics_.input_time();
   const auto size = load_be<std::int32_t>(buffer_.data.get() + begin_);
-  if (size < static_cast<std::int32_t>(smallest_request) ||
-      static_cast<std::size_t>(size) > setup_.config.socket_request_max_bytes) {
-    return std::unexpected(*reject(size < 0 ? "negative-size" : size < 8 ? "undersize" : "oversize", -1, -1));
-  }
+  const bool authenticating = is_authenticating();
+  const std::size_t smallest = authenticating && gate_->expects_bare_token() ? 0 : smallest_request;
+  const std::size_t largest = authenticating ? gate_->frame_bytes_max() : setup_.config.socket_request_max_bytes;
   const auto length = static_cast<std::size_t>(size);
+  if (size < 0 || length < smallest || length > largest) {
+    return std::unexpected(*reject(size < 0 ? "negative-size" : length < smallest ? "undersize" : "oversize", -1, -1));
+  }
   auto use = RequestMemory::Use::other;
-  if (budget_.memory.is_used_up(RequestMemory::Use::produce)) {
+  if (!authenticating && budget_.memory.is_used_up(RequestMemory::Use::produce)) {
     if (const Ended ended = fill(size_bytes + sizeof produce_key)) return std::unexpected(*ended);
     if (load_be<std::int16_t>(buffer_.data.get() + begin_ + size_bytes) == produce_key) use = RequestMemory::Use::produce;
   }
-  RequestMemory::Held memory = budget_.memory.take(length, use);
+  // Unauthenticated peers must not be able to use up the memory of the others.
+  RequestMemory::Held memory = authenticating ? RequestMemory::Held{} : budget_.memory.take(length, use);
   if (const Ended ended = fill(size_bytes + length)) return std::unexpected(*ended);
   times_.complete = metrics_.input_time();
   begin_ += size_bytes;
@@ -178,7 +189,17 @@ ConnectionServer::Ended ConnectionServer::reject(std::string_view reason, std::i
   return reason;
 }
 
+ConnectionServer::Ended ConnectionServer::handle_bare_token(const Frame& frame) {
+  const std::optional<ByteBuffer> token = gate_->on_bare_token(frame.bytes);
+  if (!token) return std::nullopt;
+  response_.resize(size_bytes);
+  store_be(response_.data(), static_cast<std::int32_t>(token->size()));
+  response_.insert(response_.end(), token->begin(), token->end());
+  return send_bytes(response_, runtime::More::no);
+}
+
 ConnectionServer::Ended ConnectionServer::handle(Frame& frame) {
+  if (gate_ != nullptr && gate_->expects_bare_token()) return handle_bare_token(frame);
   auto& slots = budget_.slots;
   slots.acquire();
   RequestRoom slot{.slot = {slots, 1}, .memory = std::move(frame.memory), .drop_frame = [this] { return drop_frame(); }};
@@ -220,8 +241,10 @@ ConnectionServer::Ended ConnectionServer::dispatch(RequestContext& context) {
   metrics_.begin_request(context.api_key, context.client_id);
   times_.started = setup_.world.now();
   context.slot.clock = &setup_.world;
-  const Disposition disposition =
-      known ? handler->handle(context) : handler->refuse(context, protocol::ErrorCode::unsupported_version);
+  const std::optional<Disposition> intercepted = gate_ != nullptr ? gate_->intercept(context, *handler) : std::nullopt;
+  const Disposition disposition = intercepted ? *intercepted
+                                  : known     ? handler->handle(context)
+                                              : handler->refuse(context, protocol::ErrorCode::unsupported_version);
   context.slot.clock = nullptr;
   times_.handled = times_.sending = setup_.world.now();
   times_.parked = std::min(context.slot.parked_at, times_.handled);
@@ -237,7 +260,7 @@ ConnectionServer::Ended ConnectionServer::respond(RequestContext& context, Dispo
       context.slot.release();  // the peer may take its time to read: that must hold up nobody else
       return send(context.response);
     case Disposition::no_response: return std::nullopt;
-    case Disposition::unanswered: return "unanswered";
+    case Disposition::unanswered: return gate_ != nullptr ? gate_->close_reason().value_or("unanswered") : "unanswered";
     case Disposition::close: break;
   }
   return reject("malformed-body", context.api_key, context.version);

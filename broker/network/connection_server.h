@@ -3,12 +3,14 @@
 
 #include <cstdint>
 #include <expected>
+#include <memory>
 #include <optional>
 #include <string_view>
 #include <vector>
 
 #include "base/bytes.h"
 #include "broker/network/buffer_pool.h"
+#include "broker/network/connection_gate.h"
 #include "broker/network/request_context.h"
 #include "broker/network/request_memory.h"
 #include "log/file_range.h"
@@ -24,7 +26,7 @@ struct ServerSetup;
 class ConnectionServer {
  public:
   ConnectionServer(const ServerSetup& setup, Server& server, const ApiTable& apis, runtime::Connection& connection,
-                   const ListenerState& listener, std::int64_t id);
+                   const ListenerState& listener, std::int64_t id, Principal principal = {});
   ~ConnectionServer();
   ConnectionServer(const ConnectionServer&) = delete;
   ConnectionServer& operator=(const ConnectionServer&) = delete;
@@ -52,6 +54,8 @@ class ConnectionServer {
   void forget_large_messages(std::size_t request_bytes);
   void refresh_deadline(Instant now);
   Ended handle(Frame& frame);
+  Ended handle_bare_token(const Frame& frame);
+  [[nodiscard]] bool is_authenticating() const { return gate_ != nullptr && !gate_->is_open(); }
   Ended dispatch(RequestContext& context);
   Ended respond(RequestContext& context, Disposition disposition);
   Ended send(protocol::Writer& writer);
@@ -68,6 +72,7 @@ class ConnectionServer {
   const ApiTable& apis_;
   runtime::Connection& connection_;
   ConnectionInfo info_;
+  std::unique_ptr<ConnectionGate> gate_;  // null without SASL
   ConnectionMetrics metrics_;
   RequestTimes times_;  // of the current request
 

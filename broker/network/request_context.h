@@ -12,6 +12,7 @@
 #include "broker/metrics/connection_metrics.h"
 #include "broker/network/request_memory.h"
 #include "broker/node/node_identity.h"
+#include "broker/node/principal.h"
 #include "log/file_range.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/fetch.h"
@@ -37,6 +38,7 @@ struct ConnectionInfo {
   std::int64_t id = 0;
   std::string peer_host;
   const ListenerState* listener = nullptr;
+  Principal principal{};  // from the TLS certificate, or from SASL once that succeeds
 };
 
 // Messages of the requests that come all the time, and the lists of a fetch. A connection decodes and builds them in the same
@@ -69,6 +71,9 @@ struct RequestContext {
   RequestRoom& slot;
   // Told by a controller's handler: the answer says that this node does not lead, so somebody else is to be asked.
   bool not_controller = false;
+  // The client that authorization and quotas apply to. For a forwarded request it is not the connection's peer.
+  const Principal& principal = connection.principal;
+  std::string_view client_host = connection.peer_host;
 
   // The part of the writable frame that `view` points at.
   [[nodiscard]] MutableBytes writable(ByteView view) const;

@@ -27,6 +27,7 @@
 namespace squall::broker {
 
 class ConnectionServer;
+class GateFactory;
 
 // What the servers of both roles use. All of it outlives them.
 struct ServerSetup {
@@ -36,6 +37,7 @@ struct ServerSetup {
   const NodeStatus& status;
   std::vector<ListenerState>& listeners;  // `bind` adds to them
   std::int64_t& last_connection;          // connection ids are unique across both roles
+  GateFactory* gates = nullptr;           // null if no listener uses SASL
 };
 
 // The limits that the connections of one or more listeners share.

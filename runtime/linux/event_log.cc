@@ -101,6 +101,8 @@ EventLevel level_of(EventName name) {
     case EventName::log_damaged:
     case EventName::log_move_failed:
     case EventName::request_rejected:
+    case EventName::authentication_failed:
+    case EventName::jwks_refresh_failed:
     case EventName::producer_fenced:
     case EventName::setting_ignored:
     case EventName::sequence_gap:

@@ -1,0 +1,11 @@
+#include "runtime/http.h"
+
+#include "runtime/world.h"
+
+namespace squall::runtime {
+
+std::expected<HttpResponse, std::string> World::http(const HttpRequest& /*request*/) {
+  return std::unexpected("HTTP is not available");
+}
+
+}  // namespace squall::runtime

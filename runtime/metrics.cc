@@ -39,7 +39,7 @@ Gauge& Metrics::gauge(std::string_view name) { return gauges_[std::string{name}]
 
 void Metrics::watch_directory(std::string_view directory) {
   if (std::ranges::find(disks_, directory, &DiskMetrics::directory) == disks_.end())
-    disks_.push_back({.directory = std::string{directory}});
+    disks_.push_back({.directory = std::string{directory}, .index = disks_.size() + 1});
 }
 
 DiskMetrics& Metrics::disk_of(std::string_view path) {

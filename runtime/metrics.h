@@ -52,6 +52,15 @@ struct Histogram {
   [[nodiscard]] std::uint64_t count() const;
 };
 
+// The work of one pool of threads.
+struct PoolMetrics {
+  std::uint32_t threads = 0;  // started and not ended
+  std::uint32_t pending = 0;  // tasks that are queued or running
+  std::uint64_t tasks = 0;    // completed
+  Duration busy{};            // summed over the threads
+  Duration queued{};          // summed over the tasks
+};
+
 // The disk calls on the files below one directory.
 struct DiskMetrics {
   std::string directory;
@@ -62,6 +71,9 @@ struct DiskMetrics {
   std::uint64_t cold_read_bytes = 0;
   std::int64_t in_flight = 0;
   std::optional<DiskSpace> space{};
+  std::size_t index = 0;     // from 1, in the order of `watch_directory`; 0 for all other files
+  PoolMetrics disk_pool{};   // calls that wait for the device
+  PoolMetrics write_pool{};  // page-cache writes
 };
 
 // Kept by the World.
@@ -76,6 +88,8 @@ struct MachineMetrics {
   Histogram stalls{};
   std::uint64_t received_bytes = 0;
   std::uint64_t sent_bytes = 0;
+  PoolMetrics network_pool{};
+  PoolMetrics job_pool{};
 
   // Set by the probe, at each scrape.
   Instant now{};
@@ -115,7 +129,7 @@ class Metrics {
   [[nodiscard]] PeerMetrics& peer(PeerChannel channel, std::int32_t node) { return peers_[{channel, node}]; }
 
   // ---- disks ----
-  // Gives the files below `directory` their own series. Call it before they are opened.
+  // Gives the files below `directory` their own series, and their own queue in the World. Call it before they are opened.
   void watch_directory(std::string_view directory);
   [[nodiscard]] std::list<DiskMetrics>& disks() { return disks_; }
   // The innermost watched directory that holds `path`, or the entry for all other files.

@@ -28,6 +28,13 @@ enum class Cost : std::uint8_t;  // cost.h
 struct HttpRequest;              // http.h
 struct HttpResponse;
 
+class Job;  // job.h
+
+struct ThreadLimits {
+  std::uint32_t network = 3;  // num.network.threads: socket reads and writes, sendfile, TLS
+  std::uint32_t io = 8;       // num.io.threads: jobs; also page-cache writes, for each directory
+};
+
 class World {
  public:
   virtual ~World() = default;
@@ -88,6 +95,11 @@ class World {
   // A no-op in production. In the virtual world it occupies one of the node's virtual cores for the profile's price of
   // `count` units, so it may wait there: hold no invariant open across it that another fiber of the node may see.
   virtual void charge(Cost cost, std::uint64_t count) = 0;
+  // May wait. Runs `job` on a job thread, or at once if `estimate` is short or the load is light. Call it through `compute`
+  // (job.h). FiberCancelled is thrown only when the job is not running.
+  virtual void run_job(Job& job, Duration estimate);
+  // The most threads of each pool, from now on. A World never uses more than its machine has cores for.
+  virtual void set_thread_limits(ThreadLimits /*limits*/) {}
 };
 
 }  // namespace squall::runtime

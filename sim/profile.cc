@@ -108,6 +108,7 @@ constexpr std::array profiles{
     HardwareProfile{.name = "kafka-jvm",
                     .cores = 8,
                     .helper_threads = 0,
+                    .job_cores = 0,
                     .page_cache_bytes = 16 * gib,
                     .disk = nvme,
                     .network = network_10g,

@@ -33,8 +33,11 @@ struct HardwareProfile {
   std::string_view name;
   // The cores that run fibers. The Linux runtime uses one, however many the machine has.
   std::uint32_t cores = 1;
-  // For blocking disk calls (sim/blocking_call.h). 0: each fiber is a thread, as in a JVM, and a slow call blocks only it.
+  // For blocking disk calls (sim/blocking_call.h), per directory. 0: each fiber is a thread, as in a JVM, and a slow call
+  // blocks only it.
   std::uint32_t helper_threads = 4;
+  // Further cores, for jobs (runtime/job.h). 0: jobs run on the cores of the fibers.
+  std::uint32_t job_cores = 4;
   std::uint64_t page_cache_bytes = 0;
   DiskProfile disk;
   NetworkProfile network;

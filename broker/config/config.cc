@@ -318,6 +318,8 @@ struct ConfigBuilder {
     BrokerConfig& config = parsed.config;
     const auto size = [&](std::string_view key) { return static_cast<std::size_t>(config.integer(key)); };
     config.socket_request_max_bytes = size("socket.request.max.bytes");
+    config.network_threads = static_cast<std::uint32_t>(size("num.network.threads"));
+    config.io_threads = static_cast<std::uint32_t>(size("num.io.threads"));
     config.max_connections = size("max.connections");
     config.max_connections_per_ip = size("max.connections.per.ip");
     config.max_connections_by_address =

@@ -75,7 +75,9 @@ class BrokerConfig {
   std::vector<std::string> log_dirs;                 // absolute, at least one, without doubles
   std::string metadata_log_dir;
   std::size_t socket_request_max_bytes = 0;
-  // These three follow the dynamic settings while the node runs, so do not cache them.
+  // These five follow the dynamic settings while the node runs, so do not cache them.
+  std::uint32_t network_threads = 3;
+  std::uint32_t io_threads = 8;
   std::size_t max_connections = 0;
   std::size_t max_connections_per_ip = 0;
   ConnectionOverrides max_connections_by_address;  // replaces `max_connections_per_ip` for its addresses

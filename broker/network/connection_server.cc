@@ -57,7 +57,8 @@ ConnectionServer::ConnectionServer(const ServerSetup& setup, Server& server, con
       connection_{connection},
       info_{id, connection.peer().host, &listener, std::move(principal)},
       gate_{setup.gates != nullptr ? setup.gates->gate_for(info_) : nullptr},
-      metrics_{setup.world, setup.metrics} {}
+      metrics_{setup.world, setup.metrics},
+      muted_{setup.world} {}
 
 ConnectionServer::~ConnectionServer() { server_.buffers().give_back(std::move(buffer_)); }
 
@@ -73,7 +74,13 @@ std::string_view ConnectionServer::run() {
     forget_large_messages(frame->bytes.size());
     begin_ += std::exchange(frame_bytes_, 0);
     shrink();
+    if (throttle_.count() > 0) mute();
   }
+}
+
+void ConnectionServer::mute() {
+  const Instant until = runtime::deadline_in(setup_.world, std::exchange(throttle_, {}));
+  while (!stopping_ && !runtime::has_passed(setup_.world, until)) (void)muted_.wait(until);
 }
 
 void ConnectionServer::forget_large_messages(std::size_t request_bytes) {
@@ -85,11 +92,13 @@ void ConnectionServer::forget_large_messages(std::size_t request_bytes) {
 
 void ConnectionServer::stop_when_idle() {
   stopping_ = true;
+  (void)muted_.wake_one();
   if (!busy_) connection_.close();
 }
 
 void ConnectionServer::stop_now() {
   stopping_ = true;
+  (void)muted_.wake_one();
   connection_.close();
 }
 
@@ -246,6 +255,7 @@ ConnectionServer::Ended ConnectionServer::dispatch(RequestContext& context) {
                                   : known     ? handler->handle(context)
                                               : handler->refuse(context, protocol::ErrorCode::unsupported_version);
   context.slot.clock = nullptr;
+  throttle_ = context.throttle;
   times_.handled = times_.sending = setup_.world.now();
   times_.parked = std::min(context.slot.parked_at, times_.handled);
   const Ended ended = respond(context, disposition);

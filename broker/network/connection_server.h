@@ -50,6 +50,7 @@ class ConnectionServer {
   Ended fill(std::size_t wanted);
   void make_room(std::size_t wanted);
   void shrink();
+  void mute();
   std::size_t drop_frame();
   void forget_large_messages(std::size_t request_bytes);
   void refresh_deadline(Instant now);
@@ -87,6 +88,8 @@ class ConnectionServer {
   std::vector<log::FileRange> files_;
   std::vector<protocol::Writer::Splice> splices_;  // where they belong in the response
   RequestScratch scratch_;
+  std::chrono::milliseconds throttle_{0};  // of the last request
+  runtime::WaitQueue muted_;
   bool busy_ = false;
   bool stopping_ = false;
 };

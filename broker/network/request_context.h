@@ -2,15 +2,18 @@
 #pragma once
 
 #include <any>
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "base/bytes.h"
 #include "broker/metrics/connection_metrics.h"
 #include "broker/network/request_memory.h"
+#include "broker/network/request_quotas.h"
 #include "broker/node/node_identity.h"
 #include "broker/node/principal.h"
 #include "log/file_range.h"
@@ -71,6 +74,10 @@ struct RequestContext {
   RequestRoom& slot;
   // Told by a controller's handler: the answer says that this node does not lead, so somebody else is to be asked.
   bool not_controller = false;
+  // Null unless the cluster has client quotas. A handler clears it, and `throttle`, for a request that is exempt.
+  RequestQuotas* quotas = nullptr;
+  // The response states this time, and the connection then reads nothing for as long (KIP-219). Less than 2^31 ms.
+  std::chrono::milliseconds throttle{0};
   // The client that authorization and quotas apply to. For a forwarded request it is not the connection's peer.
   const Principal& principal = connection.principal;
   std::string_view client_host = connection.peer_host;
@@ -85,7 +92,12 @@ struct RequestContext {
   }
   // Encodes the answer. `close` if it cannot be carried by the version, which is a bug that must not take the node down.
   template <class Response>
-  [[nodiscard]] Disposition answer(const Response& message) {
+  [[nodiscard]] Disposition answer(Response&& message) {
+    if constexpr (requires { message.throttle_time_ms = 0; }) {
+      message.throttle_time_ms = static_cast<std::int32_t>(throttle.count());
+    } else if constexpr (requires { message.throttle_time_ms; }) {
+      if (throttle.count() > 0) return answer(std::remove_cvref_t<Response>{message});
+    }
     const auto done = encode(response, version, message);
     if (done) return Disposition::respond;
     note_unencodable(done.error().field, done.error().what);

@@ -76,12 +76,21 @@ void Server::accept_from(const Socket& socket) {
     if (connection) {
       setup_.world.charge(runtime::Cost::connection, 1);
       admit(std::move(*connection), setup_.listeners[socket.listener]);
+      if (setup_.rates == nullptr) continue;
+      const ListenerState& listener = setup_.listeners[socket.listener];
+      pause_for(setup_.rates->accept_delay(listener, is_protected(listener)));
     } else if (connection.error() == runtime::IoError::closed) {
       return;
     } else {
       runtime::sleep_for(setup_.world, pause);  // out of descriptors, or a peer that was gone already: others may do better
     }
   }
+}
+
+// In slices, so that a stop does not wait for it.
+void Server::pause_for(Duration time) {
+  constexpr Duration slice = std::chrono::milliseconds{100};
+  for (; time > Duration{} && !gate_.closed(); time -= slice) runtime::sleep_for(setup_.world, std::min(time, slice));
 }
 
 // Counted from here, not from when its fiber first runs: a burst of connections is accepted before any of those does.
@@ -124,6 +133,11 @@ Server::Counted::~Counted() {
 }
 
 void Server::serve(std::unique_ptr<runtime::Connection> connection, const ListenerState& listener, std::int64_t id) {
+  if (const auto hold = setup_.rates != nullptr ? setup_.rates->reject_after(connection->peer().host) : std::nullopt) {
+    setup_.metrics.rejected->add();
+    setup_.world.emit(runtime::EventName::request_rejected, {{"reason", "connection-rate"}, {"peer", connection->peer().host}});
+    return pause_for(*hold);
+  }
   // Undone however the fiber ends.
   struct Entry {
     Server& server;

@@ -38,6 +38,7 @@ struct ServerSetup {
   std::vector<ListenerState>& listeners;  // `bind` adds to them
   std::int64_t& last_connection;          // connection ids are unique across both roles
   GateFactory* gates = nullptr;           // null if no listener uses SASL
+  ConnectionRates* rates = nullptr;
 };
 
 // The limits that the connections of one or more listeners share.
@@ -83,6 +84,7 @@ class Server {
   [[nodiscard]] bool is_protected(const ListenerState& listener) const;
   [[nodiscard]] std::expected<void, std::string> bind_one(const ListenerConfig& config);
   void accept_from(const Socket& socket);
+  void pause_for(Duration time);
   void admit(std::unique_ptr<runtime::Connection> connection, const ListenerState& listener);
   void serve(std::unique_ptr<runtime::Connection> connection, const ListenerState& listener, std::int64_t id);
 

@@ -64,6 +64,7 @@ void BrokerNode::build_api_tables() {
     controller_apis_.add(handler);
     if (zookeeper_ != nullptr && !is_decided_in_zookeeper_mode(handler.key)) continue;
     ApiHandler forwarder = handler;
+    forwarder.access = Access::forwarded();
     forwarder.handle = bind_handler(&forward_to_controller, config_, *control_, handler);
     broker_apis_.add(std::move(forwarder));
   }

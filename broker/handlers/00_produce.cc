@@ -300,6 +300,7 @@ ApiHandler produce_handler(const PartitionLookup& partitions, NodeStatus& status
           .min = 3,
           .max = 13,
           .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::write, AclResource::topic),
           .handle = bind_handler(&produce_api::handle, partitions, status, control, compressor, verifier)};
 }
 

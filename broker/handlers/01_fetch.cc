@@ -386,8 +386,12 @@ Disposition handle(RequestContext& context, FetchService& fetch, NodeStatus& sta
 }  // namespace fetch_api
 
 ApiHandler fetch_handler(FetchService& fetch, NodeStatus& status, ControlPlane& control) {
-  return {
-      .key = 1, .min = 4, .max = 18, .advertised_min = 4, .handle = bind_handler(&fetch_api::handle, fetch, status, control)};
+  return {.key = 1,
+          .min = 4,
+          .max = 18,
+          .advertised_min = 4,
+          .access = Access::per_resource(AclOperation::read, AclResource::topic),
+          .handle = bind_handler(&fetch_api::handle, fetch, status, control)};
 }
 
 }  // namespace squall::broker

@@ -140,7 +140,12 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
 }  // namespace list_offsets_api
 
 ApiHandler list_offsets_handler(const PartitionLookup& partitions) {
-  return {.key = 2, .min = 1, .max = 11, .advertised_min = 1, .handle = bind_handler(&list_offsets_api::handle, partitions)};
+  return {.key = 2,
+          .min = 1,
+          .max = 11,
+          .advertised_min = 1,
+          .access = Access::per_resource(AclOperation::describe, AclResource::topic),
+          .handle = bind_handler(&list_offsets_api::handle, partitions)};
 }
 
 }  // namespace squall::broker

@@ -243,6 +243,7 @@ ApiHandler metadata_handler(const BrokerConfig& config, const NodeIdentity& iden
           .min = 0,
           .max = 13,
           .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::describe, AclResource::topic),
           .handle = bind_handler(&metadata_api::handle, config, identity, storage, local, control, groups, transactions)};
 }
 

@@ -54,7 +54,12 @@ Disposition handle(RequestContext& context, GroupService& groups) {
 }  // namespace offset_commit_api
 
 ApiHandler offset_commit_handler(GroupService& groups) {
-  return {.key = 8, .min = 2, .max = 10, .advertised_min = 2, .handle = bind_handler(&offset_commit_api::handle, groups)};
+  return {.key = 8,
+          .min = 2,
+          .max = 10,
+          .advertised_min = 2,
+          .access = Access::per_resource(AclOperation::read, AclResource::group),
+          .handle = bind_handler(&offset_commit_api::handle, groups)};
 }
 
 }  // namespace squall::broker

@@ -125,7 +125,12 @@ Disposition handle(RequestContext& context, GroupService& groups) {
 }  // namespace offset_fetch_api
 
 ApiHandler offset_fetch_handler(GroupService& groups) {
-  return {.key = 9, .min = 1, .max = 10, .advertised_min = 1, .handle = bind_handler(&offset_fetch_api::handle, groups)};
+  return {.key = 9,
+          .min = 1,
+          .max = 10,
+          .advertised_min = 1,
+          .access = Access::per_resource(AclOperation::describe, AclResource::group),
+          .handle = bind_handler(&offset_fetch_api::handle, groups)};
 }
 
 }  // namespace squall::broker

@@ -85,6 +85,7 @@ ApiHandler find_coordinator_handler(GroupService& groups, TransactionService& tr
           .min = 0,
           .max = 6,
           .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::describe, AclResource::group),
           .handle = bind_handler(&find_coordinator_api::handle, groups, transactions)};
 }
 

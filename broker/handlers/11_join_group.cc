@@ -24,7 +24,12 @@ Disposition handle(RequestContext& context, GroupService& groups) {
 }  // namespace join_group_api
 
 ApiHandler join_group_handler(GroupService& groups) {
-  return {.key = 11, .min = 0, .max = 9, .advertised_min = 0, .handle = bind_handler(&join_group_api::handle, groups)};
+  return {.key = 11,
+          .min = 0,
+          .max = 9,
+          .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::read, AclResource::group),
+          .handle = bind_handler(&join_group_api::handle, groups)};
 }
 
 }  // namespace squall::broker

@@ -25,7 +25,12 @@ Disposition handle(RequestContext& context, GroupService& groups) {
 }  // namespace heartbeat_api
 
 ApiHandler heartbeat_handler(GroupService& groups) {
-  return {.key = 12, .min = 0, .max = 4, .advertised_min = 0, .handle = bind_handler(&heartbeat_api::handle, groups)};
+  return {.key = 12,
+          .min = 0,
+          .max = 4,
+          .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::read, AclResource::group),
+          .handle = bind_handler(&heartbeat_api::handle, groups)};
 }
 
 }  // namespace squall::broker

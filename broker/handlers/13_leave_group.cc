@@ -35,7 +35,12 @@ Disposition handle(RequestContext& context, GroupService& groups) {
 }  // namespace leave_group_api
 
 ApiHandler leave_group_handler(GroupService& groups) {
-  return {.key = 13, .min = 0, .max = 5, .advertised_min = 0, .handle = bind_handler(&leave_group_api::handle, groups)};
+  return {.key = 13,
+          .min = 0,
+          .max = 5,
+          .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::read, AclResource::group),
+          .handle = bind_handler(&leave_group_api::handle, groups)};
 }
 
 }  // namespace squall::broker

@@ -9,6 +9,7 @@ ApiHandler sync_group_handler(GroupService& groups) {
           .min = 0,
           .max = 5,
           .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::read, AclResource::group),
           .handle = bind_handler(&answer_by_coordinator<protocol::SyncGroupRequest>, groups)};
 }
 

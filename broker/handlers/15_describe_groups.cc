@@ -22,7 +22,12 @@ Disposition handle(RequestContext& context, GroupService& groups) {
 }  // namespace describe_groups_api
 
 ApiHandler describe_groups_handler(GroupService& groups) {
-  return {.key = 15, .min = 0, .max = 6, .advertised_min = 0, .handle = bind_handler(&describe_groups_api::handle, groups)};
+  return {.key = 15,
+          .min = 0,
+          .max = 6,
+          .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::describe, AclResource::group),
+          .handle = bind_handler(&describe_groups_api::handle, groups)};
 }
 
 }  // namespace squall::broker

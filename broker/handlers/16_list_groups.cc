@@ -42,7 +42,12 @@ Disposition handle(RequestContext& context, GroupService& groups) {
 }  // namespace list_groups_api
 
 ApiHandler list_groups_handler(GroupService& groups) {
-  return {.key = 16, .min = 0, .max = 5, .advertised_min = 0, .handle = bind_handler(&list_groups_api::handle, groups)};
+  return {.key = 16,
+          .min = 0,
+          .max = 5,
+          .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::describe, AclResource::group),
+          .handle = bind_handler(&list_groups_api::handle, groups)};
 }
 
 }  // namespace squall::broker

@@ -93,6 +93,7 @@ ApiHandler api_versions_handler(const BrokerConfig& config, const NodeIdentity& 
           .min = 0,
           .max = 5,
           .advertised_min = 0,
+          .access = Access::anyone(),
           .handle = bind_handler(&api_versions_api::handle, config, identity, control),
           .refuse = &api_versions_api::reject_version};
 }

@@ -103,6 +103,7 @@ ApiHandler delete_records_handler(const PartitionLookup& partitions, NodeStatus&
           .min = 0,
           .max = 2,
           .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::remove, AclResource::topic),
           .handle = bind_handler(&delete_records_api::handle, partitions, status)};
 }
 

@@ -43,6 +43,7 @@ ApiHandler init_producer_id_handler(ProducerIds& producer_ids, TransactionServic
           .min = 0,
           .max = 5,
           .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::write, AclResource::transactional_id),
           .handle = bind_handler(&init_producer_id_api::handle, producer_ids, transactions)};
 }
 

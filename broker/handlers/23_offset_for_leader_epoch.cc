@@ -46,6 +46,7 @@ ApiHandler offset_for_leader_epoch_handler(const PartitionLookup& partitions) {
           .min = 2,
           .max = 4,
           .advertised_min = 2,
+          .access = Access::per_resource(AclOperation::describe, AclResource::topic),
           .handle = bind_handler(&offset_for_leader_epoch_api::handle, partitions)};
 }
 

@@ -40,6 +40,7 @@ ApiHandler add_partitions_to_txn_handler(TransactionService& transactions) {
           .min = 0,
           .max = 5,
           .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::write, AclResource::transactional_id),
           .handle = bind_handler(&add_partitions_to_txn_api::handle, transactions)};
 }
 

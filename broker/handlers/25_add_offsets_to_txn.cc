@@ -41,6 +41,7 @@ ApiHandler add_offsets_to_txn_handler(TransactionService& transactions, GroupSer
           .min = 0,
           .max = 4,
           .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::write, AclResource::transactional_id),
           .handle = bind_handler(&add_offsets_to_txn_api::handle, transactions, groups)};
 }
 

@@ -26,7 +26,12 @@ Disposition handle(RequestContext& context, TransactionService& transactions) {
 }  // namespace end_txn_api
 
 ApiHandler end_txn_handler(TransactionService& transactions) {
-  return {.key = 26, .min = 0, .max = 5, .advertised_min = 0, .handle = bind_handler(&end_txn_api::handle, transactions)};
+  return {.key = 26,
+          .min = 0,
+          .max = 5,
+          .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::write, AclResource::transactional_id),
+          .handle = bind_handler(&end_txn_api::handle, transactions)};
 }
 
 }  // namespace squall::broker

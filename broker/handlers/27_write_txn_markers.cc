@@ -23,7 +23,12 @@ Disposition handle(RequestContext& context, MarkerWriter& markers) {
 }  // namespace write_txn_markers_api
 
 ApiHandler write_txn_markers_handler(MarkerWriter& markers) {
-  return {.key = 27, .min = 1, .max = 2, .advertised_min = 1, .handle = bind_handler(&write_txn_markers_api::handle, markers)};
+  return {.key = 27,
+          .min = 1,
+          .max = 2,
+          .advertised_min = 1,
+          .access = Access::per_resource(AclOperation::cluster_action, AclResource::cluster),
+          .handle = bind_handler(&write_txn_markers_api::handle, markers)};
 }
 
 }  // namespace squall::broker

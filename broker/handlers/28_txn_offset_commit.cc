@@ -142,6 +142,7 @@ ApiHandler txn_offset_commit_handler(const PartitionLookup& partitions, GroupSer
           .min = 0,
           .max = 6,
           .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::write, AclResource::transactional_id),
           .handle = bind_handler(&txn_offset_commit_api::handle, partitions, groups, verifier)};
 }
 

@@ -203,6 +203,7 @@ ApiHandler describe_configs_handler(const BrokerConfig& config, const MetadataSo
           .min = 1,
           .max = 4,
           .advertised_min = 1,
+          .access = Access::per_resource(AclOperation::describe_configs, AclResource::topic),
           .handle = bind_handler(&describe_configs_api::handle, config, metadata)};
 }
 

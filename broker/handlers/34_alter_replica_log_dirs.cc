@@ -64,6 +64,7 @@ ApiHandler alter_replica_log_dirs_handler(const PartitionLookup& partitions, con
           .min = 1,
           .max = 2,
           .advertised_min = 1,
+          .access = Access::per_resource(AclOperation::alter, AclResource::cluster),
           .handle = bind_handler(&alter_replica_log_dirs_api::handle, partitions, storage, mover)};
 }
 

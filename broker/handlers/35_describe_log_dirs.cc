@@ -83,6 +83,7 @@ ApiHandler describe_log_dirs_handler(const NodeStorage& storage, const ReplicaMo
           .min = 1,
           .max = 5,
           .advertised_min = 1,
+          .access = Access::per_resource(AclOperation::describe, AclResource::cluster),
           .handle = bind_handler(&describe_log_dirs_api::handle, storage, mover)};
 }
 

@@ -22,7 +22,12 @@ Disposition handle(RequestContext& context, GroupService& groups) {
 }  // namespace delete_groups_api
 
 ApiHandler delete_groups_handler(GroupService& groups) {
-  return {.key = 42, .min = 0, .max = 3, .advertised_min = 0, .handle = bind_handler(&delete_groups_api::handle, groups)};
+  return {.key = 42,
+          .min = 0,
+          .max = 3,
+          .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::remove, AclResource::group),
+          .handle = bind_handler(&delete_groups_api::handle, groups)};
 }
 
 }  // namespace squall::broker

@@ -27,7 +27,12 @@ Disposition handle(RequestContext& context, GroupService& groups) {
 }  // namespace offset_delete_api
 
 ApiHandler offset_delete_handler(GroupService& groups) {
-  return {.key = 47, .min = 0, .max = 0, .advertised_min = 0, .handle = bind_handler(&offset_delete_api::handle, groups)};
+  return {.key = 47,
+          .min = 0,
+          .max = 0,
+          .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::remove, AclResource::group),
+          .handle = bind_handler(&offset_delete_api::handle, groups)};
 }
 
 }  // namespace squall::broker

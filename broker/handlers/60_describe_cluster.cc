@@ -86,6 +86,7 @@ ApiHandler describe_cluster_handler(const BrokerConfig& config, const NodeIdenti
           .min = 0,
           .max = 2,
           .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::describe, AclResource::cluster),
           .handle = bind_handler(&describe_cluster_api::handle, config, identity, metadata, member)};
 }
 

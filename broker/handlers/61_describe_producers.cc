@@ -56,8 +56,12 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
 }  // namespace describe_producers_api
 
 ApiHandler describe_producers_handler(const PartitionLookup& partitions) {
-  return {
-      .key = 61, .min = 0, .max = 0, .advertised_min = 0, .handle = bind_handler(&describe_producers_api::handle, partitions)};
+  return {.key = 61,
+          .min = 0,
+          .max = 0,
+          .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::read, AclResource::topic),
+          .handle = bind_handler(&describe_producers_api::handle, partitions)};
 }
 
 }  // namespace squall::broker

@@ -43,6 +43,7 @@ ApiHandler describe_transactions_handler(TransactionService& transactions) {
           .min = 0,
           .max = 0,
           .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::describe, AclResource::transactional_id),
           .handle = bind_handler(&describe_transactions_api::handle, transactions)};
 }
 

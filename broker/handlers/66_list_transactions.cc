@@ -66,8 +66,12 @@ Disposition handle(RequestContext& context, TransactionService& transactions) {
 }  // namespace list_transactions_api
 
 ApiHandler list_transactions_handler(TransactionService& transactions) {
-  return {
-      .key = 66, .min = 0, .max = 2, .advertised_min = 0, .handle = bind_handler(&list_transactions_api::handle, transactions)};
+  return {.key = 66,
+          .min = 0,
+          .max = 2,
+          .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::describe, AclResource::transactional_id),
+          .handle = bind_handler(&list_transactions_api::handle, transactions)};
 }
 
 }  // namespace squall::broker

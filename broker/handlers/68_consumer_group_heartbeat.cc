@@ -26,6 +26,7 @@ ApiHandler consumer_group_heartbeat_handler(GroupService& groups) {
           .min = 0,
           .max = 1,
           .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::read, AclResource::group),
           .handle = bind_handler(&consumer_group_heartbeat_api::handle, groups)};
 }
 

@@ -31,8 +31,12 @@ Disposition handle(RequestContext& context, GroupService& groups) {
 }  // namespace consumer_group_describe_api
 
 ApiHandler consumer_group_describe_handler(GroupService& groups) {
-  return {
-      .key = 69, .min = 0, .max = 1, .advertised_min = 0, .handle = bind_handler(&consumer_group_describe_api::handle, groups)};
+  return {.key = 69,
+          .min = 0,
+          .max = 1,
+          .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::describe, AclResource::group),
+          .handle = bind_handler(&consumer_group_describe_api::handle, groups)};
 }
 
 }  // namespace squall::broker

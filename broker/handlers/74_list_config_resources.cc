@@ -50,8 +50,12 @@ Disposition handle(RequestContext& context, const MetadataSource& metadata) {
 }  // namespace list_config_resources_api
 
 ApiHandler list_config_resources_handler(const MetadataSource& metadata) {
-  return {
-      .key = 74, .min = 0, .max = 1, .advertised_min = 0, .handle = bind_handler(&list_config_resources_api::handle, metadata)};
+  return {.key = 74,
+          .min = 0,
+          .max = 1,
+          .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::describe_configs, AclResource::cluster),
+          .handle = bind_handler(&list_config_resources_api::handle, metadata)};
 }
 
 }  // namespace squall::broker

@@ -116,6 +116,7 @@ ApiHandler describe_topic_partitions_handler(const BrokerConfig& config, const M
           .min = 0,
           .max = 0,
           .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::describe, AclResource::topic),
           .handle = bind_handler(&describe_topic_partitions_api::handle, config, metadata)};
 }
 

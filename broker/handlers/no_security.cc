@@ -61,6 +61,7 @@ ApiHandler handler() {
           .min = Request::version_min,
           .max = Request::version_max,
           .advertised_min = Request::version_min,
+          .access = Access::anyone(),
           .handle = handle};
 }
 

@@ -9,6 +9,8 @@ namespace squall::broker {
 
 void ApiTable::add(ApiHandler handler) {
   SQUALL_ASSERT(handler.key >= 0 && find(handler.key) == nullptr, "each API has one handler");
+  SQUALL_ASSERT(authorizer_ == nullptr, "a handler that is added later would not be protected");
+  SQUALL_ASSERT(handler.access.kind() != Access::Kind::on_cluster || handler.refuse != nullptr, "a denial needs a response");
   by_key_.resize(std::max(by_key_.size(), static_cast<std::size_t>(handler.key) + 1), absent);
   const auto place = std::ranges::upper_bound(handlers_, handler.key, {}, &ApiHandler::key);
   const auto first_moved = static_cast<std::size_t>(place - handlers_.begin());

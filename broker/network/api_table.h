@@ -8,9 +8,12 @@
 #include <type_traits>
 #include <vector>
 
+#include "broker/network/access.h"
 #include "broker/network/request_context.h"
 
 namespace squall::broker {
+
+class Authorizer;
 
 struct ApiHandler {
   using Handle = std::function<Disposition(RequestContext&)>;
@@ -20,6 +23,7 @@ struct ApiHandler {
   std::int16_t max = 0;
   // What ApiVersions claims as the lowest version; differs from `min` for Produce alone (KAFKA-18659).
   std::int16_t advertised_min = 0;
+  Access access;
   Handle handle{};
   // Responds with one error for everything in the request; empty if the API has no such response.
   std::function<Disposition(RequestContext&, protocol::ErrorCode)> refuse{};
@@ -41,7 +45,11 @@ class ApiTable {
   void intercept(const std::function<Disposition(RequestContext&, const ApiHandler&)>& interceptor);
   // Until the node has started, a request for any other API closes the connection. By default all are served.
   void set_startup_apis(std::vector<std::int16_t> keys) { startup_keys_ = std::move(keys); }
+  // For `enforce_access`, after the last `add`. The authorizer outlives the table.
+  void set_authorizer(Authorizer& authorizer) { authorizer_ = &authorizer; }
 
+  // Null if the node has none: then every request is permitted.
+  [[nodiscard]] Authorizer* authorizer() const { return authorizer_; }
   [[nodiscard]] std::span<const ApiHandler> handlers() const { return handlers_; }
   // Null if the API is not served.
   [[nodiscard]] const ApiHandler* find(std::int16_t key) const {
@@ -56,6 +64,7 @@ class ApiTable {
   std::vector<ApiHandler> handlers_;
   std::vector<std::uint16_t> by_key_;  // indexes into `handlers_`
   std::optional<std::vector<std::int16_t>> startup_keys_;
+  Authorizer* authorizer_ = nullptr;
 };
 
 }  // namespace squall::broker

@@ -48,6 +48,8 @@ ApiHandler control_handler(Disposition (*handle)(RequestContext&, ZooKeeperPlane
           .min = min,
           .max = Request::version_max,
           .advertised_min = min,
+          .access = Access::anyone(),  // ZooKeeper mode has no authorizer
+
           .handle = bind_handler(handle, plane)};
 }
 

@@ -88,7 +88,8 @@ class Caller {
 inline std::vector<ApiHandler> served_apis(runtime::World& world, ListenerKind kind) {
   const Broker broker{world, broker_config_from({{"log.dirs", "/data"}})->config};
   std::vector<ApiHandler> apis;
-  for (const ApiHandler& api : broker.apis(kind).handlers()) apis.push_back({.key = api.key, .min = api.min, .max = api.max});
+  for (const ApiHandler& api : broker.apis(kind).handlers())
+    apis.push_back({.key = api.key, .min = api.min, .max = api.max, .access = api.access});
   return apis;
 }
 

@@ -232,11 +232,12 @@ Disposition refuse_all(RequestContext& context, ErrorCode code) {
 }
 
 template <class Request, Sender sender>
-ApiHandler decided_handler(const BrokerConfig& config, ControlPlane& plane, std::int16_t min, std::int16_t max) {
+ApiHandler decided_handler(const BrokerConfig& config, ControlPlane& plane, std::int16_t min, std::int16_t max, Access access) {
   return {.key = Request::api_key,
           .min = min,
           .max = max,
           .advertised_min = min,
+          .access = access,
           .handle = bind_handler(&decide<Request, sender>, config, plane),
           .refuse = &refuse_all<Request>};
 }
@@ -244,26 +245,32 @@ ApiHandler decided_handler(const BrokerConfig& config, ControlPlane& plane, std:
 }  // namespace
 
 void add_client_decisions(ApiTable& table, const BrokerConfig& config, ControlPlane& control) {
-  table.add(decided_handler<CreateTopicsRequest, Sender::client>(config, control, 2, 7));
-  table.add(decided_handler<DeleteTopicsRequest, Sender::client>(config, control, 1, 6));
-  table.add(decided_handler<CreatePartitionsRequest, Sender::client>(config, control, 0, 3));
-  table.add(decided_handler<ElectLeadersRequest, Sender::client>(config, control, 0, 2));
-  table.add(decided_handler<AlterConfigsRequest, Sender::client>(config, control, 0, 2));
-  table.add(decided_handler<IncrementalAlterConfigsRequest, Sender::client>(config, control, 0, 1));
-  table.add(decided_handler<AlterPartitionReassignmentsRequest, Sender::client>(config, control, 0, 1));
-  table.add(decided_handler<ListPartitionReassignmentsRequest, Sender::client>(config, control, 0, 0));
-  table.add(decided_handler<UpdateFeaturesRequest, Sender::client>(config, control, 0, 2));
-  table.add(decided_handler<UnregisterBrokerRequest, Sender::client>(config, control, 0, 0));
-  table.add(decided_handler<UnregisterControllerRequest, Sender::client>(config, control, 0, 0));
+  const auto on_topics = [](AclOperation operation) { return Access::per_resource(operation, AclResource::topic); };
+  const Access alters = Access::on_cluster(AclOperation::alter);
+  table.add(decided_handler<CreateTopicsRequest, Sender::client>(config, control, 2, 7, on_topics(AclOperation::create)));
+  table.add(decided_handler<DeleteTopicsRequest, Sender::client>(config, control, 1, 6, on_topics(AclOperation::remove)));
+  table.add(decided_handler<CreatePartitionsRequest, Sender::client>(config, control, 0, 3, on_topics(AclOperation::alter)));
+  table.add(decided_handler<ElectLeadersRequest, Sender::client>(config, control, 0, 2, alters));
+  table.add(
+      decided_handler<AlterConfigsRequest, Sender::client>(config, control, 0, 2, on_topics(AclOperation::alter_configs)));
+  table.add(decided_handler<IncrementalAlterConfigsRequest, Sender::client>(config, control, 0, 1,
+                                                                            on_topics(AclOperation::alter_configs)));
+  table.add(decided_handler<AlterPartitionReassignmentsRequest, Sender::client>(config, control, 0, 1, alters));
+  table.add(decided_handler<ListPartitionReassignmentsRequest, Sender::client>(config, control, 0, 0,
+                                                                               Access::on_cluster(AclOperation::describe)));
+  table.add(decided_handler<UpdateFeaturesRequest, Sender::client>(config, control, 0, 2, alters));
+  table.add(decided_handler<UnregisterBrokerRequest, Sender::client>(config, control, 0, 0, alters));
+  table.add(decided_handler<UnregisterControllerRequest, Sender::client>(config, control, 0, 0, alters));
 }
 
 void add_node_decisions(ApiTable& table, const BrokerConfig& config, ControlPlane& control) {
-  table.add(decided_handler<AlterPartitionRequest, Sender::node>(config, control, 2, 3));
-  table.add(decided_handler<AssignReplicasToDirsRequest, Sender::node>(config, control, 0, 0));
-  table.add(decided_handler<BrokerRegistrationRequest, Sender::node>(config, control, 0, 4));
-  table.add(decided_handler<BrokerHeartbeatRequest, Sender::node>(config, control, 0, 2));
-  table.add(decided_handler<AllocateProducerIdsRequest, Sender::node>(config, control, 0, 0));
-  table.add(decided_handler<ControllerRegistrationRequest, Sender::node>(config, control, 0, 0));
+  const Access of_nodes = Access::on_cluster(AclOperation::cluster_action);
+  table.add(decided_handler<AlterPartitionRequest, Sender::node>(config, control, 2, 3, of_nodes));
+  table.add(decided_handler<AssignReplicasToDirsRequest, Sender::node>(config, control, 0, 0, of_nodes));
+  table.add(decided_handler<BrokerRegistrationRequest, Sender::node>(config, control, 0, 4, of_nodes));
+  table.add(decided_handler<BrokerHeartbeatRequest, Sender::node>(config, control, 0, 2, of_nodes));
+  table.add(decided_handler<AllocateProducerIdsRequest, Sender::node>(config, control, 0, 0, of_nodes));
+  table.add(decided_handler<ControllerRegistrationRequest, Sender::node>(config, control, 0, 0, of_nodes));
 }
 
 }  // namespace squall::broker

@@ -96,6 +96,7 @@ ApiHandler describe_quorum_handler(const QuorumMember& member) {
           .min = 0,
           .max = 2,
           .advertised_min = 0,
+          .access = Access::on_cluster(AclOperation::describe),
           .handle = bind_handler(&describe_quorum_api::handle, member),
           .refuse = &describe_quorum_api::refuse};
 }

@@ -78,7 +78,12 @@ Disposition handle_envelope(RequestContext& context, const ForwardedRequests& fo
 }  // namespace
 
 ApiHandler envelope_handler(const ForwardedRequests& forwarded) {
-  return {.key = 58, .min = 0, .max = 0, .advertised_min = 0, .handle = bind_handler(&handle_envelope, forwarded)};
+  return {.key = 58,
+          .min = 0,
+          .max = 0,
+          .advertised_min = 0,
+          .access = Access::per_resource(AclOperation::cluster_action, AclResource::cluster),
+          .handle = bind_handler(&handle_envelope, forwarded)};
 }
 
 }  // namespace squall::broker

@@ -73,11 +73,13 @@ Disposition refuse(RequestContext& context, const RaftNode& node, ErrorCode code
 }
 
 template <class Request, class Answer>
-ApiHandler quorum_handler(const RaftNode& node, std::int16_t min, std::int16_t max) {
+ApiHandler quorum_handler(const RaftNode& node, std::int16_t min, std::int16_t max,
+                          AclOperation operation = AclOperation::cluster_action) {
   return {.key = Request::api_key,
           .min = min,
           .max = max,
           .advertised_min = min,
+          .access = Access::on_cluster(operation),
           .handle = [node](RequestContext& context) { return serve<Request, Answer>(context, node); },
           .refuse = [node](RequestContext& context, ErrorCode code) { return refuse<Request, Answer>(context, node, code); }};
 }
@@ -86,8 +88,8 @@ ApiHandler quorum_handler(const RaftNode& node, std::int16_t min, std::int16_t m
 
 void add_voter_changes(ApiTable& table, const BrokerConfig& config, const NodeIdentity& identity, const QuorumMember& member) {
   const RaftNode node{config.node_id, identity, member};
-  table.add(quorum_handler<protocol::AddRaftVoterRequest, raft::AddVoterResponse>(node, 0, 1));
-  table.add(quorum_handler<protocol::RemoveRaftVoterRequest, raft::RemoveVoterResponse>(node, 0, 0));
+  table.add(quorum_handler<protocol::AddRaftVoterRequest, raft::AddVoterResponse>(node, 0, 1, AclOperation::alter));
+  table.add(quorum_handler<protocol::RemoveRaftVoterRequest, raft::RemoveVoterResponse>(node, 0, 0, AclOperation::alter));
 }
 
 void add_raft_apis(ApiTable& table, const BrokerConfig& config, const NodeIdentity& identity, const QuorumMember& member) {

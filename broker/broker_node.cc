@@ -256,9 +256,10 @@ void BrokerNode::begin_serving() {
   replication_.start();
 }
 
-ControllerResult<ByteBuffer> BrokerNode::serve_forwarded(ByteView request, ByteView client_address) {
+ControllerResult<ByteBuffer> BrokerNode::serve_forwarded(ByteView request, const Principal& principal,
+                                                         ByteView client_address) {
   ByteBuffer frame{request.begin(), request.end()};
-  const ConnectionInfo connection{0, std::string{as_text(client_address)}, &identity_.listeners.front()};
+  const ConnectionInfo connection{0, std::string{as_text(client_address)}, &identity_.listeners.front(), principal};
   return forwarded_.serve(connection, frame);
 }
 

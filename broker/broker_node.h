@@ -79,7 +79,7 @@ class BrokerNode final : private ControlPlaneHost {
   void apply_image(const ImageRef& image, const ImageChange& change) override;
   void accept_connections(ListenerKind kind) override;
   void begin_serving() override;
-  ControllerResult<ByteBuffer> serve_forwarded(ByteView request, ByteView client_address) override;
+  ControllerResult<ByteBuffer> serve_forwarded(ByteView request, const Principal& principal, ByteView client_address) override;
 
   runtime::World& world_;
   BrokerConfig config_;

@@ -1,5 +1,6 @@
 raft_lib = static_library('squall_raft',
   files(
+    'controller/acls.cc',
     'controller/alter_partition.cc', 'controller/configs.cc', 'controller/controller.cc', 'controller/decision.cc', 'controller/directories.cc',
     'controller/elections.cc', 'controller/feature_support.cc', 'controller/features.cc', 'controller/heartbeat.cc', 'controller/leadership.cc', 'controller/migration.cc',
     'controller/partition_change.cc', 'controller/partitions.cc', 'controller/placement.cc', 'controller/producer_ids.cc',

@@ -79,6 +79,8 @@ constexpr std::array every_fields{
     Fields{EventName::offset_committed, {"group", "generation", "topic", "partition", "offset"}},
     Fields{EventName::authentication_failed, {"connection", "peer", "listener", "mechanism", "reason"}},
     Fields{EventName::jwks_refresh_failed, {"listener", "reason"}},
+    Fields{EventName::authorization_denied, {"principal", "host", "api", "operation", "resource", "rule", "suppressed"}},
+    Fields{EventName::acls_loaded, {"acls"}},
     Fields{EventName::log_moved, {"partition", "source", "dir"}},
     Fields{EventName::log_move_failed, {"partition", "dir", "reason"}},
     Fields{EventName::log_damaged, {"partition", "from", "to", "reason", "remedy"}},

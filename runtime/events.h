@@ -76,6 +76,8 @@ namespace squall::runtime {
   X(disk_full, 56, "disk-full")                                 \
   X(authentication_failed, 120, "authentication-failed")        \
   X(jwks_refresh_failed, 121, "jwks-refresh-failed")            \
+  X(authorization_denied, 130, "authorization-denied")          \
+  X(acls_loaded, 131, "acls-loaded")                            \
   X(log_moved, 80, "log-moved")                                 \
   X(log_move_failed, 81, "log-move-failed")                     \
   X(transaction_state_changed, 90, "transaction-state-changed") \

@@ -43,7 +43,8 @@ class ControlPlane : public MetadataSource {
   // Whether a broker must `forward` them. If not, it passes them to `decide`.
   [[nodiscard]] virtual bool forwards_requests() const = 0;
   // May wait. The request and the response are frames without their size (KIP-590).
-  [[nodiscard]] virtual ControllerResult<ByteBuffer> forward(ByteView request, ByteView client_address, Instant deadline) = 0;
+  [[nodiscard]] virtual ControllerResult<ByteBuffer> forward(ByteView request, const Principal& principal,
+                                                             ByteView client_address, Instant deadline) = 0;
 
   // May wait. Decides a request on this node, and returns when the outcome is durable. `end` is set for `wait_until_visible`.
 #define SQUALL_DECLARE_DECIDE(name)                                                                               \

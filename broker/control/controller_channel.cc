@@ -5,9 +5,10 @@
 #include <utility>
 #include <vector>
 
-#include "broker/control/ip_address.h"
+#include "base/ip_address.h"
 #include "protocol/messages/envelope.h"
 #include "protocol/messages/principal.h"
+#include "protocol/reader.h"
 #include "protocol/writer.h"
 #include "raft/shell/controller_node.h"
 #include "raft/shell/controller_requests.h"
@@ -54,6 +55,15 @@ ByteBuffer encode_principal(const Principal& principal) {
     (void)encode(writer, 0, data);
   }
   return bytes;
+}
+
+std::optional<Principal> decode_principal(ByteView bytes) {
+  constexpr std::size_t version_bytes = 2;
+  if (bytes.size() < version_bytes || bytes[0] != 0 || bytes[1] != 0) return std::nullopt;
+  protocol::Reader reader{bytes.subspan(version_bytes)};
+  protocol::DefaultPrincipalData data;
+  if (!decode(reader, 0, data)) return std::nullopt;
+  return Principal{std::move(data.type), std::move(data.name), data.token_authenticated};
 }
 
 struct ControllerChannel::State {

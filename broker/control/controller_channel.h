@@ -29,6 +29,8 @@ namespace squall::broker {
 
 // As it stands in an Envelope: DefaultPrincipalData behind its version.
 [[nodiscard]] ByteBuffer encode_principal(const Principal& principal);
+// Nothing if the bytes are malformed.
+[[nodiscard]] std::optional<Principal> decode_principal(ByteView bytes);
 
 // The error: NOT_CONTROLLER or REQUEST_TIMED_OUT, the deadline came first; UNSUPPORTED_VERSION, the controller has no version
 // of the request; others are the controller's, for a request that it could not decide on at all.

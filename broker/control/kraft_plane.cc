@@ -112,8 +112,9 @@ ControllerResult<protocol::AlterPartitionResponse> KRaftPlane::ask(const protoco
   return member_.replication_channel().ask(request, deadline);
 }
 
-ControllerResult<ByteBuffer> KRaftPlane::forward(ByteView request, ByteView client_address, Instant deadline) {
-  return member_.client_channel().forward(request, {}, client_address, deadline);
+ControllerResult<ByteBuffer> KRaftPlane::forward(ByteView request, const Principal& principal, ByteView client_address,
+                                                 Instant deadline) {
+  return member_.client_channel().forward(request, principal, client_address, deadline);
 }
 
 #define SQUALL_DEFINE_DECIDE(name)                                                                                        \

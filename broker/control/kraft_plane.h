@@ -43,7 +43,8 @@ class KRaftPlane final : public ManagedControlPlane {
                                                                        Instant deadline) override;
 
   [[nodiscard]] bool forwards_requests() const override { return true; }
-  [[nodiscard]] ControllerResult<ByteBuffer> forward(ByteView request, ByteView client_address, Instant deadline) override;
+  [[nodiscard]] ControllerResult<ByteBuffer> forward(ByteView request, const Principal& principal, ByteView client_address,
+                                                     Instant deadline) override;
   SQUALL_CONTROLLER_REQUESTS(SQUALL_OVERRIDE_DECIDE)
   [[nodiscard]] ImageRef decision_image() const override;
   void wait_until_visible(Offset end, Instant deadline) override;

@@ -29,7 +29,8 @@ class ControlPlaneHost {
   // Starts log maintenance and replication.
   virtual void begin_serving() = 0;
   // May wait. Serves a client's request that this node would forward, if this node is the active controller.
-  virtual ControllerResult<ByteBuffer> serve_forwarded(ByteView request, ByteView client_address) = 0;
+  virtual ControllerResult<ByteBuffer> serve_forwarded(ByteView request, const Principal& principal,
+                                                       ByteView client_address) = 0;
 
  protected:
   ~ControlPlaneHost() = default;

@@ -3,7 +3,6 @@ broker_sources += files(
   'controller_channel.cc',
   'controller_watch.cc',
   'directory_reporter.cc',
-  'ip_address.cc',
   'internal_topic.cc',
   'kraft_plane.cc',
   'lifecycle.cc',

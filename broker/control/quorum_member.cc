@@ -312,8 +312,8 @@ std::unique_ptr<ControllerChannel> QuorumMember::open_channel(Duration request_t
   ControllerChannelOptions options;
   options.connection.client_id = fmt::format("broker-{}", setup_.config.node_id);
   options.connection.request_timeout = request_timeout;
-  options.serve = [this](ByteView request, const Principal&, ByteView client_address, Instant) {
-    return setup_.host.serve_forwarded(request, client_address);
+  options.serve = [this](ByteView request, const Principal& principal, ByteView client_address, Instant) {
+    return setup_.host.serve_forwarded(request, principal, client_address);
   };
   if (NodeObserver* const observer = setup_.observer) {
     options.on_forward_unanswered = [observer] { observer->forward_unanswered(); };

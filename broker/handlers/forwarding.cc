@@ -22,7 +22,7 @@ Disposition forward_to_controller(RequestContext& context, const BrokerConfig& c
   // Most clients wait for 30 s.
   const Duration patience = std::max<Duration>(std::chrono::seconds{30}, config.milliseconds("request.timeout.ms"));
   const Instant deadline = runtime::deadline_in(context.world, patience);
-  const auto answer = control.forward(context.frame, as_bytes(context.connection.peer_host), deadline);
+  const auto answer = control.forward(context.frame, context.principal, as_bytes(context.client_host), deadline);
   if (!answer || answer->size() < header_bytes(context)) {
     const protocol::ErrorCode why = answer ? protocol::ErrorCode::unknown_server_error : answer.error();
     // Who the controller is, or that there is none, is no matter of the client's.

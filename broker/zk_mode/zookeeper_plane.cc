@@ -132,8 +132,9 @@ ControllerResult<protocol::AlterPartitionResponse> ZooKeeperPlane::ask(const pro
   return member_.replication_channel().ask(with_epoch, deadline);
 }
 
-ControllerResult<ByteBuffer> ZooKeeperPlane::forward(ByteView request, ByteView client_address, Instant deadline) {
-  return member_.client_channel().forward(request, {}, client_address, deadline);
+ControllerResult<ByteBuffer> ZooKeeperPlane::forward(ByteView request, const Principal& principal, ByteView client_address,
+                                                     Instant deadline) {
+  return member_.client_channel().forward(request, principal, client_address, deadline);
 }
 
 #define SQUALL_DEFINE_DECIDE(name)                                                                                            \

@@ -53,7 +53,8 @@ class ZooKeeperPlane final : public ManagedControlPlane {
                                                                        Instant deadline) override;
 
   [[nodiscard]] bool forwards_requests() const override { return is_led_by_quorum(); }
-  [[nodiscard]] ControllerResult<ByteBuffer> forward(ByteView request, ByteView client_address, Instant deadline) override;
+  [[nodiscard]] ControllerResult<ByteBuffer> forward(ByteView request, const Principal& principal, ByteView client_address,
+                                                     Instant deadline) override;
   SQUALL_CONTROLLER_REQUESTS(SQUALL_OVERRIDE_DECIDE)
   [[nodiscard]] ImageRef decision_image() const override { return image(); }
   // `decide` has already waited.

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "raft/controller/acls.h"
 #include "raft/controller/brokers.h"
 #include "raft/controller/configs.h"
 #include "raft/controller/controller.h"
@@ -136,6 +137,16 @@ Decision<protocol::AllocateProducerIdsResponse> Controller::submit(const protoco
                                                                    Instant now) {
   begin_operation(now);
   return settled(decide_allocate_producer_ids(context(), request));
+}
+
+Decision<protocol::CreateAclsResponse> Controller::submit(const protocol::CreateAclsRequest& request, Instant now) {
+  begin_operation(now);
+  return settled(decide_create_acls(context(), request));
+}
+
+Decision<protocol::DeleteAclsResponse> Controller::submit(const protocol::DeleteAclsRequest& request, Instant now) {
+  begin_operation(now);
+  return settled(decide_delete_acls(*image_, request));
 }
 
 Decision<MigrationResponse> Controller::submit(const MigrationRequest& request, Instant now) {

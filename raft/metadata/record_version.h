@@ -36,6 +36,7 @@ struct MetadataVersion {
   [[nodiscard]] bool has_directories() const { return level >= 17; }
   [[nodiscard]] bool has_eligible_replicas() const { return level >= 23; }
   [[nodiscard]] bool has_cordoned_directories() const { return level >= 30; }
+  [[nodiscard]] bool has_cidr_acls() const { return level >= 32; }
   [[nodiscard]] bool has_controller_unregistration() const { return level >= 33; }
 };
 

@@ -8,8 +8,10 @@
 #include "protocol/messages/broker_heartbeat.h"
 #include "protocol/messages/broker_registration.h"
 #include "protocol/messages/controller_registration.h"
+#include "protocol/messages/create_acls.h"
 #include "protocol/messages/create_partitions.h"
 #include "protocol/messages/create_topics.h"
+#include "protocol/messages/delete_acls.h"
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/elect_leaders.h"
 #include "protocol/messages/incremental_alter_configs.h"
@@ -26,8 +28,10 @@
   X(BrokerHeartbeat)                  \
   X(BrokerRegistration)               \
   X(ControllerRegistration)           \
+  X(CreateAcls)                       \
   X(CreatePartitions)                 \
   X(CreateTopics)                     \
+  X(DeleteAcls)                       \
   X(DeleteTopics)                     \
   X(ElectLeaders)                     \
   X(IncrementalAlterConfigs)          \

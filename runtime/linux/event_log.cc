@@ -103,6 +103,7 @@ EventLevel level_of(EventName name) {
     case EventName::request_rejected:
     case EventName::authentication_failed:
     case EventName::jwks_refresh_failed:
+    case EventName::authorization_denied:
     case EventName::producer_fenced:
     case EventName::setting_ignored:
     case EventName::sequence_gap:

@@ -1,4 +1,4 @@
-#include "broker/control/ip_address.h"
+#include "base/ip_address.h"
 
 #include <gtest/gtest.h>
 

@@ -4,6 +4,7 @@
 // elsewhere: the client never hears of it.
 #include "protocol/messages/envelope.h"
 
+#include "base/ip_address.h"
 #include "broker/control/control_plane.h"
 #include "broker/handlers/controller/controller_handlers.h"
 #include "protocol/api.h"
@@ -62,11 +63,25 @@ ControllerResult<ByteBuffer> ForwardedRequests::serve(const ConnectionInfo& conn
 
 namespace {
 
+ControllerResult<ByteBuffer> serve_for_client(const RequestContext& context, const ForwardedRequests& forwarded,
+                                              protocol::EnvelopeRequest& request) {
+  auto principal = request.request_principal ? decode_principal(*request.request_principal) : std::nullopt;
+  if (!principal && context.apis.authorizer() == nullptr) principal.emplace();
+  if (!principal) return std::unexpected(ErrorCode::principal_deserialization_failure);
+  // Simulated clients have a name instead of an address.
+  const ByteView address = request.client_host_address;
+  const ConnectionInfo client{.id = context.connection.id,
+                              .peer_host = ip_address_text(address).value_or(std::string{as_text(address)}),
+                              .listener = context.connection.listener,
+                              .principal = std::move(*principal)};
+  return forwarded.serve(client, request.request_data);
+}
+
 Disposition handle_envelope(RequestContext& context, const ForwardedRequests& forwarded) {
   protocol::EnvelopeRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   context.slot.release();
-  auto served = forwarded.serve(context.connection, request.request_data);
+  auto served = serve_for_client(context, forwarded, request);
   protocol::EnvelopeResponse response;
   response.error_code = wire(served ? ErrorCode::none : served.error());
   response.response_data = std::nullopt;

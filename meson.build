@@ -56,6 +56,8 @@ sqlite = dependency('sqlite3')
 nlohmann_json = dependency('nlohmann_json')
 re2 = dependency('re2')
 cpp_httplib = dependency('cpp-httplib')
+openssl = dependency('openssl', version: '>=3.0')
+libcrypto = dependency('libcrypto', version: '>=3.0')
 threads = dependency('threads')
 python = import('python').find_installation('/usr/bin/python3')
 

@@ -95,6 +95,11 @@ std::expected<void, StartError> BrokerNode::start() {
 std::expected<void, StartError> BrokerNode::start_subsystems() {
   // Probes need the endpoint during a long recovery. An error is reported later, after those of the directories.
   (void)monitor_.open_endpoint();
+  if (auto loaded = tls_.load(); !loaded) return cannot_start(ExitCode::bad_usage, loaded.error());
+  tls_.watch(status_, [this]() -> std::optional<ConfigValues> {
+    if (!control_->has_image()) return std::nullopt;
+    return node_settings(*control_->image(), config_);
+  });
   if (auto found = control_->find_cluster(); !found) return found;
   if (auto opened = storage_.open(identity_.cluster_id); !opened) return opened;
   if (auto bound = bind_listeners(); !bound) return bound;
@@ -118,7 +123,8 @@ std::expected<void, StartError> BrokerNode::check_storage() {
 }
 
 std::expected<void, StartError> BrokerNode::bind_listeners() {
-  const ServerSetup setup{world_, config_, metrics_, status_, identity_.listeners, last_connection_};
+  ServerSetup setup{world_, config_, metrics_, status_, identity_.listeners, last_connection_};
+  setup.tls = &tls_;
   broker_server_ = std::make_unique<Server>(setup, ListenerKind::broker, broker_apis_);
   controller_server_ = std::make_unique<Server>(setup, ListenerKind::controller, controller_apis_);
   for (Server* server : {broker_server_.get(), controller_server_.get()}) {

@@ -20,6 +20,7 @@
 #include "broker/participant/marker_writer.h"
 #include "broker/participant/transaction_verifier.h"
 #include "broker/replication/replication_service.h"
+#include "broker/security/tls/node_tls.h"
 #include "broker/transactions/transaction_service.h"
 #include "runtime/mutex.h"
 
@@ -83,6 +84,7 @@ class BrokerNode final : private ControlPlaneHost {
 
   runtime::World& world_;
   BrokerConfig config_;
+  NodeTls tls_{world_, config_};
   NodeObserver* observer_;  // may be null
   BrokerMetrics metrics_;
   NodeStatus status_;

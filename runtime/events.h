@@ -78,6 +78,9 @@ namespace squall::runtime {
   X(jwks_refresh_failed, 121, "jwks-refresh-failed")            \
   X(authorization_denied, 130, "authorization-denied")          \
   X(acls_loaded, 131, "acls-loaded")                            \
+  X(tls_loaded, 70, "tls-loaded")                               \
+  X(tls_reload_failed, 71, "tls-reload-failed")                 \
+  X(tls_handshake_failed, 72, "tls-handshake-failed")           \
   X(log_moved, 80, "log-moved")                                 \
   X(log_move_failed, 81, "log-move-failed")                     \
   X(transaction_state_changed, 90, "transaction-state-changed") \

@@ -126,6 +126,8 @@ class Connection {
   // Wakes the fibers that wait on this connection; their calls, and all later ones, fail with `closed`.
   virtual void close() = 0;
   [[nodiscard]] virtual Endpoint peer() const = 0;
+  // Why TLS failed, after a call has; else empty. A TLS 1.3 client learns only at its first read that it was rejected.
+  [[nodiscard]] virtual std::string tls_failure() const { return {}; }
 };
 
 // When descriptors or stacks run short, listeners of a lower priority stop accepting first.

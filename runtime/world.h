@@ -34,6 +34,8 @@ struct ThreadLimits {
   std::uint32_t network = 3;  // num.network.threads: socket reads and writes, sendfile, TLS
   std::uint32_t io = 8;       // num.io.threads: jobs; also page-cache writes, for each directory
 };
+struct TlsSettings;  // tls.h
+class TlsCredentials;
 
 class World {
  public:
@@ -50,6 +52,8 @@ class World {
   // ---- random ----
   // The node's stream for the consumer `name`: equal names give equal streams. Ask once, keep the stream.
   [[nodiscard]] virtual Random fork_random(std::string_view name) = 0;
+  // For nonces, salts and keys: unpredictable in production, and from the seed in the simulator.
+  virtual void fill_secure_random(MutableBytes into) = 0;
 
   // ---- fibers ----
   // Runs `function` in a new fiber, some time after this call, in no promised order. `name` must be a literal.
@@ -86,6 +90,8 @@ class World {
   virtual Result<std::unique_ptr<Connection>> connect(const Endpoint& endpoint, Instant deadline) = 0;
   // Any status code is a response. The error says why there was none, and never contains headers or the body.
   virtual std::expected<HttpResponse, std::string> http(const HttpRequest& request);
+  // Parses the stores in `settings`. The error is one line without secrets. By default a world has no TLS.
+  virtual std::expected<std::shared_ptr<const TlsCredentials>, std::string> load_tls(const TlsSettings& settings);
 
   // ---- events and metrics ----
   virtual void emit(EventName name, EventFields fields) = 0;

@@ -54,6 +54,11 @@ void NodeWorld::sleep_until(Instant until) {
   } while (now() < until);
 }
 
+std::expected<std::shared_ptr<const runtime::TlsCredentials>, std::string> NodeWorld::load_tls(
+    const runtime::TlsSettings& settings) {
+  return World::load_tls(settings);
+}
+
 Random NodeWorld::fork_random(std::string_view name) { return random_.fork(name); }
 
 // ---- fibers ----

@@ -28,6 +28,7 @@ class NodeWorld final : public runtime::World {
   [[nodiscard]] WallTime wall_now() const override;
   void sleep_until(Instant until) override;
   [[nodiscard]] Random fork_random(std::string_view name) override;
+  void fill_secure_random(MutableBytes into) override { random_.fill(into); }
 
   // ---- fibers ----
   runtime::FiberId spawn(std::string_view name, runtime::FiberFunction function) override;
@@ -51,6 +52,8 @@ class NodeWorld final : public runtime::World {
   // ---- network ----
   runtime::Result<std::unique_ptr<runtime::Listener>> listen(const runtime::Endpoint& endpoint) override;
   runtime::Result<std::unique_ptr<runtime::Connection>> connect(const runtime::Endpoint& endpoint, Instant deadline) override;
+  std::expected<std::shared_ptr<const runtime::TlsCredentials>, std::string> load_tls(
+      const runtime::TlsSettings& settings) override;
 
   // ---- events, metrics, cpu ----
   void emit(runtime::EventName name, runtime::EventFields fields) override;

@@ -16,6 +16,7 @@
 #include "broker/config/placeholders.h"
 #include "broker/config/properties.h"
 #include "broker/config/quorum_addresses.h"
+#include "broker/config/security_keys.h"
 #include "broker/config/unsupported_keys.h"
 
 namespace squall::broker {
@@ -74,6 +75,8 @@ struct ConfigBuilder {
   ConfigValues providers{};  // config.providers and the keys below it
   std::vector<std::string> errors{};
   std::vector<std::string> invalid_keys{};
+  std::vector<std::string> security_errors{};  // errors only if a listener uses TLS or SASL
+  std::vector<std::string> invalid_security_keys{};
 
   std::string problem(std::string_view key, std::string_view message) const {
     const auto at = properties.find(key);
@@ -118,6 +121,10 @@ struct ConfigBuilder {
   }
 
   void reject(const std::string& key, std::string error) {
+    if (is_listener_security_key(key)) {
+      security_errors.push_back(std::move(error));
+      return invalid_security_keys.push_back(key);
+    }
     errors.push_back(std::move(error));
     invalid_keys.push_back(key);
   }
@@ -125,6 +132,7 @@ struct ConfigBuilder {
   // The later checks then see their defaults.
   void drop_invalid_keys() {
     for (const std::string& key : invalid_keys) properties.erase(key);
+    for (const std::string& key : invalid_security_keys) properties.erase(key);
   }
 
   void expand(const ConfigSource& source) {
@@ -248,6 +256,9 @@ struct ConfigBuilder {
                       .protocol_map_given = config.given().contains("listener.security.protocol.map"),
                       .controller_names = *config.text("controller.listener.names"),
                       .inter_broker = config.text("inter.broker.listener.name"),
+                      .inter_broker_protocol = config.given().contains("security.inter.broker.protocol")
+                                                   ? config.text("security.inter.broker.protocol")
+                                                   : std::nullopt,
                       .is_broker = config.is_broker,
                       .is_controller = config.is_controller,
                       .is_alone = config.is_alone()};
@@ -257,7 +268,28 @@ struct ConfigBuilder {
     config.controller_listeners = std::move(listeners->controller);
     config.inter_broker_listener = std::move(listeners->inter_broker);
     config.controller_listener_name = std::move(listeners->controller_name);
+    config.inter_broker_protocol = listeners->inter_broker_protocol;
+    config.controller_protocol = listeners->controller_protocol;
     return {};
+  }
+
+  // A node without TLS and SASL starts whatever their settings are, as it did when it ignored them.
+  void check_listener_security() {
+    const BrokerConfig& config = parsed.config;
+    const bool secured = config.any_protocol(runtime::uses_tls) || config.any_protocol(runtime::uses_sasl);
+    for (std::string& error : security_errors) (secured ? errors : parsed.advice).push_back(std::move(error));
+    if (!secured && config.text("authorizer.class.name")->empty()) return;
+    for (const auto& [name, value] : config.given()) {
+      if (name.starts_with("listener.name.") && name != lower_case(name)) {
+        parsed.warnings.push_back(problem(name, "ignored, as in Kafka: write the listener's name in lower case"));
+      }
+      const bool is_default =
+          value.empty() || value.ends_with(".DefaultKafkaPrincipalBuilder") || value.ends_with(".DefaultSslEngineFactory");
+      if (!is_default && (name.ends_with("principal.builder.class") || name.ends_with("ssl.engine.factory.class"))) {
+        errors.push_back(
+            problem(name, "Java plug-ins are not supported, so clients could get another identity; remove the setting"));
+      }
+    }
   }
 
   // An operator who relies on one would find his cluster open to everybody.
@@ -359,6 +391,7 @@ struct ConfigBuilder {
     check();
     for (const auto& [name, property] : properties) parsed.config.given_.emplace(name, property.value);
     if (invalid_keys.empty()) collect(resolve_node());
+    check_listener_security();
     collect(check_authorizer());
     if (invalid_keys.empty()) collect(check_times());
     collect(resolve_dirs());
@@ -376,6 +409,16 @@ std::optional<std::string> BrokerConfig::text(std::string_view key) const {
   SQUALL_ASSERT(row != nullptr, "the key is in the table");
   if (!row->default_value) return std::nullopt;
   return std::string{*row->default_value};
+}
+
+std::optional<std::string> BrokerConfig::listener_text(std::string_view listener, std::string_view key) const {
+  const auto at = given_.find(listener_prefix(listener).append(key));
+  return at == given_.end() ? text(key) : at->second;
+}
+
+bool BrokerConfig::any_protocol(bool (*uses)(runtime::SecurityProtocol)) const {
+  return uses(controller_protocol) || std::ranges::any_of(listeners, uses, &ListenerConfig::protocol) ||
+         std::ranges::any_of(controller_listeners, uses, &ListenerConfig::protocol);
 }
 
 std::optional<std::int64_t> BrokerConfig::optional_integer(std::string_view key) const {

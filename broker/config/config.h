@@ -18,6 +18,7 @@
 #include "base/time.h"
 #include "base/types.h"
 #include "runtime/io.h"
+#include "runtime/security_protocol.h"
 
 namespace squall::client {
 class Security;
@@ -36,6 +37,7 @@ struct ListenerConfig {
   std::uint16_t port = 0;
   std::string advertised_host;        // empty: the host clients reach it by
   std::uint16_t advertised_port = 0;  // 0: the port it listens on
+  runtime::SecurityProtocol protocol = runtime::SecurityProtocol::plaintext;
 };
 
 // Of a static quorum, as controller.quorum.voters names it.
@@ -51,12 +53,16 @@ class BrokerConfig {
   [[nodiscard]] const ConfigValues& given() const { return given_; }
   // The value as text: what was set, else the default, else nothing.
   [[nodiscard]] std::optional<std::string> text(std::string_view key) const;
+  // The value of `listener.name.LISTENER.KEY` if that is set, else `text(key)`.
+  [[nodiscard]] std::optional<std::string> listener_text(std::string_view listener, std::string_view key) const;
   [[nodiscard]] std::int64_t integer(std::string_view key) const;
   [[nodiscard]] std::optional<std::int64_t> optional_integer(std::string_view key) const;
   [[nodiscard]] bool boolean(std::string_view key) const;
   [[nodiscard]] Duration milliseconds(std::string_view key) const;
   // Whether it was told of no quorum, and is one by itself: such a node has both roles.
   [[nodiscard]] bool is_alone() const { return quorum_voters.empty() && bootstrap_servers.empty(); }
+  // Whether `uses` is true of the protocol of any listener that this node serves or connects to.
+  [[nodiscard]] bool any_protocol(bool (*uses)(runtime::SecurityProtocol)) const;
   // ZooKeeper mode: a broker without a quorum (docs/internals/zookeeper-mode.md).
   [[nodiscard]] bool uses_znodes() const { return !ensemble.empty(); }
 
@@ -69,7 +75,9 @@ class BrokerConfig {
   std::vector<ListenerConfig> controller_listeners;  // of the controller role; at least one unless `is_alone`
   std::string inter_broker_listener;                 // the name of one of `listeners`; empty without the broker role
   std::string controller_listener_name;              // by which brokers reach the controllers
-  std::vector<QuorumVoter> quorum_voters;            // by id; a static quorum
+  runtime::SecurityProtocol inter_broker_protocol = runtime::SecurityProtocol::plaintext;
+  runtime::SecurityProtocol controller_protocol = runtime::SecurityProtocol::plaintext;  // of `controller_listener_name`
+  std::vector<QuorumVoter> quorum_voters;                                                // by id; a static quorum
   std::vector<runtime::Endpoint> bootstrap_servers;  // of a quorum that keeps its voters in its log
   std::vector<runtime::Endpoint> ensemble;           // zookeeper.connect
   std::vector<std::string> log_dirs;                 // absolute, at least one, without doubles

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "broker/config/security_keys.h"
+
 namespace squall::broker {
 namespace {
 
@@ -47,8 +49,9 @@ constexpr ConfigKey broker_table[] = {
           "Addresses that clients connect to; unset: `listeners`, with this host's name in place of an empty host."),
     text("listener.security.protocol.map",
          "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
-         "The security protocol of each listener name. Only PLAINTEXT is supported."),
-    text("inter.broker.listener.name", none, "The advertised listener for traffic between brokers; unset: PLAINTEXT."),
+         "The security protocol of each listener name: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL."),
+    text("inter.broker.listener.name", none,
+         "The advertised listener for traffic between brokers; unset: `security.inter.broker.protocol`."),
     words("controller.listener.names", list, "CONTROLLER", "",
           "The controller role's listeners. Brokers use the first to reach the controllers."),
     // ---- ZooKeeper mode ----
@@ -451,7 +454,15 @@ std::vector<ConfigKey> collect_dynamic_keys() {
 
 }  // namespace
 
-std::span<const ConfigKey> broker_config_keys() { return broker_table; }
+std::span<const ConfigKey> broker_config_keys() {
+  static const std::vector<ConfigKey> keys = [] {
+    std::vector<ConfigKey> all{std::begin(broker_table), std::end(broker_table)};
+    for (const auto table : {tls_config_keys()}) all.insert(all.end(), table.begin(), table.end());
+    return all;
+  }();
+  return keys;
+}
+
 std::span<const TopicConfigKey> topic_config_keys() { return topic_table; }
 std::span<const TopicConfigKey> group_config_keys() { return group_table; }
 
@@ -477,8 +488,9 @@ bool is_unsupported_topic_key(std::string_view name) {
 }
 
 const ConfigKey* find_broker_config_key(std::string_view name) {
-  const auto* found = std::ranges::find(broker_table, name, &ConfigKey::name);
-  return found == std::end(broker_table) ? nullptr : found;
+  const std::span<const ConfigKey> keys = broker_config_keys();
+  const auto found = std::ranges::find(keys, key_after_listener_prefix(name).value_or(name), &ConfigKey::name);
+  return found == keys.end() ? nullptr : &*found;
 }
 
 const TopicConfigKey* find_topic_config_key(std::string_view name) {

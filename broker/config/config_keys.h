@@ -25,6 +25,7 @@ enum class ConfigType : std::uint8_t {
   int64 = 5,
   decimal = 6,
   list = 7,
+  password = 9,  // its value is never shown
 };
 
 [[nodiscard]] std::string_view to_string(ConfigType type);
@@ -63,6 +64,7 @@ struct TopicConfigKey {
 [[nodiscard]] const TopicConfigKey* find_group_config_key(std::string_view name);
 // A topic key of a feature that Squall lacks. CreateTopics responses list it only if it is set.
 [[nodiscard]] bool is_unsupported_topic_key(std::string_view name);
+// A per-listener key, `listener.name.NAME.KEY`, has the row of KEY.
 [[nodiscard]] const ConfigKey* find_broker_config_key(std::string_view name);
 [[nodiscard]] const TopicConfigKey* find_topic_config_key(std::string_view name);
 

@@ -50,9 +50,8 @@ std::string unsupported_key_sections() {
     fmt::format_to(out, "| `{}` | {} | {} |\n", key.name, key.accepted_value, key.consequence);
   }
   page +=
-      "\n## Ignored keys\n\nEach of these keys gives a warning, as does any key that starts with `listener.name.`. Its value "
-      "is "
-      "not checked.\n\n| Reason | Keys |\n| --- | --- |\n";
+      "\n## Ignored keys\n\nEach of these keys gives a warning, as does a `listener.name.` key other than those of TLS and "
+      "SASL. Its value is not checked.\n\n| Reason | Keys |\n| --- | --- |\n";
   for (const IgnoredKeys& keys : ignored_broker_keys()) {
     fmt::format_to(out, "| {} |", keys.reason);
     for (const std::string_view name : keys.names) fmt::format_to(out, " `{}`", name);

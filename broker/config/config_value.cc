@@ -103,7 +103,8 @@ std::optional<std::string> check_words(const ConfigKey& key, std::string_view te
     return fmt::format("must list entries such as 10.0.0.1:100, not '{}'", quote(text));
   }
   if (key.choices.empty()) return std::nullopt;
-  if (key.name == "group.consumer.migration.policy" && is_choice(key.choices, lower_case(text))) return std::nullopt;
+  const bool ignores_case = key.name == "group.consumer.migration.policy" || key.name == "ssl.client.auth";
+  if (ignores_case && is_choice(key.choices, lower_case(text))) return std::nullopt;
   if (key.type == ConfigType::string) {
     if (is_choice(key.choices, text)) return std::nullopt;
     return fmt::format("must be one of {}, not '{}'", key.choices, quote(text));
@@ -127,6 +128,7 @@ std::string_view to_string(ConfigType type) {
     case ConfigType::int64: return "long";
     case ConfigType::decimal: return "double";
     case ConfigType::list: return "list";
+    case ConfigType::password: return "password";
   }
   return "unknown";
 }
@@ -172,6 +174,7 @@ std::optional<std::string> check_value(const ConfigKey& key, std::string_view te
       return fmt::format("must be a number {}, not '{}'", range_text(key), quote(text));
     case ConfigType::string:
     case ConfigType::list: return check_words(key, trim(text));
+    case ConfigType::password: break;
   }
   return std::nullopt;
 }

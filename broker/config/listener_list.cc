@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/quote.h"
 #include "broker/config/config_keys.h"
 
 namespace squall::broker {
@@ -65,20 +66,44 @@ struct ListenerParser {
 
   bool is_controllers(const ListenerConfig& listener) const { return contains(controllers, listener.name); }
 
+  // PLAINTEXT for a name that `check_protocol` has not accepted.
+  runtime::SecurityProtocol protocol(const std::string& name) const {
+    const auto at = protocol_of.find(name);
+    return runtime::security_protocol_named(at == protocol_of.end() ? "" : at->second)
+        .value_or(runtime::SecurityProtocol::plaintext);
+  }
+
   Done check_protocol(std::string_view key, const std::string& name) const {
     const auto at = protocol_of.find(name);
-    if (at != protocol_of.end() && at->second == "PLAINTEXT") return {};
     if (at == protocol_of.end()) {
       return wrong(
           key,
-          fmt::format("listener '{0}' has no security protocol; add {0}:PLAINTEXT to listener.security.protocol.map", name));
+          fmt::format("listener '{0}' has no security protocol; add {0}:PLAINTEXT or {0}:SSL to listener.security.protocol.map",
+                      name));
     }
-    const std::string feature = at->second == "SSL"              ? "TLS"
-                                : at->second == "SASL_PLAINTEXT" ? "SASL"
-                                : at->second == "SASL_SSL"       ? "SASL over TLS"
-                                                                 : "security protocol " + at->second;
-    return wrong(key,
-                 fmt::format("listener '{}': {} is not supported; only PLAINTEXT (unencrypted) is available", name, feature));
+    // Another spelling fails here, so that `parse_listeners` converts all names to upper case.
+    if (to_string(protocol(name)) != at->second) {
+      return wrong(
+          "listener.security.protocol.map",
+          fmt::format("'{}' of listener '{}' must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", quote(at->second), name));
+    }
+    if (uses_sasl(protocol(name))) return wrong(key, fmt::format("listener '{}': SASL is not supported", name));
+    return {};
+  }
+
+  // As in Kafka, a node with a secured listener does not assume that the controllers are reached in plaintext.
+  Done check_controller_default() const {
+    const auto is_secured = [](const ListenerConfig& one) { return one.protocol != runtime::SecurityProtocol::plaintext; };
+    if (text.protocol_map_given || std::ranges::none_of(listeners, is_secured)) return {};
+    for (const std::string& name : controllers) {
+      const bool is_used = !text.is_alone || std::ranges::count(listeners, name, &ListenerConfig::name) > 0;
+      if (!is_used || runtime::security_protocol_named(name)) continue;
+      return wrong(
+          "listener.security.protocol.map",
+          fmt::format("must be set when a listener uses TLS or SASL, to give the protocol of the controller listener '{}'",
+                      name));
+    }
+    return {};
   }
 
   Done read_names() {
@@ -106,7 +131,8 @@ struct ListenerParser {
       });
       if (twice) return wrong("listeners", fmt::format("'{}' repeats a name or an address; give each listener its own", part));
       advertised.push_back(address->name);
-      listeners.push_back({std::move(address->name), std::move(address->host), address->port, {}, 0});
+      const runtime::SecurityProtocol security = protocol(address->name);
+      listeners.push_back({std::move(address->name), std::move(address->host), address->port, {}, 0, security});
     }
     return {};
   }
@@ -166,8 +192,29 @@ struct ListenerParser {
     return {};
   }
 
+  std::expected<std::string, ListenerProblem> inter_broker_name() const {
+    const std::string_view key = "security.inter.broker.protocol";
+    if (text.inter_broker_protocol.value_or("").empty()) return text.inter_broker.value_or("PLAINTEXT");
+    const auto wanted = runtime::security_protocol_named(text.inter_broker_protocol.value_or(""));
+    if (!wanted) return wrong(key, "must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
+    // Kafka rejects both keys together. Release a6a95d1 accepted that for PLAINTEXT.
+    if (text.inter_broker && (*wanted != runtime::SecurityProtocol::plaintext || protocol(*text.inter_broker) != *wanted)) {
+      return wrong(key, "cannot be set together with inter.broker.listener.name; remove one of them");
+    }
+    const std::string name = text.inter_broker.value_or(std::string{to_string(*wanted)});
+    if (text.is_broker && *wanted != runtime::SecurityProtocol::plaintext && !contains(advertised, name)) {
+      return wrong(key, fmt::format("needs an advertised listener named {}; add one, or use inter.broker.listener.name", name));
+    }
+    if (text.is_broker && protocol(name) != *wanted) {
+      return wrong(key, fmt::format("is {0}, but listener.security.protocol.map gives listener {0} another protocol", name));
+    }
+    return name;
+  }
+
   std::expected<std::string, ListenerProblem> inter_broker() const {
-    const std::string name = text.inter_broker.value_or("PLAINTEXT");
+    auto chosen = inter_broker_name();
+    if (!chosen) return chosen;
+    const std::string& name = *chosen;
     if (!text.is_broker) return std::string{};
     if (contains(controllers, name)) {
       return wrong("inter.broker.listener.name", fmt::format("'{}' is a controller listener; use a broker listener", name));
@@ -187,6 +234,7 @@ struct ListenerParser {
   std::expected<NodeListeners, ListenerProblem> parse() {
     if (auto done = read_names(); !done) return std::unexpected(done.error());
     if (auto done = read_listeners(); !done) return std::unexpected(done.error());
+    if (auto done = check_controller_default(); !done) return std::unexpected(done.error());
     if (auto done = read_advertised(); !done) return std::unexpected(done.error());
     if (auto done = check_roles(); !done) return std::unexpected(done.error());
     auto name = inter_broker();
@@ -194,6 +242,8 @@ struct ListenerParser {
     NodeListeners result;
     result.inter_broker = std::move(*name);
     if (!controllers.empty()) result.controller_name = controllers.front();
+    result.inter_broker_protocol = protocol(result.inter_broker);
+    if (!text.is_alone) result.controller_protocol = protocol(result.controller_name);
     for (ListenerConfig& listener : listeners) {
       (is_controllers(listener) ? result.controller : result.broker).push_back(std::move(listener));
     }

@@ -18,6 +18,7 @@ struct ListenerText {
   bool protocol_map_given = false;  // else controller names that are not in it are PLAINTEXT
   std::string controller_names;
   std::optional<std::string> inter_broker;
+  std::optional<std::string> inter_broker_protocol{};  // security.inter.broker.protocol, if it is set
   bool is_broker = true;
   bool is_controller = true;
   bool is_alone = true;  // a quorum of its own, which nobody else needs to reach
@@ -33,10 +34,12 @@ struct NodeListeners {
   std::vector<ListenerConfig> controller;
   std::string inter_broker;     // empty without the broker role
   std::string controller_name;  // the first of the controller names
+  runtime::SecurityProtocol inter_broker_protocol = runtime::SecurityProtocol::plaintext;
+  runtime::SecurityProtocol controller_protocol = runtime::SecurityProtocol::plaintext;
 };
 
-// The listeners of each role: the controller's are those of `listeners` whose names are controller names. Each must be
-// PLAINTEXT by the protocol map; names and addresses are unique; every advertised name is one of `listeners`; a broker
+// The listeners of each role: the controller's are those of `listeners` whose names are controller names. Each has a
+// protocol in the protocol map; names and addresses are unique; every advertised name is one of `listeners`; a broker
 // advertises what brokers use among themselves; no role has listeners that this node does not have the role for.
 // Names match without regard to case, as in Kafka.
 [[nodiscard]] std::expected<NodeListeners, ListenerProblem> parse_listeners(const ListenerText& text);

@@ -11,6 +11,7 @@ broker_sources += files(
   'placeholders.cc',
   'properties.cc',
   'quorum_addresses.cc',
+  'security_keys.cc',
   'stored_settings.cc',
   'throttled_replicas.cc',
   'topic_config.cc',

@@ -38,11 +38,13 @@ std::optional<std::string> unsafe_stored_listeners(const ConfigValues& stored, c
   for (const std::string& entry : parse_list(lower_case(map->second))) {
     const std::string_view name = trim(std::string_view{entry}.substr(0, entry.find(':')));
     const std::string_view protocol = trim(std::string_view{entry}.substr(entry.find(':') + 1));
-    const auto is_named = [&](const ListenerConfig& listener) { return lower_case(listener.name) == name; };
-    if (protocol == "plaintext" || std::ranges::none_of(config.listeners, is_named)) continue;
+    const auto differs = [&](const ListenerConfig& listener) {
+      return lower_case(listener.name) == name && runtime::security_protocol_named(protocol) != listener.protocol;
+    };
+    if (protocol == "plaintext" || std::ranges::none_of(config.listeners, differs)) continue;
     return fmt::format(
-        "listener.security.protocol.map: the cluster's metadata stores '{}', but TLS and SASL are not supported; delete the "
-        "dynamic setting with kafka-configs to serve that listener unencrypted",
+        "listener.security.protocol.map: the cluster's metadata stores '{}', and dynamic listeners are not supported; "
+        "put the same value in server.properties, or delete the dynamic setting with kafka-configs",
         quote(entry));
   }
   return std::nullopt;

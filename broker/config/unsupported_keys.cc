@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "broker/config/security_keys.h"
+
 namespace squall::broker {
 namespace {
 
@@ -11,7 +13,7 @@ namespace {
 constexpr std::string_view security_key_names[] = {
     "allow.everyone.if.no.acl.found", "connection.failed.authentication.delay.ms", "connections.max.reauth.ms",
     "delegation.token.expiry.check.interval.ms", "delegation.token.expiry.time.ms", "delegation.token.max.lifetime.ms",
-    "delegation.token.secret.key", "principal.builder.class", "sasl.client.callback.handler.class", "sasl.enabled.mechanisms",
+    "delegation.token.secret.key", "sasl.client.callback.handler.class", "sasl.enabled.mechanisms",
     "sasl.jaas.config", "sasl.kerberos.kinit.cmd", "sasl.kerberos.min.time.before.relogin",
     "sasl.kerberos.principal.to.local.rules", "sasl.kerberos.service.name", "sasl.kerberos.ticket.renew.jitter",
     "sasl.kerberos.ticket.renew.window.factor", "sasl.login.callback.handler.class", "sasl.login.class",
@@ -30,13 +32,11 @@ constexpr std::string_view security_key_names[] = {
     "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "sasl.oauthbearer.jwks.endpoint.url",
     "sasl.oauthbearer.jwt.retriever.class", "sasl.oauthbearer.jwt.validator.class", "sasl.oauthbearer.scope",
     "sasl.oauthbearer.scope.claim.name", "sasl.oauthbearer.sub.claim.name", "sasl.oauthbearer.token.endpoint.url",
-    "sasl.server.callback.handler.class", "sasl.server.max.receive.size", "security.providers", "ssl.allow.dn.changes",
-    "ssl.allow.san.changes", "ssl.cipher.suites", "ssl.client.auth", "ssl.enabled.protocols",
-    "ssl.endpoint.identification.algorithm", "ssl.engine.factory.class", "ssl.key.password", "ssl.keymanager.algorithm",
-    "ssl.keystore.certificate.chain", "ssl.keystore.key", "ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.type",
-    "ssl.principal.mapping.rules", "ssl.protocol", "ssl.provider", "ssl.secure.random.implementation",
-    "ssl.trustmanager.algorithm", "ssl.truststore.certificates", "ssl.truststore.location", "ssl.truststore.password",
-    "ssl.truststore.type", "super.users",
+    "sasl.server.callback.handler.class", "sasl.server.max.receive.size", "super.users",
+};
+constexpr std::string_view java_security_key_names[] = {
+    "security.providers", "ssl.keymanager.algorithm", "ssl.provider", "ssl.secure.random.implementation",
+    "ssl.trustmanager.algorithm",
 };
 constexpr std::string_view two_phase_commit_key_names[] = {
     "transaction.two.phase.commit.enable",
@@ -127,12 +127,13 @@ constexpr std::string_view removed_key_names[] = {
 };
 // clang-format on
 
-constexpr std::string_view no_security = "TLS, SASL and ACLs are not supported";
+constexpr std::string_view no_security = "SASL and ACLs are not supported";
 constexpr std::string_view no_tiered_storage = "tiered storage is not supported";
 constexpr std::string_view removed_in_kafka_4 = "Kafka 4 no longer has this key";
 
 constexpr IgnoredKeys ignored_key_table[] = {
     {no_security, security_key_names},
+    {"it selects a Java security provider or algorithm, and Squall uses OpenSSL", java_security_key_names},
     {"two-phase commit is not supported", two_phase_commit_key_names},
     {"share groups are not supported", share_groups_key_names},
     {"the streams group protocol is not supported", streams_groups_key_names},
@@ -148,10 +149,10 @@ constexpr IgnoredKeys ignored_key_table[] = {
 };
 
 constexpr auto ignored_key_prefixes = std::to_array<std::pair<std::string_view, std::string_view>>({
-    {"listener.name.", "per-listener settings are not supported"},
+    {"listener.name.", "only TLS and SASL settings can be per-listener settings"},
     {"rlmm.config.", no_tiered_storage},
     {"rsm.config.", no_tiered_storage},
-    {"zookeeper.ssl.", no_security},
+    {"zookeeper.ssl.", "TLS to ZooKeeper is not supported"},
     {"password.encoder.", removed_in_kafka_4},
 });
 
@@ -160,10 +161,8 @@ constexpr RejectedKey rejected_key_table[] = {
     {"create.topic.policy.class.name", "", "Java plug-ins are not supported, so any client could create any topic"},
     {"remote.log.storage.system.enable", "false",
      "tiered storage is not supported, so records in remote storage would be unreadable and no more would be copied there"},
-    {"security.inter.broker.protocol", "PLAINTEXT",
-     "TLS and SASL are not supported, so replication would be unencrypted and unauthenticated"},
     {"zookeeper.set.acl", "false", "ZooKeeper ACLs are not supported, so any ZooKeeper client could change the metadata"},
-    {"zookeeper.ssl.client.enable", "false", "TLS is not supported, so the connection to ZooKeeper would be unencrypted"},
+    {"zookeeper.ssl.client.enable", "false", "TLS to ZooKeeper is not supported, so the connection would be unencrypted"},
 };
 
 }  // namespace
@@ -172,9 +171,10 @@ std::span<const IgnoredKeys> ignored_broker_keys() { return ignored_key_table; }
 std::span<const RejectedKey> rejected_broker_keys() { return rejected_key_table; }
 
 std::optional<std::string_view> reason_to_ignore(std::string_view name) {
-  if (find_rejected_key(name) != nullptr) return std::nullopt;
+  if (find_rejected_key(name) != nullptr || find_broker_config_key(name) != nullptr) return std::nullopt;
+  const std::string_view key = key_after_listener_prefix(name).value_or(name);
   for (const IgnoredKeys& keys : ignored_key_table) {
-    if (std::ranges::find(keys.names, name) != keys.names.end()) return keys.reason;
+    if (std::ranges::find(keys.names, key) != keys.names.end()) return keys.reason;
   }
   for (const auto& [prefix, reason] : ignored_key_prefixes) {
     if (name.starts_with(prefix)) return reason;

@@ -26,6 +26,7 @@ void tell_listeners(const NodeIdentity& identity, protocol::ControllerRegistrati
     told.name = listener.config.name;
     told.host = listener.advertised_host;
     told.port = listener.advertised_port;
+    told.security_protocol = wire_id(listener.config.protocol);
   }
 }
 

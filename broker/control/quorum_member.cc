@@ -186,7 +186,8 @@ LifecycleOptions lifecycle_options(const ControlPlaneSetup& state) {
   }
   for (const ListenerState& listener : state.identity.listeners) {
     if (listener.kind != ListenerKind::broker) continue;
-    options.listeners.push_back({listener.config.name, listener.advertised_host, listener.advertised_port});
+    options.listeners.push_back(
+        {listener.config.name, listener.advertised_host, listener.advertised_port, wire_id(listener.config.protocol)});
   }
   options.heartbeat_interval = config.milliseconds("broker.heartbeat.interval.ms");
   options.session_timeout = config.milliseconds("broker.session.timeout.ms");

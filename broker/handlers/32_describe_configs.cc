@@ -28,6 +28,11 @@ bool is_wanted(const Resource& resource, std::string_view name) {
 void fill(Entry& entry, const ConfigKey& key, std::optional<std::string> value, ConfigOrigin origin, bool document) {
   entry.name = key.name;
   entry.value = std::move(value);
+  if (key.type == ConfigType::password) {
+    entry.is_sensitive = true;
+    entry.value = std::nullopt;
+    for (auto& synonym : entry.synonyms) synonym.value = std::nullopt;
+  }
   entry.config_source = static_cast<std::int8_t>(origin);
   entry.config_type = static_cast<std::int8_t>(key.type);
   entry.documentation = std::nullopt;

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "broker/network/connection_server.h"
+#include "broker/security/tls/node_tls.h"
 #include "runtime/cost.h"
 #include "runtime/deadline.h"
 #include "runtime/events.h"
@@ -132,7 +133,21 @@ Server::Counted::~Counted() {
   server.setup_.metrics.connections->set(static_cast<std::int64_t>(server.admitted_));
 }
 
+std::optional<Principal> Server::secure(std::unique_ptr<runtime::Connection>& connection, const ListenerState& listener) {
+  if (!uses_tls(listener.config.protocol)) return Principal{};
+  if (gate_.closed()) return std::nullopt;
+  struct Handshake {
+    Server& server;
+    decltype(handshakes_)::iterator place;
+    ~Handshake() { server.handshakes_.erase(place); }
+  };
+  const Handshake handshake{*this, handshakes_.insert(handshakes_.end(), &connection)};
+  return setup_.tls->accept(listener.config.name, connection);
+}
+
 void Server::serve(std::unique_ptr<runtime::Connection> connection, const ListenerState& listener, std::int64_t id) {
+  std::optional<Principal> principal = secure(connection, listener);
+  if (!principal) return connection->close();
   if (const auto hold = setup_.rates != nullptr ? setup_.rates->reject_after(connection->peer().host) : std::nullopt) {
     setup_.metrics.rejected->add();
     setup_.world.emit(runtime::EventName::request_rejected, {{"reason", "connection-rate"}, {"peer", connection->peer().host}});
@@ -144,7 +159,7 @@ void Server::serve(std::unique_ptr<runtime::Connection> connection, const Listen
     std::list<ConnectionServer*>::iterator place;
     ~Entry() { server.connections_.erase(place); }
   };
-  ConnectionServer served{setup_, *this, apis_, *connection, listener, id};
+  ConnectionServer served{setup_, *this, apis_, *connection, listener, id, std::move(*principal)};
   const Entry entry{*this, connections_.insert(connections_.end(), &served)};
   if (gate_.closed()) served.stop_when_idle();
   setup_.world.emit(runtime::EventName::connection_opened, {{"connection", id}, {"peer", connection->peer().host}});
@@ -157,6 +172,7 @@ void Server::begin_stop() {
   if (gate_.closed()) return;
   for (const Socket& socket : sockets_) socket.socket->close();
   gate_.close();
+  for (const auto* connection : handshakes_) (*connection)->close();
   for (ConnectionServer* connection : connections_) connection->stop_when_idle();
 }
 

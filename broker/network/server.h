@@ -11,6 +11,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,7 @@
 #include "broker/network/buffer_pool.h"
 #include "broker/network/request_memory.h"
 #include "broker/node/node_status.h"
+#include "broker/node/principal.h"
 #include "runtime/gate.h"
 #include "runtime/io.h"
 #include "runtime/semaphore.h"
@@ -28,6 +30,7 @@ namespace squall::broker {
 
 class ConnectionServer;
 class GateFactory;
+class NodeTls;
 
 // What the servers of both roles use. All of it outlives them.
 struct ServerSetup {
@@ -38,6 +41,7 @@ struct ServerSetup {
   std::vector<ListenerState>& listeners;  // `bind` adds to them
   std::int64_t& last_connection;          // connection ids are unique across both roles
   GateFactory* gates = nullptr;           // null if no listener uses SASL
+  NodeTls* tls = nullptr;                 // needed if a listener uses TLS
   ConnectionRates* rates = nullptr;
 };
 
@@ -86,6 +90,9 @@ class Server {
   void accept_from(const Socket& socket);
   void pause_for(Duration time);
   void admit(std::unique_ptr<runtime::Connection> connection, const ListenerState& listener);
+  // May wait. Returns nothing if the TLS handshake fails.
+  [[nodiscard]] std::optional<Principal> secure(std::unique_ptr<runtime::Connection>& connection,
+                                                const ListenerState& listener);
   void serve(std::unique_ptr<runtime::Connection> connection, const ListenerState& listener, std::int64_t id);
 
   // What a fiber of the server holds while it lives; the gate is left before the broker goes.
@@ -113,6 +120,7 @@ class Server {
   BufferPool buffers_;
   std::vector<Socket> sockets_;
   std::list<ConnectionServer*> connections_;
+  std::list<const std::unique_ptr<runtime::Connection>*> handshakes_;
   std::size_t admitted_ = 0;
   runtime::Gate gate_;
 };

@@ -26,6 +26,7 @@ class DryRunWorld final : public runtime::World {
   [[nodiscard]] WallTime wall_now() const override { return real_.wall_now(); }
   void sleep_until(Instant until) override { real_.sleep_until(until); }
   [[nodiscard]] Random fork_random(std::string_view name) override { return real_.fork_random(name); }
+  void fill_secure_random(MutableBytes into) override { real_.fill_secure_random(into); }
 
   runtime::FiberId spawn(std::string_view name, runtime::FiberFunction function) override;
   [[nodiscard]] runtime::FiberId current_fiber() const override { return real_.current_fiber(); }

@@ -17,8 +17,10 @@ constexpr Duration between_images = std::chrono::milliseconds{500};  // when the
 constexpr Duration image_repeat_interval = std::chrono::seconds{1};
 
 MigrationSettings migration_settings(const BrokerConfig& config) {
+  const auto migration_protocol = runtime::security_protocol_named(*config.text("security.inter.broker.protocol"))
+                                      .value_or(runtime::SecurityProtocol::plaintext);
   return {.node_id = config.node_id,
-          .listener = config.text("inter.broker.listener.name").value_or("PLAINTEXT"),
+          .listener = config.text("inter.broker.listener.name").value_or(std::string{to_string(migration_protocol)}),
           .in_flight_max = static_cast<std::size_t>(config.integer("zookeeper.max.in.flight.requests"))};
 }
 

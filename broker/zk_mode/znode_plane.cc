@@ -123,7 +123,8 @@ void ZnodePlane::start() {
   zookeeper::BrokerRegistration registration{.endpoints = {}, .rack = setup_.config.rack};
   if (accepts_kraft_controller_) registration.incarnation = setup_.identity.incarnation;
   for (const ListenerState& listener : setup_.identity.listeners) {
-    registration.endpoints.push_back({listener.config.name, listener.advertised_host, listener.advertised_port, 0});
+    registration.endpoints.push_back(
+        {listener.config.name, listener.advertised_host, listener.advertised_port, wire_id(listener.config.protocol)});
   }
   driver_.start();
   session_.register_broker(setup_.config.node_id, std::move(registration));

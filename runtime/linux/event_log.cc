@@ -100,6 +100,8 @@ EventLevel level_of(EventName name) {
     case EventName::log_uncleanable:
     case EventName::log_damaged:
     case EventName::log_move_failed:
+    case EventName::tls_reload_failed:
+    case EventName::tls_handshake_failed:
     case EventName::request_rejected:
     case EventName::authentication_failed:
     case EventName::jwks_refresh_failed:

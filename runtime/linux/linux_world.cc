@@ -98,6 +98,20 @@ void LinuxWorld::sleep_until(Instant until) {
   while (now() < until) (void)park_until(until);
 }
 
+void LinuxWorld::fill_secure_random(MutableBytes into) {
+  while (!into.empty()) {
+    const ssize_t count = getrandom(into.data(), into.size(), 0);
+    if (count < 0 && errno == EINTR) continue;
+    if (count <= 0)
+      fatal(ExitCode::internal_error, "cannot read random bytes from the kernel; check that getrandom is permitted");
+    into = into.subspan(static_cast<std::size_t>(count));
+  }
+}
+
+std::expected<std::shared_ptr<const TlsCredentials>, std::string> LinuxWorld::load_tls(const TlsSettings& settings) {
+  return World::load_tls(settings);
+}
+
 FiberId LinuxWorld::spawn(std::string_view name, FiberFunction function) {
   return core_.scheduler.spawn(name, std::move(function));
 }

@@ -46,6 +46,7 @@ class LinuxWorld : public World {
   [[nodiscard]] WallTime wall_now() const override { return Clock::wall_now(); }
   void sleep_until(Instant until) override;
   [[nodiscard]] Random fork_random(std::string_view name) override { return random_.fork(name); }
+  void fill_secure_random(MutableBytes into) override;
   FiberId spawn(std::string_view name, FiberFunction function) override;
   [[nodiscard]] FiberId current_fiber() const override { return core_.scheduler.current(); }
   void yield() override { core_.scheduler.yield(); }
@@ -66,6 +67,7 @@ class LinuxWorld : public World {
   Result<std::unique_ptr<Connection>> connect(const Endpoint& endpoint, Instant deadline) override;
   // Like `connect`, from the given local IP address. If that is empty, the kernel chooses.
   Result<std::unique_ptr<Connection>> connect_from(const std::string& source_host, const Endpoint& endpoint, Instant deadline);
+  std::expected<std::shared_ptr<const TlsCredentials>, std::string> load_tls(const TlsSettings& settings) override;
 
   void emit(EventName name, EventFields fields) override;
   Metrics& metrics() override { return core_.metrics; }

@@ -74,7 +74,8 @@ TEST(Generator, SamplesEveryNumericSetting) {
   std::vector<std::string_view> names;
   std::set<std::string_view> topic_defaults;
   const auto add = [&](const broker::ConfigKey& key) {
-    const bool numeric = key.type != broker::ConfigType::string && key.type != broker::ConfigType::list;
+    const bool numeric = key.type != broker::ConfigType::string && key.type != broker::ConfigType::list &&
+                         key.type != broker::ConfigType::password && !key.name.contains("ssl.");
     if (numeric && !key.doc.contains("no effect") && !topic_defaults.contains(key.name)) names.push_back(key.name);
   };
   for (const broker::TopicConfigKey& row : broker::topic_config_keys()) {

@@ -40,6 +40,7 @@ class TestWorld final : public World {
     while (now_ < until) (void)park_until(until);
   }
   [[nodiscard]] Random fork_random(std::string_view name) override { return Random{1}.fork(name); }
+  void fill_secure_random(MutableBytes into) override { Random{1}.fill(into); }
   FiberId spawn(std::string_view name, FiberFunction function) override { return scheduler_.spawn(name, std::move(function)); }
   [[nodiscard]] FiberId current_fiber() const override { return scheduler_.current(); }
   void yield() override { scheduler_.yield(); }

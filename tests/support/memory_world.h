@@ -50,6 +50,7 @@ class MemoryWorld final : public runtime::World {
   }
   void sleep_until(Instant until) override;
   [[nodiscard]] Random fork_random(std::string_view name) override { return random_.fork(name); }
+  void fill_secure_random(MutableBytes into) override { random_.fill(into); }
   runtime::FiberId spawn(std::string_view name, runtime::FiberFunction function) override;
   [[nodiscard]] runtime::FiberId current_fiber() const override { return scheduler_.current(); }
   void yield() override { scheduler_.yield(); }

@@ -33,6 +33,7 @@ class ClientWorld final : public runtime::World {
   [[nodiscard]] WallTime wall_now() const override { return host_.wall_now(); }
   void sleep_until(Instant until) override;
   [[nodiscard]] Random fork_random(std::string_view name) override { return random_.fork(name); }
+  void fill_secure_random(MutableBytes into) override { host_.fill_secure_random(into); }
   runtime::FiberId spawn(std::string_view name, runtime::FiberFunction function) override;
   [[nodiscard]] runtime::FiberId current_fiber() const override { return host_.current_fiber(); }
   void yield() override;
@@ -54,6 +55,10 @@ class ClientWorld final : public runtime::World {
   runtime::Result<runtime::DiskSpace> space(const std::string& /*path*/) override { return denied; }
   runtime::Result<std::unique_ptr<runtime::Listener>> listen(const runtime::Endpoint& /*endpoint*/) override { return denied; }
   runtime::Result<std::unique_ptr<runtime::Connection>> connect(const runtime::Endpoint& endpoint, Instant deadline) override;
+  std::expected<std::shared_ptr<const runtime::TlsCredentials>, std::string> load_tls(
+      const runtime::TlsSettings& settings) override {
+    return host_.load_tls(settings);
+  }
 
   void emit(runtime::EventName /*name*/, runtime::EventFields /*fields*/) override {}
   runtime::Metrics& metrics() override { return host_.metrics(); }

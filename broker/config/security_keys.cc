@@ -1,0 +1,94 @@
+#include "broker/config/security_keys.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+
+namespace squall::broker {
+namespace {
+
+constexpr ConfigKey tls_key(std::string_view name, ConfigType type, std::optional<std::string_view> fallback,
+                            std::string_view doc, std::string_view choices = {}) {
+  return {.name = name, .type = type, .default_value = fallback, .choices = choices, .doc = doc};
+}
+
+constexpr std::array tls_key_table{
+    tls_key("security.inter.broker.protocol", ConfigType::string, "PLAINTEXT",
+            "Selects the listener of this name for traffic between brokers. Set either this or `inter.broker.listener.name`."),
+    tls_key("ssl.keystore.type", ConfigType::string, "JKS",
+            "`PKCS12` or `PEM`. `JKS` opens a PKCS#12 file, as in Java; a real JKS file must be converted."),
+    tls_key("ssl.keystore.location", ConfigType::string, {}, "The file with the private key and its certificate chain."),
+    tls_key("ssl.keystore.password", ConfigType::password, {}, "The password of a PKCS#12 key store."),
+    tls_key("ssl.key.password", ConfigType::password, {}, "The password of the private key; unset: that of the key store."),
+    tls_key("ssl.keystore.key", ConfigType::password, {}, "The private key as PEM text, instead of a file."),
+    tls_key("ssl.keystore.certificate.chain", ConfigType::password, {}, "The certificate chain as PEM text, leaf first."),
+    tls_key("ssl.truststore.type", ConfigType::string, "JKS", "Like `ssl.keystore.type`."),
+    tls_key("ssl.truststore.location", ConfigType::string, {},
+            "The file with the trusted certificates; unset: the system's certificate authorities."),
+    tls_key("ssl.truststore.password", ConfigType::password, {}, "The password of a PKCS#12 trust store."),
+    tls_key("ssl.truststore.certificates", ConfigType::password, {},
+            "The trusted certificates as PEM text, instead of a file."),
+    tls_key("ssl.enabled.protocols", ConfigType::list, "TLSv1.2,TLSv1.3", "TLS versions. Those before 1.2 are never used."),
+    tls_key("ssl.protocol", ConfigType::string, "TLSv1.3", "The highest TLS version if `ssl.enabled.protocols` is empty."),
+    tls_key("ssl.cipher.suites", ConfigType::list, "",
+            "Cipher suites by their Java names, in order of preference; empty: the AEAD suites with forward secrecy."),
+    tls_key("ssl.client.auth", ConfigType::string, "none",
+            "Whether clients must present a certificate. A SASL_SSL listener uses only its own, prefixed value.",
+            "required,requested,none"),
+    tls_key("ssl.endpoint.identification.algorithm", ConfigType::string, "https",
+            "`https` checks the host name in the certificates of other nodes. An empty value skips the check."),
+    tls_key("ssl.principal.mapping.rules", ConfigType::string, "DEFAULT",
+            "Rules that turn the subject of a client certificate into a user name."),
+    tls_key("ssl.allow.dn.changes", ConfigType::boolean, "false", "Lets a reloaded certificate have another subject."),
+    tls_key("ssl.allow.san.changes", ConfigType::boolean, "false", "Lets a reloaded certificate drop alternative names."),
+    tls_key("ssl.engine.factory.class", ConfigType::string, {}, "A TLS listener does not start with a Java plug-in here."),
+    tls_key("principal.builder.class", ConfigType::string,
+            "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
+            "A node with TLS, SASL or an authorizer does not start with another class."),
+    ConfigKey{.name = "squall.ssl.handshake.timeout.ms",
+              .type = ConfigType::int32,
+              .default_value = "10000",
+              .min = 1,
+              .max = INT32_MAX,
+              .choices = {},
+              .doc = "Time for a client to complete the TLS handshake, in ms."},
+    ConfigKey{.name = "squall.ssl.reload.interval.ms",
+              .type = ConfigType::int32,
+              .default_value = "30000",
+              .min = 0,
+              .max = INT32_MAX,
+              .choices = {},
+              .doc = "Interval between checks for changed key store and trust store files, in ms. 0 disables them."},
+    tls_key("squall.ssl.kernel.enable", ConfigType::boolean, "false",
+            "Lets the kernel encrypt responses where it can (kTLS), so that fetches use `sendfile`."),
+};
+
+}  // namespace
+
+std::span<const ConfigKey> tls_config_keys() { return tls_key_table; }
+
+bool is_listener_security_key(std::string_view name) {
+  return name.starts_with("ssl.") || name.starts_with("sasl.") || name.starts_with("listener.name.") ||
+         name == "connections.max.reauth.ms" || name == "connection.failed.authentication.delay.ms";
+}
+
+std::string listener_prefix(std::string_view listener) { return "listener.name." + lower_case(listener) + "."; }
+
+std::optional<std::string_view> key_after_listener_prefix(std::string_view name) {
+  constexpr std::string_view prefix = "listener.name.";
+  if (!name.starts_with(prefix)) return std::nullopt;
+  // The search starts after the first character of the listener's name, which may itself be "ssl".
+  for (const std::string_view start : {".ssl.", ".sasl.", ".connections.max.reauth.ms", ".principal.builder.class"}) {
+    const std::size_t at = name.find(start, prefix.size());
+    if (at != std::string_view::npos) return name.substr(at + 1);
+  }
+  return std::nullopt;
+}
+
+bool is_reloadable_tls_key(std::string_view name) {
+  const std::string_view key = key_after_listener_prefix(name).value_or("");
+  const bool is_of_store = key.starts_with("ssl.keystore.") || key.starts_with("ssl.truststore.") || key == "ssl.key.password";
+  return is_of_store && std::ranges::find(tls_key_table, key, &ConfigKey::name) != tls_key_table.end();
+}
+
+}  // namespace squall::broker

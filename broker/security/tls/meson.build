@@ -1,0 +1,4 @@
+broker_sources += files(
+  'node_tls.cc',
+  'principal_mapper.cc',
+)

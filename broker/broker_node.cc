@@ -93,6 +93,7 @@ std::expected<void, StartError> BrokerNode::start() {
 }
 
 std::expected<void, StartError> BrokerNode::start_subsystems() {
+  world_.set_thread_limits(thread_limits(config_));
   // Probes need the endpoint during a long recovery. An error is reported later, after those of the directories.
   (void)monitor_.open_endpoint();
   if (auto loaded = tls_.load(); !loaded) return cannot_start(ExitCode::bad_usage, loaded.error());
@@ -217,6 +218,8 @@ void BrokerNode::apply_settings(const MetadataImage& image, const ImageChange& c
   setting_warnings_.update(image, change);
   if (!change.brokers && !change.all) return;
   apply_connection_limits(image, config_);
+  apply_thread_counts(image, config_);
+  world_.set_thread_limits(thread_limits(config_));
   storage_.logs().configure_cleaner(
       resolve_cleaner_settings(config_, node_settings(image, config_), image.config_of(ConfigResource::broker, "")));
   const auto expiration = dynamic_value("producer.id.expiration.ms", node_settings(image, config_),

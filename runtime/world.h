@@ -3,7 +3,9 @@
 // A node — a broker, a controller, a client — is given one World and reaches the outside through nothing else. The real world
 // is `runtime/linux/`, the virtual one is `sim/`; everything above is compiled once and cannot tell them apart.
 //
-// Threads: a World and all that came from it belong to one thread. Waiting: "may wait" means that the calling fiber is
+// Threads: a World and all that came from it belong to one thread, the logic thread. Other threads may use a buffer
+// until the call that was given it returns, so no other fiber may change or free it meanwhile.
+// Waiting: "may wait" means that the calling fiber is
 // suspended and others run; all other calls return at once. Death: when a virtual node crashes, its fibers are unwound by
 // FiberCancelled, the youngest first (so that what a fiber lent to those it started outlives them), and every call of its
 // World does nothing and fails; so a destructor may call the World, but must not park.
@@ -30,9 +32,13 @@ struct HttpResponse;
 
 class Job;  // job.h
 
+// squall.io.offload: which work leaves the logic thread (offload_policy.h).
+enum class Offloading : std::uint8_t { adaptive, always, never };
+
 struct ThreadLimits {
   std::uint32_t network = 3;  // num.network.threads: socket reads and writes, sendfile, TLS
   std::uint32_t io = 8;       // num.io.threads: jobs; also page-cache writes, for each directory
+  Offloading offloading = Offloading::adaptive;
 };
 struct TlsSettings;  // tls.h
 class TlsCredentials;

@@ -131,8 +131,14 @@ constexpr ConfigKey broker_table[] = {
     number("queued.max.request.bytes", int64, "-1", no_minimum, long_max,
            "Memory for requests being read or handled, in bytes; -1: no limit. No request is read while it is exhausted. "
            "Requests that wait for replicas count too, but hold back only Produce requests."),
-    number("num.network.threads", int32, "3", 1, int_max, "Accepted; no effect. One thread serves all connections."),
-    number("num.io.threads", int32, "8", 1, int_max, "Accepted; no effect. One thread handles all requests."),
+    number("num.network.threads", int32, "3", 1, int_max,
+           "Maximum threads for large socket reads and writes, sendfile and TLS. No more are used than there are cores."),
+    number("num.io.threads", int32, "8", 1, int_max,
+           "Maximum threads for checksums, decompression and compaction, and for the page-cache writes of each log directory. "
+           "No more are used than there are cores."),
+    words("squall.io.offload", string, "adaptive", "adaptive,always,never",
+          "Which work leaves the logic thread. `adaptive`: large transfers and jobs under load, and every write if the node "
+          "has several directories. `always`: all of it. `never`: only calls that wait for a disk."),
     number("background.threads", int32, "10", 1, int_max, "Accepted; no effect. Background tasks run as fibers."),
     number("request.timeout.ms", int32, "30000", 1, int_max,
            "Timeout of a request that needs the controller, and of WriteTxnMarkers, in ms. A forwarded request is retried for "

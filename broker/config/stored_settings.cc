@@ -78,6 +78,25 @@ void apply_connection_limits(const raft::MetadataImage& image, BrokerConfig& con
   }
 }
 
+void apply_thread_counts(const raft::MetadataImage& image, BrokerConfig& config) {
+  const auto count = [&](std::string_view key) {
+    const auto text = dynamic_value(key, node_settings(image, config), image.config_of(ConfigResource::broker, ""), config);
+    return static_cast<std::uint32_t>(parse_integer(text.value_or("")).value_or(1));
+  };
+  config.network_threads = count("num.network.threads");
+  config.io_threads = count("num.io.threads");
+}
+
+runtime::ThreadLimits thread_limits(const BrokerConfig& config) {
+  using enum runtime::Offloading;
+  const std::string mode = std::string{trim(config.text("squall.io.offload").value_or(""))};
+  return {.network = config.network_threads,
+          .io = config.io_threads,
+          .offloading = mode == "always"  ? always
+                        : mode == "never" ? never
+                                          : adaptive};
+}
+
 std::optional<std::string> unsafe_stored_setting(const raft::MetadataImage& image, const BrokerConfig& config) {
   ConfigValues stored = node_settings(image, config);
   const ConfigValues& cluster = image.config_of(ConfigResource::broker, "");

@@ -10,6 +10,7 @@
 
 #include "broker/config/config.h"
 #include "raft/metadata/metadata_image.h"
+#include "runtime/world.h"
 
 namespace squall::broker {
 
@@ -22,6 +23,9 @@ namespace squall::broker {
 
 // Updates the fields of `config` that dynamic settings override. `config.given()` stays as it is.
 void apply_connection_limits(const raft::MetadataImage& image, BrokerConfig& config);
+// The same for num.network.threads and num.io.threads.
+void apply_thread_counts(const raft::MetadataImage& image, BrokerConfig& config);
+[[nodiscard]] runtime::ThreadLimits thread_limits(const BrokerConfig& config);
 
 // Why this broker must not start: a stored setting that it cannot honour, and whose loss would cost safety or security.
 [[nodiscard]] std::optional<std::string> unsafe_stored_setting(const raft::MetadataImage& image, const BrokerConfig& config);

@@ -25,7 +25,9 @@ class CountingWorld final : public runtime::LinuxWorld {
  public:
   using Units = std::array<std::uint64_t, runtime::cost_count>;
 
-  CountingWorld() : LinuxWorld{quietly()} {}
+  CountingWorld() : LinuxWorld{quietly()} { LinuxWorld::set_thread_limits({.offloading = runtime::Offloading::never}); }
+  // Prices are measured on the calling thread, so all work must stay there.
+  void set_thread_limits(runtime::ThreadLimits /*limits*/) override {}
   void charge(runtime::Cost cost, std::uint64_t count) override { units_[static_cast<std::size_t>(cost)] += count; }
   [[nodiscard]] const Units& units() const { return units_; }
 

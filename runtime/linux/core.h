@@ -8,6 +8,7 @@
 #include "runtime/linux/machine_meter.h"
 #include "runtime/linux/offload.h"
 #include "runtime/linux/reactor.h"
+#include "runtime/linux/threads.h"
 #include "runtime/metrics.h"
 #include "runtime/scheduler.h"
 
@@ -15,17 +16,18 @@ namespace squall::runtime {
 
 struct Core {
   explicit Core(std::size_t offload_threads)
-      : reactor{scheduler}, offload{scheduler, reactor, offload_threads}, look_ups{scheduler, reactor, clock} {}
+      : reactor{scheduler}, threads{scheduler, reactor, clock, metrics, offload_threads}, look_ups{scheduler, reactor, clock} {}
 
   Clock clock;
   Metrics metrics;
   MachineMeter meter{metrics.machine()};
   Scheduler scheduler;
   Reactor reactor;
-  Offload offload;
+  Threads threads;
+  Offload& offload = threads.disk_of({}).blocking;  // for blocking calls outside the watched directories
   LookUps look_ups;
   DescriptorBudget descriptors;
-  FileCache files{scheduler, offload, descriptors, metrics};
+  FileCache files{scheduler, threads, descriptors, metrics};
 
   // Called before each I/O call that may succeed at once: now and then it lets the other fibers run, so that a busy stream
   // does not keep them waiting. May wait.
@@ -35,9 +37,10 @@ struct Core {
     scheduler.yield();
   }
 
-  // Like `offload.run`, and records the time until the work ended in `histogram`, which belongs to `disk`.
+  // Like `pool.run`, and records the time until the work ended in `histogram`, which belongs to `disk`.
   template <class Work>
-  auto run_timed(DiskMetrics& disk, Histogram& histogram, Work work) {
+  auto run_timed(Offload& pool, DiskMetrics& disk, Histogram& histogram, Work work, Duration estimate = Offload::unknown_time,
+                 OnCancel on_cancel = OnCancel::throw_after) {
     struct Call {
       DiskMetrics& disk;
       ~Call() { --disk.in_flight; }
@@ -46,17 +49,15 @@ struct Core {
     const Call call{disk};
     const Instant began = clock.now();
     Instant ended = began;
-    auto result = offload.run([&] {
+    const auto timed = [&] {
       auto done = work();
       ended = clock.now();
       return done;
-    });
+    };
+    auto result = pool.run(timed, estimate, on_cancel);
     histogram.observe(ended - began);
     return result;
   }
-
-  // Until then writes to files are helpers' work: the kernel has made one wait, and the reactor with it.
-  Instant writes_wait_until{};
 
  private:
   static constexpr int calls_per_breath = 64;

@@ -64,7 +64,7 @@ Result<UniqueFd> take_lock(const std::string& path) {
 }  // namespace
 
 Result<void> create_directory(Core& core, const std::string& path) {
-  return core.offload.run([&] { return checked(::mkdir(path.c_str(), 0755)); });
+  return core.threads.disk_of(path).blocking.run([&] { return checked(::mkdir(path.c_str(), 0755)); });
 }
 
 Result<void> rename_path(Core& core, const std::string& from, const std::string& to) {
@@ -82,12 +82,12 @@ Result<void> remove_path(Core& core, const std::string& path) {
 }
 
 Result<std::vector<DirectoryEntry>> list_directory(Core& core, const std::string& path) {
-  return core.offload.run([&] { return read_directory(path); });
+  return core.threads.disk_of(path).blocking.run([&] { return read_directory(path); });
 }
 
 Result<void> sync_directory(Core& core, const std::string& path) {
-  DiskMetrics& disk = core.metrics.disk_of(path);
-  return core.run_timed(disk, disk.syncs, [&]() -> Result<void> {
+  DiskQueue& disk = core.threads.disk_of(path);
+  return core.run_timed(disk.blocking, disk.metrics, disk.metrics.syncs, [&]() -> Result<void> {
     const UniqueFd fd{uninterrupted([&] { return ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); })};
     if (!fd) return last_error();
     return checked(uninterrupted([&] { return fsync(fd.get()); }));
@@ -95,13 +95,13 @@ Result<void> sync_directory(Core& core, const std::string& path) {
 }
 
 Result<std::unique_ptr<FileLock>> lock_file(Core& core, const std::string& path) {
-  auto fd = core.offload.run([&] { return take_lock(path); });
+  auto fd = core.threads.disk_of(path).blocking.run([&] { return take_lock(path); });
   if (!fd) return std::unexpected{fd.error()};
   return std::make_unique<LinuxFileLock>(core, std::move(*fd));
 }
 
 Result<DiskSpace> disk_space(Core& core, const std::string& path) {
-  return core.offload.run([&]() -> Result<DiskSpace> {
+  return core.threads.disk_of(path).blocking.run([&]() -> Result<DiskSpace> {
     struct statvfs status{};
     if (uninterrupted([&] { return statvfs(path.c_str(), &status); }) != 0) return last_error();
     return DiskSpace{.total_bytes = status.f_blocks * status.f_frsize, .usable_bytes = status.f_bavail * status.f_frsize};

@@ -48,7 +48,7 @@ int open_flags(OpenMode mode) {
 Result<std::unique_ptr<File>> open_file(Core& core, const std::string& path, OpenMode mode) {
   auto file = core.files.open(path, open_flags(mode));
   if (!file) return std::unexpected{file.error()};
-  return std::make_unique<LinuxFile>(core, std::move(*file), core.metrics.disk_of(path));
+  return std::make_unique<LinuxFile>(core, std::move(*file), core.threads.disk_of(path));
 }
 
 Result<std::size_t> LinuxFile::pread(MutableBytes into, std::uint64_t at) {
@@ -69,8 +69,8 @@ Result<std::size_t> LinuxFile::pread(MutableBytes into, std::uint64_t at) {
     if (count < 0) return last_error();
     return static_cast<std::size_t>(count);
   };
-  if (!is_cold) return core_.offload.run(read);
-  const auto got = core_.run_timed(disk_, disk_.cold_reads, read);
+  if (!is_cold) return queue_.blocking.run(read);
+  const auto got = core_.run_timed(queue_.blocking, disk_, disk_.cold_reads, read);
   if (got) core_.metrics.count_cold_read(disk_, core_.scheduler.current(), *got);
   return got;
 }
@@ -83,7 +83,8 @@ Result<std::size_t> LinuxFile::pwritev(std::span<const ByteView> from, std::uint
   if (!pinned) return std::unexpected{pinned.error()};
   Duration took{};
   const Instant called = core_.clock.now();
-  const bool by_helper = called < core_.writes_wait_until;
+  const Duration estimate = OffloadPolicy::copy_time(vectors.bytes());
+  const bool by_helper = core_.threads.write_may_block(queue_, called) || core_.threads.should_offload(estimate);
   const auto write = [&]() -> Result<std::size_t> {
     const Instant begun = by_helper ? core_.clock.now() : called;
     const ssize_t count = uninterrupted(
@@ -93,10 +94,10 @@ Result<std::size_t> LinuxFile::pwritev(std::span<const ByteView> from, std::uint
     if (count == 0) return std::unexpected{IoError::no_space};
     return static_cast<std::size_t>(count);
   };
-  auto written = by_helper ? core_.run_timed(disk_, disk_.writes, write) : write();
+  auto written = by_helper ? core_.run_timed(queue_.writes, disk_, disk_.writes, write, estimate, OnCancel::defer) : write();
   if (!by_helper) disk_.writes.observe(took);
   if (written) disk_.written_bytes += *written;
-  if (took >= slow_write) core_.writes_wait_until = core_.clock.now() + slow_writes_last;
+  if (took >= slow_write) queue_.slow_until = core_.clock.now() + slow_writes_last;
   return written;
 }
 
@@ -104,19 +105,20 @@ Result<void> LinuxFile::sync() {
   const auto pinned = pin();
   if (!pinned) return std::unexpected{pinned.error()};
   if (auto earlier = file_->begin_sync(); !earlier) return earlier;
-  return core_.run_timed(disk_, disk_.syncs, [this] { return checked(uninterrupted([this] { return fdatasync(fd()); })); });
+  return core_.run_timed(queue_.blocking, disk_, disk_.syncs,
+                         [this] { return checked(uninterrupted([this] { return fdatasync(fd()); })); });
 }
 
 Result<void> LinuxFile::truncate(std::uint64_t size) {
   const auto pinned = pin(FileCache::Access::write);
   if (!pinned) return std::unexpected{pinned.error()};
-  return core_.offload.run([&] { return checked(uninterrupted([&] { return ftruncate(fd(), static_cast<off_t>(size)); })); });
+  return queue_.blocking.run([&] { return checked(uninterrupted([&] { return ftruncate(fd(), static_cast<off_t>(size)); })); });
 }
 
 Result<void> LinuxFile::preallocate(std::uint64_t size) {
   const auto pinned = pin(FileCache::Access::write);
   if (!pinned) return std::unexpected{pinned.error()};
-  return core_.offload.run([&]() -> Result<void> {
+  return queue_.blocking.run([&]() -> Result<void> {
     const int result = uninterrupted([&] { return fallocate(fd(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(size)); });
     if (result == 0 || errno == EOPNOTSUPP || errno == ENOSYS) return {};
     return last_error();
@@ -187,7 +189,7 @@ Result<void> LinuxFile::warm(std::uint64_t at, std::uint64_t length) {
     }
     return {};
   };
-  const auto warmed = is_cold ? core_.run_timed(disk_, disk_.cold_reads, read) : core_.offload.run(read);
+  const auto warmed = is_cold ? core_.run_timed(queue_.blocking, disk_, disk_.cold_reads, read) : queue_.blocking.run(read);
   if (warmed && !cached(at, length) && probes_cached(at, at + length)) cachestat_sees_ = false;
   return warmed;
 }

@@ -1,6 +1,5 @@
-// Buffered files. Reads are tried without blocking first and go to a helper thread only when the page cache has not got the
-// bytes; writes land in the page cache, on the reactor, as long as the disk keeps up; everything else that may wait for it is a
-// helper's work.
+// Buffered files. Reads are tried without blocking first, and go to a thread when the page cache has not got the bytes. Writes
+// land in the page cache, inline unless they are large or might block. Everything else goes to the threads of the directory.
 #pragma once
 
 #include <memory>
@@ -14,8 +13,8 @@ namespace squall::runtime {
 
 class LinuxFile final : public File {
  public:
-  LinuxFile(Core& core, std::shared_ptr<CachedFile> file, DiskMetrics& disk)
-      : core_{core}, file_{std::move(file)}, disk_{disk} {}
+  LinuxFile(Core& core, std::shared_ptr<CachedFile> file, DiskQueue& queue)
+      : core_{core}, file_{std::move(file)}, queue_{queue}, disk_{queue.metrics} {}
 
   Result<std::size_t> pread(MutableBytes into, std::uint64_t at) override;
   Result<std::size_t> pwritev(std::span<const ByteView> from, std::uint64_t at) override;
@@ -40,6 +39,7 @@ class LinuxFile final : public File {
 
   Core& core_;
   std::shared_ptr<CachedFile> file_;
+  DiskQueue& queue_;
   DiskMetrics& disk_;
   bool cachestat_sees_ = true;  // a stacked file system keeps its pages where cachestat does not look
 };

@@ -12,6 +12,8 @@
 namespace squall::runtime {
 namespace {
 
+constexpr int close_pauses_max = 20;
+
 // Runs a function however the scope ends, which includes the cancellation of the fiber.
 template <class Function>
 class AtScopeEnd {
@@ -44,7 +46,10 @@ bool is_at_or_under(std::string_view path, std::string_view root) {
 }  // namespace
 
 CachedFile::CachedFile(FileCache& cache, std::string path, int flags)
-    : cache_{cache}, flags_{flags}, path_{cache.paths_.emplace(std::move(path), this)} {}
+    : cache_{cache},
+      pool_{cache.threads_.disk_of(path).blocking},
+      flags_{flags},
+      path_{cache.paths_.emplace(std::move(path), this)} {}
 
 CachedFile::~CachedFile() {
   SQUALL_ASSERT(pins_ == 0, "a file outlives the calls that use it");
@@ -60,6 +65,8 @@ Result<UniqueFd> CachedFile::open_descriptor(const std::string& path) {
   }
   UniqueFd opened{uninterrupted([&] { return ::open(path.c_str(), flags_, 0644); })};
   if (!opened) return last_error();
+  // Otherwise a read from the page cache updates the access time, and may wait for the journal. Only the owner may set it.
+  (void)fcntl(opened.get(), F_SETFL, O_NOATIME);
   struct stat status{};
   if (fstat(opened.get(), &status) != 0) return last_error();
   if (S_ISDIR(status.st_mode)) return std::unexpected{IoError::is_a_directory};  // open(2) permits it for reading
@@ -117,15 +124,19 @@ Result<void> FileCache::open_now(CachedFile& file) {
     if (!file.fd_) --held_;
     wake_name_waiters();
   }};
-  while (true) {
-    auto opened = offload_.run([&] { return file.open_descriptor(path); });
+  for (int pauses = 0;;) {
+    auto opened = file.pool_.run([&] { return file.open_descriptor(path); });
     if (opened) {
       file.fd_ = std::move(*opened);
       file.position_ = evictable_.insert(evictable_.end(), &file);
       return {};
     }
     // The budget does not see descriptors that other code in the process opens, nor the system-wide limit.
-    if (opened.error() != IoError::too_many_open || !evict_one()) return std::unexpected{opened.error()};
+    if (opened.error() != IoError::too_many_open) return std::unexpected{opened.error()};
+    if (evict_one()) continue;
+    // Another directory's threads may still be closing what was evicted.
+    if (closing_->load() == 0 || ++pauses > close_pauses_max) return std::unexpected{opened.error()};
+    (void)file.pool_.run([] { return usleep(1000); });
   }
 }
 
@@ -165,7 +176,7 @@ void FileCache::close_later(CachedFile& file, bool sync_first) {
   if (sync_first) file.eviction_ = synced.emplace().get_future();
   --held_;
   ++*closing_;
-  offload_.post([fd = std::move(file.fd_), synced = std::move(synced), closing = closing_]() mutable {
+  file.pool_.post([fd = std::move(file.fd_), synced = std::move(synced), closing = closing_]() mutable {
     if (synced) synced->set_value(checked(uninterrupted([&] { return fdatasync(fd.get()); })));
     fd.reset();
     --*closing;
@@ -216,7 +227,7 @@ Result<void> FileCache::change_name(const NameChange& change, const NameCall& sy
   const AtScopeEnd record{[&] {
     if (changed && change.from != change.target) apply(change);
   }};
-  return offload_.run([&] {
+  return threads_.disk_of(change.target).blocking.run([&] {
     auto result = system_call();
     changed = result.has_value();
     return result;

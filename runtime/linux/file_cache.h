@@ -8,7 +8,7 @@
 //   A failure is reported by every later `sync`.
 // - A file that another process removed or replaced while it was closed fails with `not_found`.
 //
-// Helper threads take jobs in order, so a close that was posted before an open has at least started when the open runs.
+// All calls for one file go to one pool, which starts them in order. So its close has at least started when it is reopened.
 // Invariant: a pinned file keeps its descriptor.
 // Invariant: no file is opened while its path is being renamed or removed.
 #pragma once
@@ -29,7 +29,7 @@
 
 #include "runtime/io.h"
 #include "runtime/linux/descriptor_budget.h"
-#include "runtime/linux/offload.h"
+#include "runtime/linux/threads.h"
 #include "runtime/linux/unique_fd.h"
 #include "runtime/metrics.h"
 #include "runtime/scheduler.h"
@@ -62,6 +62,7 @@ class CachedFile : public std::enable_shared_from_this<CachedFile> {
   Result<UniqueFd> open_descriptor(const std::string& path);
 
   FileCache& cache_;
+  Offload& pool_;
   UniqueFd fd_;
   std::uint32_t pins_ = 0;
   bool referenced_ = false;  // used since the eviction scan last passed it
@@ -77,8 +78,8 @@ class CachedFile : public std::enable_shared_from_this<CachedFile> {
 
 class FileCache {
  public:
-  FileCache(Scheduler& scheduler, Offload& offload, const DescriptorBudget& budget, Metrics& metrics)
-      : scheduler_{scheduler}, offload_{offload}, budget_{budget}, metrics_{metrics} {}
+  FileCache(Scheduler& scheduler, Threads& threads, const DescriptorBudget& budget, Metrics& metrics)
+      : scheduler_{scheduler}, threads_{threads}, budget_{budget}, metrics_{metrics} {}
 
   enum class Access : std::uint8_t { read, write };
 
@@ -150,7 +151,7 @@ class FileCache {
   void wake_name_waiters();
 
   Scheduler& scheduler_;
-  Offload& offload_;
+  Threads& threads_;
   const DescriptorBudget& budget_;
   Metrics& metrics_;
   CachedFile::Paths paths_;

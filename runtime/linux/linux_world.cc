@@ -3,6 +3,7 @@
 #include <sys/random.h>
 
 #include "base/assert.h"
+#include "runtime/job.h"
 #include "runtime/linux/directory.h"
 #include "runtime/linux/file.h"
 #include "runtime/linux/socket.h"
@@ -27,11 +28,13 @@ LinuxWorld::LinuxWorld(LinuxOptions options)
       events_{options.event_fd, options.least_level},
       stop_waiters_{*this} {
   ignore_broken_pipes();
+  if (options.cores != 0) core_.threads.set_cores(options.cores);
   core_.metrics.machine().started = Clock::wall_now();
   core_.metrics.set_probe([this] {
     core_.metrics.machine().now = core_.clock.now();
     core_.metrics.machine().wall_now = Clock::wall_now();
     core_.meter.probe_network();
+    core_.threads.update_metrics();
   });
   if (options.handle_signals)
     signals_ = std::make_unique<StopSignals>(core_.reactor, [this, options](int) { on_signal(options); });
@@ -59,6 +62,7 @@ void LinuxWorld::run(FiberFunction main) {
 
 void LinuxWorld::run_fibers() {
   for (int round = 0; round < rounds_per_poll && core_.scheduler.run_ready(); ++round) {
+    core_.threads.exchange();
   }
   events_.flush();
 }
@@ -132,6 +136,18 @@ Result<std::unique_ptr<Connection>> LinuxWorld::connect(const Endpoint& endpoint
 Result<std::unique_ptr<Connection>> LinuxWorld::connect_from(const std::string& source_host, const Endpoint& endpoint,
                                                              Instant deadline) {
   return connect_to(core_, endpoint, deadline, source_host);
+}
+
+void LinuxWorld::run_job(Job& job, Duration estimate) {
+  if (!core_.threads.should_offload(estimate)) return World::run_job(job, estimate);
+  const auto run = [&job] {
+    JobCosts costs;
+    job.run(costs);
+    return costs;
+  };
+  core_.threads.jobs().run(run, estimate, OnCancel::withdraw).for_each([this](Cost cost, std::uint64_t count) {
+    charge(cost, count);
+  });
 }
 
 void LinuxWorld::emit(EventName name, EventFields fields) {

@@ -1,4 +1,4 @@
-// The real world: one reactor on the calling thread, a few helper threads for what blocks.
+// The real world: one reactor on the calling thread, and thread pools for what blocks or takes long (threads.h).
 //
 //   LinuxWorld world{{.handle_signals = true}};
 //   world.run([&] { start(world); world.wait_for_stop(); stop(); });
@@ -26,7 +26,8 @@ struct LinuxOptions {
   std::function<void()> on_impatience{};  // at a signal after that, on the main loop; without it, the main fiber is cancelled
   EventLevel least_level = EventLevel::info;
   int event_fd = STDERR_FILENO;
-  std::size_t helper_threads = 4;
+  std::size_t helper_threads = 4;  // for blocking calls, per directory
+  std::size_t cores = 0;           // that the pools may use; 0: those that the process may run on
 };
 
 class LinuxWorld : public World {
@@ -72,6 +73,8 @@ class LinuxWorld : public World {
   void emit(EventName name, EventFields fields) override;
   Metrics& metrics() override { return core_.metrics; }
   void charge(Cost, std::uint64_t) override {}
+  void run_job(Job& job, Duration estimate) override;
+  void set_thread_limits(ThreadLimits limits) override { core_.threads.set_limits(limits); }
 
  private:
   void run_fibers();

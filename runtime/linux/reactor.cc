@@ -48,12 +48,15 @@ int Reactor::wait_for_events(Duration wait) {
 }
 
 void Reactor::poll(Duration wait) {
+  if (observer_ != nullptr && !observer_->before_poll(wait > Duration::zero())) wait = Duration::zero();
   const int count = wait_for_events(wait);
   SQUALL_ASSERT(count >= 0 || errno == EINTR, "epoll_wait fails only when interrupted");
+  if (observer_ != nullptr) observer_->after_poll();
   const auto* events = reinterpret_cast<const epoll_event*>(events_.data());
   for (int i = 0; i < count; ++i) {
     Watch& watch = *static_cast<Watch*>(events[i].data.ptr);
     const auto what = events[i].events;
+    if ((what & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) watch.hung_up = true;
     if ((what & (EPOLLIN | EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) tell(scheduler_, watch.in);
     if ((what & (EPOLLOUT | EPOLLHUP | EPOLLERR)) != 0) tell(scheduler_, watch.out);
     if (watch.on_ready) watch.on_ready();

@@ -19,7 +19,18 @@ struct Watch {
   };
   Direction in;
   Direction out;
+  bool hung_up = false;                      // an end of stream or an error was reported, so no further edge need come
   std::move_only_function<void()> on_ready;  // called from the loop, for descriptors that no fiber waits for
+};
+
+class PollObserver {
+ public:
+  // Returns whether the poll may sleep.
+  virtual bool before_poll(bool may_sleep) = 0;
+  virtual void after_poll() = 0;
+
+ protected:
+  ~PollObserver() = default;
 };
 
 class Reactor {
@@ -30,6 +41,7 @@ class Reactor {
   Result<void> add(int fd, Watch& watch);
   // Waits until something is ready, at most `wait`, and tells the watches. From the main loop only.
   void poll(Duration wait);
+  void set_observer(PollObserver& observer) { observer_ = &observer; }
 
  private:
   int wait_for_events(Duration wait);
@@ -37,6 +49,7 @@ class Reactor {
   Scheduler& scheduler_;
   UniqueFd epoll_;
   std::vector<char> events_;  // room for epoll_event, which only the implementation knows
+  PollObserver* observer_ = nullptr;
   bool has_pwait2_ = true;
 };
 

@@ -1,7 +1,10 @@
-// TCP on the reactor: each call is tried first, and waits for epoll only when it would block.
+// TCP on the reactor: each call is tried first, and waits for epoll only when it would block. Under load, large transfers run
+// on a network thread.
+// Invariant: the descriptor stays open while a thread uses it, even after `close`, so its number cannot be reused meanwhile.
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "runtime/io.h"
 #include "runtime/linux/core.h"
@@ -13,6 +16,7 @@ namespace squall::runtime {
 class LinuxConnection final : public Connection {
  public:
   LinuxConnection(Core& core, UniqueFd fd) : core_{core}, fd_{std::move(fd)}, claim_{core.descriptors} { core.files.trim(); }
+  ~LinuxConnection() override;
 
   // Registers the socket and sets its options; first of all.
   Result<void> prepare();
@@ -28,8 +32,21 @@ class LinuxConnection final : public Connection {
   [[nodiscard]] Endpoint peer() const override { return peer_; }
 
  private:
+  // Of one system call.
+  struct Attempt {
+    ssize_t count = 0;
+    int error = 0;  // errno, if `count` is negative
+  };
+  class Loan;
+
+  // `call(fd)` is the system call, for `size` bytes. It runs on a network thread if `estimate` is set.
   template <class Call>
-  Result<std::size_t> transfer(Watch::Direction& direction, Call&& call);
+  Attempt attempt(Watch::Direction& direction, std::size_t size, std::optional<Duration> estimate, const Call& call);
+  // Repeats the attempt until it does not fail with EAGAIN. `plan()` gives the estimate for each.
+  template <class Plan, class Call>
+  Result<std::size_t> transfer(Watch::Direction& direction, std::size_t size, const Plan& plan, const Call& call);
+  [[nodiscard]] std::optional<Duration> plan_read(std::size_t size);
+  [[nodiscard]] std::optional<Duration> plan_write(std::size_t size);  // may wait
   Result<void> wait(Watch::Direction& direction);
   void cork(bool on);
 
@@ -48,7 +65,10 @@ class LinuxConnection final : public Connection {
   Instant deadline_ = end_of_time;
   Endpoint peer_;
   Warmed warmed_;
+  UniqueFd closing_;  // replaces `fd_` when the connection is closed during a loan
+  int loans_ = 0;
   bool corked_ = false;
+  bool reads_bulk_ = false;  // the last read filled its buffer, or was large
 };
 
 class LinuxListener final : public Listener {

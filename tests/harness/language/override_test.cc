@@ -129,7 +129,7 @@ TEST(Override, ShadowedOrUnusedKeyIsRejected) {
   EXPECT_THAT(override_error({{"acks", "1"}, {"workload[1].acks", "0"}}), HasSubstr("also set by acks"));
   EXPECT_THAT(override_error({{"pause.for", "1s"}, {"fault[1].pause", "{}"}}), HasSubstr("also set by pause.for"));
   EXPECT_THAT(override_error({{"away", "2s"}}), HasSubstr("set stay too"));
-  for (const char* key : {"num.io.threads", "num.partitions", "zookeeper.session.timeout.ms", "seeds", "title"}) {
+  for (const char* key : {"background.threads", "num.partitions", "zookeeper.session.timeout.ms", "seeds", "title"}) {
     EXPECT_THAT(override_error({{key, "2"}}), HasSubstr("has no effect")) << key;
   }
 }

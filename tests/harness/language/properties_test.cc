@@ -51,18 +51,18 @@ hunter2base64==
 hunter2.stray.line
 vendor.license=hunter2
 replica.selector.class=hunter2
-num.io.threads=8
+background.threads=8
 min.insync.replicas=${env:hunter2}
 unclean.leader.election.enable=TRUE
 )")
                           .value();
   EXPECT_THAT(make_plan(loaded.scenario, 1).config, ElementsAre(Pair("unclean.leader.election.enable", "true")));
   EXPECT_THAT(loaded.scenario.text + loaded.note, Not(HasSubstr("hunter2")));
-  EXPECT_THAT(
-      loaded.note,
-      AllOf(HasSubstr("broker.id, listeners (node placement)"), HasSubstr("jaas.config, ssl.key.password (security)"),
-            HasSubstr("line 7, vendor.license (misspelt or not modelled)"),
-            HasSubstr("num.io.threads, replica.selector.class (not modelled)"), HasSubstr("min.insync.replicas (unresolved")));
+  EXPECT_THAT(loaded.note,
+              AllOf(HasSubstr("broker.id, listeners (node placement)"), HasSubstr("jaas.config, ssl.key.password (security)"),
+                    HasSubstr("line 7, vendor.license (misspelt or not modelled)"),
+                    HasSubstr("background.threads, replica.selector.class (not modelled)"),
+                    HasSubstr("min.insync.replicas (unresolved")));
   EXPECT_THAT(properties_error("log.retention.ms=1\\\nssl.key.password=hunter2"),
               AllOf(StartsWith("p:1:"), Not(HasSubstr("hunter2"))));
 }

@@ -1,5 +1,6 @@
 log_lib = static_library('squall_log',
-  files('batch_info.cc', 'batch_scanner.cc', 'checkpoint_text.cc', 'damage.cc', 'disk_reserve.cc', 'files.cc', 'indexes.cc', 'leader_epochs.cc',
+  files('batch_info.cc', 'batch_scanner.cc', 'checkpoint_text.cc', 'damage.cc', 'disk_reserve.cc', 'files.cc', 'indexes.cc', 'job_scratch.cc',
+        'leader_epochs.cc',
         'log_append.cc', 'log_dir.cc', 'log_error.cc', 'log_flush.cc', 'log_manager.cc', 'log_read.cc', 'log_state.cc',
         'log_truncate.cc', 'manager_damage.cc', 'manager_open.cc', 'meta_properties.cc', 'producer_snapshot.cc', 'producer_state.cc',
         'recovery.cc', 'recovery_check.cc', 'recovery_replay.cc', 'replaced_logs.cc', 'retention.cc', 'scrub.cc', 'segment.cc',

@@ -6,8 +6,9 @@
 #include <limits>
 
 #include "base/crc32c.h"
+#include "log/job_scratch.h"
 #include "protocol/record_batch.h"
-#include "runtime/cost.h"
+#include "runtime/job.h"
 
 namespace squall::log {
 namespace {
@@ -45,13 +46,13 @@ void add_record_error(AppendError& errors, LogError code, std::int32_t index, st
 }
 
 // Checks the records of a batch that is about to get offsets. Returns their largest timestamp.
-std::expected<std::int64_t, AppendError> validate_records(runtime::World& world, const RecordBatchView& batch,
-                                                          const ValidationRequest& request, protocol::Compressor& compressor,
-                                                          ByteBuffer& scratch) {
+std::expected<std::int64_t, AppendError> validate_records(runtime::JobCosts& costs, const RecordBatchView& batch,
+                                                          const ValidationRequest& request) {
   const LogConfig& config = *request.config;
-  auto reader = protocol::RecordReader::open(batch, compressor, scratch, decompressed_bytes_max);
+  JobScratch scratch;
+  auto reader = protocol::RecordReader::open(batch, scratch.compressor(), scratch.buffer(), decompressed_bytes_max);
   if (!reader) return refuse(reader.error());
-  if (batch.codec() != protocol::Codec::none) world.charge(Cost::decompressed_byte, scratch.size());
+  if (batch.codec() != protocol::Codec::none) costs.charge(Cost::decompressed_byte, scratch.buffer().size());
   const std::int64_t oldest = config.timestamp_before_max_ms == unlimited
                                   ? INT64_MIN
                                   : std::max<std::int64_t>(request.now_ms, 0) - config.timestamp_before_max_ms;
@@ -84,9 +85,8 @@ void put_max_timestamp(MutableBytes batch, std::int64_t timestamp_ms) {
   store_be(batch.data() + crc_at, crc32c(ByteView{batch}.subspan(crc_from)));
 }
 
-std::expected<void, AppendError> validate_new(runtime::World& world, const RecordBatchView& batch, MutableBytes bytes,
-                                              const ValidationRequest& request, protocol::Compressor& compressor,
-                                              ByteBuffer& scratch) {
+std::expected<void, AppendError> validate_new(runtime::JobCosts& costs, const RecordBatchView& batch, MutableBytes bytes,
+                                              const ValidationRequest& request) {
   const auto valid = request.origin == AppendOrigin::client ? batch.validate_from_producer() : batch.validate();
   if (!valid) return refuse(valid.error());
   const LogConfig& config = *request.config;
@@ -99,8 +99,8 @@ std::expected<void, AppendError> validate_new(runtime::World& world, const Recor
   if (request.origin == AppendOrigin::client && batch.timestamp_type() == protocol::TimestampType::log_append_time) {
     return refuse(LogError::invalid_timestamp, "a producer must not set the timestamp type LogAppendTime");
   }
-  world.charge(Cost::record, static_cast<std::uint64_t>(batch.record_count()));
-  const auto max_timestamp_ms = validate_records(world, batch, request, compressor, scratch);
+  costs.charge(Cost::record, static_cast<std::uint64_t>(batch.record_count()));
+  const auto max_timestamp_ms = validate_records(costs, batch, request);
   if (!max_timestamp_ms) return std::unexpected(max_timestamp_ms.error());
   if (config.timestamp_type == TimestampType::log_append_time && !batch.is_control()) {
     protocol::set_log_append_time(bytes, request.now_ms);
@@ -124,14 +124,13 @@ std::expected<void, AppendError> validate_replicated(const RecordBatchView& batc
   return {};
 }
 
-}  // namespace
+bool gets_offsets(AppendOrigin origin) { return origin == AppendOrigin::client || origin == AppendOrigin::coordinator; }
 
-std::expected<void, AppendError> validate(runtime::World& world, MutableBytes bytes, const ValidationRequest& request,
-                                          protocol::Compressor& compressor, ByteBuffer& scratch,
-                                          std::vector<BatchInfo>& batches) {
+std::expected<void, AppendError> validate_batches(runtime::JobCosts& costs, MutableBytes bytes,
+                                                  const ValidationRequest& request, std::vector<BatchInfo>& batches) {
   batches.clear();
-  world.charge(Cost::checksummed_byte, bytes.size());
-  const bool is_new = request.origin == AppendOrigin::client || request.origin == AppendOrigin::coordinator;
+  costs.charge(Cost::checksummed_byte, bytes.size());
+  const bool is_new = gets_offsets(request.origin);
   protocol::BatchCursor cursor{bytes};
   RecordBatchView batch;
   std::uint64_t position = 0;
@@ -141,8 +140,7 @@ std::expected<void, AppendError> validate(runtime::World& world, MutableBytes by
       return refuse(LogError::invalid_record, "a request must have exactly one batch per partition");
     }
     const MutableBytes own = bytes.subspan(position, batch.size_bytes());
-    auto valid =
-        is_new ? validate_new(world, batch, own, request, compressor, scratch) : validate_replicated(batch, request, next);
+    auto valid = is_new ? validate_new(costs, batch, own, request) : validate_replicated(batch, request, next);
     if (!valid) return valid;
     batches.push_back(describe(batch, position));
     next = batches.back().next_offset();
@@ -162,6 +160,19 @@ std::expected<void, AppendError> validate(runtime::World& world, MutableBytes by
                   fmt::format("{} bytes; segment.bytes is {}", bytes.size(), request.config->segment_bytes));
   }
   return {};
+}
+
+}  // namespace
+
+std::expected<void, AppendError> validate(runtime::World& world, MutableBytes bytes, const ValidationRequest& request,
+                                          protocol::Compressor& /*compressor*/, ByteBuffer& /*scratch*/,
+                                          std::vector<BatchInfo>& batches) {
+  Duration estimate = runtime::estimated_time(Cost::checksummed_byte, bytes.size());
+  if (gets_offsets(request.origin) && bytes.size() >= protocol::batch_header_bytes) {
+    estimate += estimated_read_time(RecordBatchView{bytes}, bytes.size());
+  }
+  return runtime::compute(world, estimate,
+                          [&](runtime::JobCosts& costs) { return validate_batches(costs, bytes, request, batches); });
 }
 
 void assign_offsets(MutableBytes bytes, Offset first, LeaderEpoch epoch, std::vector<BatchInfo>& batches) {

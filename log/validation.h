@@ -17,7 +17,7 @@ namespace squall::log {
 
 // What the records of one batch may decompress to, where they are appended as where one of them is looked up: what was accepted
 // can be looked up, and a bomb takes no node down. Kafka has no such limit. Nothing waits while such a buffer is held, so that
-// a node holds one of them at a time.
+// each thread holds one of them at a time.
 inline constexpr std::size_t decompressed_bytes_max = std::size_t{64} << 20;
 
 struct ValidationRequest {
@@ -32,6 +32,7 @@ struct ValidationRequest {
 // one batch per append (client), records well-formed, timestamps within bounds, keys where compaction needs them; the max
 // timestamp is put right, or the log-append time set. From a leader: length, magic, CRC, offsets that rise from `log_end` on,
 // epochs not above `epoch` (KAFKA-18723). Offsets of a client's batches are those it sent: `assign_offsets` comes after.
+// May wait. It runs as a job, so no other fiber may use `bytes` or `batches`, or free `request.config`, until it returns.
 std::expected<void, AppendError> validate(runtime::World& world, MutableBytes bytes, const ValidationRequest& request,
                                           protocol::Compressor& compressor, ByteBuffer& scratch,
                                           std::vector<BatchInfo>& batches);

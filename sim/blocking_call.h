@@ -1,14 +1,15 @@
 // A system call that the Linux runtime hands to a helper thread (runtime/linux/offload.h).
 //
-// A process has a few such threads and one queue for all its disks, so calls that hang on one disk delay those on the others.
+// Each watched directory has its own threads and queue, so calls that hang on one disk do not delay those on another.
 // Other fibers may run before the call takes effect, or between its effect and its return. A call cannot be cancelled: a
-// cancelled fiber waits for its end.
+// cancelled fiber waits for its end. After a write, the cancellation stays pending until the fiber's next wait.
 #pragma once
 
 #include <cstdint>
 #include <string_view>
 
 #include "base/fifo.h"
+#include "runtime/metrics.h"
 #include "sim/scheduler.h"
 
 namespace squall::sim {
@@ -22,10 +23,12 @@ struct HelperThreads {
 
 class BlockingCall {
  public:
+  enum class Pool : std::uint8_t { blocking, writes };
+
   // Runs `work`, which may wait only without cancellation, and returns its result. From a fiber; may wait.
   template <class Work>
-  static auto run(NodeWorld& world, std::string_view path, Work work) {
-    BlockingCall call{world, path};
+  static auto run(NodeWorld& world, std::string_view path, Work work, Pool pool = Pool::blocking) {
+    BlockingCall call{world, path, pool};
     call.start();
     auto result = work();
     call.finish();
@@ -33,13 +36,17 @@ class BlockingCall {
   }
 
  private:
-  BlockingCall(NodeWorld& world, std::string_view path) : world_{world}, path_{path} {}
+  BlockingCall(NodeWorld& world, std::string_view path, Pool pool) : world_{world}, path_{path}, pool_{pool} {}
   void start();
   void finish();
   void let_others_run();
 
   NodeWorld& world_;
   std::string_view path_;
+  Pool pool_;
+  HelperThreads* helpers_ = nullptr;
+  runtime::PoolMetrics* metrics_ = nullptr;
+  Instant started_;
   Waiter waiter_;
   bool has_thread_ = false;
   bool effect_first_ = false;  // other fibers run after the effect, not before it

@@ -77,7 +77,7 @@ void Disk::wait_for_metadata(NodeWorld& world, const std::string& path, Access a
   if (done > now) wait_for(world, path, done);
 }
 
-bool Disk::wait_in_write(Thread thread, NodeWorld& world, Instant until) {
+bool Disk::wait_in_write(Thread thread, NodeWorld& world, const std::string& path, Instant until) {
   const bool has_helpers = node_.options().profile.helper_threads != 0;
   const bool blocks_all = thread == Thread::main && has_helpers;
   const Instant begun = node_.simulation().now();
@@ -85,18 +85,19 @@ bool Disk::wait_in_write(Thread thread, NodeWorld& world, Instant until) {
   const bool whole = waiters_.wait(world, until);
   if (blocks_all) node_.unblock_other_fibers();
   const Instant now = node_.simulation().now();
-  if (has_helpers && now - begun >= slow_write) world.writes_use_helpers_until = now + slow_writes_last;
+  if (has_helpers && now - begun >= slow_write)
+    world.pools.of(world.metrics().disk_of(path)).slow_until = now + slow_writes_last;
   return whole;
 }
 
 // A blocking call has sampled its own delay.
 void Disk::wait_before_write(Thread thread, NodeWorld& world, const std::string& path) {
   if (thread == Thread::main && node_.fault(TimedFaultKind::disk_delay).active(node_.simulation().now())) {
-    if (const auto until = node_.sample_disk_delay(path)) wait_in_write(thread, world, *until);
+    if (const auto until = node_.sample_disk_delay(path)) wait_in_write(thread, world, path, *until);
   }
   while (node_.simulation().now() < hung_until_) {
     hit(stall_fault_, path);
-    wait_in_write(thread, world, hung_until_);
+    wait_in_write(thread, world, path, hung_until_);
   }
 }
 
@@ -107,7 +108,7 @@ void Disk::wait_while_dirty(Thread thread, NodeWorld& world, const std::string& 
   if (before <= dirty_bytes_) return;
   const Instant done = device_.write(now, 0);
   if (device_.stalled_until() > now) hit(stall_fault_, path);
-  if (!wait_in_write(thread, world, std::min(done, now + dirty_pause_max))) return;
+  if (!wait_in_write(thread, world, path, std::min(done, now + dirty_pause_max))) return;
   wait_for(world, path, std::max(done, device_.stalled_until()));
 }
 
@@ -155,8 +156,12 @@ Result<std::size_t> Disk::write(NodeWorld& world, const InodeRef& inode, const s
     disk.written_bytes += written.value_or(0);
     return written;
   };
-  if (node_.simulation().now() < world.writes_use_helpers_until)
-    return run_timed(world, path, &runtime::DiskMetrics::writes, [&] { return write_by(Thread::helper); });
+  std::uint64_t bytes = 0;
+  for (const ByteView view : from) bytes += view.size();
+  if (world.pools.offloads_write(disk, bytes)) {
+    return run_timed(
+        world, path, &runtime::DiskMetrics::writes, [&] { return write_by(Thread::helper); }, BlockingCall::Pool::writes);
+  }
   const DiskTimer timer{world, disk, &runtime::DiskMetrics::writes};
   return write_by(Thread::main);
 }

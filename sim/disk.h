@@ -159,7 +159,7 @@ class Disk {
   runtime::Result<std::size_t> write_on(Thread thread, NodeWorld& world, const InodeRef& inode, const std::string& path,
                                         std::span<const ByteView> from, std::uint64_t at);
   // False if the heal ended the wait.
-  bool wait_in_write(Thread thread, NodeWorld& world, Instant until);
+  bool wait_in_write(Thread thread, NodeWorld& world, const std::string& path, Instant until);
   void wait_before_write(Thread thread, NodeWorld& world, const std::string& path);
   void wait_while_dirty(Thread thread, NodeWorld& world, const std::string& path);
   runtime::Result<void> sync_until(NodeWorld& world, Inode& inode, const std::string& path, std::uint64_t mark);

@@ -33,10 +33,11 @@ class DiskTimer {
 
 // Like BlockingCall::run. The CPU work that precedes the call is not part of its time.
 template <class Work>
-auto run_timed(NodeWorld& world, std::string_view path, DiskTimer::Operation operation, Work work) {
+auto run_timed(NodeWorld& world, std::string_view path, DiskTimer::Operation operation, Work work,
+               BlockingCall::Pool pool = BlockingCall::Pool::blocking) {
   world.settle();
   const DiskTimer timer{world, world.metrics().disk_of(path), operation};
-  return BlockingCall::run(world, path, work);
+  return BlockingCall::run(world, path, work, pool);
 }
 
 }  // namespace squall::sim

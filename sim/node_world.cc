@@ -153,7 +153,7 @@ void NodeWorld::yield_uncancelled() {
 // While fibers are delayed, every call is a chance for it.
 void NodeWorld::yield_at_io() {
   const bool delays = node_.fault(TimedFaultKind::fiber_delay).active(scheduler_.now());
-  calls_until_yield_ = delays ? 1 : calls_per_yield;
+  calls_until_yield_ = delays || pools.offloads_everything() ? 1 : calls_per_yield;
   if (dead_ || scheduler_.running() == nullptr) return;
   if (delays || scheduler_.has_other_work()) yield();
 }
@@ -337,6 +337,11 @@ void NodeWorld::charge(runtime::Cost cost, std::uint64_t count) {
   std::uint64_t& debt = scheduler_.work().debt_ps;
   debt += node_.price_ps(cost) * count;
   if (debt >= debt_max_ps) pay();
+}
+
+void NodeWorld::run_job(runtime::Job& job, Duration estimate) {
+  if (pools.should_offload(estimate)) return pools.run(job);
+  World::run_job(job, estimate);
 }
 
 void NodeWorld::pay() {

@@ -15,6 +15,7 @@
 #include "sim/node.h"
 #include "sim/scheduler.h"
 #include "sim/simulation.h"
+#include "sim/thread_pools.h"
 #include "sim/trace.h"
 
 namespace squall::sim {
@@ -59,6 +60,8 @@ class NodeWorld final : public runtime::World {
   void emit(runtime::EventName name, runtime::EventFields fields) override;
   runtime::Metrics& metrics() override { return metrics_; }
   void charge(runtime::Cost cost, std::uint64_t count) override;
+  void run_job(runtime::Job& job, Duration estimate) override;
+  void set_thread_limits(runtime::ThreadLimits limits) override { pools.set_limits(limits); }
 
   // ---- for the parts of the virtual world ----
   [[nodiscard]] Node& node() const { return node_; }
@@ -130,8 +133,7 @@ class NodeWorld final : public runtime::World {
     return node_.has_descriptor(open_descriptors(), use);
   }
 
-  HelperThreads helpers;
-  Instant writes_use_helpers_until;  // after a slow write, as in runtime/linux/file.cc
+  ThreadPools pools{*this};
 
   // Handles that the process holds.
   std::size_t open_files = 0;

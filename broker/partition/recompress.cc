@@ -2,10 +2,11 @@
 
 #include <vector>
 
+#include "log/job_scratch.h"
 #include "log/validation.h"
 #include "protocol/record_batch.h"
 #include "protocol/record_batch_builder.h"
-#include "runtime/cost.h"
+#include "runtime/job.h"
 
 namespace squall::broker {
 namespace {
@@ -24,19 +25,18 @@ Codec codec_of(TopicCompression compression, Codec of_producer) {
   return of_producer;
 }
 
-}  // namespace
-
-Recompressed recompress(runtime::World& world, protocol::Compressor& compressor, const Partition& partition, ByteView bytes) {
+Recompressed rebuild_batch(runtime::JobCosts& costs, ByteView bytes, TopicCompression compression,
+                           std::optional<std::int32_t> level) {
   const protocol::RecordBatchView batch{bytes};
   if (const auto valid = batch.validate_from_producer(); !valid) return {{}, protocol::error_code_of(valid.error())};
-  const Codec wanted = codec_of(partition.compression(), batch.codec());
+  const Codec wanted = codec_of(compression, batch.codec());
   if (wanted == batch.codec()) return {};
-  ByteBuffer scratch;
-  auto reader = protocol::RecordReader::open(batch, compressor, scratch, log::decompressed_bytes_max);
+  log::JobScratch scratch;
+  auto reader = protocol::RecordReader::open(batch, scratch.compressor(), scratch.buffer(), log::decompressed_bytes_max);
   if (!reader) return {{}, protocol::error_code_of(reader.error())};
   protocol::RecordBatchBuilder builder;
   builder.start({.codec = wanted,
-                 .compression_level = partition.compression_level(),
+                 .compression_level = level,
                  .transactional = batch.is_transactional(),
                  .base_offset = batch.base_offset(),
                  .producer_id = batch.producer_id(),
@@ -52,9 +52,20 @@ Recompressed recompress(runtime::World& world, protocol::Compressor& compressor,
     builder.append(record.timestamp_ms, record.key, record.value, headers);
   }
   if (reader->failed()) return {{}, protocol::ErrorCode::invalid_record};
-  world.charge(runtime::Cost::compressed_byte, scratch.size());
-  const ByteView built = builder.finish(compressor);
+  if (batch.codec() != Codec::none) costs.charge(runtime::Cost::decompressed_byte, scratch.buffer().size());
+  costs.charge(runtime::Cost::compressed_byte, batch.codec() == Codec::none ? bytes.size() : scratch.buffer().size());
+  const ByteView built = builder.finish(scratch.compressor());
   return {{built.begin(), built.end()}, protocol::ErrorCode::none};
+}
+
+}  // namespace
+
+Recompressed recompress(runtime::World& world, protocol::Compressor& /*compressor*/, const Partition& partition,
+                        ByteView bytes) {
+  const TopicCompression compression = partition.compression();
+  const std::optional<std::int32_t> level = partition.compression_level();
+  return runtime::compute(world, runtime::estimated_time(runtime::Cost::compressed_byte, bytes.size()),
+                          [&](runtime::JobCosts& costs) { return rebuild_batch(costs, bytes, compression, level); });
 }
 
 }  // namespace squall::broker

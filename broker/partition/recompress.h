@@ -13,7 +13,7 @@ struct Recompressed {
   protocol::ErrorCode error = protocol::ErrorCode::none;
 };
 
-// One batch of a client, which has been framed but not validated.
+// One batch of a client, which has been framed but not validated. May wait.
 [[nodiscard]] Recompressed recompress(runtime::World& world, protocol::Compressor& compressor, const Partition& partition,
                                       ByteView batch);
 

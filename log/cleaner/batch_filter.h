@@ -1,4 +1,4 @@
-// Decides what a cleaning pass keeps of each batch. Pure. See docs/internals/compaction.md for the rules.
+// Decides what a cleaning pass keeps of each batch. See docs/internals/compaction.md for the rules.
 #pragma once
 
 #include <cstdint>
@@ -46,7 +46,8 @@ struct FilteredBatch {
 
 class BatchFilter {
  public:
-  explicit BatchFilter(const FilterInput& input) : input_{input} {}
+  // With a `world`, `filter` runs the byte work as jobs and may wait.
+  explicit BatchFilter(const FilterInput& input, runtime::World* world = nullptr) : input_{input}, rewriter_{world} {}
 
   // Keeps the producer's next marker, because a producer snapshot lists its transaction as open.
   void keep_next_marker(ProducerId producer) { open_in_snapshot_.insert(producer); }

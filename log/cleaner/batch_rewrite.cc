@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/crc32c.h"
 #include "base/varint.h"
+#include "log/job_scratch.h"
 #include "log/validation.h"
 
 namespace squall::log {
@@ -35,7 +36,21 @@ std::optional<std::int64_t> delete_horizon_ms(const protocol::RecordBatchView& b
   return batch.base_timestamp_ms();
 }
 
+template <class Work>
+auto BatchRewriter::as_job(Duration estimate, const Work& work) {
+  runtime::JobCosts unused;
+  return world_ != nullptr ? runtime::compute(*world_, estimate, work) : work(unused);
+}
+
 std::vector<StoredRecord>* BatchRewriter::read(const protocol::RecordBatchView& batch, const OffsetMap& map) {
+  return as_job(estimated_read_time(batch, batch.size_bytes()), [&](runtime::JobCosts& costs) {
+    std::vector<StoredRecord>* const records = read_first(batch, map);
+    costs.charge(runtime::Cost::decompressed_byte, decompressed_bytes_);
+    return records;
+  });
+}
+
+std::vector<StoredRecord>* BatchRewriter::read_first(const protocol::RecordBatchView& batch, const OffsetMap& map) {
   records_.clear();
   is_kept_.clear();
   kept_ = {};
@@ -116,6 +131,16 @@ void BatchRewriter::append_record(ByteView record, std::int64_t timestamp_shift,
 
 ByteView BatchRewriter::with_records(const protocol::RecordBatchView& batch, const KeptRecords& records,
                                      std::optional<std::int64_t> new_horizon_ms) {
+  const runtime::Cost cost =
+      batch.codec() == protocol::Codec::none ? runtime::Cost::checksummed_byte : runtime::Cost::compressed_byte;
+  return as_job(runtime::estimated_time(cost, records.bytes), [&](runtime::JobCosts& costs) {
+    costs.charge(cost, records.bytes);
+    return build(batch, records, new_horizon_ms);
+  });
+}
+
+ByteView BatchRewriter::build(const protocol::RecordBatchView& batch, const KeptRecords& records,
+                              std::optional<std::int64_t> new_horizon_ms) {
   const ByteView old_header = batch.bytes().first(protocol::batch_header_bytes);
   batch_.assign(old_header.begin(), old_header.end());
   unsigned attributes = batch.attributes();

@@ -1,4 +1,4 @@
-// Reads the records of a batch with their stored bytes, and builds a batch from some of them. Pure.
+// Reads the records of a batch with their stored bytes, and builds a batch from some of them.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "log/cleaner/offset_map.h"
 #include "protocol/record_batch.h"
+#include "runtime/job.h"
 
 namespace squall::log {
 
@@ -40,6 +41,9 @@ class BatchRewriter {
   // A compressed batch can hold millions of records, so they are read in chunks.
   static constexpr std::size_t chunk_records = 1024;
 
+  // With a `world`, `read` and `with_records` run as jobs and may wait.
+  explicit BatchRewriter(runtime::World* world = nullptr) : world_{world} {}
+
   // The first chunk. Null if the records are malformed or decompress to more than the limit. Hashes and prefetches each key in
   // `map`.
   [[nodiscard]] std::vector<StoredRecord>* read(const protocol::RecordBatchView& batch, const OffsetMap& map);
@@ -57,9 +61,15 @@ class BatchRewriter {
   [[nodiscard]] ByteView placeholder(const protocol::RecordBatchView& batch);
 
  private:
+  template <class Work>
+  auto as_job(Duration estimate, const Work& work);
+  std::vector<StoredRecord>* read_first(const protocol::RecordBatchView& batch, const OffsetMap& map);
+  ByteView build(const protocol::RecordBatchView& batch, const KeptRecords& records,
+                 std::optional<std::int64_t> new_horizon_ms);
   void append_kept(std::int64_t timestamp_shift, ByteBuffer& to);
   void append_record(ByteView record, std::int64_t timestamp_shift, ByteBuffer& to);
 
+  runtime::World* world_;
   protocol::Compressor compressor_;
   ByteBuffer decompressed_;
   std::size_t decompressed_bytes_ = 0;

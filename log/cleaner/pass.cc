@@ -66,13 +66,10 @@ class CleaningPass {
     return log_.segment_of(source.segment->base_offset()) == source.segment;
   }
 
-  // Charges the CPU time, and lets requests run after each slice.
+  // Charges the CPU time that no job has charged, and lets requests run after each slice.
   CleaningResult<void> account(const protocol::RecordBatchView& batch, std::size_t decompressed, std::size_t compressed) {
     const auto records = static_cast<std::uint64_t>(batch.record_count());
-    log_.world.charge(runtime::Cost::checksummed_byte, batch.size_bytes());
     log_.world.charge(runtime::Cost::record, records);
-    if (decompressed > 0) log_.world.charge(runtime::Cost::decompressed_byte, decompressed);
-    if (compressed > 0) log_.world.charge(runtime::Cost::compressed_byte, compressed);
     work_ += batch.size_bytes() + (records * work_per_record) + (decompressed * work_per_decompressed_byte) +
              (compressed * work_per_compressed_byte);
     if (work_ < work_per_slice) return {};
@@ -123,7 +120,7 @@ class CleaningPass {
       if (!source.segment->is_replaced()) source.segment->drop_indexes();
       position = *first ? (*first)->position : source.segment->size();
     }
-    for (SourceReader reader{source, position, options_.io, buffer_}; !reader.at_end();) {
+    for (SourceReader reader{log_.world, source, position, options_.io, buffer_}; !reader.at_end();) {
       const auto batch = next_batch(reader);
       if (!batch) return std::unexpected(batch.error());
       const bool has_updates = !batch->is_control() && aborted_.find(*batch) == nullptr;
@@ -160,7 +157,7 @@ class CleaningPass {
   }
 
   CleaningResult<void> build_map() {
-    BatchRewriter rewriter;
+    BatchRewriter rewriter{&log_.world};
     for (const SourceSegment& source : plan_.sources) {
       if (source.end <= plan_.first_dirty) continue;
       const auto has_room = map_segment(source, rewriter);
@@ -178,7 +175,7 @@ class CleaningPass {
 
   CleaningResult<void> check_transaction_index(const SourceSegment& source, TransactionCheck& check) {
     result_.end = source.segment->base_offset();
-    for (SourceReader reader{source, 0, options_.io, buffer_}; !reader.at_end();) {
+    for (SourceReader reader{log_.world, source, 0, options_.io, buffer_}; !reader.at_end();) {
       const auto batch = next_batch(reader);
       if (!batch) return std::unexpected(batch.error());
       check.add(*batch);
@@ -232,7 +229,7 @@ class CleaningPass {
     std::uint64_t bytes_left = bytes_of(group);
     for (const SourceSegment& source : group) {
       result_.end = source.segment->base_offset();
-      for (SourceReader reader{source, 0, options_.io, buffer_}; !reader.at_end();) {
+      for (SourceReader reader{log_.world, source, 0, options_.io, buffer_}; !reader.at_end();) {
         const auto batch = next_batch(reader);
         if (!batch) return std::unexpected(batch.error());
         bytes_left -= batch->size_bytes();
@@ -290,7 +287,8 @@ class CleaningPass {
                         .aborted = aborted_,
                         .producers = log_.producers,
                         .now_ms = to_ms(log_.world.wall_now()),
-                        .delete_retention_ms = plan_.config->delete_retention_ms}};
+                        .delete_retention_ms = plan_.config->delete_retention_ms},
+                       &log_.world};
     for (std::span<SourceSegment> rest = plan_.sources; !rest.empty();) {
       if (auto current = check_current(); !current) return current;
       const bool has_expired = !is_in_log(rest.front());

@@ -7,11 +7,14 @@
 #include "log/files.h"
 #include "log/headroom.h"
 #include "log/log_state.h"
+#include "runtime/job.h"
 
 namespace squall::log {
 
-SourceReader::SourceReader(const SourceSegment& source, std::uint64_t position, const CleanerIo& io, ByteBuffer& buffer)
-    : source_{source},
+SourceReader::SourceReader(runtime::World& world, const SourceSegment& source, std::uint64_t position, const CleanerIo& io,
+                           ByteBuffer& buffer)
+    : world_{world},
+      source_{source},
       io_{io},
       buffer_{buffer},
       size_{source.segment->size()},
@@ -62,7 +65,12 @@ CleaningResult<protocol::RecordBatchView> SourceReader::next() {
   bytes = peek(frame.size_bytes());
   if (!bytes) return std::unexpected(bytes.error());
   const protocol::RecordBatchView batch{*bytes};
-  if (!batch.validate() || batch.base_offset() < next_offset_ || batch.last_offset() >= source_.end ||
+  const Duration estimate = runtime::estimated_time(runtime::Cost::checksummed_byte, bytes->size());
+  const bool is_valid = runtime::compute(world_, estimate, [&](runtime::JobCosts& costs) {
+    costs.charge(runtime::Cost::checksummed_byte, bytes->size());
+    return batch.validate().has_value();
+  });
+  if (!is_valid || batch.base_offset() < next_offset_ || batch.last_offset() >= source_.end ||
       !source_.segment->fits(batch.last_offset())) {
     return std::unexpected(CleaningError::corrupt_batch);
   }

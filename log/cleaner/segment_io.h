@@ -42,7 +42,8 @@ struct CleanerIo {
 class SourceReader {
  public:
   // `buffer` is reused from one reader to the next.
-  SourceReader(const SourceSegment& source, std::uint64_t position, const CleanerIo& io, ByteBuffer& buffer);
+  SourceReader(runtime::World& world, const SourceSegment& source, std::uint64_t position, const CleanerIo& io,
+               ByteBuffer& buffer);
 
   [[nodiscard]] bool at_end() const { return position_ >= size_; }
   // The batch is valid until the next call.
@@ -52,6 +53,7 @@ class SourceReader {
   [[nodiscard]] CleaningResult<ByteView> peek(std::size_t bytes);
   [[nodiscard]] CleaningResult<void> check_large_length(std::size_t bytes) const;
 
+  runtime::World& world_;
   const SourceSegment& source_;
   const CleanerIo& io_;
   ByteBuffer& buffer_;

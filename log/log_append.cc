@@ -6,9 +6,11 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/reached.h"
+#include "log/append_group.h"
 #include "log/checkpoint_text.h"
 #include "log/files.h"
 #include "log/log_state.h"
@@ -173,25 +175,21 @@ void emit_refusal(LogState& log, const AppendError& error) {
       {{"partition", log.name()}, {"producer", batch.producer_id.value()}, {"sequence", std::int64_t{batch.first_sequence}}});
 }
 
-// All of an append but waiting for the flush policy.
-std::expected<AppendInfo, AppendError> append_in_turn(Log& self, MutableBytes bytes, LeaderEpoch epoch, AppendOrigin origin,
-                                                      const TransactionRules& rules) {
-  LogState& log = self.state();
-  const std::lock_guard turn{log.writing};
-  if (const auto usable = log.usable(); !usable) return refuse(usable.error());
-  if (log.needs_replay) return refuse(LogError::corrupt_message);
-  const std::int64_t now_ms = to_ms(log.world.wall_now());
-  const LogConfigRef config = log.config;  // may change meanwhile
-  const ValidationRequest request{origin, config.get(), now_ms, log.log_end, epoch};
+void list_producer_batches(LogState& log, AppendOrigin origin) {
   auto& [batches, producer_batches, scratch] = log.appending.change();
-  auto valid = validate(log.world, bytes, request, log.dir->compressor, scratch, batches);
-  if (scratch.capacity() > kept_scratch_bytes) scratch = ByteBuffer{};
-  if (!valid) return std::unexpected(std::move(valid.error()));
   producer_batches.clear();
   const bool is_checked = origin != AppendOrigin::replication;  // what a leader accepted, a follower must accept
   for (const BatchInfo& batch : batches) {
     if (is_checked && batch.has_producer_data()) producer_batches.push_back(batch.producer_batch());
   }
+}
+
+// Appends the validated `log.appending->batches`, whose bytes are `bytes`. The caller holds `writing`.
+std::expected<AppendInfo, AppendError> append_validated(Log& self, MutableBytes bytes, LeaderEpoch epoch, AppendOrigin origin,
+                                                        const TransactionRules& rules, std::int64_t now_ms) {
+  LogState& log = self.state();
+  auto& [batches, producer_batches, scratch] = log.appending.change();
+  list_producer_batches(log, origin);
   if (const auto duplicate = duplicate_of(log, origin)) {
     log.world.emit(EventName::duplicate_batch, {{"partition", log.name()}, {"offset", duplicate->first_offset.value()}});
     return *duplicate;
@@ -224,7 +222,140 @@ std::expected<AppendInfo, AppendError> append_in_turn(Log& self, MutableBytes by
   return info;
 }
 
+// All of an append but waiting for the flush policy.
+std::expected<AppendInfo, AppendError> append_in_turn(Log& self, MutableBytes bytes, LeaderEpoch epoch, AppendOrigin origin,
+                                                      const TransactionRules& rules) {
+  LogState& log = self.state();
+  const std::lock_guard turn{log.writing};
+  if (const auto usable = log.usable(); !usable) return refuse(usable.error());
+  if (log.needs_replay) return refuse(LogError::corrupt_message);
+  const std::int64_t now_ms = to_ms(log.world.wall_now());
+  const LogConfigRef config = log.config;  // may change meanwhile
+  const ValidationRequest request{origin, config.get(), now_ms, log.log_end, epoch};
+  auto& [batches, producer_batches, scratch] = log.appending.change();
+  auto valid = validate(log.world, bytes, request, log.dir->compressor, scratch, batches);
+  if (scratch.capacity() > kept_scratch_bytes) scratch = ByteBuffer{};
+  if (!valid) return std::unexpected(std::move(valid.error()));
+  return append_validated(self, bytes, epoch, origin, rules, now_ms);
+}
+
+// Called outside the turn, so that appends that come meanwhile share one sync.
+std::expected<void, LogError> meet_flush_policy(Log& self, Offset end) {
+  LogState& log = self.state();
+  log.notify_cleaner();
+  if (log.log_end - log.recovery_point >= log.config->flush_messages && log.recovery_point < end) {
+    if (auto flushed = log.flush_until(end); !flushed) return flushed;
+  } else if (log.config->flush_ms != unlimited) {
+    log.arm_flush_timer(self.shared_from_this());
+  }
+  log.policy_end = std::min(log.log_end, std::max(log.policy_end, end));
+  return {};
+}
+
+// Lists the first of `items`, and the following ones that can share its write, in `log.appending`. They are small enough to be
+// copied, and fit in the active segment. Returns their size.
+std::uint64_t list_joinable(LogState& log, std::span<const AppendGroup::Item> items) {
+  constexpr std::uint64_t batch_bytes_max = std::uint64_t{32} << 10;
+  constexpr std::uint64_t write_bytes_max = std::uint64_t{512} << 10;
+  constexpr std::size_t batches_max = 128;  // the log keeps the list's memory, and the check of producers is quadratic
+  const std::uint64_t used = log.lacks_files ? 0 : log.active().size();
+  std::vector<BatchInfo>& batches = log.appending.change().batches;
+  batches.assign(1, items.front().batch);
+  std::uint64_t bytes = batches.front().bytes;
+  if (bytes > batch_bytes_max) return bytes;
+  for (const AppendGroup::Item& item : items.first(std::min(items.size(), batches_max)).subspan(1)) {
+    const std::uint64_t joined = bytes + item.batch.bytes;
+    if (!item.result || item.rules.guard != items.front().rules.guard || item.batch.bytes > batch_bytes_max ||
+        joined > write_bytes_max || std::cmp_greater(used + joined, log.config->segment_bytes)) {
+      break;
+    }
+    batches.push_back(item.batch);
+    batches.back().position = std::exchange(bytes, joined);
+  }
+  return bytes;
+}
+
+// Whether the listed batches would all be appended: none is a duplicate, and their producers' checks pass.
+bool accepts_all_listed(LogState& log, const TransactionRules& rules) {
+  list_producer_batches(log, AppendOrigin::client);
+  return !duplicate_of(log, AppendOrigin::client) && check_producers(log, {}, AppendOrigin::client, rules);
+}
+
+// Appends the first of `items`, which is valid, and the following ones that can share its write. Returns how many have their
+// result. The caller holds `writing`.
+std::size_t append_joined(Log& self, std::span<AppendGroup::Item> items, ByteBuffer& joined, LeaderEpoch epoch,
+                          std::int64_t now_ms) {
+  LogState& log = self.state();
+  AppendGroup::Item& first = items.front();
+  const std::uint64_t bytes = list_joinable(log, items);
+  std::vector<BatchInfo>& batches = log.appending.change().batches;
+  if (batches.size() == 1 || !accepts_all_listed(log, first.rules)) {
+    batches.resize(1);
+    first.result = append_validated(self, first.bytes, epoch, AppendOrigin::client, first.rules, now_ms);
+    return 1;
+  }
+  reached<"log: batches of several requests are appended in one write">();
+  items = items.first(batches.size());
+  joined.clear();
+  joined.reserve(bytes);
+  for (const AppendGroup::Item& item : items) joined.insert(joined.end(), item.bytes.begin(), item.bytes.end());
+  const auto appended = append_validated(self, joined, epoch, AppendOrigin::client, first.rules, now_ms);
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    auto& result = items[i].result = appended;
+    if (!result) continue;
+    result->first_offset = batches[i].base_offset;
+    result->last_offset = batches[i].last_offset;
+    result->max_timestamp_ms = batches[i].max_timestamp_ms;
+  }
+  return items.size();
+}
+
+// All of `append_group` but waiting for the flush policy.
+void append_group_in_turn(Log& self, AppendGroup& group, LeaderEpoch epoch) {
+  LogState& log = self.state();
+  const LogConfigRef config = log.config;       // may change meanwhile
+  const std::shared_ptr<LogDir> dir = log.dir;  // a move may replace it meanwhile
+  // Validation needs no turn, so several cores can work for one log. But log-append times must rise with the offsets.
+  std::unique_lock turn{log.writing, std::defer_lock};
+  if (config->timestamp_type == TimestampType::log_append_time) turn.lock();
+  const std::int64_t now_ms = to_ms(log.world.wall_now());
+  const ValidationRequest request{AppendOrigin::client, config.get(), now_ms, log.log_end, epoch};
+  for (AppendGroup::Item& item : group.items) {
+    auto valid = validate(log.world, item.bytes, request, dir->compressor, group.decompressed, group.validated);
+    if (valid) {
+      item.batch = group.validated.front();
+    } else {
+      item.result = std::unexpected(std::move(valid.error()));
+    }
+  }
+  if (group.decompressed.capacity() > AppendGroup::kept_decompressed_bytes) group.decompressed = ByteBuffer{};
+  if (!turn.owns_lock()) turn.lock();
+  for (std::span<AppendGroup::Item> rest{group.items}; !rest.empty();) {
+    AppendGroup::Item& item = rest.front();
+    if (const auto usable = log.usable(); !usable) {
+      item.result = refuse(usable.error());
+    } else if (log.needs_replay) {
+      item.result = refuse(LogError::corrupt_message);
+    }
+    rest = rest.subspan(item.result ? append_joined(self, rest, group.joined, epoch, now_ms) : 1);
+  }
+}
+
 }  // namespace
+
+void append_group(Log& self, AppendGroup& group, LeaderEpoch epoch) {
+  append_group_in_turn(self, group, epoch);
+  Offset end = no_offset;
+  for (const AppendGroup::Item& item : group.items) {
+    if (item.result) end = std::max(end, item.result->end_offset());
+  }
+  if (end == no_offset) return;
+  const auto flushed = meet_flush_policy(self, end);
+  if (flushed) return;
+  for (AppendGroup::Item& item : group.items) {
+    if (item.result) item.result = refuse(flushed.error());
+  }
+}
 
 std::expected<VerificationGuard, LogError> Log::begin_verification(const ProducerBatch& batch, bool bumps_epoch) {
   return state_->producers.begin_verification(batch, bumps_epoch, to_ms(state_->world.wall_now()));
@@ -232,17 +363,9 @@ std::expected<VerificationGuard, LogError> Log::begin_verification(const Produce
 
 std::expected<AppendInfo, AppendError> Log::append(MutableBytes batches, LeaderEpoch epoch, AppendOrigin origin,
                                                    const TransactionRules& rules) {
-  LogState& log = *state_;
   auto appended = append_in_turn(*this, batches, epoch, origin, rules);
   if (!appended) return appended;
-  log.notify_cleaner();
-  // Outside the turn, so that appends that come meanwhile share one sync.
-  if (log.log_end - log.recovery_point >= log.config->flush_messages && log.recovery_point < appended->end_offset()) {
-    if (auto flushed = log.flush_until(appended->end_offset()); !flushed) return refuse(flushed.error());
-  } else if (log.config->flush_ms != unlimited) {
-    log.arm_flush_timer(shared_from_this());
-  }
-  log.policy_end = std::min(log.log_end, std::max(log.policy_end, appended->end_offset()));
+  if (auto flushed = meet_flush_policy(*this, appended->end_offset()); !flushed) return refuse(flushed.error());
   return appended;
 }
 

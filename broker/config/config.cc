@@ -360,6 +360,7 @@ struct ConfigBuilder {
     if (config.connections_max_idle <= Duration{}) config.connections_max_idle = Duration::max() / 2;
     config.queued_max_requests = size("queued.max.requests");
     config.queued_max_request_bytes = config.integer("queued.max.request.bytes");
+    config.max_pipelined_requests = size("squall.max.pipelined.requests");
     config.fetch_max_bytes = config.integer("fetch.max.bytes");
     config.num_partitions = static_cast<std::int32_t>(config.integer("num.partitions"));
     config.default_replication_factor = static_cast<std::int16_t>(config.integer("default.replication.factor"));

@@ -92,6 +92,7 @@ class BrokerConfig {
   Duration connections_max_idle{};
   std::size_t queued_max_requests = 0;
   std::int64_t queued_max_request_bytes = -1;
+  std::size_t max_pipelined_requests = 1;
   std::int64_t fetch_max_bytes = 0;
   std::int32_t num_partitions = 1;
   std::int16_t default_replication_factor = 1;

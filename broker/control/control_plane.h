@@ -28,8 +28,8 @@ class ControlPlane : public MetadataSource {
   // A paused or isolated leader may have a successor that it has not heard of. It would see a producer's next sequence as a
   // gap, and a consumer's next offset as out of range. Clients cannot recover from OUT_OF_ORDER_SEQUENCE_NUMBER, and they reset
   // their position on OFFSET_OUT_OF_RANGE. So handlers return those errors only if this returns true, and otherwise
-  // NOT_LEADER_OR_FOLLOWER.
-  [[nodiscard]] virtual bool confirms_leadership(const Partition& partition, LeaderEpoch epoch) = 0;
+  // NOT_LEADER_OR_FOLLOWER. `since` is a time after the request was received: a confirmation from then on is enough.
+  [[nodiscard]] virtual bool confirms_leadership(const Partition& partition, LeaderEpoch epoch, Instant since) = 0;
 
   // ---- this broker's own requests to the active controller; all may wait ----
   [[nodiscard]] virtual ControllerResult<protocol::CreateTopicsResponse> ask(const protocol::CreateTopicsRequest& request,

@@ -91,10 +91,10 @@ bool KRaftPlane::is_active_controller() const { return member_.controller() != n
 
 std::int16_t KRaftPlane::kraft_version() const { return member_.quorum().core().kraft_version(); }
 
-bool KRaftPlane::confirms_leadership(const Partition& partition, LeaderEpoch epoch) {
+bool KRaftPlane::confirms_leadership(const Partition& partition, LeaderEpoch epoch, Instant since) {
   if (!partition.leads_in(epoch)) return false;
   const Instant deadline = setup_.world.now() + setup_.config.milliseconds("controller.quorum.request.timeout.ms");
-  return member_.loader().wait_until_current(deadline) && partition.leads_in(epoch);
+  return member_.loader().wait_until_current(since, deadline) && partition.leads_in(epoch);
 }
 
 ControllerResult<protocol::CreateTopicsResponse> KRaftPlane::ask(const protocol::CreateTopicsRequest& request,

@@ -33,7 +33,7 @@ class KRaftPlane final : public ManagedControlPlane {
   [[nodiscard]] bool is_active_controller() const override;
   [[nodiscard]] std::int64_t broker_epoch() const override { return member_.broker_epoch(); }
   [[nodiscard]] std::int16_t kraft_version() const override;
-  [[nodiscard]] bool confirms_leadership(const Partition& partition, LeaderEpoch epoch) override;
+  [[nodiscard]] bool confirms_leadership(const Partition& partition, LeaderEpoch epoch, Instant since) override;
 
   [[nodiscard]] ControllerResult<protocol::CreateTopicsResponse> ask(const protocol::CreateTopicsRequest& request,
                                                                      Instant deadline) override;

@@ -221,11 +221,13 @@ void read_and_wait(FetchCall& call) {
 // An offset beyond the log's end may lie within the log of a successor.
 void confirm_ranges(FetchCall& call) {
   if (call.limits.from_replica()) return;  // it states its leader epoch
+  std::optional<Instant> since;
   for (FetchItem& item : call.pass.items) {
     PartitionRead& read = item.read;
     if (read.error != ErrorCode::offset_out_of_range || item.wanted.fetch_offset < read.log_start) continue;
     call.context.slot.release();
-    if (!call.control.confirms_leadership(*read.partition, read.epoch)) read.error = ErrorCode::not_leader_or_follower;
+    if (!since) since = call.context.world.now();
+    if (!call.control.confirms_leadership(*read.partition, read.epoch, *since)) read.error = ErrorCode::not_leader_or_follower;
   }
 }
 

@@ -37,5 +37,6 @@ broker_sources += files(
   'cluster_nodes.cc',
   'forwarding.cc',
   'no_security.cc',
+  'produce_queue.cc',
   'produce_verification.cc',
 )

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/handlers/internal_topics.h"
+#include "broker/network/request_pipeline.h"
 #include "protocol/record_batch.h"
 
 namespace squall::broker {
@@ -52,7 +53,11 @@ void ProduceVerification::run(RequestContext& context, const PartitionLookup& pa
     }
   }
   // The coordinator's response may depend on requests to this broker, which need a slot.
-  if (producer) verifier.verify(*producer, writes_, [&] { context.slot.park(context.frame.size()); });
+  if (producer)
+    verifier.verify(*producer, writes_, [&] {
+      context.slot.park(context.frame.size());
+      (void)context.pipeline->finish_earlier(context);  // their responses must not wait for the coordinator
+    });
 }
 
 std::expected<log::TransactionRules, ProduceVerification::Rejection> ProduceVerification::result(const PartitionData& data,

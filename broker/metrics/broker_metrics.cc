@@ -29,7 +29,10 @@ BrokerMetrics::BrokerMetrics(runtime::Metrics& metrics)
       accepted{&metrics.counter("squall_broker_accepted_connections_total")},
       connections{&metrics.gauge("squall_broker_connections")},
       requests_waiting{&metrics.gauge("squall_broker_requests_in_purgatory")},
-      request_memory{&metrics.gauge("squall_broker_request_memory_bytes")} {
+      request_memory{&metrics.gauge("squall_broker_request_memory_bytes")},
+      pipeline_memory{&metrics.gauge("squall_broker_pipeline_memory_bytes")},
+      pipelined_requests{&metrics.counter("squall_broker_pipelined_requests_total")},
+      append_groups{&metrics.counter("squall_broker_append_groups_total")} {
   requests_.fill(&metrics.counter("squall_broker_requests_total{api=\"other\"}"));
 }
 

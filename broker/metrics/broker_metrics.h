@@ -60,6 +60,9 @@ struct BrokerMetrics {
   runtime::Gauge* connections;
   runtime::Gauge* requests_waiting;
   runtime::Gauge* request_memory;
+  runtime::Gauge* pipeline_memory;
+  runtime::Counter* pipelined_requests;
+  runtime::Counter* append_groups;
   TrafficMetrics traffic;
 
  private:

@@ -45,6 +45,8 @@ class ConnectionMetrics {
     return woke_at ? std::max(*woke_at, last_done_) : world_.now();
   }
   void begin_request(std::int16_t api_key, std::string_view client_id);
+  // The last request came from this client.
+  [[nodiscard]] bool is_client(std::string_view client_id) const { return client_id == client_id_; }
   // For a request inside an Envelope. Its client is connected to another node.
   void begin_forwarded_request(std::int16_t api_key) { api_ = api_slot_of(api_key); }
   void set_api(ApiSlot api) { api_ = api; }

@@ -27,6 +27,11 @@ constexpr std::size_t kept_response_bytes = std::size_t{64} << 10;
 constexpr std::size_t kept_request_bytes = std::size_t{8} << 10;
 // A response up to this leaves in one write, its records copied.
 constexpr std::size_t joined_response_bytes = std::size_t{4} << 10;
+// Reading ahead lets small Produce requests share a read, a write and a response. Larger ones gain nothing unless they share a
+// sync, and the part of a frame that is read too early must be copied.
+constexpr std::size_t small_frame_bytes = std::size_t{64} << 10;
+constexpr std::size_t read_ahead_bytes_min = std::size_t{256} << 10;
+constexpr std::size_t read_ahead_bytes_max = std::size_t{4} << 20;
 
 std::string_view reason_of(runtime::IoError error) {
   switch (error) {
@@ -58,24 +63,51 @@ ConnectionServer::ConnectionServer(const ServerSetup& setup, Server& server, con
       info_{id, connection.peer().host, &listener, std::move(principal)},
       gate_{setup.gates != nullptr ? setup.gates->gate_for(info_) : nullptr},
       metrics_{setup.world, setup.metrics},
+      pipeline_{setup.world, metrics_, *this, setup.config.max_pipelined_requests},
       muted_{setup.world} {}
 
 ConnectionServer::~ConnectionServer() { server_.buffers().give_back(std::move(buffer_)); }
 
 std::string_view ConnectionServer::run() {
-  while (true) {
-    if (stopping_) return "stopped";
-    busy_ = false;
-    auto frame = read_frame();
-    if (!frame) return frame.error();
-    busy_ = true;
-    if (const Ended ended = handle(*frame)) return *ended;
-    if (const Ended ended = gate_ != nullptr ? gate_->close_reason() : std::nullopt) return *ended;
-    forget_large_messages(frame->bytes.size());
-    begin_ += std::exchange(frame_bytes_, 0);
-    shrink();
-    if (throttle_.count() > 0) mute();
+  Ended ended;
+  while (!ended) ended = stopping_ ? Ended{"stopped"} : serve_request();
+  return pipeline_.drain().value_or(*ended);
+}
+
+ConnectionServer::Ended ConnectionServer::serve_request() {
+  busy_ = false;
+  auto frame = read_frame();
+  if (!frame) return frame.error();
+  busy_ = true;
+  if (const Ended ended = handle(*frame)) return ended;
+  if (const Ended ended = gate_ != nullptr ? gate_->close_reason() : std::nullopt) return ended;
+  forget_large_messages(frame->bytes.size());
+  begin_ += std::exchange(frame_bytes_, 0);
+  const bool is_throttled = throttle_.count() > 0;
+  if (pipeline_.has_staged()) {
+    sends_ahead_ = sends_ahead_ || begin_ != end_;
+    if (has_whole_frame() && !pipeline_.is_full() && !is_throttled) return std::nullopt;  // it may join the staged requests
   }
+  if (const Ended ended = pipeline_.flush()) return ended;
+  shrink();
+  if (is_throttled) {
+    if (const Ended ended = wait_for_pipeline(&RequestPipeline::drain)) return ended;
+    mute();
+  }
+  return pipeline_.is_full() ? wait_for_pipeline(&RequestPipeline::wait_for_room) : std::nullopt;
+}
+
+bool ConnectionServer::has_whole_frame() const {
+  const std::size_t buffered = end_ - begin_;
+  return buffered >= size_bytes && buffered - size_bytes >= load_be<std::uint32_t>(buffer_.data.get() + begin_);
+}
+
+// Call it between frames. What the client has sent ahead counts as request memory meanwhile.
+ConnectionServer::Ended ConnectionServer::wait_for_pipeline(Ended (RequestPipeline::*wait)()) {
+  if (const Ended ended = pipeline_.flush(); ended || pipeline_.empty()) return ended;
+  RequestMemory::Held ahead{budget_.memory, 0};
+  ahead.park(drop_frame());
+  return (pipeline_.*wait)();
 }
 
 void ConnectionServer::mute() {
@@ -93,7 +125,8 @@ void ConnectionServer::forget_large_messages(std::size_t request_bytes) {
 void ConnectionServer::stop_when_idle() {
   stopping_ = true;
   (void)muted_.wake_one();
-  if (!busy_) connection_.close();
+  if (!busy_ && pipeline_.empty()) connection_.close();
+  interrupt_read();
 }
 
 void ConnectionServer::stop_now() {
@@ -116,13 +149,52 @@ void ConnectionServer::refresh_deadline(Instant now) {
   connection_.set_deadline(runtime::later(now, idle + idle / 8));
 }
 
-// Until `wanted` bytes are in the buffer.
-ConnectionServer::Ended ConnectionServer::fill(std::size_t wanted) {
-  if (end_ - begin_ < wanted) make_room(wanted);
-  while (end_ - begin_ < wanted) {
+// The room that the next read should have if `wanted` bytes are needed. It is not counted as request memory.
+std::size_t ConnectionServer::read_ahead_bytes(std::size_t wanted) const {
+  if (!sends_ahead_ || !has_backlog_ || budget_.memory.is_limited()) return wanted;
+  if (pipeline_.has_synced()) return std::max(wanted, std::clamp(4 * wanted, read_ahead_bytes_min, read_ahead_bytes_max));
+  return wanted > small_frame_bytes ? wanted : read_ahead_bytes_min;
+}
+
+// While requests wait, the connection is not idle, and the read times out when the oldest of them can finish.
+runtime::Result<std::size_t> ConnectionServer::read_some(MutableBytes into) {
+  if (pipeline_.empty()) {
     refresh_deadline(setup_.world.now());
-    const auto got = connection_.read(buffer_.from(end_));
+    return connection_.read(into);
+  }
+  deadline_holds_until_ = Instant::min();
+  connection_.set_deadline(pipeline_.deadline());
+  is_read_interruptible_ = true;
+  const auto got = connection_.read(into);
+  is_read_interruptible_ = false;
+  return got;
+}
+
+void ConnectionServer::interrupt_read() {
+  if (is_read_interruptible_) connection_.set_deadline(times_.started);  // any time in the past
+}
+
+// Until `wanted` bytes are in the buffer. Sends the responses that become ready meanwhile.
+ConnectionServer::Ended ConnectionServer::fill(std::size_t wanted) {
+  if (end_ - begin_ >= wanted) return std::nullopt;
+  SQUALL_ASSERT(!pipeline_.has_staged(), "staged requests point into the buffer");
+  const std::size_t room = read_ahead_bytes(wanted);
+  make_room(room);
+  // Behind a large frame, only the size of the next one is read.
+  const std::size_t limit = room > small_frame_bytes && room == wanted ? begin_ + wanted + size_bytes : buffer_.capacity;
+  while (end_ - begin_ < wanted) {
+    while (pipeline_.is_woken()) {
+      if (const Ended ended = pipeline_.flush()) return ended;
+    }
+    if (stopping_) return "stopped";
+    const MutableBytes into = buffer_.from(end_).first(std::min(limit, buffer_.capacity) - end_);
+    const auto got = read_some(into);
+    if (!got && got.error() == runtime::IoError::timed_out && !pipeline_.empty()) {
+      pipeline_.wake();
+      continue;
+    }
     if (!got) return reason_of(got.error());
+    has_backlog_ = *got == into.size();
     if (*got == 0) return end_ == begin_ ? std::string_view{"peer-closed"} : std::string_view{"truncated"};
     end_ += *got;
     setup_.metrics.bytes_in->add(*got);
@@ -157,7 +229,7 @@ std::size_t ConnectionServer::drop_frame() {
   begin_ += std::exchange(frame_bytes_, 0);
   shrink();
   const std::size_t ahead = end_ - begin_;
-  if (ahead == 0 || buffer_.capacity <= BufferPool::small_bytes) return ahead;
+  if (ahead == 0 || buffer_.capacity <= std::max(BufferPool::small_bytes, 4 * ahead)) return ahead;
   Buffer fitting = server_.buffers().take(ahead);
   std::memcpy(fitting.data.get(), buffer_.data.get() + begin_, ahead);
   server_.buffers().give_back(std::exchange(buffer_, std::move(fitting)));
@@ -179,6 +251,8 @@ std::expected<ConnectionServer::Frame, std::string_view> ConnectionServer::read_
   }
   auto use = RequestMemory::Use::other;
   if (!authenticating && budget_.memory.is_used_up(RequestMemory::Use::produce)) {
+    // The connection's own requests may hold the memory, and only this fiber can finish them.
+    if (const Ended ended = wait_for_pipeline(&RequestPipeline::drain)) return std::unexpected(*ended);
     if (const Ended ended = fill(size_bytes + sizeof produce_key)) return std::unexpected(*ended);
     if (load_be<std::int16_t>(buffer_.data.get() + begin_ + size_bytes) == produce_key) use = RequestMemory::Use::produce;
   }
@@ -209,11 +283,20 @@ ConnectionServer::Ended ConnectionServer::handle_bare_token(const Frame& frame) 
 
 ConnectionServer::Ended ConnectionServer::handle(Frame& frame) {
   if (gate_ != nullptr && gate_->expects_bare_token()) return handle_bare_token(frame);
-  auto& slots = budget_.slots;
-  slots.acquire();
-  RequestRoom slot{.slot = {slots, 1}, .memory = std::move(frame.memory), .drop_frame = [this] { return drop_frame(); }};
   protocol::Reader reader{frame.bytes};
   if (!protocol::decode_request_header(reader, header_)) return reject("malformed-header", -1, -1);
+  const std::string_view client_id = header_.client_id ? std::string_view{*header_.client_id} : std::string_view{};
+  // A client may rely on its earlier requests for any other API. Metrics are attributed to one client at a time.
+  if (!pipeline_.empty() && (header_.request_api_key != produce_key || !metrics_.is_client(client_id))) {
+    frame.memory.park(end_ - begin_);
+    if (const Ended ended = pipeline_.drain()) return ended;
+  }
+  auto& slots = budget_.slots;
+  if (!slots.try_acquire()) {
+    if (const Ended ended = pipeline_.flush()) return ended;
+    slots.acquire();
+  }
+  RequestRoom slot{.slot = {slots, 1}, .memory = std::move(frame.memory), .drop_frame = [this] { return drop_frame(); }};
   response_.clear();
   files_.clear();
   splices_.clear();
@@ -225,13 +308,14 @@ ConnectionServer::Ended ConnectionServer::handle(Frame& frame) {
                          .api_key = header_.request_api_key,
                          .version = header_.request_api_version,
                          .correlation_id = header_.correlation_id,
-                         .client_id = header_.client_id ? std::string_view{*header_.client_id} : std::string_view{},
+                         .client_id = client_id,
                          .frame = frame.bytes,
                          .body = reader,
                          .response = writer,
                          .files = files_,
                          .scratch = scratch_,
-                         .slot = slot};
+                         .slot = slot,
+                         .pipeline = &pipeline_};
   setup_.world.charge(runtime::Cost::request, 1);
   return dispatch(context);
 }
@@ -248,7 +332,7 @@ ConnectionServer::Ended ConnectionServer::dispatch(RequestContext& context) {
   context.response.integer<std::int32_t>(context.correlation_id);
   if (known && protocol::response_header_version(context.api_key, context.version) > 0) context.response.unsigned_varint(0);
   metrics_.begin_request(context.api_key, context.client_id);
-  times_.started = setup_.world.now();
+  if (!pipeline_.has_staged()) times_.started = setup_.world.now();
   context.slot.clock = &setup_.world;
   const std::optional<Disposition> intercepted = gate_ != nullptr ? gate_->intercept(context, *handler) : std::nullopt;
   const Disposition disposition = intercepted ? *intercepted
@@ -256,6 +340,12 @@ ConnectionServer::Ended ConnectionServer::dispatch(RequestContext& context) {
                                               : handler->refuse(context, protocol::ErrorCode::unsupported_version);
   context.slot.clock = nullptr;
   throttle_ = context.throttle;
+  if (disposition == Disposition::deferred) {
+    pipeline_.add(context, times_);
+    return std::nullopt;
+  }
+  if (!pipeline_.finish_earlier(context)) return pipeline_.drain();
+  times_.started = std::max(times_.started, times_.complete);
   times_.handled = times_.sending = setup_.world.now();
   times_.parked = std::min(context.slot.parked_at, times_.handled);
   const Ended ended = respond(context, disposition);
@@ -271,9 +361,20 @@ ConnectionServer::Ended ConnectionServer::respond(RequestContext& context, Dispo
       return send(context.response);
     case Disposition::no_response: return std::nullopt;
     case Disposition::unanswered: return gate_ != nullptr ? gate_->close_reason().value_or("unanswered") : "unanswered";
+    case Disposition::deferred:
     case Disposition::close: break;
   }
-  return reject("malformed-body", context.api_key, context.version);
+  return reject_body(context.api_key, context.version);
+}
+
+ConnectionServer::Ended ConnectionServer::reject_body(std::int16_t api_key, std::int16_t version) {
+  return reject("malformed-body", api_key, version);
+}
+
+ConnectionServer::Ended ConnectionServer::send_responses(ByteView frames, Instant now) {
+  if (const Ended ended = send_bytes(frames, runtime::More::no, now)) return ended;
+  setup_.metrics.bytes_out->add(frames.size());
+  return std::nullopt;
 }
 
 // A peer that reads slowly is not idle: each piece that it takes counts, as each that it sends does.

@@ -13,6 +13,7 @@
 #include "broker/network/connection_gate.h"
 #include "broker/network/request_context.h"
 #include "broker/network/request_memory.h"
+#include "broker/network/request_pipeline.h"
 #include "log/file_range.h"
 #include "protocol/messages/headers.h"
 #include "runtime/io.h"
@@ -23,7 +24,7 @@ class Server;
 struct ListenerBudget;
 struct ServerSetup;
 
-class ConnectionServer {
+class ConnectionServer final : private RequestPipeline::Host {
  public:
   ConnectionServer(const ServerSetup& setup, Server& server, const ApiTable& apis, runtime::Connection& connection,
                    const ListenerState& listener, std::int64_t id, Principal principal = {});
@@ -34,7 +35,7 @@ class ConnectionServer {
   // Serves until the peer leaves, misbehaves or is idle too long, or until told to stop. Why it ended (a literal).
   std::string_view run();
 
-  // Ends after the response under way; at once if none is.
+  // Ends after the responses to the requests in progress; at once if there are none.
   void stop_when_idle();
   // Closes the connection under whatever is going on.
   void stop_now();
@@ -47,7 +48,12 @@ class ConnectionServer {
     RequestMemory::Held memory;
   };
   std::expected<Frame, std::string_view> read_frame();
+  Ended serve_request();
+  [[nodiscard]] bool has_whole_frame() const;
+  Ended wait_for_pipeline(Ended (RequestPipeline::*wait)());
   Ended fill(std::size_t wanted);
+  [[nodiscard]] std::size_t read_ahead_bytes(std::size_t wanted) const;
+  runtime::Result<std::size_t> read_some(MutableBytes into);
   void make_room(std::size_t wanted);
   void shrink();
   void mute();
@@ -66,6 +72,9 @@ class ConnectionServer {
   Ended send_bytes(ByteView bytes, runtime::More more, std::optional<Instant> now = {});
   Ended send_range(const log::FileRange& range, runtime::More more);
   Ended reject(std::string_view reason, std::int16_t api_key, std::int16_t version);
+  Ended send_responses(ByteView frames, Instant now) override;
+  Ended reject_body(std::int16_t api_key, std::int16_t version) override;
+  void interrupt_read() override;
 
   const ServerSetup& setup_;
   Server& server_;
@@ -76,6 +85,7 @@ class ConnectionServer {
   std::unique_ptr<ConnectionGate> gate_;  // null without SASL
   ConnectionMetrics metrics_;
   RequestTimes times_;  // of the current request
+  RequestPipeline pipeline_;
 
   Buffer buffer_;  // bytes [begin_, end_) have been read and not handled
   std::size_t begin_ = 0;
@@ -90,6 +100,9 @@ class ConnectionServer {
   RequestScratch scratch_;
   std::chrono::milliseconds throttle_{0};  // of the last request
   runtime::WaitQueue muted_;
+  bool sends_ahead_ = false;  // the client has sent more behind a Produce request
+  bool has_backlog_ = false;  // the last read was limited by the buffer
+  bool is_read_interruptible_ = false;
   bool busy_ = false;
   bool stopping_ = false;
 };

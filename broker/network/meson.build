@@ -3,5 +3,6 @@ broker_sources += files(
   'buffer_pool.cc',
   'connection_server.cc',
   'request_context.cc',
+  'request_pipeline.cc',
   'server.cc',
 )

@@ -27,6 +27,7 @@
 namespace squall::broker {
 
 class ApiTable;
+class RequestPipeline;
 
 enum class Disposition : std::uint8_t {
   respond,      // send what the context holds
@@ -34,6 +35,7 @@ enum class Disposition : std::uint8_t {
   unanswered,   // the connection is closed, so that the peer asks again: the node stops, or no answer that it knows would be
                 // true
   close,        // the connection cannot go on: malformed, or an error that acks=0 cannot tell
+  deferred,     // the request is staged in `RequestContext::pipeline`, which responds later
 };
 
 // The connection's own numbers; they outlive its requests.
@@ -48,7 +50,6 @@ struct ConnectionInfo {
 // place again and again, so that their memory is used again.
 struct RequestScratch {
   protocol::ProduceRequest produce_request;
-  protocol::ProduceResponse produce_response;
   protocol::FetchRequest fetch_request;
   protocol::FetchResponse fetch_response;
   std::any fetch_state;  // belongs to the Fetch handler
@@ -72,6 +73,8 @@ struct RequestContext {
   RequestScratch& scratch;
   // Given back early by a handler that will wait for long.
   RequestRoom& slot;
+  // The connection's earlier requests that have no response yet. Null for a forwarded request.
+  RequestPipeline* pipeline = nullptr;
   // Told by a controller's handler: the answer says that this node does not lead, so somebody else is to be asked.
   bool not_controller = false;
   // Null unless the cluster has client quotas. A handler clears it, and `throttle`, for a request that is exempt.

@@ -55,6 +55,7 @@ class RequestMemory {
     change(static_cast<std::int64_t>(bytes), 0);
     return {*this, static_cast<std::int64_t>(bytes)};
   }
+  [[nodiscard]] bool is_limited() const { return limit_ >= 0; }
   [[nodiscard]] bool is_used_up(Use use) const {
     return limit_ >= 0 && active_ + (use == Use::produce ? parked_ : 0) >= std::max<std::int64_t>(limit_, 1);
   }

@@ -1,9 +1,9 @@
 // Accepts connections on the listeners of one role and serves them, each on a fiber of its own. What clients do to a broker
 // takes nothing from the controller beside it.
 //
-// Of one connection, one request is handled at a time, and its response is sent before the next is begun: Kafka's rule (it
-// mutes the channel), which is what keeps responses in order, and the in-flight cap. What a client sends ahead stays in the
-// socket, or in the connection's buffer, until then.
+// A connection's responses are sent in the order of its requests. Only Produce requests overlap (request_pipeline.h); any other
+// request starts after the previous response is sent, as in Kafka. What a client sends ahead stays in the socket, or in the
+// connection's buffer, until then.
 #pragma once
 
 #include <cstdint>

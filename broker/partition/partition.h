@@ -31,6 +31,10 @@
 #include "runtime/wait_queue.h"
 #include "runtime/world.h"
 
+namespace squall::log {
+struct AppendGroup;
+}  // namespace squall::log
+
 namespace squall::broker {
 
 class Partition;
@@ -115,6 +119,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   std::expected<log::AppendInfo, log::AppendError> append(MutableBytes batches,
                                                           log::AppendOrigin origin = log::AppendOrigin::client,
                                                           const log::TransactionRules& rules = {});
+  // The same for the batches of several Produce requests (log/append_group.h).
+  void append(log::AppendGroup& group);
   // What became of an append of acks=all that ended at `end`, when `leaderships_ended` was `leadership`; empty: it is not
   // known yet. REQUEST_TIMED_OUT if it never will be here, for the leadership has ended. Kafka answers NOT_LEADER_OR_FOLLOWER,
   // which librdkafka takes for "not persisted": it puts the records into other batches than before, and if the next leader has

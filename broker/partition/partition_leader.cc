@@ -6,6 +6,7 @@
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_writing.h"
 #include "broker/partition/topic_lookup.h"
+#include "log/append_group.h"
 
 namespace squall::broker {
 
@@ -27,6 +28,13 @@ std::expected<log::AppendInfo, log::AppendError> Partition::append(MutableBytes 
   if (log_->last_stable_offset() != stable) watchers_.notify();  // a transaction has ended
   log_moved();
   return appended;
+}
+
+void Partition::append(log::AppendGroup& group) {
+  SQUALL_ASSERT(leads_, "only a leader takes what clients produce");
+  const Writing writing{*this};
+  log::append_group(*log_, group, leader_epoch());
+  log_moved();
 }
 
 // A change of role waits for the writer that calls this, so the core has the role in which the log was moved.

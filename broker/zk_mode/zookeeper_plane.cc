@@ -104,11 +104,11 @@ std::optional<ControlPlaneStanding> ZooKeeperPlane::standing() const {
 
 bool ZooKeeperPlane::is_active_controller() const { return znodes_->is_active_controller(); }
 
-bool ZooKeeperPlane::confirms_leadership(const Partition& partition, LeaderEpoch epoch) {
+bool ZooKeeperPlane::confirms_leadership(const Partition& partition, LeaderEpoch epoch, Instant since) {
   if (!partition.leads_in(epoch)) return false;
   const Instant deadline = setup_.world.now() + setup_.config.milliseconds("controller.quorum.request.timeout.ms");
   if (!is_led_by_quorum()) return znodes_->still_leads(partition, epoch, deadline) && partition.leads_in(epoch);
-  if (!member_.loader().wait_until_current(deadline) || !partition.leads_in(epoch)) return false;
+  if (!member_.loader().wait_until_current(since, deadline) || !partition.leads_in(epoch)) return false;
   // The quorum's log names a new leader before its controller sends LeaderAndIsr.
   const auto* const current = member_.loader().image()->find({partition.topic_id(), partition.name().partition.value()});
   return current != nullptr && current->leader == setup_.config.node_id && current->leader_epoch == epoch;

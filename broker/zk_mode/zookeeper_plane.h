@@ -43,7 +43,7 @@ class ZooKeeperPlane final : public ManagedControlPlane {
   [[nodiscard]] std::int64_t broker_epoch() const override { return member_.broker_epoch(); }
   [[nodiscard]] std::int64_t zookeeper_broker_epoch() const override;
   [[nodiscard]] std::int16_t kraft_version() const override { return 0; }
-  [[nodiscard]] bool confirms_leadership(const Partition& partition, LeaderEpoch epoch) override;
+  [[nodiscard]] bool confirms_leadership(const Partition& partition, LeaderEpoch epoch, Instant since) override;
 
   [[nodiscard]] ControllerResult<protocol::CreateTopicsResponse> ask(const protocol::CreateTopicsRequest& request,
                                                                      Instant deadline) override;

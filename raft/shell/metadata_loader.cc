@@ -333,11 +333,10 @@ bool MetadataLoader::wait_until_published(Offset offset, Instant deadline) {
   return state->published->end_offset >= offset;
 }
 
-bool MetadataLoader::wait_until_current(Instant deadline) {
+bool MetadataLoader::wait_until_current(Instant asked, Instant deadline) {
   // An answer without news changes nothing that the quorum would tell of.
   constexpr Duration look_again = std::chrono::milliseconds{20};
   const auto state = state_;
-  const Instant asked = state->world.now();
   for (;;) {
     const std::uint64_t seen = state->quorum.changes(QuorumNode::Change::any);
     const Instant now = state->world.now();

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/network/request_pipeline.h"
 #include "harness/language/client_apis.h"
 #include "harness/targets/sim/error_responses.h"
 #include "protocol/api.h"
@@ -144,6 +145,11 @@ broker::Disposition RequestFaults::handle(sim::Node& server, broker::RequestCont
   if (!client || rule == nullptr) return handler.handle(context);
   const WaitingRequest waiting{rule->waiting};
   --rule->left;
+  // The fault must not affect the responses of earlier requests.
+  if (!context.pipeline->finish_earlier(context)) {
+    ++rule->left;
+    return broker::Disposition::unanswered;
+  }
   // Copied first, because a handler may free the frame.
   const std::string request =
       fmt::format("{} v{} from \"{}\"", protocol::api_info(context.api_key)->name, context.version, context.client_id);
@@ -165,7 +171,8 @@ broker::Disposition RequestFaults::handle(sim::Node& server, broker::RequestCont
     }
     return response.disposition;
   }
-  const broker::Disposition disposition = handler.handle(context);
+  broker::Disposition disposition = handler.handle(context);
+  if (disposition == broker::Disposition::deferred) disposition = context.pipeline->await_response(context);
   if (disposition != broker::Disposition::respond) {
     ++rule->left;  // there is no response, as for acks=0
     return disposition;

@@ -1,5 +1,6 @@
 // Which APIs each listener serves, and which subsystems each handler gets.
 #include "broker/broker_node.h"
+#include "broker/handlers/controller/mutation_quota.h"
 #include "broker/handlers/forwarding.h"
 #include "broker/handlers/handler.h"
 #include "broker/zk_mode/control_handlers.h"
@@ -40,6 +41,20 @@ void BrokerNode::add_broker_apis() {
   table.add(consumer_group_heartbeat_handler(groups_));
   table.add(consumer_group_describe_handler(groups_));
   table.add(describe_topic_partitions_handler(config_, *control_));
+  if (zookeeper_ == nullptr) table.add(describe_client_quotas_handler(*control_));
+}
+
+void BrokerNode::enforce_quotas() {
+  if (zookeeper_ != nullptr) return;
+  broker_apis_.intercept([this](RequestContext& context, const ApiHandler& handler) {
+    return quotas_.serve_client(*control_->image(), context, handler);
+  });
+  for (ApiTable* table : {&controller_apis_, &forwardable_apis_}) {
+    table->intercept([this](RequestContext& context, const ApiHandler& handler) {
+      if (!mutates_partitions(handler.key) || !control_->is_active_controller()) return handler.handle(context);
+      return quotas_.serve_admin(*control_->decision_image(), context, handler);
+    });
+  }
 }
 
 void BrokerNode::build_api_tables() {
@@ -74,6 +89,7 @@ void BrokerNode::build_api_tables() {
   }
   // Added last: the requests of a ZooKeeper-mode controller are counted as api="other".
   if (zookeeper_ != nullptr) add_control_apis(broker_apis_, *zookeeper_);
+  enforce_quotas();
 }
 
 }  // namespace squall::broker

@@ -216,6 +216,7 @@ void BrokerNode::scrub_and_repair() {
 // The partition table applies the topic defaults, and the replication service its throttles.
 void BrokerNode::apply_settings(const MetadataImage& image, const ImageChange& change) {
   setting_warnings_.update(image, change);
+  connection_limiter_.follow(image, change.brokers || change.all);
   if (!change.brokers && !change.all) return;
   apply_connection_limits(image, config_);
   apply_thread_counts(image, config_);

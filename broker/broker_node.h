@@ -19,6 +19,8 @@
 #include "broker/node/setting_warnings.h"
 #include "broker/participant/marker_writer.h"
 #include "broker/participant/transaction_verifier.h"
+#include "broker/quotas/client_quotas.h"
+#include "broker/quotas/connection_limiter.h"
 #include "broker/replication/replication_service.h"
 #include "broker/security/tls/node_tls.h"
 #include "broker/transactions/transaction_service.h"
@@ -66,6 +68,7 @@ class BrokerNode final : private ControlPlaneHost {
   // ---- api_tables.cc ----
   void build_api_tables();
   void add_broker_apis();
+  void enforce_quotas();
 
   [[nodiscard]] std::expected<void, StartError> start_subsystems();
   [[nodiscard]] std::expected<void, StartError> bind_listeners();
@@ -107,6 +110,9 @@ class BrokerNode final : private ControlPlaneHost {
   MarkerWriter markers_;
   TransactionService transactions_;
   TransactionVerifier verifier_;
+
+  ClientQuotas quotas_{world_, config_};
+  ConnectionLimiter connection_limiter_{world_, config_};
 
   ApiTable forwardable_apis_;  // the controller's handlers of the requests that brokers forward
   ForwardedRequests forwarded_;

@@ -4,6 +4,7 @@
 
 #include "client/retry.h"
 #include "protocol/error_code.h"
+#include "protocol/messages/alter_client_quotas.h"
 #include "protocol/messages/alter_partition_reassignments.h"
 #include "protocol/messages/create_partitions.h"
 #include "protocol/messages/create_topics.h"
@@ -201,6 +202,20 @@ Result<Outcome> Admin::unregister_broker(NodeId broker, Instant deadline) {
       ask(request, no_node, deadline, [](const auto& answer) { return static_cast<ErrorCode>(answer.error_code); });
   if (!response) return std::unexpected{response.error()};
   return outcome_of(std::to_string(broker.value()), *response);
+}
+
+Result<Outcome> Admin::alter_quota(const std::map<std::string, std::optional<std::string>>& entity, const std::string& key,
+                                   std::optional<double> value, Instant deadline) {
+  protocol::AlterClientQuotasRequest request;
+  auto& entry = request.entries.emplace_back();
+  for (const auto& [type, name] : entity) entry.entity.push_back({.entity_type = type, .entity_name = name});
+  entry.ops.push_back({.key = key, .value = value.value_or(0), .remove = !value});
+  const auto response = ask(request, no_node, deadline, [](const auto& answer) {
+    return answer.entries.empty() ? ErrorCode::none : static_cast<ErrorCode>(answer.entries[0].error_code);
+  });
+  if (!response) return std::unexpected{response.error()};
+  if (response->entries.empty()) return std::unexpected{Error{.failure = Failure::malformed, .detail = "no result"}};
+  return outcome_of(key, response->entries[0]);
 }
 
 Result<ClusterDescription> Admin::describe_cluster(Instant deadline) {

@@ -94,6 +94,9 @@ class Admin {
   [[nodiscard]] Result<Outcome> elect_unclean_leader(const TopicPartition& partition, Instant deadline);
   // Removes a stopped broker's registration. KRaft only.
   [[nodiscard]] Result<Outcome> unregister_broker(NodeId broker, Instant deadline);
+  // `entity` maps "user", "client-id" or "ip" to a name, or to nothing for the default. No value removes the quota. KRaft only.
+  [[nodiscard]] Result<Outcome> alter_quota(const std::map<std::string, std::optional<std::string>>& entity,
+                                            const std::string& key, std::optional<double> value, Instant deadline);
   [[nodiscard]] Result<ClusterDescription> describe_cluster(Instant deadline);
   // All topics, or refused.
   [[nodiscard]] Result<std::vector<TopicInfo>> list_topics(Instant deadline);

@@ -124,6 +124,8 @@ constexpr ConfigKey broker_table[] = {
     number("max.connections.per.ip", int32, int_max_text, 0, int_max, "Maximum connections from one address."),
     text("max.connections.per.ip.overrides", "",
          "Comma-separated `address:count` that replace `max.connections.per.ip` for single IP addresses."),
+    number("max.connection.creation.rate", int32, int_max_text, 0, int_max,
+           "New connections per second. Above it, listeners wait before they accept. Can also be set per listener."),
     number("connections.max.idle.ms", int64, "600000", no_minimum, long_max,
            "An idle connection is closed after this time, in ms; 0 or less: never."),
     number("queued.max.requests", int32, "500", 1, int_max,
@@ -253,6 +255,11 @@ constexpr ConfigKey broker_table[] = {
     text("replica.selector.class", none,
          "Chooses the replica that a consumer reads from (KIP-392). A name ending in `RackAwareReplicaSelector` picks one in "
          "the consumer's rack; unset: the leader."),
+    number("quota.window.num", int32, "11", 1, int_max, "Samples over which client quotas and connection rates are measured."),
+    number("quota.window.size.seconds", int32, "1", 1, int_max, "Length of each of those samples, in seconds."),
+    number("controller.quota.window.num", int32, "11", 1, int_max,
+           "Samples of controller mutations that a client may use at once."),
+    number("controller.quota.window.size.seconds", int32, "1", 1, int_max, "Length of each of those samples, in seconds."),
     number("replication.quota.window.num", int32, "11", 1, int_max, "Samples over which throttled replication is measured."),
     number("replication.quota.window.size.seconds", int32, "1", 1, int_max,
            "Length of each replication throttle sample, in seconds."),
@@ -433,9 +440,15 @@ constexpr ConfigKey dynamic_table[] = {
 };
 
 // Keys of `broker_table` that are dynamic, besides the topic defaults.
-constexpr std::string_view other_dynamic_keys[] = {
-    "background.threads", "max.connections",     "max.connections.per.ip",    "max.connections.per.ip.overrides",
-    "num.io.threads",     "num.network.threads", "producer.id.expiration.ms", "transaction.partition.verification.enable"};
+constexpr std::string_view other_dynamic_keys[] = {"max.connection.creation.rate",
+                                                   "background.threads",
+                                                   "max.connections",
+                                                   "max.connections.per.ip",
+                                                   "max.connections.per.ip.overrides",
+                                                   "num.io.threads",
+                                                   "num.network.threads",
+                                                   "producer.id.expiration.ms",
+                                                   "transaction.partition.verification.enable"};
 
 constexpr TopicConfigKey group_table[] = {
     {number("consumer.heartbeat.interval.ms", int32, "5000", 1, int_max, "Heartbeat interval of the consumer protocol, in ms."),

@@ -85,10 +85,8 @@ constexpr std::string_view tiered_storage_key_names[] = {
     "remote.log.metadata.manager.listener.name", "remote.log.reader.max.pending.tasks", "remote.log.reader.threads",
     "remote.log.storage.manager.class.name", "remote.log.storage.manager.class.path", "remote.log.storage.manager.impl.prefix",
 };
-constexpr std::string_view quotas_key_names[] = {
-    "alter.log.dirs.replication.quota.window.num", "alter.log.dirs.replication.quota.window.size.seconds",
-    "client.quota.callback.class", "controller.quota.window.num", "controller.quota.window.size.seconds",
-    "max.connection.creation.rate", "quota.window.num", "quota.window.size.seconds",
+constexpr std::string_view quota_plugin_key_names[] = {
+    "client.quota.callback.class",
 };
 constexpr std::string_view java_metrics_key_names[] = {
     "kafka.metrics.polling.interval.secs", "kafka.metrics.reporters", "metric.reporters", "metrics.num.samples",
@@ -107,6 +105,7 @@ constexpr std::string_view decompression_key_names[] = {
     "max.decompressed.message.bytes",
 };
 constexpr std::string_view tuning_key_names[] = {
+    "alter.log.dirs.replication.quota.window.num", "alter.log.dirs.replication.quota.window.size.seconds",
     "controller.performance.always.log.threshold.ms", "controller.performance.sample.period.ms",
     "controller.quorum.fetch.max.bytes", "controller.quorum.fetch.snapshot.max.bytes", "controller.socket.timeout.ms",
     "delete.records.purgatory.purge.interval.requests", "early.start.listeners", "group.consumer.assignment.interval.ms",
@@ -138,7 +137,7 @@ constexpr IgnoredKeys ignored_key_table[] = {
     {"share groups are not supported", share_groups_key_names},
     {"the streams group protocol is not supported", streams_groups_key_names},
     {no_tiered_storage, tiered_storage_key_names},
-    {"quotas are not supported", quotas_key_names},
+    {"it needs a Java plug-in; the quotas in the cluster's metadata apply instead", quota_plugin_key_names},
     {"metrics are served at squall.metrics.port", java_metrics_key_names},
     {"the uniform and range assignors are always available, and uniform is the default", assignors_key_names},
     {"the classic and consumer protocols are always enabled", group_protocols_key_names},

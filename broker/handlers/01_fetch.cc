@@ -345,6 +345,28 @@ void build_response(FetchCall& call) {
   call.context.metrics.node().records_bytes_out->add(static_cast<std::uint64_t>(call.pass.bytes));
 }
 
+void apply_quota_limits(FetchCall& call) {
+  RequestContext& context = call.context;
+  if (call.limits.from_replica()) {
+    context.quotas = nullptr;
+    context.throttle = {};
+  } else {
+    call.limits.max_bytes = std::min(call.limits.max_bytes, context.quotas->fetch_bytes_max(context));
+  }
+}
+
+// As in Kafka, the response to a consumer over its quota is empty. The session offers the same partitions to the next fetch.
+void build_throttled_response(FetchCall& call) {
+  call.response.responses.clear();
+  call.response.node_endpoints.clear();
+  if (call.pass.session == nullptr) return;
+  if (call.incremental) {
+    call.response.session_id = call.pass.session->id();
+  } else {
+    call.fetch.sessions.close(call.pass.session->id());
+  }
+}
+
 FetchPass& pass_of(RequestScratch& scratch) {
   auto* const pass = std::any_cast<FetchPass>(&scratch.fetch_state);
   return pass != nullptr ? *pass : scratch.fetch_state.emplace<FetchPass>();
@@ -371,6 +393,7 @@ Disposition handle(RequestContext& context, FetchService& fetch, NodeStatus& sta
   call.limits.rack = call.request.rack_id;
   call.limits.replica = NodeId{std::max({call.request.replica_id, call.request.replica_state.replica_id, -1})};
   call.limits.replica_epoch = BrokerEpoch{call.request.replica_state.replica_epoch};
+  if (context.quotas != nullptr) apply_quota_limits(call);
   context.metrics.set_api(call.limits.from_replica() ? follower_fetch_slot : consumer_fetch_slot);
   if (const ErrorCode error = enter_session(call); error != ErrorCode::none) {
     call.response.responses.clear();
@@ -380,7 +403,11 @@ Disposition handle(RequestContext& context, FetchService& fetch, NodeStatus& sta
   }
   read_and_wait(call);
   confirm_ranges(call);
-  build_response(call);
+  if (context.quotas == nullptr || context.quotas->charge_fetch(context, call.pass.bytes)) {
+    build_response(call);
+  } else {
+    build_throttled_response(call);
+  }
   return context.answer(call.response);
 }
 

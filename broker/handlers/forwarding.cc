@@ -12,6 +12,18 @@ std::size_t header_bytes(const RequestContext& context) {
   return protocol::response_header_version(context.api_key, context.version) > 0 ? 5 : 4;
 }
 
+// The client is throttled for the longer of the controller's time and this broker's. Every forwarded response but
+// DescribeQuorum's begins with that field.
+void relay_response(RequestContext& context, ByteView body) {
+  constexpr std::int16_t describe_quorum = 55;
+  if (context.api_key != describe_quorum && body.size() >= sizeof(std::int32_t)) {
+    context.throttle = std::max(context.throttle, std::chrono::milliseconds{load_be<std::int32_t>(body.data())});
+    context.response.integer(static_cast<std::int32_t>(context.throttle.count()));
+    body = body.subspan(sizeof(std::int32_t));
+  }
+  context.response.raw(body);
+}
+
 }  // namespace
 
 Disposition forward_to_controller(RequestContext& context, const BrokerConfig& config, ControlPlane& control,
@@ -30,7 +42,7 @@ Disposition forward_to_controller(RequestContext& context, const BrokerConfig& c
     return handler.refuse == nullptr ? Disposition::close
                                      : handler.refuse(context, nobody ? protocol::ErrorCode::request_timed_out : why);
   }
-  context.response.raw(ByteView{*answer}.subspan(header_bytes(context)));
+  relay_response(context, ByteView{*answer}.subspan(header_bytes(context)));
   return Disposition::respond;
 }
 

@@ -64,6 +64,7 @@ class TransactionVerifier;
 [[nodiscard]] ApiHandler describe_topic_partitions_handler(const BrokerConfig& config, const MetadataSource& metadata);
 [[nodiscard]] ApiHandler alter_replica_log_dirs_handler(const PartitionLookup& partitions, const NodeStorage& storage,
                                                         ReplicaMover& mover);
+[[nodiscard]] ApiHandler describe_client_quotas_handler(const MetadataSource& metadata);
 [[nodiscard]] ApiHandler describe_producers_handler(const PartitionLookup& partitions);
 [[nodiscard]] ApiHandler list_config_resources_handler(const MetadataSource& metadata);
 void add_security_apis(ApiTable& table);

@@ -26,6 +26,7 @@ broker_sources += files(
   '35_describe_log_dirs.cc',
   '42_delete_groups.cc',
   '47_offset_delete.cc',
+  '48_describe_client_quotas.cc',
   '60_describe_cluster.cc',
   '61_describe_producers.cc',
   '65_describe_transactions.cc',

@@ -240,6 +240,17 @@ constexpr MetricFamily partition_families[] = {
      "kafka.server:type=ReplicaManager,name=PartitionsWithLateTransactionsCount"},
 };
 
+constexpr MetricFamily quota_families[] = {
+    {"squall_quota_throttled_requests_total", counter_type, "quota", "Responses that told a client to wait, by quota key."},
+    {"squall_quota_throttle_seconds_total", counter_type, "quota", "The time that they told it to wait.",
+     "kafka.server:type=Produce|Fetch|Request|ControllerMutation throttle-time"},
+    {"squall_quota_client_throttle_seconds_total", counter_type, "quota, user, client",
+     "The same for up to 200 recently throttled clients. A label is empty if the quota does not distinguish it."},
+    {"squall_quota_delayed_accepts_total", counter_type, "", "Times that a listener waited for max.connection.creation.rate."},
+    {"squall_quota_rejected_connections_total", counter_type, "",
+     "Connections closed because their address was over its connection_creation_rate."},
+};
+
 constexpr MetricFamily client_families[] = {
     {"squall_client_connections", gauge_type, "client", "Open connections whose last request had this client.id."},
     {"squall_client_connections_total", counter_type, "client", "Connections that it has used."},
@@ -347,6 +358,7 @@ constexpr MetricSection metric_sections[] = {
     {"Topics", MetricScope::brokers, topic_families},
     {"Partitions", MetricScope::brokers, partition_families},
     {"Clients", MetricScope::brokers, client_families},
+    {"Quotas", MetricScope::kafka_nodes, quota_families},
     {"Consumer groups", MetricScope::brokers, group_families},
     {"Transactions", MetricScope::brokers, transaction_families},
     {"Log maintenance", MetricScope::brokers, maintenance_families},

@@ -163,6 +163,11 @@ const NodeView* ClusterView::node(std::string_view id) const {
   return found == nodes.end() ? nullptr : &*found;
 }
 
+bool ClusterView::has_quotas() const {
+  const auto uses_kraft = [](const Series* node) { return node->label("metadata_mode") == "kraft"; };
+  return cluster.software == "kafka" || std::ranges::any_of(metrics.select("squall_node_info"), uses_kraft);
+}
+
 std::size_t ClusterView::broker_count() const {
   return static_cast<std::size_t>(std::ranges::count_if(nodes, [](const NodeView& one) { return one.info->is_broker; }));
 }

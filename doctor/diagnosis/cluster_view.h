@@ -68,8 +68,8 @@ class ClusterView {
   // Null if there is no such node.
   [[nodiscard]] const NodeView* node(std::string_view id) const;
   [[nodiscard]] std::size_t broker_count() const;
-  // Squall has no client quotas, so a remedy may name one only for Kafka.
-  [[nodiscard]] bool has_quotas() const { return cluster.software == "kafka"; }
+  // Squall has client quotas only with KRaft.
+  [[nodiscard]] bool has_quotas() const;
 
   const SeriesSet& metrics;
   const ClusterInfo& cluster;

@@ -9,6 +9,7 @@
 #include "raft/controller/directories.h"
 #include "raft/controller/features.h"
 #include "raft/controller/partition_changes.h"
+#include "raft/controller/quotas.h"
 #include "raft/controller/topics.h"
 #include "raft/metadata/record_version.h"
 
@@ -147,6 +148,12 @@ Decision<protocol::CreateAclsResponse> Controller::submit(const protocol::Create
 Decision<protocol::DeleteAclsResponse> Controller::submit(const protocol::DeleteAclsRequest& request, Instant now) {
   begin_operation(now);
   return settled(decide_delete_acls(*image_, request));
+}
+
+Decision<protocol::AlterClientQuotasResponse> Controller::submit(const protocol::AlterClientQuotasRequest& request,
+                                                                 Instant now) {
+  begin_operation(now);
+  return settled(decide_alter_quotas(*image_, request));
 }
 
 Decision<MigrationResponse> Controller::submit(const MigrationRequest& request, Instant now) {

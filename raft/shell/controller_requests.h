@@ -2,6 +2,7 @@
 #pragma once
 
 #include "protocol/messages/allocate_producer_ids.h"
+#include "protocol/messages/alter_client_quotas.h"
 #include "protocol/messages/alter_partition.h"
 #include "protocol/messages/alter_partition_reassignments.h"
 #include "protocol/messages/assign_replicas_to_dirs.h"
@@ -22,6 +23,7 @@
 
 #define SQUALL_CONTROLLER_REQUESTS(X) \
   X(AllocateProducerIds)              \
+  X(AlterClientQuotas)                \
   X(AlterPartition)                   \
   X(AlterPartitionReassignments)      \
   X(AssignReplicasToDirs)             \

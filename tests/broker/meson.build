@@ -3,7 +3,7 @@ test('broker', executable('broker_test',
     'config_sources_test.cc', 'dry_run_test.cc', 'ip_address_test.cc', 'dynamic_settings_test.cc',
     'control_plane_test.cc', 'controller_channel_test.cc', 'coordinator_shard_test.cc',
     'fetch_session_test.cc', 'format_test.cc', 'group_requests_test.cc', 'hostile_test.cc',
-    'lifecycle_test.cc', 'lone_node_test.cc', 'node_start_test.cc', 'refusals_test.cc'),
+    'lifecycle_test.cc', 'lone_node_test.cc', 'node_start_test.cc', 'quotas_test.cc', 'refusals_test.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [broker, client, sim, gtest, gmock]), suite: 'unit', timeout: 600,
   env: {'SQUALL_SOURCE_DIR': meson.project_source_root()})
 test('replicas', executable('replicas_test',

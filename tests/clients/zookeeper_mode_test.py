@@ -243,9 +243,9 @@ class ZooKeeperMode(unittest.TestCase):
         node.start()
         self.assertEqual(node.process.wait(30), 2, node.output())
         self.assertIn("dynamic listeners are not supported", node.output())
-        znodes.set(path, b'{"version":1,"config":{"max.connection.creation.rate":"2"}}')
+        znodes.set(path, b'{"version":1,"config":{"num.replica.alter.log.dirs.threads":"2"}}')
         cluster.start()
-        self.assertTrue(until(lambda: "key=max.connection.creation.rate" in node.output(), 10), node.output())
+        self.assertTrue(until(lambda: "key=num.replica.alter.log.dirs.threads" in node.output(), 10), node.output())
 
     def test_topics_come_by_themselves_and_groups_share_them(self):
         cluster = self.start(self.serve(RealServer), chroot="/kafka/a")

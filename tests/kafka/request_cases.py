@@ -107,6 +107,11 @@ ALL = [
     Cases("AlterConfigs", {"resource_type": [2], "resource_name": TOPICS, "name": ["segment.jitter.ms", "other"],
                            "value": ["1", "-1", "soon", None]},
           ("written topic",), ("resources",)),  # Kafka never responds if a resource is repeated
+    Cases("AlterClientQuotas", {"entity_type": ["user", "client-id", "group"], "entity_name": ["$group", "", "a/b c"],
+                                "key": ["producer_byte_rate", "request_percentage", "connection_creation_rate", "other"],
+                                "value": [1e9, 0.0, -1.0, 1.5, 1e19]}, ("no group",)),
+    Cases("DescribeClientQuotas", {"entity_type": ["ip", "group", ""], "match_type": [0, 1, 2, 3], "match": ["10.0.0.1", None]},
+          required=("components",)),
     Cases("JoinGroup", {"session_timeout_ms": [600_000, 1, 1 << 30], "rebalance_timeout_ms": [60_000], "member_id": ["$member", "stranger"],
                         "protocol_type": ["consumer", "", "other"], "name": ["range", "other"], "metadata": [SUBSCRIPTION]},
           GROUP_STATES[:3], ("protocols",)),  # Kafka never responds if a protocol is repeated

@@ -8,7 +8,7 @@ from apache_kafka import Node, free_port
 from config_requests import BROKER, GROUP, TOPIC, alter, create_topic, describe
 from harness import consume, kcat, produce
 
-DEFAULTS = {"log.retention.ms": "-1", "unclean.leader.election.enable": "true", "max.connection.creation.rate": "1000"}
+DEFAULTS = {"log.retention.ms": "-1", "unclean.leader.election.enable": "true", "metric.reporters": ""}
 
 
 class StoredSettingsTest(unittest.TestCase):
@@ -42,7 +42,7 @@ class StoredSettingsTest(unittest.TestCase):
         self.assertIn(b"too large", kcat(node, "-P", "-t", "kept", given=b"x" * 3000, check=False).stderr)
         self.assertEqual(describe(node, TOPIC, "kept")["unclean.leader.election.enable"].value, "true")
         self.assertEqual(describe(node, GROUP, "billing")["consumer.session.timeout.ms"].value, "50000")
-        self.assertRegex(node.output(), r"level=warn event=setting-ignored resource=broker .*key=max.connection.creation.rate")
+        self.assertRegex(node.output(), r"level=warn event=setting-ignored resource=broker .*key=metric.reporters")
         self.assertNotIn("key=cleanup.policy", node.output())
         self.assertEqual(node.stop(), 0)
 

@@ -4,6 +4,7 @@
 
 #include "broker/control/control_plane.h"
 #include "broker/handlers/controller/controller_handlers.h"
+#include "broker/handlers/controller/mutation_quota.h"
 #include "protocol/messages/allocate_producer_ids.h"
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/alter_partition.h"
@@ -67,6 +68,15 @@ void refuse(const CreatePartitionsRequest& request, CreatePartitionsResponse& re
     auto& result = response.results.emplace_back();
     result.name = topic.name;
     result.error_code = wire(code);
+  }
+}
+
+void refuse(const AlterClientQuotasRequest& request, AlterClientQuotasResponse& response, ErrorCode code) {
+  for (const auto& entry : request.entries) {
+    auto& result = response.entries.emplace_back();
+    result.error_code = wire(code);
+    result.error_message = std::nullopt;
+    for (const auto& part : entry.entity) result.entity.push_back({part.entity_type, part.entity_name});
   }
 }
 
@@ -193,6 +203,26 @@ ControllerResult<AlterConfigsResponse> submit_to(ControlPlane& plane, const Alte
   return response;
 }
 
+template <class Request>
+ControllerResult<typename Request::Response> submit_within_quota(RequestContext& context, const BrokerConfig& config,
+                                                                 ControlPlane& plane, const Request& request, Instant deadline,
+                                                                 Offset* end) {
+  if constexpr (mutates_partitions(Request::api_key)) {
+    if (context.quotas != nullptr) {
+      MutationCharges charges{context, config.num_partitions};
+      Request admitted = request;
+      Request throttled;
+      charges.admit(*plane.decision_image(), admitted, throttled);
+      auto decided = submit_to(plane, admitted, deadline, end);
+      if (!decided) return decided;
+      charges.settle(*decided);
+      refuse(throttled, *decided, ErrorCode::throttling_quota_exceeded);
+      return decided;
+    }
+  }
+  return submit_to(plane, request, deadline, end);
+}
+
 enum class Sender : std::uint8_t { client, node };
 
 template <class Request, Sender sender>
@@ -207,7 +237,7 @@ Disposition decide(RequestContext& context, const BrokerConfig& config, ControlP
   }
   const Instant deadline = runtime::deadline_in(context.world, patience_of(request));
   Offset end = no_offset;
-  auto decided = submit_to(plane, request, deadline, &end);
+  auto decided = submit_within_quota(context, config, plane, request, deadline, &end);
   if (decided) {
     response = std::move(*decided);
     // A client that asks this node next finds what it made. Brokers ask for no such thing: their heartbeats, of which one waits
@@ -258,6 +288,8 @@ void add_client_decisions(ApiTable& table, const BrokerConfig& config, ControlPl
   table.add(decided_handler<AlterPartitionReassignmentsRequest, Sender::client>(config, control, 0, 1, alters));
   table.add(decided_handler<ListPartitionReassignmentsRequest, Sender::client>(config, control, 0, 0,
                                                                                Access::on_cluster(AclOperation::describe)));
+  table.add(decided_handler<AlterClientQuotasRequest, Sender::client>(config, control, 0, 1,
+                                                                      Access::on_cluster(AclOperation::alter_configs)));
   table.add(decided_handler<UpdateFeaturesRequest, Sender::client>(config, control, 0, 2, alters));
   table.add(decided_handler<UnregisterBrokerRequest, Sender::client>(config, control, 0, 0, alters));
   table.add(decided_handler<UnregisterControllerRequest, Sender::client>(config, control, 0, 0, alters));

@@ -2,5 +2,6 @@ broker_sources += files(
   'decided.cc',
   'describe_quorum.cc',
   'envelope.cc',
+  'mutation_quota.cc',
   'quorum.cc',
 )

@@ -431,7 +431,7 @@ class Producers(Faults):
                 self.assertEqual(finding["severity"], "critical")
                 self.assertIn(remedy, finding["remedy"])
 
-    def test_no_remedy_for_squall_names_a_quota(self):
+    def test_remedies_name_quotas_only_for_a_cluster_that_has_them(self):
         self.cluster.counter(1, "client_errors_total", changes(0, 40), client="writer", error="REQUEST_TIMED_OUT")
         self.cluster.counter(2, "network_sent_bytes_total", changes(1e6, 9.5e7))
         self.cluster.counter(2, "disk_cold_read_bytes_total", changes(0, 5e7), dir="/data")
@@ -440,6 +440,8 @@ class Producers(Faults):
         remedies = {one["cause"]: one["remedy"] for one in self.report()["findings"]}
         self.assertEqual(set(remedies), {"page-cache-thrashing", "network-saturation", "retry-storm"})
         self.assertNotIn("quota", " ".join(remedies.values()))
+        self.cluster.gauge(1, "node_info", 1, node_id=1, roles="broker,controller", metadata_mode="kraft")
+        self.assertEqual({one["cause"] for one in self.report()["findings"] if "quota" in one["remedy"]}, set(remedies))
 
     def test_retry_storm_of_duplicates(self):
         self.cluster.counter(1, "client_duplicate_batches_total", changes(0, 40), client="writer")

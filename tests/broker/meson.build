@@ -7,7 +7,7 @@ test('broker', executable('broker_test',
   implicit_include_directories: false, override_options: test_options, dependencies: [broker, client, sim, gtest, gmock]), suite: 'unit', timeout: 600,
   env: {'SQUALL_SOURCE_DIR': meson.project_source_root()})
 test('replicas', executable('replicas_test',
-  files('controller_listener_test.cc', 'follower_retention_test.cc', 'forwarding_test.cc', 'replica_fixture.cc',
+  files('controller_listener_test.cc', 'follower_retention_test.cc', 'forwarding_test.cc', 'pipelining_test.cc', 'replica_fixture.cc',
         'replica_manager_test.cc', 'transaction_markers_test.cc', 'transactional_writes_test.cc', 'waiting_produce_test.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [broker, client, sim, gtest, gmock]), suite: 'unit', timeout: 600)
 test('voters', executable('voters_test',

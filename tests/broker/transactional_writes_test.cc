@@ -62,6 +62,29 @@ class ManualProducer {
     request.transactional_id = id_;
     return protocol::error_from_wire(call(leader_, request, version).responses.at(0).partition_responses.at(0).error_code);
   }
+  // Sends `count` requests of one record each in one write, from sequence 0 on. Returns their base offsets.
+  std::vector<std::int64_t> produce_pipelined(std::int16_t version, std::int32_t count) {
+    ByteBuffer frames;
+    for (std::int32_t sequence = 0; sequence < count; ++sequence) {
+      const ByteBuffer batch = batch_of(1, {.transactional = true,
+                                            .producer_id = ProducerId{producer_},
+                                            .producer_epoch = ProducerEpoch{epoch_},
+                                            .base_sequence = sequence});
+      protocol::ProduceRequest request = produce_of("t", batch, -1);
+      request.transactional_id = id_;
+      const ByteBuffer frame = leader_.frame(request, version);
+      frames.insert(frames.end(), frame.begin(), frame.end());
+    }
+    leader_.send(frames);
+    std::vector<std::int64_t> offsets;
+    for (ByteBuffer bytes; std::cmp_less(offsets.size(), count) && tests::read_frame(leader_.connection(), bytes);) {
+      protocol::Reader reader{ByteView{bytes}.subspan(5)};
+      protocol::ProduceResponse response;
+      EXPECT_TRUE(decode(reader, version, response));
+      offsets.push_back(response.responses.at(0).partition_responses.at(0).base_offset);
+    }
+    return offsets;
+  }
   ErrorCode commit_offset(Caller& group_coordinator, std::int16_t version, std::int64_t offset) {
     protocol::TxnOffsetCommitRequest request;
     request.transactional_id = id_;
@@ -128,6 +151,17 @@ TEST_F(TransactionalWrites, AWriteOutsideItsTransactionIsRejected) {
       const auto fetched = producer.fetch_committed(0);
       EXPECT_EQ(fetched.last_stable_offset, fetched.high_watermark);
     }
+  });
+}
+
+TEST_F(TransactionalWrites, PipelinedWritesAreVerifiedAndKeepTheirOrder) {
+  cluster_.talk([&](runtime::World& world) {
+    ManualProducer producer{world, "pipelined", "b1"};
+    EXPECT_THAT(producer.produce_pipelined(11, 3), testing::ElementsAre(-1, -1, -1)) << "the partition was not added";
+    EXPECT_THAT(producer.produce_pipelined(12, 4), testing::ElementsAre(0, 1, 2, 3));
+    producer.end(true, 5);
+    runtime::sleep_for(world, 100ms);
+    EXPECT_EQ(producer.fetch_committed(0).last_stable_offset, 5);
   });
 }
 

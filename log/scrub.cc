@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/reached.h"
+#include "log/batch_scanner.h"
 #include "log/cleaner/batch_rewrite.h"
 #include "log/cleaner/pass.h"
 #include "log/files.h"
@@ -115,6 +116,13 @@ void scrub_transaction_index(LogState& log, const std::shared_ptr<Segment>& segm
   const bool agrees = check.compare(*index, end, end_of_segment(log, *segment));
   log.used(segment);
   if (!agrees) (void)rebuild_transaction_index(log, segment, hooks.on_read);
+}
+
+// A lookup stops at a batch whose base offset corruption has raised, and never reaches the later ones.
+bool overlaps_next_batch(Segment& segment, const BatchInfo& batch) {
+  BatchScanner scanner{*segment.file(), batch.position + batch.bytes, segment.size()};
+  BatchInfo next;
+  return scanner.next(next).value_or(false) && next.base_offset <= batch.last_offset;
 }
 
 // The segments that overlap [from, to). Returns false if the range may have a flaw that was not reported.
@@ -283,7 +291,9 @@ std::optional<Damage> damage_hiding_log_start(Log& log) {
   const std::shared_ptr<Segment> segment = state.segment_of(start);
   if (segment == nullptr || segment->base_offset() == start) return std::nullopt;
   const auto found = segment->find(start);
-  if (found || found.error().code != LogError::corrupt_message) return std::nullopt;
+  const bool is_hidden =
+      found ? *found && overlaps_next_batch(*segment, **found) : found.error().code == LogError::corrupt_message;
+  if (!is_hidden) return std::nullopt;
   if (state.log_start != start || state.truncations != truncations || state.segment_of(start) != segment) return std::nullopt;
   return Damage{.kind = DamageKind::corrupt_batch, .from = segment->base_offset(), .to = start + 1};
 }

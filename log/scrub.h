@@ -52,7 +52,8 @@ using BatchSource = std::function<std::optional<ByteBuffer>(Offset from)>;
 // The log's range, if a truncation has met a corrupt batch and the log still accepts no records.
 [[nodiscard]] std::optional<Damage> damage_blocking_appends(const Log& log);
 
-// Corruption that fails a read of the first record. A scrub does not report it if it lies below the log start. May wait.
+// Corruption that fails or misleads a read of the first record. A scrub does not report it if it lies below the log start. May
+// wait.
 [[nodiscard]] std::optional<Damage> damage_hiding_log_start(Log& log);
 
 [[nodiscard]] bool is_in_active_segment(const Log& log, const ScrubFinding& finding);

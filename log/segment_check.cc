@@ -105,7 +105,7 @@ class SegmentChecker {
     std::array<std::uint8_t, batch_header_bytes> header{};
     if (read_header(after, header)) return false;
     const Offset successor = RecordBatchView{header}.base_offset();
-    return successor > result_.end && successor < batch.next_offset();
+    return successor < batch.next_offset();
   }
 
   std::expected<Batch, FlawKind> intact_batch(std::uint64_t position) {
@@ -143,7 +143,16 @@ class SegmentChecker {
     std::array<std::uint8_t, batch_header_bytes> header{};
     if (read_header(position, header) || !is_within_segment(RecordBatchView{header})) return std::nullopt;
     const auto batch = intact_batch(position);
-    return batch ? std::optional{batch->info.base_offset} : std::nullopt;
+    // Such a batch would leave no offset for the flaw. If a gap follows it, corruption has lowered its base offset too.
+    if (!batch || (batch->info.base_offset == result_.end && precedes_gap(batch->info))) return std::nullopt;
+    return batch->info.base_offset;
+  }
+
+  bool precedes_gap(const BatchInfo& batch) {
+    const std::uint64_t after = batch.position + batch.bytes;
+    if (after == bounds_.size) return bounds_.next_base && *bounds_.next_base > batch.next_offset();
+    std::array<std::uint8_t, batch_header_bytes> header{};
+    return !read_header(after, header) && RecordBatchView{header}.base_offset() > batch.next_offset();
   }
 
   // Returns the position of the next intact batch, or the size.

@@ -61,6 +61,12 @@ bool MetadataLog::scrub(const std::function<void(std::uint64_t bytes)>& on_read)
     note_flaw(log::segment_end(*state.log, finding));
   };
   log::scrub_log(*state.log, {.on_read = on_read, .on_finding = on_finding});
+  if (const auto hiding = state.corrupt_below ? std::nullopt : log::damage_hiding_log_start(*state.log)) {
+    report_metadata_flaw(state.world, hiding->from, hiding->to, to_string(hiding->kind));
+    const Offset end = log_end();
+    (void)state.log->roll();
+    note_flaw(end);
+  }
   return state.corrupt_below.has_value();
 }
 

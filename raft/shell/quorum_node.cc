@@ -126,6 +126,8 @@ void QuorumNode::State::add_records(QuorumAnswer& answer, const FetchResponse& f
     return;  // any more
   }
   if (range) {
+    // A lookup finds no bytes if it stops at an earlier batch with a corrupt base offset.
+    if (range->bytes == 0 && fetch.records_from < core.high_watermark()) log.suspect_corruption();
     answer.bytes = *std::move(range);
   } else if (reports_corruption(range.error()) && fetch.records_from < core.high_watermark()) {
     log.suspect_corruption();

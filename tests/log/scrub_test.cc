@@ -467,6 +467,36 @@ TEST_F(ScrubTest, CorruptionThatReachesBelowTheLogStartCallsForAReplacement) {
   });
 }
 
+TEST_F(ScrubTest, RaisedBaseOffsetBelowTheLogStartHidesTheFirstRecord) {
+  with_log(fill);
+  with_log([&](Log& log) {
+    ASSERT_TRUE(log.delete_records_before(Offset{10}).has_value());
+    ByteBuffer& stored = disk_.file(segment(6))->cached;
+    stored[7] ^= 4U;
+    EXPECT_EQ(damage_hiding_log_start(log), std::nullopt) << "a lookup passes a lowered offset";
+    stored[1] ^= 1U;
+    EXPECT_TRUE(scrub(log).empty());
+    EXPECT_EQ(damage_hiding_log_start(log), (Damage{.kind = DamageKind::corrupt_batch, .from = Offset{6}, .to = Offset{11}}));
+  });
+}
+
+TEST_F(ScrubTest, CorruptBaseOffsetsOfTwoAdjacentBatchesAreRepaired) {
+  with_log([&](Log& log) {
+    fill(log);
+    ByteBuffer& stored = disk_.file(segment(0))->cached;
+    const ByteBuffer intact = stored;
+    for (const int first : {1, 2, 4, 64}) {
+      SCOPED_TRACE(first);
+      stored[7] = static_cast<std::uint8_t>(first);
+      stored[batch_bytes_ + 7] = 0;
+      const std::vector<ScrubFinding> findings = scrub(log);
+      ASSERT_EQ(findings.size(), 1U);
+      ASSERT_TRUE(overwrite_flaw(log, findings[0], ByteView{intact}.first(2 * batch_bytes_)));
+      ASSERT_EQ(stored, intact);
+    }
+  });
+}
+
 TEST_F(ScrubTest, IndexesOfADeletedSegmentAreNoDamage) {
   with_log(fill);
   tests::MemoryWorld world{disk_};

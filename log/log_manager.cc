@@ -93,11 +93,18 @@ void ManagerState::start() {
   every("log-starts", options.log_start_checkpoint_interval_ms, [](ManagerState& self) {
     for (const auto& dir : self.dirs) (void)dir->checkpoint_log_starts(Shortage::keeps_old);
   });
-  every("high-watermarks", options.high_watermark_checkpoint_interval_ms, [](ManagerState& self) {
+  // `on_tick` shares the checkpoint's fiber, unless that runs too rarely.
+  constexpr std::int64_t tick_interval_ms_max = 5'000;
+  const std::int64_t checkpoint_ms = options.high_watermark_checkpoint_interval_ms;
+  const bool shares_fiber = checkpoint_ms > 0 && checkpoint_ms <= tick_interval_ms_max;
+  every("high-watermarks", checkpoint_ms, [shares_fiber](ManagerState& self) {
     for (const auto& dir : self.dirs) (void)dir->checkpoint_high_watermarks(Shortage::keeps_old);
     for (const auto& dir : self.dirs) (void)dir->list_new_logs();
-    if (!self.stopping_ && self.options.on_tick) self.options.on_tick();
+    if (shares_fiber && !self.stopping_ && self.options.on_tick) self.options.on_tick();
   });
+  if (!shares_fiber && options.on_tick) {
+    every("log-repairs", tick_interval_ms_max, [](ManagerState& self) { self.options.on_tick(); });
+  }
   every("producer-expiry", options.producer_id_expiration_check_interval_ms,
         [](ManagerState& self) { self.expire_producers(); });
   cleaner.start();

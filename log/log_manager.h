@@ -45,13 +45,13 @@ struct LogManagerOptions {
   // the topics for which `knows_topic` is true.
   std::uint64_t reserve_bytes = 0;
   std::function<bool(std::string_view topic)> knows_topic{};
-  std::function<void(const TopicPartition&)> on_log_start_moved;  // by retention; may be empty
-  std::function<void()> on_tick;                                  // after each periodic high watermark checkpoint; may be empty
-  std::int64_t retention_check_interval_ms = 300'000;             // log.retention.check.interval.ms
-  std::int64_t recovery_point_checkpoint_interval_ms = 60'000;    // log.flush.offset.checkpoint.interval.ms
-  std::int64_t log_start_checkpoint_interval_ms = 60'000;         // log.flush.start.offset.checkpoint.interval.ms
-  std::int64_t high_watermark_checkpoint_interval_ms = 5'000;     // replica.high.watermark.checkpoint.interval.ms
-  std::int64_t producer_id_expiration_ms = 86'400'000;            // producer.id.expiration.ms
+  std::function<void(const TopicPartition&)> on_log_start_moved;    // by retention; may be empty
+  std::function<void()> on_tick;                                    // called about every 5 s, or more often; may be empty
+  std::int64_t retention_check_interval_ms = 300'000;               // log.retention.check.interval.ms
+  std::int64_t recovery_point_checkpoint_interval_ms = 60'000;      // log.flush.offset.checkpoint.interval.ms
+  std::int64_t log_start_checkpoint_interval_ms = 60'000;           // log.flush.start.offset.checkpoint.interval.ms
+  std::int64_t high_watermark_checkpoint_interval_ms = 5'000;       // replica.high.watermark.checkpoint.interval.ms
+  std::int64_t producer_id_expiration_ms = 86'400'000;              // producer.id.expiration.ms
   std::int64_t producer_id_expiration_check_interval_ms = 600'000;  // producer.id.expiration.check.interval.ms
   std::int32_t recovery_fibers_per_dir = 2;                         // num.recovery.threads.per.data.dir
 };

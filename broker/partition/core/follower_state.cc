@@ -26,6 +26,7 @@ FollowerEffects FollowerState::follow(Instant now, NodeId leader, LeaderEpoch le
   leader_ = leader;
   leader_epoch_ = leader_epoch;
   ++generation_;
+  has_appended_ = false;
   behind_backoff_ = behind_backoff_min;
   log_start_ = log.log_start;
   log_end_ = log.log_end;
@@ -131,8 +132,12 @@ FollowerEffects FollowerState::step(Instant now, const OrderDone& event) {
   stage_ = FollowerStage::fetching;
   ready_at_ = now;
   if (order.kind == LogOrderKind::append) {
+    has_appended_ = true;
     learn(ordered_->told_high_watermark, ordered_->told_log_start, effects);
   } else {
+    // A leader disowns a batch that it sent in this epoch only if the batch has a corrupt offset or epoch. It will send it
+    // again.
+    if (order.kind == LogOrderKind::truncate && has_appended_) back_off(now);
     high_watermark_ = std::clamp(high_watermark_, log_start_, log_end_);
   }
   check_invariants();

@@ -164,6 +164,7 @@ class FollowerState {
   NodeId leader_ = no_node;
   LeaderEpoch leader_epoch_ = no_epoch;
   FollowerStage stage_ = FollowerStage::leaderless;
+  bool has_appended_ = false;  // in this leader epoch
   std::uint32_t generation_ = 0;
   Offset log_start_{0};
   Offset log_end_{0};

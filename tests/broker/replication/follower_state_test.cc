@@ -79,6 +79,19 @@ TEST_F(Follower, CutsWhereItsLogPartsFromTheLeaders) {
   }
 }
 
+TEST_F(Follower, BacksOffOnlyAfterTruncatingWhatThisLeaderSent) {
+  (void)follow();
+  (void)done(diverged(epoch_end(4, 80), epoch_end(4, 100)).order.value(), 80, 4);
+  EXPECT_EQ(follower.position().value().ready_at, at_ms(0));
+  (void)done(follower.step(at_ms(0), answer(80, 0, true)).order.value(), 4000, 5);
+  (void)done(diverged(epoch_end(5, 90), epoch_end(5, 4000)).order.value(), 80, 4);
+  EXPECT_EQ(follower.position().value().ready_at, at_ms(0) + ReplicationConfig{}.fetch_backoff);
+
+  (void)follow(6);
+  (void)done(diverged(epoch_end(4, 70), epoch_end(4, 100)).order.value(), 70, 4);
+  EXPECT_EQ(follower.position().value().ready_at, at_ms(0));
+}
+
 // KAFKA-14704
 TEST_F(Follower, TakesNoHighWatermarkFromAnAnswerThatMakesItCut) {
   (void)follow();

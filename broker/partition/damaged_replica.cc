@@ -9,10 +9,26 @@
 #include "runtime/events.h"
 
 namespace squall::broker {
+namespace {
 
-DamageAction decide_on_damage(log::Log& log, const DamagedReplicaRole& role) {
+void complete_repair(runtime::World& world, log::Log& log, const log::Damage& damage) {
+  log::forget_damage(log);
+  world.emit(runtime::EventName::log_repaired, {{"partition", log::directory_name(log.partition())},
+                                                {"end", log.log_end_offset().value()},
+                                                {"from", damage.from.value()},
+                                                {"to", damage.to.value()}});
+}
+
+}  // namespace
+
+DamageAction decide_on_damage(runtime::World& world, log::Log& log, const DamagedReplicaRole& role) {
   const auto damage = log::damage_of(log);
   if (!damage || !role.has_leader) return DamageAction::none;
+  // A replica can catch up, join the ISR and be elected before the fetch response that would complete its repair.
+  if (damage->is_at_end() && !log.quarantined() && (role.has_rejoined || log.log_end_offset() >= damage->to)) {
+    complete_repair(world, log, *damage);
+    return DamageAction::none;
+  }
   if (!role.leads) return damage->is_at_end() ? DamageAction::none : DamageAction::replace;
   const bool must_wait = role.has_peers && !role.allows_unclean_election;
   if (log.quarantined() || must_wait) {
@@ -41,11 +57,7 @@ void note_repair_progress(runtime::World& world, log::Log& log, Offset leader_hi
   if (!damage || !damage->is_at_end() || leader_high_watermark < Offset{0}) return;
   // The lost records above the leader's high watermark were not committed.
   if (log.log_end_offset() < std::min(damage->to, leader_high_watermark)) return;
-  log::forget_damage(log);
-  world.emit(runtime::EventName::log_repaired, {{"partition", log::directory_name(log.partition())},
-                                                {"end", log.log_end_offset().value()},
-                                                {"from", damage->from.value()},
-                                                {"to", damage->to.value()}});
+  complete_repair(world, log, *damage);
 }
 
 }  // namespace squall::broker

@@ -13,6 +13,7 @@ struct DamagedReplicaRole {
   bool has_leader = false;
   bool has_peers = false;
   bool allows_unclean_election = false;
+  bool has_rejoined = false;  // a leader has added the replica to the ISR, on the evidence of its present log
 };
 
 enum class DamageAction : std::uint8_t {
@@ -21,8 +22,8 @@ enum class DamageAction : std::uint8_t {
   go_offline,  // as a leader it would make its peers truncate the records that it lacks
 };
 
-// Reports a loss that no peer can repair, and forgets one that is accepted. May wait if the log is damaged.
-[[nodiscard]] DamageAction decide_on_damage(log::Log& log, const DamagedReplicaRole& role);
+// Reports a loss that no peer can repair, and forgets one that is repaired or accepted. May wait if the log is damaged.
+[[nodiscard]] DamageAction decide_on_damage(runtime::World& world, log::Log& log, const DamagedReplicaRole& role);
 
 // A follower has applied a fetch response with this high watermark. May wait if that completes a repair.
 void note_repair_progress(runtime::World& world, log::Log& log, Offset leader_high_watermark);

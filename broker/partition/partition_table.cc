@@ -36,6 +36,15 @@ bool has_other_in_sync(const PartitionImage& partition, NodeId self) {
          std::ranges::any_of(partition.in_sync_replicas, [self](NodeId one) { return one != self; });
 }
 
+// An unclean election leaves one ISR member. The controller rejects an addition that rests on an earlier log of this replica
+// only if it tracks the replica's directory (KIP-858) and broker epoch (KIP-903).
+bool has_rejoined_isr(const Partition& partition, const PartitionImage& state, NodeId self) {
+  const PartitionRegistration& known = partition.core().registration();
+  const bool was_outside = known.leader != no_node && std::ranges::count(known.in_sync, self) == 0;
+  return was_outside && partition.online() && state.directory_of(self) == partition.directory() &&
+         state.in_sync_replicas.contains(self) && state.in_sync_replicas.size() > 1;
+}
+
 std::vector<NodeId> nodes_of(const raft::NodeList& list) { return {list.begin(), list.end()}; }
 
 PartitionRegistration registration_of(const PartitionImage& image) {
@@ -252,8 +261,9 @@ PartitionRef PartitionTable::handle_damage(const Topic& held, const TopicImage& 
   const DamagedReplicaRole role{.leads = wanted.leader == setup_.self,
                                 .has_leader = wanted.leader != no_node,
                                 .has_peers = wanted.replicas.size() > 1,
-                                .allows_unclean_election = held.config.unclean_leader_election};
-  const DamageAction action = decide_on_damage(partition->log(), role);
+                                .allows_unclean_election = held.config.unclean_leader_election,
+                                .has_rejoined = has_rejoined_isr(*partition, wanted, setup_.self)};
+  const DamageAction action = decide_on_damage(world_, partition->log(), role);
   // A replica that went offline follows again as soon as another broker leads.
   const bool reopens = !partition->online() && !partition->log().is_offline() && role.has_leader;
   if (action == DamageAction::go_offline) partition->fail();

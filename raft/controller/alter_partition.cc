@@ -15,8 +15,6 @@ using Request = protocol::AlterPartitionRequest;
 using Wanted = Request::PartitionData;
 using Answer = protocol::AlterPartitionResponse::PartitionData;
 
-constexpr Uuid lost_directory{0, 2};  // Kafka's DirectoryId.LOST
-
 // Version 2 names members, version 3 their epochs too.
 std::vector<Request::BrokerState> members(const Wanted& wanted) {
   if (!wanted.new_isr_with_epochs.empty()) return wanted.new_isr_with_epochs;
@@ -33,7 +31,7 @@ bool is_eligible(const MetadataImage& image, const Request::BrokerState& member)
 
 // A broker reports a replica as lost before it replaces the log, and the leader may not have noticed.
 bool joins_while_lost(const PartitionImage& partition, NodeId replica) {
-  return partition.directory_of(replica) == lost_directory && !partition.in_sync_replicas.contains(replica);
+  return partition.directory_of(replica) == lost_directory_id && !partition.in_sync_replicas.contains(replica);
 }
 
 bool is_valid_isr(const PartitionImage& partition, const std::vector<Request::BrokerState>& isr) {

@@ -184,6 +184,11 @@ std::optional<protocol::PartitionChangeRecord> PartitionChange::build() {
   complete_reassignment();
   populate_eligible();
   run_election(record);
+  // A broker replaces the log of a lost replica once another one leads, so that replica no longer has the committed records.
+  const auto is_lost = [this](NodeId node) {
+    return (node == placed_ ? directory_ : now_.directory_of(node)) == lost_directory_id;
+  };
+  if (!isr_.empty()) std::erase_if(eligible_, is_lost);
   // Without ELR, the last member of an ISR stays in it although nobody leads: it alone has what was committed.
   const bool keeps_last = isr_.empty() && !elr_enabled_;
   if (!keeps_last && !same(isr_, now_.in_sync_replicas)) record.isr = ids(isr_);

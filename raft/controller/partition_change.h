@@ -130,6 +130,8 @@ class PartitionChange {
   Uuid directory_;
 };
 
+inline constexpr Uuid lost_directory_id{0, 2};  // Kafka's DirectoryId.LOST
+
 // `broker`'s only directory, if it has one and no more; else the zero id, "unassigned".
 [[nodiscard]] Uuid default_directory(const MetadataImage& image, NodeId broker);
 

@@ -394,6 +394,20 @@ TEST(Directories, LostReplicaJoinsTheIsrOnlyOnceItHasADirectoryAgain) {
   EXPECT_EQ(code(cluster.change_isr("t", {0, 2}).error_code), ErrorCode::none);
 }
 
+TEST(Directories, LostReplicaIsEligibleOnlyWhileNoOtherLeads) {
+  Cluster cluster{elr_features};
+  start_with_two_directories(cluster);
+  cluster.create("u", {{2, 0}, {2, 1}}, {{"min.insync.replicas", "2"}});
+  ASSERT_EQ(answered(cluster, assign(cluster, Uuid{0, 2}, cluster.id_of("u"), 0)), ErrorCode::none);
+  EXPECT_EQ(told(cluster.partition("u", 0)), "leader 0 isr[0] replicas[2,0]");
+
+  cluster.fence(1);
+  ASSERT_EQ(answered(cluster, assign(cluster, Uuid{0, 2}, cluster.id_of("u"), 1)), ErrorCode::none);
+  EXPECT_EQ(told(cluster.partition("u", 1)), "leader -1 elr[1,2] last[2] replicas[2,1]");
+  cluster.heartbeat(1);
+  EXPECT_EQ(told(cluster.partition("u", 1)), "leader 1 isr[1] replicas[2,1]");
+}
+
 // A heartbeat of broker 2 says that one of its directories has failed.
 void tell_failed(Cluster& cluster) {
   protocol::BrokerHeartbeatRequest beat;

@@ -217,6 +217,10 @@ void GroupWatch::healed() {
   settle_by_ = run_.now() + (expected ? Duration{expected->least()} : bound);
 }
 
+void GroupWatch::waited_for_repairs(Duration time) {
+  if (!run_.scenario.expect.groups_settle_after_heal) settle_by_ += time;
+}
+
 bool GroupWatch::settled() const {
   return std::ranges::none_of(groups_, [this](const Group& group) { return unrest(group).has_value(); });
 }

@@ -25,6 +25,8 @@ class GroupWatch {
 
   // Everything is healed: from here on the groups have until `settle_by` to come to rest.
   void healed();
+  // A coordinator cannot load a corrupt log, so the default bound does not count the wait for the scrubber.
+  void waited_for_repairs(Duration time);
   [[nodiscard]] Instant settle_by() const { return settle_by_; }
   [[nodiscard]] bool settled() const;
   // The time is over, or all are settled.

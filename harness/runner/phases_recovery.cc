@@ -157,7 +157,9 @@ void recover_cluster(ActiveRun& run) {
   if (run.cluster) {
     run.driver.run_until("recovering", run.cluster->recover_by() + RunDriver::step, [&] { return run.cluster->recovered(); });
   }
+  const Instant repairs_from = context.now();
   await_repairs(run);
+  run.groups.waited_for_repairs(context.now() - repairs_from);
   if (run.stopped() || !run.groups.has_groups() || !context.atlas.lost_partitions().empty()) return;
   run.driver.run_until("groups stabilise", run.groups.settle_by(), [&] { return run.groups.settled(); });
   if (!run.stopped()) run.groups.judge_rest();

@@ -88,7 +88,8 @@ class TableClient final : public client::DeliveryListener {
     options.in_flight_max = static_cast<std::size_t>(plan_.in_flight);
     options.request_timeout = plan_.request_timeout;
     options.delivery_timeout = plan_.delivery_timeout;
-    options.block_max = std::chrono::seconds{2};
+    // It also limits each step of a transaction, which may wait for a follower's long poll.
+    options.block_max = table_.is_transactional() ? plan_.delivery_timeout : Duration{std::chrono::seconds{2}};
     options.on_error = [&run = run_](const client::Error& error) { run.impact->error("producer", error); };
     options.on_sequence_lost = [this](PartitionIndex index, const client::Error& error) { sequence_lost(index, error); };
     return options;

@@ -155,20 +155,20 @@ void Disk::damage_last_write(Inode& inode, const std::string& path, ByteView byt
   if (phantoms_ > 0 && path.starts_with(phantom_prefix_)) {
     --phantoms_;
     hit(phantom_fault_, path);
-    if (on_lost_write_) on_lost_write_(path);
     inode.image.plant_old_bytes_of_last_change();
+    if (on_lost_write_) on_lost_write_(path);
     return;
   }
   if (misdirected_ == 0 || !path.starts_with(misdirect_prefix_)) return;
   --misdirected_;
   hit(misdirect_fault_, path);
-  if (on_lost_write_) on_lost_write_(path);
   inode.image.plant_old_bytes_of_last_change();
-  const std::uint64_t sectors = inode.image.size() / sector_bytes;
-  if (sectors < 2) return;
-  const std::uint64_t own = at / sector_bytes;
-  const std::uint64_t elsewhere = (own + 1 + random_.below(sectors - 1)) % sectors;
-  inode.image.plant({bytes.begin(), bytes.end()}, elsewhere * sector_bytes + at % sector_bytes);
+  if (const std::uint64_t sectors = inode.image.size() / sector_bytes; sectors >= 2) {
+    const std::uint64_t own = at / sector_bytes;
+    const std::uint64_t elsewhere = (own + 1 + random_.below(sectors - 1)) % sectors;
+    inode.image.plant({bytes.begin(), bytes.end()}, elsewhere * sector_bytes + at % sector_bytes);
+  }
+  if (on_lost_write_) on_lost_write_(path);
 }
 
 FaultId Disk::lose(const std::string& path) {

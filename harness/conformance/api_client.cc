@@ -3,6 +3,8 @@
 #include "base/assert.h"
 #include "broker/config/config.h"
 #include "protocol/api.h"
+#include "protocol/internal_topics.h"
+#include "raft/metadata/metadata_image.h"
 
 namespace squall::scenarios::conformance {
 
@@ -34,6 +36,8 @@ bool ApiClient::connect_to(NodeId broker) {
   if (server == run.servers.end() || !server->plan->is_broker) return false;
   broker_ = &*server;
   round_start_ = run.now();
+  damage_at_start_ = count_damage();
+  began_with_damage_ = has_damaged_log();
   auto opened = client::Connection::open(world, run.target.endpoint(server->node, ListenerKind::client),
                                          run.cluster_options(name_, plan.request_timeout).connection);
   if (!opened) return false;
@@ -99,8 +103,30 @@ bool ApiClient::expect_code(std::int16_t code, Code expected, std::string_view s
   return false;
 }
 
-// Without its metadata or with corrupt files, a broker may respond with anything.
-bool ApiClient::is_waived() const { return run.checks.metadata().destroyed() || !run.atlas.damaged_servers().empty(); }
+bool ApiClient::may_use_log(std::string_view log) const {
+  return log.contains(prefix_ + "-") || (uses_groups_ && log.starts_with(protocol::offsets_topic_name));
+}
+
+// The atlas does not follow the repair of this client's topics, so their damage lasts until they are deleted.
+bool ApiClient::has_damaged_log() const {
+  return std::ranges::any_of(run.atlas.damaged_replicas(), [this](const auto& replica) {
+    const auto& [log, server] = replica;
+    if (!may_use_log(log) || !run.atlas.is_unrepaired(server, log)) return false;
+    const auto image = run.newest_image();
+    return image == nullptr || image->find(std::string_view{log}.substr(0, log.rfind('-'))) != nullptr;
+  });
+}
+
+std::size_t ApiClient::count_damage() const {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(run.atlas.damaged_replicas(), [this](const auto& replica) { return may_use_log(replica.first); }));
+}
+
+// Without its metadata, or with a corrupt log that the round uses, a broker may respond with anything.
+bool ApiClient::is_waived() const {
+  return run.checks.metadata().destroyed() || !run.atlas.unlocated_damage().empty() || began_with_damage_ ||
+         count_damage() != damage_at_start_;
+}
 
 bool ApiClient::passed() {
   run.checks.service().conforms->expect(true, run.now(), [] { return std::string{}; });

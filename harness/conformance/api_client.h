@@ -39,6 +39,8 @@ class ApiClient {
   [[nodiscard]] bool connect_to_any();
   [[nodiscard]] bool connect_to(NodeId broker);
   void disconnect();
+  // Whether the rounds from now on depend on the offsets topic.
+  void set_uses_groups(bool uses_groups) { uses_groups_ = uses_groups; }
   [[nodiscard]] bool is_active() const { return connection_ != nullptr && !ended_; }
   void end_round() { ended_ = true; }
   // Allows more requests on the round's connection, for cleaning up.
@@ -116,6 +118,9 @@ class ApiClient {
   void violated(std::string_view problem);
   void note_failure(const client::Error& error);
   [[nodiscard]] bool may_be_transient(Code code) const;
+  [[nodiscard]] bool may_use_log(std::string_view log) const;
+  [[nodiscard]] bool has_damaged_log() const;
+  [[nodiscard]] std::size_t count_damage() const;
   [[nodiscard]] bool is_waived() const;
 
   std::string name_;
@@ -128,6 +133,9 @@ class ApiClient {
   std::optional<Instant> stop_by_;  // set once the workloads have been asked to stop
   std::int16_t api_ = 0;            // of the last request
   std::int16_t version_ = 0;
+  std::size_t damage_at_start_ = 0;  // `count_damage` when the round began
+  bool began_with_damage_ = false;
+  bool uses_groups_ = false;
   bool ended_ = false;
   bool holding_ = false;
   std::optional<std::string> held_;

@@ -35,8 +35,10 @@ void ConformanceClient::test_cluster() {
 }
 
 void ConformanceClient::test_groups() {
+  state_->api.set_uses_groups(true);
   if (state_->api.connect_to_any()) conformance::run_group_round(state_->api);
   finish_round();
+  state_->api.set_uses_groups(false);
 }
 
 void ConformanceClient::finish_round() {

@@ -340,6 +340,7 @@ void Atlas::damaged(NodeId server) {
   damaged_servers_.insert(server);
   unlocated_damage_.insert(server);
   controller_corrupted_ = controller_corrupted_ || is_controller(server);
+  has_misleading_controller_ = has_misleading_controller_ || is_controller(server);
   lose_metadata_with(server);
   for (PartitionId id = 0; id < checks_.history().size(); ++id) {
     const auto partition = seen(id);

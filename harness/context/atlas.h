@@ -18,7 +18,7 @@
 //   wiped disk                    nothing
 // Bit rot in a batch, or a lost file: the replica is not clean until it is repaired. Everything stays guaranteed while a clean
 // replica is electable, unless the damaged one serves a batch that the scrubber cannot repair in time (atlas_damage.cc).
-// A phantom or misdirected write in a log's directory damages that replica until it is replaced.
+// A phantom or misdirected write to a segment counts likewise. To another file of a log, it counts until the log is replaced.
 // Corruption elsewhere: no replica of the server is ever clean again. Once it leads or may serve consumers, nothing
 // that is stored is guaranteed, but corruption must be detected, not served.
 //
@@ -29,7 +29,8 @@
 // Consumer groups keep what they are and what they have committed in partitions of the offsets topic. Those are judged like all
 // others, but no client sees their records: they are all demanded, or none.
 //
-// Metadata is flushed before it is acknowledged: it is demanded until a majority of the controllers has been wiped or damaged.
+// Metadata is flushed before it is acknowledged: it is demanded until a majority of the controllers is wiped or damaged at
+// once.
 #pragma once
 
 #include <cstdint>
@@ -91,6 +92,8 @@ class Atlas {
   void struck(Harm harm, NodeId server, Instant now, const std::function<Survivors()>& cut_power = nullptr);
   // A controller that lost its disk votes again, under its new one.
   void votes_again(NodeId server) { lost_controllers_.erase(server); }
+  // The server's metadata log is intact again, and the server has everything that it needs to vote.
+  void metadata_repaired(NodeId server);
   // What the server has stored is damaged, and may be found to be at any time.
   void damaged(NodeId server);
   // One batch or file of the server is damaged. `committed` is the high watermark of its log.
@@ -128,6 +131,16 @@ class Atlas {
   [[nodiscard]] bool is_unrepaired(NodeId server, std::string_view log) const;
   // Whether a fault has ever damaged the replica, or an unknown place on its server.
   [[nodiscard]] bool was_damaged(NodeId server, std::string_view log) const;
+  // The same for any server's replica.
+  [[nodiscard]] bool was_damaged_anywhere(std::string_view log) const;
+  // Whether damage may explain an error of `server` at any time since `since`. `no_node` stands for any server.
+  [[nodiscard]] bool may_serve_damage(NodeId server, Instant since) const;
+  // Whether a fault may have changed a metadata file of the server that has no checksum, such as its votes.
+  [[nodiscard]] bool has_undetectable_metadata_damage(NodeId server) const {
+    return unlocated_damage_.contains(server) || undetectable_metadata_damage_.contains(server);
+  }
+  // Whether a fault permits the quorum to lose committed metadata, although a majority is intact.
+  [[nodiscard]] bool may_lose_metadata() const { return controller_wiped_ || has_misleading_controller_; }
   // The invariants have stopped, because the committed metadata is no longer known.
   void invariants_lost_track() { have_invariants_lost_track_ = true; }
   [[nodiscard]] bool have_invariants_lost_track() const { return have_invariants_lost_track_; }
@@ -210,6 +223,8 @@ class Atlas {
   const ClusterView* view_ = nullptr;
   bool controller_wiped_ = false;
   bool controller_corrupted_ = false;
+  bool has_misleading_controller_ = false;  // its damage may pass for valid data
+  bool has_copyable_damage_ = false;        // likewise in a partition that the atlas does not follow
   bool have_invariants_lost_track_ = false;
   Instant slow_since_{};
   Instant slow_until_{};
@@ -227,6 +242,8 @@ class Atlas {
   std::set<NodeId> damaged_servers_;
   std::set<NodeId> unlocated_damage_;
   std::set<NodeId> metadata_damaged_;
+  std::set<NodeId> undetectable_metadata_damage_;
+  std::map<NodeId, Instant> repaired_at_;  // of each server's latest repair
   std::multiset<std::pair<std::string, NodeId>> damaged_replicas_;
   std::set<NodeId> starting_;             // launched, and not serving yet
   std::vector<DamagedLog> damaged_logs_;  // until they are repaired

@@ -37,6 +37,8 @@ void Atlas::damaged_at(NodeId server, StoredDamage damage, Offset committed, Ins
     controller_corrupted_ = controller_corrupted_ || is_controller(server);
     forgetful_servers_.insert(server);
     metadata_damaged_.insert(server);
+    if (log.damage.is_outside_batches) undetectable_metadata_damage_.insert(server);
+    if (is_controller(server) && (log.damage.is_in_epoch || log.damage.is_outside_batches)) has_misleading_controller_ = true;
     lose_metadata_with(server);
   } else if (const auto name = log::parse_directory_name(log.damage.log);
              name && checks_.history().find(name->topic, name->partition.value()) != nullptr) {
@@ -45,6 +47,7 @@ void Atlas::damaged_at(NodeId server, StoredDamage damage, Offset committed, Ins
   } else {
     // The atlas does not follow the replicas of the admin clients' own topics.
     beyond_repair_.insert(log.damage.log);
+    has_copyable_damage_ = has_copyable_damage_ || log.damage.kind == StoredDamage::Kind::offset_or_epoch;
   }
   const bool is_corrupt = log.damage.kind != StoredDamage::Kind::removed;
   if (log.damage.kind == StoredDamage::Kind::offset_or_epoch) {
@@ -58,6 +61,10 @@ void Atlas::damaged_at(NodeId server, StoredDamage damage, Offset committed, Ins
   }
   damaged_logs_.push_back(std::move(log));
   review_damage(now);
+}
+
+void Atlas::metadata_repaired(NodeId server) {
+  if (wipes(server) == 0 && !has_undetectable_metadata_damage(server)) lost_controllers_.erase(server);
 }
 
 void Atlas::compacted(std::string_view log, Offset end) {
@@ -125,6 +132,23 @@ bool Atlas::was_damaged(NodeId server, std::string_view log) const {
   return unlocated_damage_.contains(server) || faults_on(server, log) > 0;
 }
 
+bool Atlas::was_damaged_anywhere(std::string_view log) const {
+  return std::ranges::any_of(damaged_servers_, [&](NodeId server) { return was_damaged(server, log); });
+}
+
+bool Atlas::may_serve_damage(NodeId server, Instant since) const {
+  // Without an intact copy, lost records and producer state can cause errors on every server.
+  if (!unlocated_damage_.empty() || !lost_partitions_.empty() || has_copyable_damage_) return true;
+  const auto matches = [server](NodeId one) { return server == no_node || one == server; };
+  const auto is_permanent = [&](const auto& replica) {
+    return matches(replica.second) && beyond_repair_.contains(replica.first);
+  };
+  // A replica that went offline serves again shortly after its files are repaired.
+  const auto is_recent = [&](const auto& repair) { return matches(repair.first) && since < repair.second + stale_for; };
+  return std::ranges::any_of(damaged_logs_, matches, &DamagedLog::server) ||
+         std::ranges::any_of(damaged_replicas_, is_permanent) || std::ranges::any_of(repaired_at_, is_recent);
+}
+
 bool Atlas::is_unrepaired(NodeId server, std::string_view log) const {
   const auto is_this = [&](const DamagedLog& one) { return one.server == server && one.damage.log == log; };
   if (unlocated_damage_.contains(server) || beyond_repair_.contains(log) || std::ranges::any_of(damaged_logs_, is_this))
@@ -183,7 +207,9 @@ void Atlas::review_damage(Instant now) {
     if (log.damage.kind == StoredDamage::Kind::removed && log.is_on_disk()) restorable.emplace(log.server, log.damage.log);
   }
   std::erase_if(damaged_logs_, [&](const DamagedLog& log) {
-    return !restorable.contains({log.server, log.damage.log}) && is_repaired(log, now);
+    if (restorable.contains({log.server, log.damage.log}) || !is_repaired(log, now)) return false;
+    repaired_at_[log.server] = now;
+    return true;
   });
   for (const DamagedLog& log : damaged_logs_) {
     if (!log.partition) continue;

@@ -163,7 +163,7 @@ void waive_for_corruption(RunContext& run, std::vector<Waiver>& into) {
   std::vector<std::string_view> disks;
   for (const ServerPlan& server : run.plan.servers) {
     if (atlas.unlocated_damage().contains(server.id)) disks.emplace_back(server.name);
-    if (atlas.had_metadata_damage(server.id) && !server.is_controller) metadata_copies.emplace_back(server.name);
+    if (atlas.had_metadata_damage(server.id)) metadata_copies.emplace_back(server.name);
     for (const auto& [log, id] : atlas.damaged_replicas()) {
       if (id == server.id && log != raft::metadata_log_name) replicas.insert(fmt::format("{} on {}", log, server.name));
     }
@@ -174,17 +174,25 @@ void waive_for_corruption(RunContext& run, std::vector<Waiver>& into) {
   waive(log_checks, replicas, "a damaged replica is not checked until it is repaired");
   waive(log_checks, atlas.beyond_repair(), "any replica may have copied a corrupt or incomplete log");
   waive(log_checks, disks, "any file of the server may be corrupt");
-  waive({"metadata_state_committed", "durability_claims_true"}, metadata_copies, "its copy of the metadata log was damaged");
-  if (!atlas.damaged_servers().empty()) {
-    into.push_back({{"api_conforms", run.checks.service().responses->name()},
-                    "responses after the first corruption",
-                    "a damaged replica may cause storage errors and wrong results"});
+  waive({"quorum_commit_durable", "durability_claims_true"}, metadata_copies,
+        "the files of a damaged metadata log are not checked until it is repaired");
+  std::set<std::string> tested;
+  for (const auto& [log, id] : atlas.damaged_replicas()) {
+    if (log.starts_with(protocol::offsets_topic_name)) tested.insert(log);
   }
-  if (!atlas.controller_corrupted() && !atlas.have_invariants_lost_track()) return;
+  waive({"api_conforms"}, tested, "group requests may fail until it is repaired");
+  const std::string_view responses = run.checks.service().responses->name();
+  waive({responses}, replicas, "its server may return storage errors until it is repaired");
+  waive({responses}, metadata_copies, "it may return storage errors until its metadata log is repaired");
+  waive({"api_conforms", responses}, atlas.beyond_repair(), "requests for it may get errors and wrong results");
+  waive({"api_conforms", responses}, disks, "corruption at an unknown place may cause errors and wrong results anywhere");
+  const bool is_destroyed = atlas.controller_corrupted() && run.checks.metadata().destroyed();
+  if (!is_destroyed && !atlas.have_invariants_lost_track()) return;
   Waiver all{.checks = {},
              .subject = "the rest of the run",
-             .reason = atlas.controller_corrupted() ? "a controller's metadata may be corrupt"
-                                                    : "a wipe or the rollback of a migration may have lost committed metadata"};
+             .reason = is_destroyed
+                           ? "at least half of the controllers were wiped or corrupted"
+                           : "a wipe, undetectable corruption or the rollback of a migration may have lost committed metadata"};
   for (const Check* check : run.checks.checks()) {
     if (dynamic_cast<const Invariant*>(check) != nullptr) all.checks.push_back(check->name());
   }

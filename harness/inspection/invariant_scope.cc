@@ -34,9 +34,7 @@ bool steps_clocks(const Plan& plan) {
 void start_invariant_checks(RunContext& run) {
   const NodeChecks& checks = run.checks.nodes();
   checks.invariants.set_clock([&run] { return run.now(); });
-  const auto suspended = [&run, &checks] {
-    return run.atlas.controller_corrupted() || run.checks.metadata().destroyed() || checks.trees->destroyed();
-  };
+  const auto suspended = [&run, &checks] { return run.checks.metadata().destroyed() || checks.trees->destroyed(); };
   const auto is_overdue = [&run](Instant start, Duration delay) {
     return run.now() - start > delay + 2 * run.quiet.allowances().response + std::chrono::seconds{1} && run.quiet.covers(start);
   };
@@ -55,19 +53,22 @@ void start_invariant_checks(RunContext& run) {
     return ReplicaDamage{.faults = run.atlas.faults_on(server, log), .is_unrepaired = run.atlas.is_unrepaired(server, log)};
   };
   run.inspector->check_invariants(
-      checks.invariants, {.suspended = suspended,
-                          .disk_corrupted = [&run] { return !run.atlas.damaged_servers().empty(); },
-                          .replica_damage = replica_damage,
-                          .has_unlocated_damage = [&run](NodeId id) { return run.atlas.unlocated_damage().contains(id); },
-                          .lost_track = [&run] { run.atlas.invariants_lost_track(); },
-                          .controller_wiped = [&run] { return run.atlas.controller_wiped(); },
-                          .wipes = [&run](NodeId server) { return run.atlas.wipes(server); },
-                          .is_overdue = is_overdue,
-                          .deletable_below = deletable_below,
-                          .compaction_times = [&run](std::string_view topic) { return compaction_times(run.plan, topic); },
-                          // A control command may add a clock fault at any time.
-                          .steps_clocks = steps_clocks(run.plan) || run.plan.outside_clients,
-                          .migrates = run.plan.migration.has_value()});
+      checks.invariants,
+      {.suspended = suspended,
+       .disk_corrupted = [&run] { return !run.atlas.damaged_servers().empty(); },
+       .replica_damage = replica_damage,
+       .has_unlocated_damage = [&run](NodeId id) { return run.atlas.unlocated_damage().contains(id); },
+       .lost_track = [&run] { run.atlas.invariants_lost_track(); },
+       .may_lose_metadata = [&run] { return run.atlas.may_lose_metadata(); },
+       .has_undetectable_metadata_damage = [&run](NodeId id) { return run.atlas.has_undetectable_metadata_damage(id); },
+       .metadata_repaired = [&run](NodeId id) { run.atlas.metadata_repaired(id); },
+       .wipes = [&run](NodeId server) { return run.atlas.wipes(server); },
+       .is_overdue = is_overdue,
+       .deletable_below = deletable_below,
+       .compaction_times = [&run](std::string_view topic) { return compaction_times(run.plan, topic); },
+       // A control command may add a clock fault at any time.
+       .steps_clocks = steps_clocks(run.plan) || run.plan.outside_clients,
+       .migrates = run.plan.migration.has_value()});
 }
 
 }  // namespace squall::scenarios

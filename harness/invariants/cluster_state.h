@@ -2,13 +2,19 @@
 #pragma once
 
 #include <map>
+#include <string>
 #include <string_view>
+#include <utility>
 
 #include "harness/invariants/committed_metadata.h"
 #include "harness/invariants/committed_znodes.h"
 #include "harness/invariants/partition_monitor.h"
 #include "harness/invariants/quorum_monitor.h"
 #include "harness/invariants/transaction_monitor.h"
+
+namespace squall::sim {
+class Node;
+}  // namespace squall::sim
 
 namespace squall::scenarios {
 
@@ -47,6 +53,7 @@ class ClusterState {
   TransactionMonitor transactions{checks};
   CommittedMetadata metadata;
   CommittedZnodes znodes;
+  std::map<NodeId, std::pair<sim::Node*, std::string>> metadata_logs;  // the machine and path of each copy
   std::uint64_t unanswered_forwards = 0;
 
  private:

@@ -2,22 +2,81 @@
 
 #include <algorithm>
 
+#include "protocol/record_batch.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/quorum.h"
 #include "raft/quorum/quorum_state.h"
+#include "raft/shell/metadata_log.h"
 #include "raft/shell/snapshot_file.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {
+namespace {
+
+LogShape shape_of_index(const raft::LogIndex& index) {
+  LogShape shape{.start = index.start(), .end = index.end()};
+  for (const auto& [epoch, base] : index.epochs()) {
+    if (base < index.end()) shape.runs.push_back({epoch, base});
+  }
+  return shape;
+}
+
+}  // namespace
 
 // A fiber of a process that has just died may still run until its next wait.
 bool QuorumObserver::is_checked() const {
   return process_ && process_->is_started && machine_.state() == sim::NodeState::running && cluster_.is_checked() &&
-         cluster_.is_undamaged(id_, raft::metadata_log_name);
+         (process_->may_vote || !cluster_.scope.disk_corrupted() || !cluster_.scope.has_undetectable_metadata_damage(id_));
+}
+
+// ---- damage to the metadata log ----
+
+// A power cut can bring a deleted corrupt file back, so each process after a fault begins as damaged.
+bool QuorumObserver::is_damaged() const {
+  if (!cluster_.scope.disk_corrupted()) return false;
+  const ReplicaDamage damage = cluster_.scope.replica_damage(id_, raft::metadata_log_name);
+  return damage.is_unrepaired || damage.faults != process_->repaired_faults;
+}
+
+// The node grants no vote until it has fetched everything that is committed.
+bool QuorumObserver::awaits_repair() const {
+  const StoredLog& files = process_->files;
+  return files.disk().names().find(fmt::format("{}/{}", files.path(), raft::repair_marker_name)) != nullptr;
+}
+
+// The disk is checked again once it has the whole log.
+void QuorumObserver::note_repair(Offset flushed_end) {
+  Process& process = *process_;
+  const ReplicaDamage damage = cluster_.scope.replica_damage(id_, raft::metadata_log_name);
+  if (damage.is_unrepaired || flushed_end != process.last.offset) return;
+  StoredLog files{process.files.disk(), process.files.path()};
+  LogShape stored = files.load(process.log.start, flushed_end);
+  if (stored.whole() != process.last) return;
+  process.files = std::move(files);
+  process.log = std::move(stored);
+  process.is_installing = false;
+  process.repaired_faults = damage.faults;
+  process.has_reported_repair = false;
+}
+
+// A majority has the batch, so a damaged leader's peers have an intact copy. Empty if there is none.
+ByteBuffer QuorumObserver::committed_batch(Offset base) const {
+  if (!is_damaged()) return process_->files.batch_at(base);
+  for (const auto& [id, place] : cluster_.metadata_logs) {
+    StoredLog files{place.first->disk(place.second), place.second};
+    files.load(base, base + 1);
+    ByteBuffer bytes = files.batch_at(base);
+    protocol::RecordBatchView batch;
+    if (protocol::BatchCursor{bytes}.next(batch) && batch.validate() && batch.base_offset() == base &&
+        batch.partition_leader_epoch() == process_->log.epoch_before(base + 1))
+      return bytes;
+  }
+  return {};
 }
 
 void QuorumObserver::process_started(std::string log_path, Duration session_timeout) {
   sim::Disk& disk = machine_.disk(log_path);
+  cluster_.metadata_logs[id_] = {&machine_, log_path};
   process_.emplace(Process{.files = StoredLog{disk, std::move(log_path)},
                            .session_timeout = session_timeout,
                            .messages = {cluster_.checks, machine_.name()}});
@@ -31,20 +90,24 @@ void QuorumObserver::quorum_started(const raft::Quorum& quorum, Instant now) {
   process.is_started = true;
   process.may_vote = quorum.config().may_vote;
   if (!is_checked()) return;
+  // The node may have forgotten or invented a vote.
+  if (cluster_.scope.has_undetectable_metadata_damage(id_)) return cluster_.lose_track();
   process.self = quorum.config().local;
   // A sole voter has elected itself by now, and has not written its first record yet.
   const Offset end = quorum.epoch_start().value_or(quorum.log().end());
-  process.log = process.files.load(quorum.log().start(), end);
-  claims_.flushed(process.files, end, "its recovery");
-  claims_.opened(process.files);
+  if (!is_damaged()) {
+    process.log = process.files.load(quorum.log().start(), end);
+    claims_.flushed(process.files, end, "its recovery");
+    claims_.opened(process.files);
+    check_log_start();
+  }
   cluster_.checks.votes->require(quorum.epoch() >= epoch_sent_, "{} restarted in epoch {}, but had sent epoch {} before",
                                  machine_.name(), quorum.epoch(), epoch_sent_);
   const LogPrefix last{quorum.log().epoch_before(end), end};
   cluster_.checks.quorum_commit->require(
-      last >= acknowledged_,
+      last >= acknowledged_ || awaits_repair(),
       "{} restarted with a metadata log that ends at {} in epoch {}, but had acknowledged {} in epoch {}", machine_.name(),
       last.offset, last.epoch, acknowledged_.offset, acknowledged_.epoch);
-  check_log_start();
   if (quorum.is_leader()) check_election(quorum, now);
   remember(quorum);
 }
@@ -52,10 +115,14 @@ void QuorumObserver::quorum_started(const raft::Quorum& quorum, Instant now) {
 void QuorumObserver::quorum_stepped(const raft::Quorum& quorum, const raft::Event& event, Instant now) {
   if (!is_checked()) return;
   Process& process = *process_;
+  const bool has_damage = is_damaged();
+  if (has_damage && process.log.whole() != process.last) process.log = shape_of_index(quorum.log());
   process.messages.stepped(event, {process.epoch, process.last.offset, process.leadership.has_value()},
                            {quorum.epoch(), quorum.log().end(), quorum.is_leader()});
   if (const auto* request = std::get_if<raft::RequestReceived>(&event)) received(quorum, *request, now);
-  if (const auto* created = std::get_if<raft::SnapshotCreated>(&event)) check_snapshot(created->snapshot.id);
+  if (const auto* created = std::get_if<raft::SnapshotCreated>(&event); created != nullptr && !has_damage) {
+    check_snapshot(created->snapshot.id);
+  }
   if (const auto* ready = std::get_if<raft::SnapshotReady>(&event); ready != nullptr && ready->id == quorum.log().last()) {
     process.is_installing = true;
   }
@@ -69,7 +136,7 @@ void QuorumObserver::quorum_stepped(const raft::Quorum& quorum, const raft::Even
     const Offset end = quorum.high_watermark();
     const LogPrefix claimed{quorum.log().epoch_before(end), end};
     const bool holds = cluster_.metadata.log().has(claimed);
-    if (!holds && cluster_.scope.controller_wiped()) return cluster_.lose_track();
+    if (!holds && cluster_.scope.may_lose_metadata()) return cluster_.lose_track();
     cluster_.checks.quorum_commit->require(holds,
                                            "{} has the metadata high watermark {} in epoch {}, which no leader committed",
                                            machine_.name(), end, claimed.epoch);
@@ -84,6 +151,12 @@ void QuorumObserver::remember(const raft::Quorum& quorum) {
   process.election = quorum.election_state();
   process.high_watermark = quorum.high_watermark();
   process.last = quorum.log().last();
+  if (is_damaged()) {
+    process.log = shape_of_index(quorum.log());
+  } else if (!process.has_reported_repair && !awaits_repair()) {
+    process.has_reported_repair = true;
+    cluster_.scope.metadata_repaired(id_);
+  }
   const auto& voters = quorum.voter_history().sets.last();
   if (process.voters != voters.value) process.voters = voters.value;
   process.voters_offset = voters.offset;
@@ -154,7 +227,7 @@ void QuorumObserver::check_election(const raft::Quorum& quorum, Instant now) {
   Process& process = *process_;
   const Offset start = *quorum.epoch_start();
   const bool is_written = process.log.end == start && process.log.has({quorum.log().epoch_before(start), start});
-  const raft::VoterSetPtr stored = is_written ? stored_voters() : nullptr;
+  const raft::VoterSetPtr stored = is_written && !is_damaged() ? stored_voters() : nullptr;
   Invariant& check = *cluster_.checks.quorum_leader;
   check.require(stored == nullptr || same_voters(*stored, quorum.voters()),
                 "{} leads the quorum with the voters {}, but its log has others", machine_.name(), quorum.voters().to_string());
@@ -163,7 +236,7 @@ void QuorumObserver::check_election(const raft::Quorum& quorum, Instant now) {
   const LogPrefix committed = cluster_.metadata.log().whole();
   if (!is_written || committed.epoch >= quorum.epoch()) return;
   const bool is_complete = process.log.has(committed);
-  if (!is_complete && cluster_.scope.controller_wiped()) return cluster_.lose_track();
+  if (!is_complete && cluster_.scope.may_lose_metadata()) return cluster_.lose_track();
   check.require(is_complete, "{} leads the quorum in epoch {} without the metadata that is committed up to {} in epoch {}",
                 machine_.name(), quorum.epoch(), committed.offset, committed.epoch);
 }
@@ -172,17 +245,19 @@ void QuorumObserver::commit(const raft::Quorum& quorum) {
   Process& process = *process_;
   CommittedMetadata& metadata = cluster_.metadata;
   const LogPrefix prefix = process.log.prefix(quorum.high_watermark());
-  process.leadership->committed(prefix, quorum.voters(), process.files.is_durable(prefix.offset));
+  const bool is_durable = is_damaged() ? quorum.log().flushed_end() >= prefix.offset : process.files.is_durable(prefix.offset);
+  process.leadership->committed(prefix, quorum.voters(), is_durable);
   cluster_.elections.announced(process.self.id, process.leadership->epoch());
   if (quorum.log().flushed_end() >= prefix.offset) acknowledged_ = std::max(acknowledged_, prefix);
   if (prefix.offset <= metadata.log().end) return;
   if (!process.log.has(metadata.log().whole())) {
-    cluster_.checks.quorum_commit->require(cluster_.scope.controller_wiped(),
+    cluster_.checks.quorum_commit->require(cluster_.scope.may_lose_metadata(),
                                            "{} committed metadata that replaces committed records", machine_.name());
     return cluster_.lose_track();
   }
   while (metadata.log().end < prefix.offset) {
-    if (!metadata.commit(process.files.batch_at(metadata.log().end))) return cluster_.lose_track();
+    const ByteBuffer batch = committed_batch(metadata.log().end);
+    if ((batch.empty() && is_damaged()) || !metadata.commit(batch)) return cluster_.lose_track();
   }
   cluster_.update_rules();
 }
@@ -190,7 +265,7 @@ void QuorumObserver::commit(const raft::Quorum& quorum) {
 // A follower of a deposed leader may remove records that a later leader commits.
 void QuorumObserver::check_truncation(const raft::Quorum& quorum) const {
   const LogShape& committed = cluster_.metadata.log();
-  if (quorum.epoch() < committed.whole().epoch || process_->log.whole() != process_->last || cluster_.scope.controller_wiped())
+  if (quorum.epoch() < committed.whole().epoch || process_->log.whole() != process_->last || cluster_.scope.may_lose_metadata())
     return;
   const LogPrefix first_removed = process_->log.prefix(quorum.log().end() + 1);
   cluster_.checks.quorum_commit->require(first_removed.epoch == no_epoch || !committed.has(first_removed),
@@ -201,6 +276,7 @@ void QuorumObserver::check_truncation(const raft::Quorum& quorum) const {
 // ---- messages ----
 
 std::optional<raft::ElectionState> QuorumObserver::durable_election_state() const {
+  if (cluster_.scope.has_undetectable_metadata_damage(id_)) return process_->election;
   const StoredLog& files = process_->files;
   const auto text = durable_content(files.disk(), fmt::format("{}/{}", files.path(), raft::quorum_state_name));
   if (!text) return std::nullopt;
@@ -220,6 +296,7 @@ void QuorumObserver::sent_epoch(LeaderEpoch epoch) {
 }
 
 void QuorumObserver::claims_log(LogPrefix prefix, std::string_view message) {
+  if (is_damaged()) return;
   Process& process = *process_;
   const bool durable = process.log.has(prefix) && process.files.is_durable(prefix.offset);
   cluster_.checks.quorum_commit->require(
@@ -271,6 +348,9 @@ void QuorumObserver::event(const runtime::ProductEvent& event) {
   Process& process = *process_;
   const auto offset = [&](std::string_view field) { return Offset{event.number(field).value_or(-1)}; };
   const auto epoch = [&] { return LeaderEpoch{static_cast<std::int32_t>(event.number("epoch").value_or(-1))}; };
+  if (event.name == EventName::log_flushed && is_damaged()) note_repair(offset("offset"));
+  const bool is_of_loader = event.name == EventName::metadata_loaded || event.name == EventName::metadata_replayed;
+  if (!is_of_loader && is_damaged()) return;
   switch (event.name) {
     case EventName::records_appended:
       for (const BatchHeader& batch : process.files.extend(offset("last") + 1)) process.log.append(batch);

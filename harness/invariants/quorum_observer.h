@@ -1,4 +1,5 @@
 // Observes the quorum member and the controller of one node, and compares their decisions with its disk and with the cluster.
+// While a fault has damaged the node's metadata log, the node's own index of that log replaces the disk in these comparisons.
 #pragma once
 
 #include <map>
@@ -57,11 +58,13 @@ class QuorumObserver final : public raft::MetadataObserver {
     StoredLog files;
     Duration session_timeout;
     QuorumMessageMonitor messages;
-    LogShape log{};  // on disk
+    LogShape log{};  // on disk, or by the quorum's index while the log is damaged
     raft::ReplicaKey self{};
     bool is_started = false;
     bool may_vote = false;
+    bool has_reported_repair = true;
     bool is_installing = false;  // a snapshot is replacing the log, whose files are in flux
+    int repaired_faults = 0;     // the faults on the log before this process's files were last found intact
     // The quorum's state after its last step.
     LeaderEpoch epoch{0};
     raft::ElectionState election{};
@@ -79,6 +82,10 @@ class QuorumObserver final : public raft::MetadataObserver {
   };
 
   [[nodiscard]] bool is_checked() const;
+  [[nodiscard]] bool is_damaged() const;
+  [[nodiscard]] bool awaits_repair() const;
+  void note_repair(Offset flushed_end);
+  [[nodiscard]] ByteBuffer committed_batch(Offset base) const;
   [[nodiscard]] std::optional<raft::ElectionState> durable_election_state() const;
   void sent_epoch(LeaderEpoch epoch);
   void claims_log(LogPrefix prefix, std::string_view message);

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/crc32c.h"
+#include "harness/checks/history/znode_checks.h"
 #include "harness/impact/impact.h"
 #include "harness/service/allowances.h"
 #include "harness/targets/node_inspector.h"
@@ -66,6 +67,11 @@ bool reports_only_absent_topics(const RunContext& run, const ResponseSummary& su
     return !run.plan.is_cluster() || !run.view().partition(topic, 0);  // a single node's view has every topic
   };
   return summary.unknown_topics.size() == summary.errors.size() && std::ranges::all_of(summary.unknown_topics, is_absent);
+}
+
+bool may_have_lost_metadata(RunContext& run) {
+  return run.quiet.had_data_destroyed() &&
+         (run.atlas.may_lose_metadata() || run.checks.metadata().destroyed() || run.checks.znodes().survive->destroyed());
 }
 
 }  // namespace
@@ -161,11 +167,13 @@ bool ExchangeWatch::is_explained(const Exchange& exchange, ErrorCause cause, Kaf
   if (cause == ErrorCause::request || cause == ErrorCause::change) return true;
   if (is_transaction_outcome(exchange.api, code) && is_from_transactional_client(run_, exchange)) return true;
   if (code == KafkaError::invalid_record && may_compact_) return true;  // a compacted topic rejects records without a key
-  if (cause == ErrorCause::server_defect) return run_.checks.metadata().destroyed() || !run_.atlas.damaged_servers().empty();
-  if (run_.quiet.had_data_destroyed()) return true;
   // Other requests may be forwarded, and fail on the controller's disk.
   const bool is_local =
       exchange.api == ApiKey::produce || exchange.api == ApiKey::fetch || exchange.api == ApiKey::list_offsets;
+  const ServerNode* const server = is_local ? run_.server_at(exchange.server) : nullptr;
+  if (run_.atlas.may_serve_damage(server == nullptr ? no_node : server->plan->id, exchange.sent)) return true;
+  if (cause == ErrorCause::server_defect) return run_.checks.metadata().destroyed();
+  if (may_have_lost_metadata(run_)) return true;
   const bool disk_failed = is_local ? run_.quiet.had_disk_errors(exchange.server) : run_.quiet.had_disk_errors();
   return cause == ErrorCause::disk && (disk_failed || run_.plan.disk_size.has_value());
 }
@@ -199,7 +207,7 @@ void ExchangeWatch::judge_errors(const Exchange& exchange, const ResponseSummary
 }
 
 void ExchangeWatch::judge_producer_ids(const Exchange& exchange, const ResponseSummary& summary) {
-  if (run_.quiet.had_data_destroyed()) return;
+  if (may_have_lost_metadata(run_)) return;
   auto& given = exchange.api == ApiKey::init_producer_id ? producer_ids_ : producer_id_blocks_;
   const std::int64_t first = summary.first_producer_id;
   const std::int64_t end = first + summary.producer_ids;

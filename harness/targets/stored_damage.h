@@ -22,6 +22,8 @@ struct StoredDamage {
   Offset batch_end = no_offset;        // if a batch is corrupt
   std::function<bool()> is_on_disk{};  // whether the corrupt bytes still are; not set for `removed`
   Offset batch_start = no_offset;
+  bool is_in_epoch = false;         // a batch's leader epoch is corrupt
+  bool is_outside_batches = false;  // a lost write has hit a file that may have no checksum
 };
 
 }  // namespace squall::scenarios

@@ -57,7 +57,8 @@ std::uint64_t Reader::seen(const client::TopicPartition& partition) const { retu
 void Reader::met_corruption(const client::TopicPartition& partition) {
   const Watched& watched = watched_.at(partition);
   const PartitionHistory& history = run_.checks.history().partition(watched.id);
-  const bool explained = run_.quiet.had_data_destroyed() || run_.quiet.had_disk_errors() ||
+  const bool explained = run_.atlas.was_damaged_anywhere(fmt::format("{}-{}", history.topic(), history.partition())) ||
+                         run_.atlas.controller_wiped() || run_.quiet.had_disk_errors() ||
                          (!sweep_ && history.excused(watched.session.begun, INT64_MAX - 1));
   run_.checks.service().responses->expect(explained, run_.now(), [&] {
     return fmt::format("a consumer received a corrupt batch of {}, but no fault has corrupted a disk", history.name());

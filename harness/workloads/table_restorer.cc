@@ -62,8 +62,9 @@ std::optional<Offset> TableRestorer::find_end(const client::TopicPartition& part
 void TableRestorer::check_corruption(const TableRestore& restore) {
   const PartitionHistory& history = run_.checks.history().partition(restore.partition);
   ++run_.checks.tally().corruption_detected;
-  const bool is_explained =
-      run_.quiet.had_data_destroyed() || run_.quiet.had_disk_errors() || history.excused(restore.begun, INT64_MAX - 1);
+  const bool is_explained = run_.atlas.was_damaged_anywhere(fmt::format("{}-{}", history.topic(), history.partition())) ||
+                            run_.atlas.controller_wiped() || run_.quiet.had_disk_errors() ||
+                            history.excused(restore.begun, INT64_MAX - 1);
   run_.checks.service().responses->expect(is_explained, run_.now(), [&] {
     return fmt::format("a restore received a corrupt batch of {}, but no fault has corrupted a disk", history.name());
   });

@@ -59,6 +59,44 @@ TEST_F(AtlasRepairTest, ReplicaThatWasInSyncWithOthersIsRepaired) {
   EXPECT_FALSE(atlas.lost_partitions().contains(id));
 }
 
+TEST_F(AtlasRepairTest, DamageExplainsErrorsOfItsServerUntilItsRepair) {
+  EXPECT_FALSE(atlas.may_serve_damage(no_node, at(0)));
+  bool is_on_disk = true;
+  atlas.damaged_at(NodeId{3}, {.log = "orders-0", .batch_end = Offset{5}, .is_on_disk = [&] { return is_on_disk; }}, Offset{10},
+                   at(1));
+  EXPECT_TRUE(atlas.may_serve_damage(NodeId{3}, at(20)));
+  EXPECT_TRUE(atlas.may_serve_damage(no_node, at(20)));
+  EXPECT_FALSE(atlas.may_serve_damage(NodeId{1}, at(20)));
+  EXPECT_TRUE(atlas.was_damaged_anywhere("orders-0"));
+  EXPECT_FALSE(atlas.was_damaged_anywhere("orders-1"));
+  is_on_disk = false;
+  atlas.look(at(30));
+  EXPECT_TRUE(atlas.may_serve_damage(NodeId{3}, at(29)));
+  EXPECT_FALSE(atlas.may_serve_damage(no_node, at(40)));
+  atlas.damaged(NodeId{2});
+  EXPECT_TRUE(atlas.may_serve_damage(NodeId{1}, at(40)));
+}
+
+TEST_F(AtlasRepairTest, MetadataIsGuaranteedUntilAMajorityIsDamagedAtOnce) {
+  const StoredDamage corruption{.log = "__cluster_metadata-0", .is_on_disk = [] { return true; }};
+  atlas.damaged_at(NodeId{101}, corruption, Offset{0}, at(1));
+  atlas.metadata_repaired(NodeId{101});
+  atlas.damaged_at(NodeId{102}, corruption, Offset{0}, at(2));
+  EXPECT_FALSE(checks.metadata().destroyed());
+  EXPECT_FALSE(atlas.may_lose_metadata());
+  atlas.damaged_at(NodeId{103}, corruption, Offset{0}, at(3));
+  EXPECT_TRUE(checks.metadata().destroyed());
+}
+
+TEST_F(AtlasRepairTest, ControllerWithALostWriteOutsideItsBatchesIsNeverRepaired) {
+  atlas.damaged_at(NodeId{101}, {.log = "__cluster_metadata-0", .is_outside_batches = true}, Offset{0}, at(1));
+  EXPECT_TRUE(atlas.may_lose_metadata());
+  EXPECT_FALSE(atlas.has_undetectable_metadata_damage(NodeId{102}));
+  atlas.metadata_repaired(NodeId{101});
+  atlas.damaged_at(NodeId{102}, {.log = "__cluster_metadata-0"}, Offset{0}, at(2));
+  EXPECT_TRUE(checks.metadata().destroyed());
+}
+
 TEST_F(AtlasRepairTest, OnlyZooKeeperModeCannotRepairARangeThatBeginsBelowTheLogStart) {
   for (const int start : {0, 3}) {
     const StoredDamage batch{

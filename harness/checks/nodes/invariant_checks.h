@@ -73,7 +73,7 @@ struct ReplicaDamage {
 
 // The faults of a run that weaken the invariants.
 struct InvariantScope {
-  // Whether a fault corrupted a controller's disk or destroyed the metadata. No invariant holds after that.
+  // Whether faults have destroyed the metadata. No invariant holds after that.
   std::function<bool()> suspended = [] { return false; };
   // Whether a fault corrupted any server's disk. The next two say where.
   std::function<bool()> disk_corrupted = [] { return false; };
@@ -85,8 +85,12 @@ struct InvariantScope {
   std::function<bool(NodeId)> has_unlocated_damage = [](NodeId) { return false; };
   // Called when the checks stop because the committed metadata is no longer known.
   std::function<void()> lost_track = [] {};
-  // Whether a fault wiped a controller's disk. The quorum may then lose committed metadata.
-  std::function<bool()> controller_wiped = [] { return false; };
+  // Whether a fault wiped a controller's disk, or corrupted it undetectably. The quorum may then lose committed metadata.
+  std::function<bool()> may_lose_metadata = [] { return false; };
+  // Whether a metadata file of the server that has no checksum may be corrupt.
+  std::function<bool(NodeId)> has_undetectable_metadata_damage = [](NodeId) { return false; };
+  // Called when a server's damaged metadata log is intact again, and the server may vote.
+  std::function<void(NodeId)> metadata_repaired = [](NodeId) {};
   // How often a server's disks were wiped. Each wipe cancels what that server had stored and promised.
   std::function<int(NodeId)> wipes = [](NodeId) { return 0; };
   // Whether a timer that was set at `start` and was due after `delay` must have run and synced by now: it is long overdue, and

@@ -95,8 +95,41 @@ StoredDamage describe_flip(const StoredFile& file, const LocatedBatch& batch, st
           .kind = misleads ? StoredDamage::Kind::offset_or_epoch : StoredDamage::Kind::detectable,
           .batch_end = is_snapshot ? no_offset : batch.end,
           .is_on_disk = [stored, corrupt = stored()] { return stored() == corrupt; },
-          .batch_start = batch.start};
+          .batch_start = batch.start,
+          .is_in_epoch = !is_snapshot && lies_in(leader_epoch_field)};
 }
+
+// Tells whether a segment still has bytes that are no intact batch. Only a change of those bytes makes it parse the file again.
+class CorruptSegmentTest {
+ public:
+  explicit CorruptSegmentTest(StoredFile file) : file_{std::move(file)} {}
+
+  bool operator()() {
+    const sim::InodeRef inode = is_repaired_ ? nullptr : file_.disk->names().find(file_.path);
+    if (inode == nullptr) return false;
+    const auto& image = inode->image;
+    if (!corrupt_.empty() && position_ + corrupt_.size() <= image.size() && image.copy(position_, corrupt_.size()) == corrupt_)
+      return true;
+    const ByteBuffer bytes = image.copy(0, image.size());
+    position_ = 0;
+    Offset end{0};
+    for (const LocatedBatch& batch : locate_batches(bytes)) {
+      if (batch.bytes.from != position_ || batch.start < end) break;
+      position_ = batch.bytes.to;
+      end = batch.end;
+    }
+    const ByteView rest = ByteView{bytes}.subspan(position_);
+    corrupt_.assign(rest.begin(), rest.end());
+    is_repaired_ = rest.empty();
+    return !is_repaired_;
+  }
+
+ private:
+  StoredFile file_;
+  std::uint64_t position_ = 0;
+  ByteBuffer corrupt_;  // from `position_` on
+  bool is_repaired_ = false;
+};
 
 }  // namespace
 
@@ -115,11 +148,18 @@ std::optional<StoredDamage> describe_lost_write(sim::Disk& disk, const std::stri
   const std::string directory = log::parent_of(path);
   const sim::InodeRef inode = disk.names().find(directory);
   if (inode == nullptr || !log::parse_directory_name(log_name_of(path))) return std::nullopt;
-  const auto is_on_disk = [&disk, directory, id = inode->id] {
+  StoredDamage damage{.log = std::string{log_name_of(path)}, .kind = StoredDamage::Kind::lost_write};
+  if (path.ends_with(log::log_suffix)) {
+    damage.is_on_disk = CorruptSegmentTest{{&disk, path}};
+    return damage;
+  }
+  // The broker may have used the file, and then have written its wrong content to others.
+  damage.is_outside_batches = true;
+  damage.is_on_disk = [&disk, directory, id = inode->id] {
     const sim::InodeRef now = disk.names().find(directory);
     return now != nullptr && now->id == id;
   };
-  return StoredDamage{.log = std::string{log_name_of(path)}, .kind = StoredDamage::Kind::lost_write, .is_on_disk = is_on_disk};
+  return damage;
 }
 
 std::optional<AppliedFault> corrupt_batches(const FaultSpec& spec, std::string_view wanted, sim::Node& node, Random& random) {

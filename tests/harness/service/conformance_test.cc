@@ -112,6 +112,28 @@ TEST_F(ApiClientTest, FaultExplainsARetriableErrorButNotAWrongSuccess) {
   EXPECT_EQ(violations_after_code(protocol::ErrorCode::none, protocol::ErrorCode::invalid_record), 1U);
 }
 
+TEST_F(ApiClientTest, DamageWaivesOnlyRoundsThatUseTheLog) {
+  const auto damage = [this](const std::string& log) {
+    context.atlas.damaged_at(NodeId{1}, {.log = log, .kind = StoredDamage::Kind::removed}, Offset{0}, context.now());
+  };
+  const auto violations_with = [&](const std::function<std::string(conformance::ApiClient&)>& log) {
+    return violations_after([&](conformance::ApiClient& api) {
+      damage(log(api));
+      api.expect(false, "is wrong");
+    });
+  };
+  EXPECT_EQ(violations_with([](auto& api) { return api.new_name() + "-0"; }), 0U);
+  EXPECT_EQ(violations_with([](auto& api) {
+              api.set_uses_groups(true);
+              return "__consumer_offsets-0";
+            }),
+            0U);
+  // The first round's topic does not exist, and this round uses no group.
+  EXPECT_EQ(violations_with([](auto&) { return "orders-0"; }), 1U);
+  context.atlas.damaged(NodeId{2});
+  EXPECT_EQ(violations_with([](auto&) { return "orders-1"; }), 1U) << "the place of that corruption is unknown";
+}
+
 TEST_F(ApiClientTest, HeldViolationCountsOnlyIfConfirmed) {
   for (const bool confirmed : {false, true}) {
     const std::uint64_t violations = violations_after([confirmed](conformance::ApiClient& api) {

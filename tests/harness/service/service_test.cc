@@ -146,6 +146,18 @@ TEST_F(ServiceTest, StorageErrorNeedsADiskFault) {
   EXPECT_EQ(context.checks.named("responses_valid").violations(), 3U);
 }
 
+TEST_F(ServiceTest, DamageExplainsOnlyErrorsOfItsServer) {
+  const auto damage = [this](NodeId server) {
+    context.quiet.fault(FaultKind::lose_file, context.now(), {});
+    context.atlas.damaged_at(server, {.log = "orders-0", .kind = StoredDamage::Kind::removed}, Offset{0}, context.now());
+    fail_produce(protocol::ErrorCode::kafka_storage_error);
+    fail_produce(protocol::ErrorCode::unknown_server_error);
+    return context.checks.named("responses_valid").violations();
+  };
+  EXPECT_EQ(damage(NodeId{2}), 2U);
+  EXPECT_EQ(damage(NodeId{1}), 2U);
+}
+
 TEST_F(ServiceTest, ProducerIdBlocksMustNotOverlap) {
   respond(protocol::AllocateProducerIdsResponse{.producer_id_start = 1'000, .producer_id_len = 1'000});
   respond(protocol::AllocateProducerIdsResponse{.producer_id_start = 0, .producer_id_len = 1'000});

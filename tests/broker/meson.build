@@ -10,6 +10,9 @@ test('replicas', executable('replicas_test',
   files('controller_listener_test.cc', 'follower_retention_test.cc', 'forwarding_test.cc', 'pipelining_test.cc', 'replica_fixture.cc',
         'replica_manager_test.cc', 'transaction_markers_test.cc', 'transactional_writes_test.cc', 'waiting_produce_test.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [broker, client, sim, gtest, gmock]), suite: 'unit', timeout: 600)
+test('damaged_replica', executable('damaged_replica_test',
+  files('../support/memory_disk.cc', '../support/memory_world.cc', 'damaged_replica_test.cc'),
+  implicit_include_directories: false, override_options: test_options, dependencies: [broker, gtest]), suite: 'unit')
 test('voters', executable('voters_test',
   files('dynamic_voters_random_test.cc', 'dynamic_voters_test.cc', 'format_options_test.cc', 'voter_cluster.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [broker, client, sim, gtest, gmock]), suite: 'unit', timeout: 600)

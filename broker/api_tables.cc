@@ -68,6 +68,7 @@ void BrokerNode::build_api_tables() {
     table->add(api_versions_handler(config_, identity_, *control_));
     add_security_apis(*table);
     table->add(describe_configs_handler(config_, *control_));
+    if (zookeeper_ == nullptr) table->add(describe_user_scram_credentials_handler(*control_));
     table->add(describe_cluster_handler(config_, identity_, *control_, member_));
   }
 

@@ -14,7 +14,10 @@ protocol_lib = static_library('squall_protocol',
     'api.cc', 'compression.cc', 'error_code.cc', 'framing.cc', 'reader.cc', 'record.cc', 'record_batch.cc',
     'record_batch_builder.cc', 'record_reader.cc', 'request.cc', 'writer.cc'),
   protocol_headers, implicit_include_directories: false, include_directories: root, dependencies: [base, zlib, lz4, zstd, snappy])
-protocol = declare_dependency(link_with: [protocol_lib, protocol_hot_messages_lib, protocol_messages_lib, protocol_cold_messages_lib],
+protocol_sasl_lib = static_library('squall_protocol_sasl',
+  files('sasl/crypto.cc', 'sasl/exchange.cc', 'sasl/jaas.cc', 'sasl/jwt.cc', 'sasl/oauthbearer.cc', 'sasl/plain.cc', 'sasl/scram.cc'),
+  override_options: cold_options, implicit_include_directories: false, include_directories: root, dependencies: [base, openssl])
+protocol = declare_dependency(link_with: [protocol_lib, protocol_sasl_lib, protocol_hot_messages_lib, protocol_messages_lib, protocol_cold_messages_lib],
   sources: protocol_headers, include_directories: root, dependencies: [base])
 
 # Adds the codecs that only tests use.

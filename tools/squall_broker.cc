@@ -262,6 +262,10 @@ CLI::App* add_format(CLI::App& app, FormatArguments& into) {
   standalone->excludes(named)->excludes(none);
   named->excludes(none);
   format->add_option("--feature", into.features, "initial feature level, as name=level; may be repeated")->take_all();
+  format
+      ->add_option("--add-scram", into.options.scram_users,
+                   "initial SCRAM user, as SCRAM-SHA-256=[name=USER,password=SECRET]; may be repeated")
+      ->take_all();
   format->add_option("--release-version", into.release, "Kafka release that sets the initial metadata.version, such as 4.0");
   return format;
 }

@@ -66,6 +66,7 @@ class TransactionVerifier;
                                                         ReplicaMover& mover);
 [[nodiscard]] ApiHandler describe_client_quotas_handler(const MetadataSource& metadata);
 [[nodiscard]] ApiHandler describe_producers_handler(const PartitionLookup& partitions);
+[[nodiscard]] ApiHandler describe_user_scram_credentials_handler(const MetadataSource& metadata);
 [[nodiscard]] ApiHandler list_config_resources_handler(const MetadataSource& metadata);
 void add_security_apis(ApiTable& table);
 

@@ -27,6 +27,7 @@ broker_sources += files(
   '42_delete_groups.cc',
   '47_offset_delete.cc',
   '48_describe_client_quotas.cc',
+  '50_describe_user_scram_credentials.cc',
   '60_describe_cluster.cc',
   '61_describe_producers.cc',
   '65_describe_transactions.cc',

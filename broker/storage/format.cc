@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 #include "broker/config/config_schema.h"
+#include "broker/storage/scram_option.h"
 #include "log/files.h"
 #include "log/meta_properties.h"
 #include "log/topic_partition.h"
@@ -72,6 +74,20 @@ std::expected<bool, StartError> check_dir(runtime::World& world, const BrokerCon
   return true;
 }
 
+// `records` starts with metadata.version.
+std::expected<void, std::string> add_scram_users(runtime::World& world, const FormatOptions& options, raft::Records& records) {
+  const raft::MetadataVersion version{std::get<protocol::FeatureLevelRecord>(records.front()).feature_level};
+  for (std::size_t index = 0; index < options.scram_users.size(); ++index) {
+    if (!version.has_scram()) return std::unexpected("--add-scram needs metadata.version 3.5-IV2 or later");
+    std::array<std::uint8_t, 24> salt{};
+    world.fill_secure_random(salt);
+    auto record = parse_scram_option(options.scram_users[index], salt);
+    if (!record) return std::unexpected(fmt::format("--add-scram number {}: {}", index + 1, record.error()));
+    records.emplace_back(*std::move(record));
+  }
+  return {};
+}
+
 }  // namespace
 
 runtime::Result<void> create_dirs(runtime::World& world, const std::string& path) {
@@ -129,8 +145,9 @@ std::expected<std::vector<std::string>, StartError> format_node(runtime::World& 
   const auto voters = first_voters(config, options, metadata_directory);
   if (!voters) return failed(ExitCode::bad_usage, voters.error());
   const bool dynamic = *voters || options.first_voters == FirstVoters::none;
-  const auto records = format_records(config, options, dynamic);
+  auto records = format_records(config, options, dynamic);
   if (!records) return failed(ExitCode::bad_usage, records.error());
+  if (const auto added = add_scram_users(world, options, *records); !added) return failed(ExitCode::bad_usage, added.error());
   if (*voters) {
     if (const raft::Voter* self = (*voters)->find(config.node_id)) metadata_directory = self->key.directory;
   }

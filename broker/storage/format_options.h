@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/config/config.h"
 #include "raft/controller/decision.h"
@@ -29,6 +30,7 @@ struct FormatOptions {
   std::string initial_controllers{};                            // "1@host:9093:dirId,2@host:9093:dirId"
   std::map<std::string, std::int16_t, std::less<>> features{};  // levels by name
   std::optional<std::string> release{};                         // "4.0" or "4.0-IV3": the level of metadata.version by name
+  std::vector<std::string> scram_users{};                       // the values of --add-scram; they hold passwords
 };
 
 // "1@host:9093:dirId,...": ordered by id; ids and directories are unique. `listener` is the name of the endpoints.

@@ -6,5 +6,6 @@ broker_sources += files(
   'node_storage.cc',
   'repair_metadata.cc',
   'replica_mover.cc',
+  'scram_option.cc',
   'verify.cc',
 )

@@ -99,6 +99,8 @@ class Controller {
   Decision<protocol::CreateAclsResponse> submit(const protocol::CreateAclsRequest& request, Instant now);
   Decision<protocol::DeleteAclsResponse> submit(const protocol::DeleteAclsRequest& request, Instant now);
   Decision<protocol::AlterClientQuotasResponse> submit(const protocol::AlterClientQuotasRequest& request, Instant now);
+  Decision<protocol::AlterUserScramCredentialsResponse> submit(const protocol::AlterUserScramCredentialsRequest& request,
+                                                               Instant now);
   Decision<MigrationResponse> submit(const MigrationRequest& request, Instant now);
   Decision<protocol::AllocateProducerIdsResponse> submit(const protocol::AllocateProducerIdsRequest& request, Instant now);
   // Tells the shell in `take_kraft_version` if the quorum has something to do.

@@ -10,6 +10,7 @@
 #include "raft/controller/features.h"
 #include "raft/controller/partition_changes.h"
 #include "raft/controller/quotas.h"
+#include "raft/controller/scram_credentials.h"
 #include "raft/controller/topics.h"
 #include "raft/metadata/record_version.h"
 
@@ -154,6 +155,12 @@ Decision<protocol::AlterClientQuotasResponse> Controller::submit(const protocol:
                                                                  Instant now) {
   begin_operation(now);
   return settled(decide_alter_quotas(*image_, request));
+}
+
+Decision<protocol::AlterUserScramCredentialsResponse> Controller::submit(
+    const protocol::AlterUserScramCredentialsRequest& request, Instant now) {
+  begin_operation(now);
+  return settled(decide_scram_credentials(*image_, request));
 }
 
 Decision<MigrationResponse> Controller::submit(const MigrationRequest& request, Instant now) {

@@ -29,6 +29,7 @@ struct MetadataVersion {
 
   [[nodiscard]] static MetadataVersion of(const MetadataImage& image);
 
+  [[nodiscard]] bool has_scram() const { return level >= 11; }
   // Until 3.6 a leader needed a new epoch to notice that its ISR shrank (KAFKA-15021).
   [[nodiscard]] bool bumps_epoch_on_shrink() const { return level < 12; }
   [[nodiscard]] bool has_transactions() const { return level >= 13; }

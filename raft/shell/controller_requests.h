@@ -5,6 +5,7 @@
 #include "protocol/messages/alter_client_quotas.h"
 #include "protocol/messages/alter_partition.h"
 #include "protocol/messages/alter_partition_reassignments.h"
+#include "protocol/messages/alter_user_scram_credentials.h"
 #include "protocol/messages/assign_replicas_to_dirs.h"
 #include "protocol/messages/broker_heartbeat.h"
 #include "protocol/messages/broker_registration.h"
@@ -26,6 +27,7 @@
   X(AlterClientQuotas)                \
   X(AlterPartition)                   \
   X(AlterPartitionReassignments)      \
+  X(AlterUserScramCredentials)        \
   X(AssignReplicasToDirs)             \
   X(BrokerHeartbeat)                  \
   X(BrokerRegistration)               \

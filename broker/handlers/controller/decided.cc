@@ -1,6 +1,7 @@
 // Requests that the controller decides on: decode, decide, and answer when the outcome is committed.
 #include <algorithm>
 #include <concepts>
+#include <set>
 
 #include "broker/control/control_plane.h"
 #include "broker/handlers/controller/controller_handlers.h"
@@ -80,6 +81,15 @@ void refuse(const AlterClientQuotasRequest& request, AlterClientQuotasResponse& 
   }
 }
 
+void refuse(const AlterUserScramCredentialsRequest& request, AlterUserScramCredentialsResponse& response, ErrorCode code) {
+  std::set<std::string> users;
+  for (const auto& deletion : request.deletions) users.insert(deletion.name);
+  for (const auto& upsertion : request.upsertions) users.insert(upsertion.name);
+  for (const std::string& user : users) {
+    response.results.push_back({.user = user, .error_code = wire(code), .error_message = std::nullopt});
+  }
+}
+
 // Both ways to alter configurations.
 template <class Request, class Response>
 void refuse(const Request& request, Response& response, ErrorCode code)
@@ -123,6 +133,10 @@ void finish(RequestContext& context, const CreateTopicsRequest&, CreateTopicsRes
 
 void finish(RequestContext& context, const DeleteTopicsRequest&, DeleteTopicsResponse& response) {
   for (const auto& topic : response.responses) context.metrics.error(topic.error_code);
+}
+
+void finish(RequestContext& context, const AlterUserScramCredentialsRequest&, AlterUserScramCredentialsResponse& response) {
+  for (const auto& result : response.results) context.metrics.error(result.error_code);
 }
 
 void finish(RequestContext& context, const CreatePartitionsRequest&, CreatePartitionsResponse& response) {
@@ -291,6 +305,7 @@ void add_client_decisions(ApiTable& table, const BrokerConfig& config, ControlPl
   table.add(decided_handler<AlterClientQuotasRequest, Sender::client>(config, control, 0, 1,
                                                                       Access::on_cluster(AclOperation::alter_configs)));
   table.add(decided_handler<UpdateFeaturesRequest, Sender::client>(config, control, 0, 2, alters));
+  table.add(decided_handler<AlterUserScramCredentialsRequest, Sender::client>(config, control, 0, 0, alters));
   table.add(decided_handler<UnregisterBrokerRequest, Sender::client>(config, control, 0, 0, alters));
   table.add(decided_handler<UnregisterControllerRequest, Sender::client>(config, control, 0, 0, alters));
 }

@@ -17,7 +17,7 @@ class Fifo {
   using iterator = typename std::vector<T>::iterator;
   using const_iterator = typename std::vector<T>::const_iterator;
 
-  [[nodiscard]] bool empty() const { return taken_ == items_.size(); }
+  [[nodiscard]] bool empty() const { return items_.empty(); }
   [[nodiscard]] std::size_t size() const { return items_.size() - taken_; }
   [[nodiscard]] iterator begin() { return items_.begin() + static_cast<std::ptrdiff_t>(taken_); }
   [[nodiscard]] iterator end() { return items_.end(); }
@@ -33,16 +33,16 @@ class Fifo {
   void push_back(const T& item) { items_.push_back(item); }
   void push_back(T&& item) { items_.push_back(std::move(item)); }
   void insert(iterator at, T item) { items_.insert(at, std::move(item)); }
-  void erase(iterator at) { items_.erase(at); }
+  void erase(iterator at) {
+    items_.erase(at);
+    if (taken_ == items_.size()) clear();
+  }
   void pop_front() {
     [[maybe_unused]] const T dropped = std::move(front());
-    ++taken_;
-    // As many moves as there were takings.
-    if (taken_ == items_.size()) {
+    if (begin() + 1 == end()) {
       clear();
-    } else if (2 * taken_ > items_.size()) {
-      items_.erase(items_.begin(), begin());
-      taken_ = 0;
+    } else if (2 * ++taken_ > items_.size()) {
+      erase_taken();
     }
   }
   void clear() {
@@ -51,6 +51,11 @@ class Fifo {
   }
 
  private:
+  // As many moves as there were takings. Not inlined, so that `pop_front` is.
+  [[gnu::noinline]] void erase_taken() {
+    items_.erase(items_.begin(), begin());
+    taken_ = 0;
+  }
   template <class Item>
   Item& at_end(Item& item) const {
     SQUALL_ASSERT(!empty(), "only what is there is taken");
@@ -58,7 +63,7 @@ class Fifo {
   }
 
   std::vector<T> items_;
-  std::size_t taken_ = 0;  // from the front of `items_`, not erased yet
+  std::size_t taken_ = 0;  // from the front of `items_`, not erased yet. Invariant: below the size of `items_`, or 0
 };
 
 }  // namespace squall

@@ -22,6 +22,11 @@ class Strong {
   [[nodiscard]] constexpr Rep value() const { return value_; }
 
   constexpr auto operator<=>(const Strong&) const = default;
+  // g++ does not always reduce a three-way comparison to one instruction.
+  constexpr bool operator<(const Strong& other) const { return value_ < other.value_; }
+  constexpr bool operator<=(const Strong& other) const { return value_ <= other.value_; }
+  constexpr bool operator>(const Strong& other) const { return value_ > other.value_; }
+  constexpr bool operator>=(const Strong& other) const { return value_ >= other.value_; }
 
   constexpr Strong& operator++() {
     ++value_;

@@ -91,6 +91,10 @@ namespace detail {
     value = *from;
     return from + 1;
   }
+  if (end - from >= 2 && from[1] < 0x80) {
+    value = (from[0] & 0x7FU) | std::uint32_t{from[1]} << 7U;
+    return from + 2;
+  }
   return detail::read_unsigned_varint_slow(from, end, value);
 }
 

@@ -95,8 +95,31 @@ def header(schema, messages):
     return out.text()
 
 
+# Most requests are these, at their latest version. The compiler makes a copy of their codecs without the tests of the version.
+SPECIALISED = {'FetchRequest', 'FetchResponse', 'ProduceRequest', 'ProduceResponse'}
+
+
+def define_latest_version(out, message):
+    latest = message.versions[1]
+    out(f'[[gnu::flatten]] static DecodeResult decode_latest(Reader& reader, {message.name}& out) {{')
+    out(f'read(reader, {latest}, out);')
+    out('return reader.result();')
+    out('}')
+    out()
+    out(f'[[gnu::flatten]] static EncodeResult encode_latest(Writer& writer, const {message.name}& message) {{')
+    out('const Writer::Mark begin = writer.mark();')
+    out(f'write(writer, {latest}, message);')
+    out('return writer.end_message(begin);')
+    out('}')
+    out()
+
+
 def define_message(out, message):
+    if message.name in SPECIALISED:
+        define_latest_version(out, message)
     out(f'DecodeResult decode(Reader& reader, std::int16_t version, {message.name}& out) {{')
+    if message.name in SPECIALISED:
+        out(f'if (version == {message.versions[1]}) return decode_latest(reader, out);')
     out(f'if (version < {message.versions[0]} || version > {message.versions[1]}) '
         'reader.fail("this message has no such version");')
     out('read(reader, version, out);')
@@ -104,6 +127,8 @@ def define_message(out, message):
     out('}')
     out()
     out(f'EncodeResult encode(Writer& writer, std::int16_t version, const {message.name}& message) {{')
+    if message.name in SPECIALISED:
+        out(f'if (version == {message.versions[1]}) return encode_latest(writer, message);')
     out('const Writer::Mark begin = writer.mark();')
     out(f'if (version < {message.versions[0]} || version > {message.versions[1]}) {{')
     out(f'writer.fail("{message.name}", "has no such version");')

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/short_text.h"
+
 namespace squall::protocol {
 
 void Reader::fail(std::string_view what) {
@@ -16,18 +18,38 @@ const std::uint8_t* Reader::padded(MutableBytes spare) const {
   return spare.data();
 }
 
-std::int64_t Reader::negative(std::int64_t length, bool nullable) {
-  if (length == -1 && nullable) return -1;
+void Reader::pass_numbers(std::size_t size) {
+  if (size > remaining()) return fail("ends inside a number");
+  cursor_ += size;
+}
+
+std::uint32_t Reader::long_varint() {
+  std::uint32_t value = 0;
+  const std::uint8_t* after = read_unsigned_varint(cursor_, end_, value);
+  if (after == nullptr) {
+    fail("not an unsigned varint of 32 bits");
+    return 0;
+  }
+  cursor_ = after;
+  return value;
+}
+
+void Reader::skip_some_tagged_fields() {
+  for (std::uint32_t fields = unsigned_varint(); fields > 0 && !failed_; --fields) {
+    (void)unsigned_varint();
+    (void)take(unsigned_varint());
+  }
+}
+
+std::int64_t Reader::reject_length(std::int64_t length) {
   fail(length == -1 ? "null where there must be a value" : "a negative length");
   return 0;
 }
 
 void Reader::text(std::string& out, std::int64_t length) {
   if (length > static_cast<std::int64_t>(string_bytes_max)) fail("a string of more than 32,767 bytes");
-  out = as_text(take(static_cast<std::size_t>(length)));  // keeps its memory
+  assign_text(out, as_text(take(static_cast<std::size_t>(length))));  // keeps its memory
 }
-
-void Reader::string(std::string& out, bool compact) { text(out, length_16(compact, false)); }
 
 void Reader::string(std::optional<std::string>& out, bool compact, bool nullable) {
   const std::int64_t length = length_16(compact, nullable);
@@ -54,27 +76,6 @@ void Reader::bytes(std::optional<ByteBuffer>& out, bool compact, bool nullable) 
   }
 }
 
-void Reader::records(Records& out, bool compact, bool nullable) {
-  const std::int64_t length = length_32(compact, nullable);
-  out = length < 0 ? Records::null() : Records::of(take(static_cast<std::size_t>(length)));
-}
-
 bool Reader::present() { return integer<std::int8_t>() >= 0 && !failed_; }
-
-const std::uint8_t* Reader::enter(std::size_t size) {
-  const std::uint8_t* outer_end = end_;
-  if (size > remaining()) {
-    fail("a tagged field points beyond the end");
-  } else {
-    end_ = cursor_ + size;
-  }
-  return outer_end;
-}
-
-void Reader::leave(const std::uint8_t* outer_end) {
-  if (cursor_ != end_) fail("a tagged field is longer than its value");
-  end_ = outer_end;
-  if (failed_) cursor_ = end_;
-}
 
 }  // namespace squall::protocol

@@ -30,7 +30,13 @@ class Reader {
    public:
     // `spare` is as long as all the numbers may be.
     Numbers(Reader& reader, MutableBytes spare) : reader_{reader}, begin_{reader.ahead(spare)}, at_{begin_} {}
-    ~Numbers() { reader_.pass_numbers(static_cast<std::size_t>(at_ - begin_)); }
+    ~Numbers() {
+      if (begin_ == reader_.cursor_) [[likely]] {
+        reader_.cursor_ = at_;
+      } else {
+        reader_.pass_numbers(static_cast<std::size_t>(at_ - begin_));
+      }
+    }
     Numbers(const Numbers&) = delete;
     Numbers& operator=(const Numbers&) = delete;
 
@@ -96,23 +102,25 @@ class Reader {
   }
 
   [[nodiscard]] std::uint32_t unsigned_varint() {
-    std::uint32_t value = 0;
-    const std::uint8_t* after = read_unsigned_varint(cursor_, end_, value);
-    if (after == nullptr) [[unlikely]] {
-      fail("not an unsigned varint of 32 bits");
-      return 0;
-    }
-    cursor_ = after;
-    return value;
+    if (cursor_ != end_ && *cursor_ < 0x80) [[likely]]
+      return *cursor_++;
+    return long_varint();
   }
 
   // `compact` is the encoding of flexible versions: lengths as unsigned varints, plus one. A null where `nullable` is false is
   // a failure; into an optional, null is nullopt.
-  void string(std::string& out, bool compact);
+  void string(std::string& out, bool compact) {
+    const std::int64_t length = length_16(compact, false);
+    if (length == 0) return out.clear();
+    text(out, length);
+  }
   void string(std::optional<std::string>& out, bool compact, bool nullable);
   void bytes(ByteBuffer& out, bool compact);
   void bytes(std::optional<ByteBuffer>& out, bool compact, bool nullable);
-  void records(Records& out, bool compact, bool nullable);
+  void records(Records& out, bool compact, bool nullable) {
+    const std::int64_t length = length_32(compact, nullable);
+    out = length < 0 ? Records::null() : Records::of(take(static_cast<std::size_t>(length)));
+  }
 
   // An array's count, or nullopt for null. `element_bytes_min` (> 0) is the least that an element takes on the wire;
   // `element_memory` is what it takes here.
@@ -123,7 +131,7 @@ class Reader {
     if (length < 0) return std::nullopt;
     const auto elements = static_cast<std::size_t>(length);
     if (elements == 0) return 0;
-    if (elements > remaining() / element_bytes_min) {
+    if (elements * element_bytes_min > remaining()) {
       fail("an array of more elements than there are bytes for");
       return 0;
     }
@@ -149,17 +157,32 @@ class Reader {
   }
   // Narrows the reader to its next `size` bytes; `leave` with what `enter` gave widens it again, and fails unless all were
   // read.
-  [[nodiscard]] const std::uint8_t* enter(std::size_t size);
-  void leave(const std::uint8_t* outer_end);
+  [[nodiscard]] const std::uint8_t* enter(std::size_t size) {
+    const std::uint8_t* outer_end = end_;
+    if (size > remaining()) {
+      fail("a tagged field points beyond the end");
+    } else {
+      end_ = cursor_ + size;
+    }
+    return outer_end;
+  }
+  void leave(const std::uint8_t* outer_end) {
+    if (cursor_ != end_) fail("a tagged field is longer than its value");
+    end_ = outer_end;
+    if (failed_) cursor_ = end_;
+  }
   // A whole section of tagged fields (KIP-482), of which none is known.
   void skip_tagged_fields() {
-    for (std::uint32_t fields = unsigned_varint(); fields > 0 && !failed_; --fields) {
-      (void)unsigned_varint();
-      (void)take(unsigned_varint());
+    if (cursor_ != end_ && *cursor_ == 0) [[likely]] {
+      ++cursor_;
+    } else {
+      skip_some_tagged_fields();
     }
   }
 
  private:
+  [[nodiscard]] std::uint32_t long_varint();
+  void skip_some_tagged_fields();
   // The bytes to come, as many as `spare` has: where they are, or else in `spare`, with zeros behind them.
   [[nodiscard]] const std::uint8_t* ahead(MutableBytes spare) const {
     if (remaining() < spare.size()) [[unlikely]]
@@ -167,11 +190,7 @@ class Reader {
     return cursor_;
   }
   [[nodiscard]] const std::uint8_t* padded(MutableBytes spare) const;
-  void pass_numbers(std::size_t size) {
-    if (size > remaining()) [[unlikely]]
-      return fail("ends inside a number");
-    cursor_ += size;
-  }
+  void pass_numbers(std::size_t size);
   // The length of something nullable: -1 is null, and no other negative comes through.
   [[nodiscard]] std::int64_t length_16(bool compact, bool nullable) {
     return checked(compact ? std::int64_t{unsigned_varint()} - 1 : std::int64_t{integer<std::int16_t>()}, nullable);
@@ -180,9 +199,9 @@ class Reader {
     return checked(compact ? std::int64_t{unsigned_varint()} - 1 : std::int64_t{integer<std::int32_t>()}, nullable);
   }
   [[nodiscard]] std::int64_t checked(std::int64_t length, bool nullable) {
-    return length >= 0 ? length : negative(length, nullable);
+    return length >= 0 || (length == -1 && nullable) ? length : reject_length(length);
   }
-  [[nodiscard]] std::int64_t negative(std::int64_t length, bool nullable);
+  [[nodiscard]] std::int64_t reject_length(std::int64_t length);
   void text(std::string& out, std::int64_t length);
 
   const std::uint8_t* start_;

@@ -64,10 +64,6 @@ ErrorCode error_code_of(BatchError error) {
   return corrupt_message;
 }
 
-RecordBatchView::RecordBatchView(ByteView bytes) : bytes_{bytes} {
-  SQUALL_ASSERT(bytes.size() >= batch_header_bytes, "a view needs a batch header");
-}
-
 std::int32_t RecordBatchView::last_sequence() const {
   const std::int32_t first = base_sequence();
   return first < 0 ? no_sequence : sequence_after(first, last_offset_delta());
@@ -107,8 +103,7 @@ std::expected<void, BatchError> RecordBatchView::validate_from_producer() const 
   return {};
 }
 
-bool BatchCursor::next(RecordBatchView& batch) {
-  if (error_ || rest_.empty()) return false;
+bool BatchCursor::step(RecordBatchView& batch) {
   const auto stop = [this](BatchError error) {
     error_ = error;
     return false;

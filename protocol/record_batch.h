@@ -14,6 +14,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/assert.h"
 #include "base/bytes.h"
 #include "base/types.h"
 #include "protocol/compression.h"
@@ -56,7 +57,9 @@ class RecordBatchView {
  public:
   RecordBatchView() = default;
   // `bytes` holds at least a header (asserted); what follows the batch in it is ignored once the length is known to be good.
-  explicit RecordBatchView(ByteView bytes);
+  explicit RecordBatchView(ByteView bytes) : bytes_{bytes} {
+    SQUALL_ASSERT(bytes.size() >= batch_header_bytes, "a view needs a batch header");
+  }
 
   [[nodiscard]] Offset base_offset() const { return Offset{at<std::int64_t>(0)}; }
   [[nodiscard]] std::int32_t length() const { return at<std::int32_t>(8); }
@@ -118,12 +121,14 @@ class BatchCursor {
   explicit BatchCursor(ByteView records) : rest_{records} {}
 
   // False at the end and at the first batch that cannot be stepped over.
-  bool next(RecordBatchView& batch);
+  bool next(RecordBatchView& batch) { return !rest_.empty() && !error_ && step(batch); }
   [[nodiscard]] std::optional<BatchError> error() const { return error_; }
   // What has not been stepped over: empty if all was.
   [[nodiscard]] ByteView rest() const { return rest_; }
 
  private:
+  bool step(RecordBatchView& batch);
+
   ByteView rest_;
   std::optional<BatchError> error_;
 };
@@ -146,10 +151,15 @@ class RecordReader {
   // Over records that have been decompressed already.
   RecordReader(const RecordBatchView& batch, ByteView records);
 
-  bool next(RecordView& record);
+  bool next(RecordView& record) {
+    if (left_ != 0) return read_record(record);
+    failed_ = failed_ || at_ != end_;
+    return false;
+  }
   [[nodiscard]] bool failed() const { return failed_; }
 
  private:
+  bool read_record(RecordView& record);
   bool fail();
 
   const std::uint8_t* at_ = nullptr;

@@ -53,11 +53,7 @@ bool RecordReader::fail() {
   return false;
 }
 
-bool RecordReader::next(RecordView& record) {
-  if (left_ == 0) {
-    failed_ = failed_ || at_ != end_;
-    return false;
-  }
+[[gnu::flatten]] bool RecordReader::read_record(RecordView& record) {
   std::int32_t length = 0;
   const std::uint8_t* at = read_varint(at_, end_, length);
   if (at == nullptr || length < 1 || end_ - at < length) return fail();

@@ -29,26 +29,6 @@ void Writer::rewind(Mark begin) {
   finish();
 }
 
-EncodeResult Writer::end_message(Mark begin) {
-  if (failed_) {
-    rewind(begin);
-    return std::unexpected{error_};
-  }
-  finish();
-  return {};
-}
-
-void Writer::null_length(bool compact, bool wide, bool nullable, std::string_view field) {
-  if (!nullable) return fail(field, "is null, which this version cannot carry");
-  if (compact) {
-    unsigned_varint(0);
-  } else if (wide) {
-    integer<std::int32_t>(-1);
-  } else {
-    integer<std::int16_t>(-1);
-  }
-}
-
 void Writer::string(const std::optional<std::string>& value, bool compact, bool nullable, std::string_view field) {
   if (value) return string(*value, compact, field);
   null_length(compact, false, nullable, field);
@@ -64,16 +44,12 @@ void Writer::bytes(const std::optional<ByteBuffer>& value, bool compact, bool nu
   null_length(compact, true, nullable, field);
 }
 
-void Writer::records(const Records& value, bool compact, bool nullable, std::string_view field) {
-  if (value.is_null) return null_length(compact, true, nullable, field);
-  if (value.external_bytes == 0) return bytes(value.bytes, compact, field);
-  length_32(value.external_bytes, compact, field);
+void Writer::splice(std::uint64_t bytes, bool compact, std::string_view field) {
+  length_32(bytes, compact, field);
   if (failed_) return;
-  splices_.push_back({.position = position(), .bytes = value.external_bytes});
-  external_bytes_ += value.external_bytes;
+  splices_.push_back({.position = position(), .bytes = bytes});
+  external_bytes_ += bytes;
 }
-
-void Writer::null_array(bool compact, bool nullable, std::string_view field) { null_length(compact, true, nullable, field); }
 
 void Writer::end_tagged(Mark begin) {
   const std::size_t written = position() - begin.position - 1;

@@ -89,7 +89,14 @@ class Writer {
   // Takes back everything since `begin`, and forgets a failure. Calls `finish`.
   void rewind(Mark begin);
   // Ends a message begun at `begin`: on failure takes it back and forgets the failure. Calls `finish`.
-  [[nodiscard]] EncodeResult end_message(Mark begin);
+  [[nodiscard]] EncodeResult end_message(Mark begin) {
+    if (failed_) [[unlikely]] {
+      rewind(begin);
+      return std::unexpected{error_};
+    }
+    finish();
+    return {};
+  }
 
   template <std::integral T>
   void integer(T value) {
@@ -121,9 +128,14 @@ class Writer {
   void string(const std::optional<std::string>& value, bool compact, bool nullable, std::string_view field);
   void bytes(ByteView value, bool compact, std::string_view field);
   void bytes(const std::optional<ByteBuffer>& value, bool compact, bool nullable, std::string_view field);
-  void records(const Records& value, bool compact, bool nullable, std::string_view field);
+  void records(const Records& value, bool compact, bool nullable, std::string_view field) {
+    if (value.is_null) return null_length(compact, true, nullable, field);
+    if (value.external_bytes != 0) return splice(value.external_bytes, compact, field);
+    length_32(value.bytes.size(), compact, field);
+    if (!failed_) raw(value.bytes);
+  }
   void count(std::size_t elements, bool compact, std::string_view field) { length_32(elements, compact, field); }
-  void null_array(bool compact, bool nullable, std::string_view field);
+  void null_array(bool compact, bool nullable, std::string_view field) { null_length(compact, true, nullable, field); }
   // The marker before a struct that may be null.
   void present(bool is_present) { integer<std::int8_t>(is_present ? 1 : -1); }
 
@@ -164,7 +176,17 @@ class Writer {
       integer(static_cast<std::int32_t>(length));
     }
   }
-  void null_length(bool compact, bool wide, bool nullable, std::string_view field);
+  void null_length(bool compact, bool wide, bool nullable, std::string_view field) {
+    if (!nullable) return fail(field, "is null, which this version cannot carry");
+    if (compact) {
+      unsigned_varint(0);
+    } else if (wide) {
+      integer<std::int32_t>(-1);
+    } else {
+      integer<std::int16_t>(-1);
+    }
+  }
+  void splice(std::uint64_t bytes, bool compact, std::string_view field);
   void make_room(std::size_t size) {
     if (static_cast<std::size_t>(end_ - cursor_) < size) [[unlikely]]
       grow(size);

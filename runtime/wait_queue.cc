@@ -30,7 +30,7 @@ void WaitQueue::remove(Waiter& waiter) {
   waiter.queue = nullptr;
 }
 
-Wake WaitQueue::wait(Instant deadline) {
+[[gnu::flatten]] Wake WaitQueue::wait(Instant deadline) {
   // Not a handler that throws again: then the stack would be searched twice for each fiber of a node that dies.
   struct PassOn {
     WaitQueue& queue;
@@ -75,11 +75,6 @@ bool WaitQueue::wake_one() {
   waiter.woken = true;
   world_->unpark(waiter.fiber);
   return true;
-}
-
-void WaitQueue::wake_all() {
-  while (wake_one()) {
-  }
 }
 
 }  // namespace squall::runtime

@@ -41,7 +41,9 @@ class WaitQueue {
 
   // Wakes the first in line. False if nobody waits.
   bool wake_one();
-  void wake_all();
+  void wake_all() {
+    while (first_ != nullptr) wake_one();
+  }
 
   [[nodiscard]] bool empty() const { return first_ == nullptr; }
   [[nodiscard]] const Waiter* first() const { return first_; }

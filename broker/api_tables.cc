@@ -9,7 +9,7 @@ namespace squall::broker {
 
 void BrokerNode::add_broker_apis() {
   ApiTable& table = broker_apis_;
-  table.add(produce_handler(lookup_, status_, *control_, compressor_, verifier_));
+  table.add(produce_handler(lookup_, status_, *control_, verifier_));
   table.add(fetch_handler(fetch_, status_, *control_));
   table.add(list_offsets_handler(lookup_));
   table.add(metadata_handler(config_, identity_, storage_, partitions_, *control_, groups_, transactions_));

@@ -22,9 +22,7 @@ struct AppendGroup {
   std::vector<Item> items;
 
   // Working memory.
-  static constexpr std::size_t kept_decompressed_bytes = std::size_t{2} << 20;
   std::vector<BatchInfo> validated;
-  ByteBuffer decompressed;
   ByteBuffer joined;
 };
 

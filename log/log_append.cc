@@ -26,9 +26,6 @@ using runtime::EventName;
 
 namespace {
 
-// Each log keeps no more for the next batch to be decompressed into: there may be many logs.
-constexpr std::size_t kept_scratch_bytes = std::size_t{64} << 10;
-
 std::unexpected<AppendError> refuse(LogError code) {
   return std::unexpected(AppendError{code, std::string{to_string(code)}, {}});
 }
@@ -176,7 +173,7 @@ void emit_refusal(LogState& log, const AppendError& error) {
 }
 
 void list_producer_batches(LogState& log, AppendOrigin origin) {
-  auto& [batches, producer_batches, scratch] = log.appending.change();
+  auto& [batches, producer_batches] = log.appending.change();
   producer_batches.clear();
   const bool is_checked = origin != AppendOrigin::replication;  // what a leader accepted, a follower must accept
   for (const BatchInfo& batch : batches) {
@@ -188,7 +185,7 @@ void list_producer_batches(LogState& log, AppendOrigin origin) {
 std::expected<AppendInfo, AppendError> append_validated(Log& self, MutableBytes bytes, LeaderEpoch epoch, AppendOrigin origin,
                                                         const TransactionRules& rules, std::int64_t now_ms) {
   LogState& log = self.state();
-  auto& [batches, producer_batches, scratch] = log.appending.change();
+  auto& [batches, producer_batches] = log.appending.change();
   list_producer_batches(log, origin);
   if (const auto duplicate = duplicate_of(log, origin)) {
     log.world.emit(EventName::duplicate_batch, {{"partition", log.name()}, {"offset", duplicate->first_offset.value()}});
@@ -232,9 +229,8 @@ std::expected<AppendInfo, AppendError> append_in_turn(Log& self, MutableBytes by
   const std::int64_t now_ms = to_ms(log.world.wall_now());
   const LogConfigRef config = log.config;  // may change meanwhile
   const ValidationRequest request{origin, config.get(), now_ms, log.log_end, epoch};
-  auto& [batches, producer_batches, scratch] = log.appending.change();
-  auto valid = validate(log.world, bytes, request, log.dir->compressor, scratch, batches);
-  if (scratch.capacity() > kept_scratch_bytes) scratch = ByteBuffer{};
+  auto& [batches, producer_batches] = log.appending.change();
+  auto valid = validate(log.world, bytes, request, batches);
   if (!valid) return std::unexpected(std::move(valid.error()));
   return append_validated(self, bytes, epoch, origin, rules, now_ms);
 }
@@ -313,22 +309,20 @@ std::size_t append_joined(Log& self, std::span<AppendGroup::Item> items, ByteBuf
 // All of `append_group` but waiting for the flush policy.
 void append_group_in_turn(Log& self, AppendGroup& group, LeaderEpoch epoch) {
   LogState& log = self.state();
-  const LogConfigRef config = log.config;       // may change meanwhile
-  const std::shared_ptr<LogDir> dir = log.dir;  // a move may replace it meanwhile
+  const LogConfigRef config = log.config;  // may change meanwhile
   // Validation needs no turn, so several cores can work for one log. But log-append times must rise with the offsets.
   std::unique_lock turn{log.writing, std::defer_lock};
   if (config->timestamp_type == TimestampType::log_append_time) turn.lock();
   const std::int64_t now_ms = to_ms(log.world.wall_now());
   const ValidationRequest request{AppendOrigin::client, config.get(), now_ms, log.log_end, epoch};
   for (AppendGroup::Item& item : group.items) {
-    auto valid = validate(log.world, item.bytes, request, dir->compressor, group.decompressed, group.validated);
+    auto valid = validate(log.world, item.bytes, request, group.validated);
     if (valid) {
       item.batch = group.validated.front();
     } else {
       item.result = std::unexpected(std::move(valid.error()));
     }
   }
-  if (group.decompressed.capacity() > AppendGroup::kept_decompressed_bytes) group.decompressed = ByteBuffer{};
   if (!turn.owns_lock()) turn.lock();
   for (std::span<AppendGroup::Item> rest{group.items}; !rest.empty();) {
     AppendGroup::Item& item = rest.front();

@@ -131,8 +131,6 @@ class LogDir {
   Uuid directory_id;
   std::function<void()> on_cleanable;  // see Cleaner::activate; may be empty
   std::unique_ptr<runtime::FileLock> lock;
-  // Of all logs here, whose appends may take turns: no call of it waits.
-  protocol::Compressor compressor;
   std::size_t quarantined_logs = 0;
   std::uint64_t reserved_bytes = 0;  // by this process; see disk_reserve.cc
   bool started_full = false;

@@ -81,7 +81,6 @@ struct LogState {
   struct Appending {
     std::vector<BatchInfo> batches;
     std::vector<ProducerBatch> producer_batches;
-    ByteBuffer scratch;
   };
   Rare<Appending> appending;
 

@@ -165,7 +165,6 @@ std::expected<void, AppendError> validate_batches(runtime::JobCosts& costs, Muta
 }  // namespace
 
 std::expected<void, AppendError> validate(runtime::World& world, MutableBytes bytes, const ValidationRequest& request,
-                                          protocol::Compressor& /*compressor*/, ByteBuffer& /*scratch*/,
                                           std::vector<BatchInfo>& batches) {
   Duration estimate = runtime::estimated_time(Cost::checksummed_byte, bytes.size());
   if (gets_offsets(request.origin) && bytes.size() >= protocol::batch_header_bytes) {

@@ -34,7 +34,6 @@ struct ValidationRequest {
 // epochs not above `epoch` (KAFKA-18723). Offsets of a client's batches are those it sent: `assign_offsets` comes after.
 // May wait. It runs as a job, so no other fiber may use `bytes` or `batches`, or free `request.config`, until it returns.
 std::expected<void, AppendError> validate(runtime::World& world, MutableBytes bytes, const ValidationRequest& request,
-                                          protocol::Compressor& compressor, ByteBuffer& scratch,
                                           std::vector<BatchInfo>& batches);
 
 // Gives the batches the next offsets and the leader's epoch, in the bytes and in `batches`. Leaves the CRC alone: neither field

@@ -12,6 +12,17 @@ std::string_view channel_name(PeerChannel channel) {
   return channel == PeerChannel::replica_fetch ? "replica_fetch" : channel == PeerChannel::quorum ? "quorum" : "controller";
 }
 
+// A pool that was never used has no series.
+void collect_pool(MetricPage& page, const PoolMetrics& pool, std::string_view name, std::string_view directory) {
+  if (pool.threads == 0) return;
+  const Labels labels = Labels{}.with("pool", name).with("dir", directory);
+  page.family("squall_pool_threads").add(labels, pool.threads);
+  page.family("squall_pool_pending_tasks").add(labels, pool.pending);
+  page.family("squall_pool_tasks_total").add(labels, pool.tasks);
+  page.family("squall_pool_busy_seconds_total").add(labels, pool.busy);
+  page.family("squall_pool_queue_seconds_total").add(labels, pool.queued);
+}
+
 void collect_disk(MetricPage& page, const DiskMetrics& disk, std::string_view directory) {
   const Labels labels = Labels{}.with("dir", directory);
   MetricPage::Family& seconds = page.family("squall_disk_operation_seconds");
@@ -21,6 +32,8 @@ void collect_disk(MetricPage& page, const DiskMetrics& disk, std::string_view di
   page.family("squall_disk_operations_in_flight").add(labels, disk.in_flight);
   page.family("squall_disk_written_bytes_total").add(labels, disk.written_bytes);
   page.family("squall_disk_cold_read_bytes_total").add(labels, disk.cold_read_bytes);
+  collect_pool(page, disk.disk_pool, "disk", directory);
+  collect_pool(page, disk.write_pool, "write", directory);
   if (!disk.space) return;
   page.family("squall_disk_size_bytes").add(labels, disk.space->total_bytes);
   page.family("squall_disk_free_bytes").add(labels, disk.space->usable_bytes);
@@ -86,6 +99,8 @@ void Metrics::collect_machine(MetricPage& page) {
   page.set("squall_network_received_bytes_total", machine_.received_bytes);
   page.set("squall_network_sent_bytes_total", machine_.sent_bytes);
   page.set("squall_network_send_queue_bytes", machine_.send_queue_bytes);
+  collect_pool(page, machine_.network_pool, "network", {});
+  collect_pool(page, machine_.job_pool, "job", {});
   if (machine_.network_capacity != 0) page.set("squall_network_capacity_bytes_per_second", machine_.network_capacity);
   std::vector<Duration>& times = machine_.round_trips;
   if (times.empty()) return;

@@ -142,9 +142,8 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions, T
 }  // namespace produce_api
 
 ApiHandler produce_handler(const PartitionLookup& partitions, NodeStatus& status, ControlPlane& control,
-                           protocol::Compressor& compressor, TransactionVerifier& verifier) {
-  const auto shared =
-      std::make_shared<ProduceShared>(ProduceShared{.status = status, .control = control, .compressor = compressor});
+                           TransactionVerifier& verifier) {
+  const auto shared = std::make_shared<ProduceShared>(ProduceShared{.status = status, .control = control});
   return {.key = 0,
           .min = 3,
           .max = 13,

@@ -26,7 +26,7 @@ class TransactionService;
 class TransactionVerifier;
 
 [[nodiscard]] ApiHandler produce_handler(const PartitionLookup& partitions, NodeStatus& status, ControlPlane& control,
-                                         protocol::Compressor& compressor, TransactionVerifier& verifier);
+                                         TransactionVerifier& verifier);
 [[nodiscard]] ApiHandler fetch_handler(FetchService& fetch, NodeStatus& status, ControlPlane& control);
 [[nodiscard]] ApiHandler list_offsets_handler(const PartitionLookup& partitions);
 [[nodiscard]] ApiHandler metadata_handler(const BrokerConfig& config, const NodeIdentity& identity, const NodeStorage& storage,

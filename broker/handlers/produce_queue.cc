@@ -182,7 +182,7 @@ void ProduceQueue::append_recompressed(StagedBatch& batch, log::AppendGroup& gro
     return reject_batch(*batch.result, ErrorCode::message_too_large,
                         "The batch exceeds max.message.bytes before it is recompressed.");
   }
-  Recompressed recompressed = recompress(world_, shared_->compressor, partition, batch.bytes);
+  Recompressed recompressed = recompress(world_, partition, batch.bytes);
   if (recompressed.error != ErrorCode::none) {
     return reject_batch(*batch.result, recompressed.error, "The batch cannot be recompressed.");
   }

@@ -13,10 +13,6 @@
 #include "broker/partition/topic_lookup.h"
 #include "log/append_group.h"
 
-namespace squall::protocol {
-class Compressor;
-}  // namespace squall::protocol
-
 namespace squall::broker {
 
 class ControlPlane;
@@ -57,7 +53,6 @@ struct PendingProduce {
 struct ProduceShared {
   NodeStatus& status;
   ControlPlane& control;
-  protocol::Compressor& compressor;
   std::vector<std::unique_ptr<PendingProduce>> free_requests{};
   std::size_t free_request_bytes = 0;
   std::vector<std::unique_ptr<log::AppendGroup>> free_groups{};

@@ -60,8 +60,7 @@ Recompressed rebuild_batch(runtime::JobCosts& costs, ByteView bytes, TopicCompre
 
 }  // namespace
 
-Recompressed recompress(runtime::World& world, protocol::Compressor& /*compressor*/, const Partition& partition,
-                        ByteView bytes) {
+Recompressed recompress(runtime::World& world, const Partition& partition, ByteView bytes) {
   const TopicCompression compression = partition.compression();
   const std::optional<std::int32_t> level = partition.compression_level();
   return runtime::compute(world, runtime::estimated_time(runtime::Cost::compressed_byte, bytes.size()),

@@ -3,7 +3,6 @@
 
 #include "base/bytes.h"
 #include "broker/partition/partition.h"
-#include "protocol/compression.h"
 #include "protocol/error_code.h"
 
 namespace squall::broker {
@@ -14,7 +13,6 @@ struct Recompressed {
 };
 
 // One batch of a client, which has been framed but not validated. May wait.
-[[nodiscard]] Recompressed recompress(runtime::World& world, protocol::Compressor& compressor, const Partition& partition,
-                                      ByteView batch);
+[[nodiscard]] Recompressed recompress(runtime::World& world, const Partition& partition, ByteView batch);
 
 }  // namespace squall::broker

@@ -61,13 +61,11 @@ Calibrated calibrate_records(Calibration& calibration) {
   const log::LogConfig config;
   const log::ValidationRequest request{
       .origin = log::AppendOrigin::client, .config = &config, .now_ms = records, .log_end = Offset{0}, .epoch = LeaderEpoch{0}};
-  protocol::Compressor compressor;
-  ByteBuffer scratch;
   std::vector<log::BatchInfo> batches;
   bool valid = true;
   calibration.price(Cost::record, [&] {
     for (int round = 0; round < 200; ++round) {
-      valid = valid && log::validate(calibration.world, batch, request, compressor, scratch, batches).has_value();
+      valid = valid && log::validate(calibration.world, batch, request, batches).has_value();
     }
   });
   if (!valid) return std::unexpected("a batch of records is not valid");

@@ -143,6 +143,8 @@ Topic sample_topic(Draft& draft, std::string name, const Choices& choices) {
 void add_broker_settings(Draft& draft, const Choices& choices) {
   if (!draft.has_brokers()) return;
   sample_settings(broker_settings, draft, choices, draft.config);
+  // Batches are too small here to leave the logic thread otherwise.
+  if (choices.percent("all work on threads", 12)) draft.config.word("squall.io.offload", "always");
   if (draft.calm) draft.config.millis("squall.shutdown.grace.ms", draft.share(300));
   if (draft.producer_ids_expire) {
     // Longer than the producers' delivery timeout, or a retry could be appended twice.

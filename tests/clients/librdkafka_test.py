@@ -54,6 +54,7 @@ class Idempotent(BrokerTest):
                     self.fail(f"before kill {kill + 1}: the producer said {line!r}\n{broker.output()[-3000:]}")
                 acknowledged = int(line.split()[1])
             broker.kill()
+            broker.properties["squall.io.offload"] = ("always", "adaptive")[kill % 2]
             broker.start()
         producer.stdin.close()
         rest = producer.stdout.read().splitlines()

@@ -56,6 +56,8 @@ class Soak:
         self.arguments, self.directory, self.stack = arguments, directory, stack
         self.rng = random.Random(arguments.seed)
         self.cluster = Cluster(directory, **CONFIG)
+        for node in self.cluster.nodes[::2]:  # the batches are too small to reach the threads otherwise
+            node.properties["squall.io.offload"] = "always"
         self.place = Place(self.cluster, refused)
         self.kinds = [kind for kind in KINDS if kind not in self.place.left_out]
         self.bag = []

@@ -9,12 +9,14 @@
 #include "runtime/linux/file.h"
 #include "runtime/linux/linux_world.h"
 #include "tests/runtime/scratch_dir.h"
+#include "tests/runtime/thread_limits.h"
 
 namespace squall::runtime {
 namespace {
 
 class LinuxFileTest : public testing::Test {
  protected:
+  void SetUp() override { world_.set_thread_limits(test_thread_limits()); }
   void run(FiberFunction main) { world_.run(std::move(main)); }
   std::unique_ptr<File> make(const std::string& name, std::string_view content) {
     auto file = world_.open(dir_ / name, OpenMode::create_new);

@@ -13,6 +13,7 @@
 #include "runtime/linux/linux_world.h"
 #include "runtime/task.h"
 #include "tests/runtime/scratch_dir.h"
+#include "tests/runtime/thread_limits.h"
 
 namespace squall::runtime {
 namespace {
@@ -21,6 +22,7 @@ using namespace std::chrono_literals;
 
 class LinuxSocketTest : public testing::Test {
  protected:
+  void SetUp() override { world_.set_thread_limits(test_thread_limits()); }
   // Runs `body` with both ends of a connection over loopback.
   void with_connection(std::move_only_function<void(Connection& client, Connection& server)> body) {
     world_.run([&] {

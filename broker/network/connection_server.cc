@@ -25,7 +25,7 @@ constexpr std::size_t kept_response_bytes = std::size_t{64} << 10;
 // Nor are the decoded messages of a request longer than this, not counting records, which they only point at: an element of
 // theirs takes up to twelve times its bytes.
 constexpr std::size_t kept_request_bytes = std::size_t{8} << 10;
-// A response up to this leaves in one write, its records copied.
+// A response up to this leaves in one write, its records copied. A longer one copies the file ranges up to this size.
 constexpr std::size_t joined_response_bytes = std::size_t{4} << 10;
 // Reading ahead lets small Produce requests share a read, a write and a response. Larger ones gain nothing unless they share a
 // sync, and the part of a frame that is read too early must be copied.
@@ -40,6 +40,14 @@ std::string_view reason_of(runtime::IoError error) {
     case runtime::IoError::connection_reset: return "reset";
     default: return "io-error";
   }
+}
+
+// Into the beginning of `into`. Returns why the connection must end, if it must.
+std::optional<std::string_view> copy_file_bytes(const log::FileRange& range, MutableBytes into) {
+  const auto got = runtime::pread_full(*range.file, into.first(range.bytes), range.position);
+  if (!got) return reason_of(got.error());
+  if (*got < range.bytes) return reason_of(runtime::IoError::io_failure);  // the file is shorter than its index says
+  return std::nullopt;
 }
 
 std::size_t records_bytes(const protocol::ProduceRequest& request) {
@@ -414,31 +422,52 @@ ConnectionServer::Ended ConnectionServer::send_joined(const protocol::Writer& wr
     const log::FileRange& range = files_[i];
     SQUALL_ASSERT(range.bytes == splices[i].bytes, "a splice is as long as its file range");
     place -= range.bytes;
-    const auto got = runtime::pread_full(*range.file, MutableBytes{response_}.subspan(place, range.bytes), range.position);
-    if (!got) return reason_of(got.error());
-    if (*got < range.bytes) return reason_of(runtime::IoError::io_failure);  // the file is shorter than its index says
+    if (const Ended ended = copy_file_bytes(range, MutableBytes{response_}.subspan(place))) return ended;
   }
   if (!splices.empty()) times_.sending = setup_.world.now();
   return send_bytes(response_, runtime::More::no, times_.sending);
 }
 
-// The encoded pieces and, between them, file ranges that go from the page cache to the socket.
+// The encoded pieces and, between them, the file ranges. A large range goes from the page cache to the socket. A small one is
+// copied, so that a response for many partitions costs one system call for each instead of four.
 ConnectionServer::Ended ConnectionServer::send_pieces(const protocol::Writer& writer) {
-  const std::size_t encoded = writer.position();
-  const ByteView bytes{response_.data(), encoded};
-  std::size_t sent = 0;
+  const ByteView encoded{response_.data(), writer.position()};
   const auto& splices = writer.splices();
-  for (std::size_t i = 0; i < splices.size(); ++i) {
-    if (splices[i].position > sent) {
-      if (const Ended ended = send_bytes(bytes.subspan(sent, splices[i].position - sent), runtime::More::yes)) return ended;
-      sent = splices[i].position;
+  if (splices.empty()) return send_bytes(encoded, runtime::More::no);
+  Buffer joined = server_.buffers().take(BufferPool::small_bytes);
+  std::size_t used = 0;  // of `joined`
+  const auto send_used = [&](runtime::More more) { return send_bytes({joined.data.get(), std::exchange(used, 0)}, more); };
+  const auto add_encoded = [&](ByteView piece, runtime::More more) -> Ended {
+    if (used + piece.size() > joined.capacity) {
+      if (const Ended ended = send_used(runtime::More::yes)) return ended;
+      if (piece.size() > joined.capacity) return send_bytes(piece, more);
     }
+    std::memcpy(joined.data.get() + used, piece.data(), piece.size());
+    used += piece.size();
+    return std::nullopt;
+  };
+  std::size_t position = 0;
+  for (std::size_t i = 0; i < splices.size(); ++i) {
     const log::FileRange& range = files_[i];
     SQUALL_ASSERT(range.bytes == splices[i].bytes, "a splice is as long as its file range");
-    const bool last = i + 1 == splices.size() && sent == encoded;
-    if (const Ended ended = send_range(range, last ? runtime::More::no : runtime::More::yes)) return ended;
+    if (const Ended ended = add_encoded(encoded.subspan(position, splices[i].position - position), runtime::More::yes)) {
+      return ended;
+    }
+    position = splices[i].position;
+    const bool is_copied = range.bytes <= joined_response_bytes;
+    if (!is_copied || used + range.bytes > joined.capacity) {
+      if (const Ended ended = send_used(runtime::More::yes)) return ended;
+    }
+    const bool last = i + 1 == splices.size() && position == encoded.size();
+    const Ended ended = is_copied ? copy_file_bytes(range, joined.from(used))
+                                  : send_range(range, last ? runtime::More::no : runtime::More::yes);
+    if (ended) return ended;
+    if (is_copied) used += range.bytes;
   }
-  return send_bytes(bytes.subspan(sent), runtime::More::no);
+  Ended ended = add_encoded(encoded.subspan(position), runtime::More::no);
+  if (!ended) ended = send_used(runtime::More::no);
+  server_.buffers().give_back(std::move(joined));
+  return ended;
 }
 
 ConnectionServer::Ended ConnectionServer::send(protocol::Writer& writer) {

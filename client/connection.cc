@@ -88,6 +88,7 @@ struct Connection::State : std::enable_shared_from_this<State> {
   ByteBuffer incoming;  // [parsed, filled) has been read and not been taken
   std::size_t parsed = 0;
   std::size_t filled = 0;
+  std::size_t last_frame_bytes = 0;
   std::int32_t next_correlation = 0;
   Instant armed = end_of_time;
   std::optional<Error> broken;
@@ -169,6 +170,7 @@ bool Connection::State::take_frame() {
   const std::size_t begin = parsed + length_bytes;
   const std::size_t end = begin + static_cast<std::size_t>(length);
   if (end > filled) return false;
+  last_frame_bytes = end - begin;
   protocol::Reader reader{ByteView{incoming}.subspan(begin, end - begin)};
   if (pending.empty() || reader.integer<std::int32_t>() != pending.front().correlation) {
     fail({.failure = Failure::malformed, .detail = "unexpected response"});
@@ -190,7 +192,8 @@ bool Connection::State::take_frame() {
 void Connection::State::read_more() {
   if (parsed == filled) {
     parsed = filled = 0;
-    if (incoming.size() > idle_buffer_bytes_max) give_back_room(incoming);
+    // Growing it again fills it with zeros, so it stays while the responses are large.
+    if (incoming.size() > idle_buffer_bytes_max && last_frame_bytes < idle_buffer_bytes_max / 8) give_back_room(incoming);
   }
   std::size_t wanted = filled + 1;
   if (filled - parsed >= length_bytes) {

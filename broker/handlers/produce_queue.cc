@@ -130,11 +130,9 @@ std::size_t ProduceQueue::useful_fibers() {
   const Partition* previous = nullptr;
   for (const StagedBatch& batch : staged_) {
     if (protocol::RecordBatchView{batch.bytes}.codec() != protocol::Codec::none) compressed_bytes += batch.bytes.size();
-    if (std::exchange(previous, batch.partition.get()) == batch.partition.get() || !previous->online()) continue;
+    if (std::exchange(previous, batch.partition.get()) == batch.partition.get()) continue;
     ++partitions;
-    const log::Log& log = previous->log();
-    const std::int64_t flush_messages = log.config().flush_messages;
-    if (flush_messages != log::unlimited && log.log_end_offset() + 1 - log.recovery_point() >= flush_messages) ++syncing;
+    if (batch.partition->next_append_syncs()) ++syncing;
   }
   has_synced_ = syncing > 0;
   const std::size_t decompressing = std::min(compressed_bytes / compressed_bytes_per_fiber, decompressing_fibers_max);

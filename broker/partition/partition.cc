@@ -58,6 +58,10 @@ void Partition::configure(const TopicConfig& config) {
   carry_out(core_.step(world_.now(), MinInSyncChanged{min_in_sync_}));
 }
 
+bool Partition::next_append_syncs() const {
+  return online() && log_->log_end_offset() + 1 - log_->recovery_point() >= log_->config().flush_messages;
+}
+
 LocalLog Partition::local_log() const {
   return {.log_start = log_->log_start_offset(),
           .log_end = log_->log_end_offset(),

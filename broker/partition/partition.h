@@ -99,6 +99,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   [[nodiscard]] bool throttled_as_leader() const { return throttled_as_leader_; }
   [[nodiscard]] bool throttled_as_follower() const { return throttled_as_follower_; }
 
+  // The flush policy makes even an append of one record wait for a sync.
+  [[nodiscard]] bool next_append_syncs() const;
+
   // ---- role ----
   // Takes over what metadata says, if it is news. May wait: for writers under way, and for the log. One at a time.
   RoleChange apply(const PartitionRegistration& registration, const Brokers& brokers);

@@ -10,6 +10,7 @@
 #include "raft/metadata/metadata_image.h"
 #include "runtime/deadline.h"
 #include "runtime/peer_call.h"
+#include "runtime/together.h"
 
 namespace squall::broker {
 
@@ -35,7 +36,7 @@ void ReplicaFetcher::hang_up() {
 }
 
 void ReplicaFetcher::stop() {
-  if (!writing_) world_.cancel(fiber_);
+  if (writers_ == 0) world_.cancel(fiber_);
 }
 
 void ReplicaFetcher::run() {
@@ -117,12 +118,34 @@ bool ReplicaFetcher::take_response(FetchSource& source) {
   if (!source.answered(head)) return ++refused_ == 1;
   refused_ = 0;
   Ends ends;
+  // Partitions that wait for a sync do so together. Each fiber takes the next partition of the response.
   std::size_t next = 0;
-  for (const auto& topic : response_.responses) {
-    for (const auto& data : topic.partitions) take(source, answered_[next++], data, ends);
-  }
+  std::size_t topic = 0;
+  std::size_t in_topic = 0;
+  runtime::together(world_, "replica-append", syncing_partitions(), [&] {
+    while (next < answered_.size()) {
+      for (; in_topic == response_.responses[topic].partitions.size(); in_topic = 0) ++topic;
+      const auto& data = response_.responses[topic].partitions[in_topic++];
+      take(source, answered_[next++], data, ends);
+    }
+  });
   find_ends(ends);
   return true;
+}
+
+// The partitions of the response whose append will wait for a sync, up to the number of fibers that is worth using.
+std::size_t ReplicaFetcher::syncing_partitions() const {
+  constexpr std::size_t fibers_max = 16;
+  if (answered_.size() < 2) return 0;
+  std::size_t count = 0;
+  for (const auto& topic : response_.responses) {
+    for (const auto& data : topic.partitions) {
+      if (data.records.bytes.empty()) continue;
+      const PartitionRef partition = manager_.followed_.get(topic.topic_id, PartitionIndex{data.partition_index});
+      if (partition != nullptr && partition->next_append_syncs() && ++count == fibers_max) return count;
+    }
+  }
+  return count;
 }
 
 void ReplicaFetcher::take(FetchSource& source, const ReplicaKey& key, const protocol::FetchResponse::PartitionData& data,
@@ -142,10 +165,10 @@ void ReplicaFetcher::take(FetchSource& source, const ReplicaKey& key, const prot
   const auto& is_being_added = manager_.options_.is_being_added;
   if (!partition->core().is_in_sync() && is_being_added && is_being_added(*partition))
     reassignment_bytes_.add(data.records.bytes.size());
-  writing_ = true;
+  ++writers_;
   if (answer.has_records && partition->online() && partition->log().lacks_files()) make_files();
   const auto wanted = partition->fetch_answered(answer, writable(data.records.bytes));
-  writing_ = false;
+  --writers_;
   if (answer.has_records) source.got_records(key);
   if (wanted) ends.emplace_back(partition, *wanted);
   manager_.answered(partition, source_, source);
@@ -179,9 +202,9 @@ void ReplicaFetcher::find_ends(const Ends& ends) {
       found.error = error.failure == client::Failure::refused ? error.code : ErrorCode::request_timed_out;
     }
     if (manager_.stopping_) return;
-    writing_ = true;
+    ++writers_;
     (void)partition->leader_ends_found(found);
-    writing_ = false;
+    --writers_;
     manager_.refresh(partition);
   }
 }

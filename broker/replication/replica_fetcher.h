@@ -35,6 +35,7 @@ class ReplicaFetcher {
   bool fetch(const FetchPlan& plan);
   bool connect();
   bool take_response(FetchSource& source);
+  [[nodiscard]] std::size_t syncing_partitions() const;
   void take(FetchSource& source, const ReplicaKey& key, const protocol::FetchResponse::PartitionData& data, Ends& ends);
   void make_files();
   void find_ends(const Ends& ends);
@@ -55,7 +56,7 @@ class ReplicaFetcher {
   runtime::Counter& received_bytes_ = world_.metrics().counter("squall_broker_replication_received_bytes_total");
   runtime::Counter& reassignment_bytes_ = world_.metrics().counter("squall_broker_reassignment_received_bytes_total");
   std::uint32_t refused_ = 0;  // sessions in a row that the broker did not go on with
-  bool writing_ = false;
+  int writers_ = 0;            // fibers that are writing to a log
 };
 
 }  // namespace squall::broker

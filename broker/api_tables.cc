@@ -1,5 +1,6 @@
 // Which APIs each listener serves, and which subsystems each handler gets.
 #include "broker/broker_node.h"
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/controller/mutation_quota.h"
 #include "broker/handlers/forwarding.h"
 #include "broker/handlers/handler.h"
@@ -67,6 +68,7 @@ void BrokerNode::build_api_tables() {
   for (ApiTable* table : {&broker_apis_, &controller_apis_}) {
     table->add(api_versions_handler(config_, identity_, *control_));
     add_security_apis(*table);
+    table->add(describe_acls_handler(*control_));
     table->add(describe_configs_handler(config_, *control_));
     if (zookeeper_ == nullptr) table->add(describe_user_scram_credentials_handler(*control_));
     table->add(describe_cluster_handler(config_, identity_, *control_, member_));
@@ -78,6 +80,12 @@ void BrokerNode::build_api_tables() {
   forwardable_apis_.add(describe_quorum_handler(member_));
   for (const ApiHandler& handler : forwardable_apis_.handlers()) {
     controller_apis_.add(handler);
+    const bool changes_acls =
+        handler.key == protocol::CreateAclsRequest::api_key || handler.key == protocol::DeleteAclsRequest::api_key;
+    if (changes_acls && authorizer_ == nullptr) {
+      broker_apis_.add(handler);  // responds with SECURITY_DISABLED
+      continue;
+    }
     if (zookeeper_ != nullptr && !is_decided_in_zookeeper_mode(handler.key)) continue;
     ApiHandler forwarder = handler;
     forwarder.access = Access::forwarded();
@@ -90,6 +98,9 @@ void BrokerNode::build_api_tables() {
   }
   // Added last: the requests of a ZooKeeper-mode controller are counted as api="other".
   if (zookeeper_ != nullptr) add_control_apis(broker_apis_, *zookeeper_);
+  if (authorizer_ != nullptr) {
+    for (ApiTable* table : {&broker_apis_, &controller_apis_, &forwardable_apis_}) enforce_access(*table, *authorizer_);
+  }
   enforce_quotas();
 }
 

@@ -8,6 +8,7 @@
 #include "broker/config/cleaner_settings.h"
 #include "broker/config/stored_settings.h"
 #include "broker/control/kraft_plane.h"
+#include "broker/security/acl/authorizer.h"
 #include "broker/storage/format.h"
 #include "broker/zk_mode/migration_driver.h"
 #include "broker/zk_mode/zookeeper_plane.h"
@@ -55,6 +56,9 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config, NodeObserver*
       forwarded_{world, metrics_, *control_, forwardable_apis_},
       monitor_{{world, config_, status_, identity_, applied_, storage_, partitions_, *control_, member_, groups_, transactions_,
                 metrics_}} {
+  auto settings = authorizer_settings(config_);
+  SQUALL_ASSERT(settings.has_value(), "the configuration was checked");
+  if (settings->enabled) authorizer_ = std::make_unique<Authorizer>(world_, std::move(*settings));
   build_api_tables();
 }
 
@@ -243,6 +247,7 @@ void BrokerNode::load_partitions(UnassignedLogs unassigned) {
 }
 
 void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
+  if (authorizer_ != nullptr) authorizer_->follow(*image);
   const std::lock_guard turn{metadata_turn_};
   if (!partitions_.is_loaded()) return;
   const ImageRef before = applied_.set_image(image);
@@ -256,7 +261,17 @@ void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
   verifier_.follow();
 }
 
+// The fiber ends when the metadata loader stops.
+void BrokerNode::load_acls() {
+  world_.spawn("load-acls", [this, alive = status_.keep_alive()] {
+    if (member_.loader().wait_until_current(world_.now(), end_of_time)) authorizer_->set_loaded();
+  });
+}
+
 void BrokerNode::accept_connections(ListenerKind kind) {
+  if (authorizer_ != nullptr && kind == ListenerKind::controller) load_acls();
+  // A broker serves clients only after it has replayed its own registration.
+  if (authorizer_ != nullptr && kind == ListenerKind::broker && config_.is_broker) authorizer_->set_loaded();
   (kind == ListenerKind::broker ? broker_server_ : controller_server_)->start();
 }
 

@@ -28,6 +28,7 @@
 
 namespace squall::broker {
 
+class Authorizer;
 class ZooKeeperPlane;
 
 class BrokerNode final : private ControlPlaneHost {
@@ -72,6 +73,7 @@ class BrokerNode final : private ControlPlaneHost {
 
   [[nodiscard]] std::expected<void, StartError> start_subsystems();
   [[nodiscard]] std::expected<void, StartError> bind_listeners();
+  void load_acls();
   void scrub_and_repair();
   void replace_replica(const log::Log& log, const log::Damage& flaw);
   void on_dir_failed(const std::string& dir);
@@ -114,7 +116,8 @@ class BrokerNode final : private ControlPlaneHost {
   ClientQuotas quotas_{world_, config_};
   ConnectionLimiter connection_limiter_{world_, config_};
 
-  ApiTable forwardable_apis_;  // the controller's handlers of the requests that brokers forward
+  std::unique_ptr<Authorizer> authorizer_;  // null: every request is permitted
+  ApiTable forwardable_apis_;               // the controller's handlers of the requests that brokers forward
   ForwardedRequests forwarded_;
   ApiTable broker_apis_;
   ApiTable controller_apis_;

@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "base/assert.h"
+#include "broker/config/authorizer_settings.h"
 #include "broker/config/config_advice.h"
 #include "broker/config/config_check.h"
 #include "broker/config/config_keys.h"
@@ -292,12 +293,10 @@ struct ConfigBuilder {
     }
   }
 
-  // An operator who relies on one would find his cluster open to everybody.
   std::expected<void, std::string> check_authorizer() const {
-    const std::string_view key = "authorizer.class.name";
-    if (parsed.config.text(key)->empty()) return {};
-    return std::unexpected(
-        problem(key, "ACLs are not supported, so every client would have full access; remove the setting to accept that"));
+    const auto settings = authorizer_settings(parsed.config);
+    if (settings) return {};
+    return std::unexpected(problem(settings.error().key, settings.error().message));
   }
 
   // Times that only make sense together.
@@ -393,7 +392,7 @@ struct ConfigBuilder {
     for (const auto& [name, property] : properties) parsed.config.given_.emplace(name, property.value);
     if (invalid_keys.empty()) collect(resolve_node());
     check_listener_security();
-    collect(check_authorizer());
+    if (invalid_keys.empty()) collect(check_authorizer());
     if (invalid_keys.empty()) collect(check_times());
     collect(resolve_dirs());
     resolve_numbers();

@@ -145,7 +145,12 @@ constexpr ConfigKey broker_table[] = {
     number("request.timeout.ms", int32, "30000", 1, int_max,
            "Timeout of a request that needs the controller, and of WriteTxnMarkers, in ms. A forwarded request is retried for "
            "at least 30 s."),
-    text("authorizer.class.name", "", "Must be empty: ACLs are not supported, and every client has full access."),
+    text("authorizer.class.name", "",
+         "`org.apache.kafka.metadata.authorizer.StandardAuthorizer` enforces ACLs; empty: every client has full access."),
+    text("super.users", none, "Principals that need no ACL, separated by semicolons: `User:admin;User:CN=broker,O=example`."),
+    flag("allow.everyone.if.no.acl.found", "false", "Permits every operation on a resource that no ACL matches."),
+    words("early.start.listeners", list, none, "",
+          "Listeners that serve super users before the ACLs are loaded; unset: `controller.listener.names`."),
     // ---- topics ----
     number("num.partitions", int32, "1", 1, int_max, "Default partition count of a new topic."),
     number("default.replication.factor", int32, "1", 1, 32767, "Default replication factor of a new topic."),

@@ -1,4 +1,5 @@
 broker_sources += files(
+  'authorizer_settings.cc',
   'cleaner_settings.cc',
   'config.cc',
   'config_advice.cc',

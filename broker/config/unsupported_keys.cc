@@ -11,7 +11,7 @@ namespace {
 
 // clang-format off
 constexpr std::string_view security_key_names[] = {
-    "allow.everyone.if.no.acl.found", "connection.failed.authentication.delay.ms", "connections.max.reauth.ms",
+    "connection.failed.authentication.delay.ms", "connections.max.reauth.ms",
     "delegation.token.expiry.check.interval.ms", "delegation.token.expiry.time.ms", "delegation.token.max.lifetime.ms",
     "delegation.token.secret.key", "sasl.client.callback.handler.class", "sasl.enabled.mechanisms",
     "sasl.jaas.config", "sasl.kerberos.kinit.cmd", "sasl.kerberos.min.time.before.relogin",
@@ -32,7 +32,7 @@ constexpr std::string_view security_key_names[] = {
     "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "sasl.oauthbearer.jwks.endpoint.url",
     "sasl.oauthbearer.jwt.retriever.class", "sasl.oauthbearer.jwt.validator.class", "sasl.oauthbearer.scope",
     "sasl.oauthbearer.scope.claim.name", "sasl.oauthbearer.sub.claim.name", "sasl.oauthbearer.token.endpoint.url",
-    "sasl.server.callback.handler.class", "sasl.server.max.receive.size", "super.users",
+    "sasl.server.callback.handler.class", "sasl.server.max.receive.size",
 };
 constexpr std::string_view java_security_key_names[] = {
     "security.providers", "ssl.keymanager.algorithm", "ssl.provider", "ssl.secure.random.implementation",
@@ -108,7 +108,7 @@ constexpr std::string_view tuning_key_names[] = {
     "alter.log.dirs.replication.quota.window.num", "alter.log.dirs.replication.quota.window.size.seconds",
     "controller.performance.always.log.threshold.ms", "controller.performance.sample.period.ms",
     "controller.quorum.fetch.max.bytes", "controller.quorum.fetch.snapshot.max.bytes", "controller.socket.timeout.ms",
-    "delete.records.purgatory.purge.interval.requests", "early.start.listeners", "group.consumer.assignment.interval.ms",
+    "delete.records.purgatory.purge.interval.requests", "group.consumer.assignment.interval.ms",
     "group.consumer.assignor.offload.enable", "group.consumer.max.assignment.interval.ms",
     "group.consumer.min.assignment.interval.ms", "group.consumer.regex.refresh.interval.ms",
     "group.coordinator.append.linger.ms", "group.coordinator.background.threads", "group.coordinator.cached.buffer.max.bytes",

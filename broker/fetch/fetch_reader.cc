@@ -163,6 +163,10 @@ void read_item(FetchService& fetch, const FetchLimits& limits, FetchPass& pass, 
   PartitionRead& read = item.read;
   const bool is_read = read.partition != nullptr || read.error != ErrorCode::none;
   if (is_read) read = {};
+  if (limits.check_access) {
+    read.error = limits.check_access(key);
+    if (read.error != ErrorCode::none) return;
+  }
   FoundPartition found = find_partition(fetch.partitions, limits.naming, key.topic, key.topic_id, key.partition.value());
   read.error = found.error;
   read.partition = std::move(found.partition);

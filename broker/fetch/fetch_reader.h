@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -30,6 +31,9 @@ struct FetchLimits {
   BrokerEpoch replica_epoch = no_broker_epoch;
   // The first pass of a request tells the partition how far the follower has come.
   bool counts = true;
+  // Returns why the client may not read the partition, or none. Empty without an authorizer.
+  std::function<protocol::ErrorCode(const FetchKey&)> check_access{};
+  std::uint64_t acl_version = 0;
 
   [[nodiscard]] bool from_replica() const { return replica != no_node; }
 };

@@ -65,6 +65,7 @@ struct FetchReader {
   NodeId replica = no_node;  // no_node: a consumer
   BrokerEpoch replica_epoch = no_broker_epoch;
   bool read_committed = false;
+  std::uint64_t acl_version = 0;  // a revoked permission must reach idle partitions too
   bool operator==(const FetchReader&) const = default;
 };
 

@@ -100,7 +100,9 @@ GroupOutcome GroupShard::ask(const GroupAsker& asker, const GroupRequest& reques
   CoordinatorRequestId admitted = 0;
   GroupOutcome outcome = serve(writes_records(request), [&](CoordinatorRequestId id) {
     admitted = id;
-    const GroupCall call{.at = moment(),
+    GroupMoment at = moment();
+    at.topic_filter = asker.topic_filter;
+    const GroupCall call{.at = at,
                          .request = id,
                          .version = asker.version,
                          .client_id = asker.client_id,

@@ -22,6 +22,7 @@ struct GroupAsker {
   std::string_view client_id;
   std::string_view client_host;
   std::int64_t connection = 0;
+  const TopicFilter* topic_filter = nullptr;  // as in GroupMoment
 };
 
 class GroupShard final : public RequestShard<GroupAnswer> {

@@ -3,10 +3,12 @@
 #include <utility>
 
 #include "broker/groups/core/coordinator_key.h"
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/handlers/internal_topics.h"
 #include "broker/handlers/produce_queue.h"
 #include "broker/handlers/produce_verification.h"
+#include "broker/handlers/record_access.h"
 #include "broker/partition/topic_lookup.h"
 #include "protocol/messages/produce.h"
 #include "protocol/record_batch.h"
@@ -114,10 +116,12 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions, T
                    .request = context.scratch.produce_request};
   if (!context.decode_body(call.request)) return Disposition::close;
   const bool acks_known = call.request.acks >= -1 && call.request.acks <= 1;
+  std::vector<ErrorCode> denials;  // by topic; empty if there is none
+  if (has_authorizer(context)) denials = produce_denials(context, partitions.metadata, naming_of(context), call.request);
   // The connection reads no further request meanwhile, so pipelined batches keep their order.
   if (acks_known && call.request.transactional_id) {
     if (call.queue.opens_transaction()) context.pipeline->execute();  // then the coordinator need not be asked again
-    call.verification.run(context, partitions, naming_of(context), verifier, call.request);
+    call.verification.run(context, partitions, naming_of(context), verifier, call.request, denials);
   }
   protocol::ProduceResponse& response = call.queue.begin(call.request, context.version).response;
   std::size_t partition_count = 0;
@@ -125,7 +129,9 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions, T
     const auto& topic = call.request.topic_data[i];
     for (std::size_t j = 0; j < topic.partition_data.size(); ++j) {
       PartitionAnswer& answer = response.responses[i].partition_responses[j];
-      if (acks_known) {
+      if (!denials.empty() && denials[i] != ErrorCode::none) {
+        refuse(answer, denials[i], {});
+      } else if (acks_known) {
         append_one(call, topic.name, topic.topic_id, topic.partition_data[j], answer);
       } else {
         refuse(answer, ErrorCode::invalid_required_acks, {});

@@ -6,7 +6,9 @@
 #include "broker/control/control_plane.h"
 #include "broker/fetch/fetch_reader.h"
 #include "broker/fetch/fetch_service.h"
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
+#include "broker/handlers/record_access.h"
 #include "broker/node/node_status.h"
 #include "broker/partition/topic_lookup.h"
 #include "protocol/messages/fetch.h"
@@ -121,7 +123,8 @@ void all_due(FetchPass& pass) {
 void enter_session(FetchCall& call, FetchSessionCache::SessionRef session) {
   call.pass.session = std::move(session);
   call.pass.session_epoch = call.pass.session->next_epoch();
-  call.pass.session->read_by({call.limits.replica, call.limits.replica_epoch, call.limits.read_committed});
+  call.pass.session->read_by(
+      {call.limits.replica, call.limits.replica_epoch, call.limits.read_committed, call.limits.acl_version});
   // Where the consumer should read may change at any time, without news of the partition (KIP-392).
   if (!call.limits.rack.empty() && call.fetch.selects_by_rack) call.pass.session->make_all_due();
   take_due(call);
@@ -394,6 +397,10 @@ Disposition handle(RequestContext& context, FetchService& fetch, NodeStatus& sta
   call.limits.replica = NodeId{std::max({call.request.replica_id, call.request.replica_state.replica_id, -1})};
   call.limits.replica_epoch = BrokerEpoch{call.request.replica_state.replica_epoch};
   if (context.quotas != nullptr) apply_quota_limits(call);
+  if (has_authorizer(context)) {
+    call.limits.check_access = fetch_access(context, control, call.limits);
+    call.limits.acl_version = acl_version(context);
+  }
   context.metrics.set_api(call.limits.from_replica() ? follower_fetch_slot : consumer_fetch_slot);
   if (const ErrorCode error = enter_session(call); error != ErrorCode::none) {
     call.response.responses.clear();

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <map>
 
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/partition/topic_lookup.h"
 #include "protocol/messages/list_offsets.h"
@@ -109,9 +110,11 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
     auto& answers = response.topics.emplace_back();
     answers.name = topic.name;
     context.world.charge(runtime::Cost::partition, topic.partitions.size());
+    const bool permitted = may_access(context, topic.name);
     for (const auto& partition : topic.partitions) {
       const auto [position, is_new] =
           positions.try_emplace({topic.name, partition.partition_index}, response.topics.size() - 1, answers.partitions.size());
+      if (!is_new && !permitted) continue;
       if (!is_new) {
         // A repeated partition has a single result, which is an error.
         Answer& first = response.topics[position->second.first].partitions[position->second.second];
@@ -121,7 +124,8 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
       }
       Answer& answer = answers.partitions.emplace_back();
       answer.partition_index = partition.partition_index;
-      ErrorCode error = check_timestamp(context.version, partition.timestamp);
+      ErrorCode error =
+          permitted ? check_timestamp(context.version, partition.timestamp) : ErrorCode::topic_authorization_failed;
       FoundPartition found;
       if (error == ErrorCode::none) {
         found = find_partition(partitions, TopicNaming::by_name, topic.name, {}, partition.partition_index);

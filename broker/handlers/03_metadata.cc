@@ -5,8 +5,9 @@
 #include "broker/control/control_plane.h"
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/groups/group_service.h"
-#include "broker/handlers/authorized_operations.h"
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/cluster_nodes.h"
+#include "broker/handlers/forwarding.h"
 #include "broker/handlers/handler.h"
 #include "broker/handlers/internal_topics.h"
 #include "broker/partition/local_partitions.h"
@@ -90,7 +91,7 @@ void describe(const Cluster& cluster, const TopicImage& topic, Answer& answer) {
   }
 }
 
-ErrorCode create_missing(runtime::World& world, const Subsystems& broker, const std::vector<std::string>& names,
+ErrorCode create_missing(const RequestContext& context, const Subsystems& broker, const std::vector<std::string>& names,
                          std::map<std::string, ErrorCode, std::less<>>& errors) {
   protocol::CreateTopicsRequest request;
   for (const std::string& name : names) {
@@ -111,8 +112,9 @@ ErrorCode create_missing(runtime::World& world, const Subsystems& broker, const 
   if (request.topics.empty()) return ErrorCode::none;
   constexpr Duration patience = std::chrono::seconds{5};
   request.timeout_ms = static_cast<std::int32_t>(to_ms(patience));
-  const Instant deadline = runtime::deadline_in(world, patience);
-  const auto created = broker.control.ask(request, deadline);
+  const Instant deadline = runtime::deadline_in(context.world, patience);
+  const auto created = has_authorizer(context) ? create_topics_as_client(context, broker.control, request, deadline)
+                                               : broker.control.ask(request, deadline);
   if (!created) return ErrorCode::leader_not_available;
   for (const auto& topic : created->topics) {
     const auto code = static_cast<ErrorCode>(topic.error_code);
@@ -143,12 +145,16 @@ void describe_wanted(RequestContext& context, const Subsystems& broker, const pr
                      protocol::MetadataResponse& response) {
   std::map<std::string, ErrorCode, std::less<>> errors;
   const bool may_create = broker.config.auto_create_topics && request.allow_auto_topic_creation;
-  const std::vector<std::string> missing =
-      may_create ? missing_names(*broker.control.image(), request) : std::vector<std::string>{};
+  std::vector<std::string> missing = may_create ? missing_names(*broker.control.image(), request) : std::vector<std::string>{};
+  std::erase_if(missing, [&](const std::string& name) {
+    const bool permitted = may_access(context, name, Audit::none) && may_create_topic(context, name);
+    if (!permitted) errors[name] = ErrorCode::topic_authorization_failed;
+    return !permitted;
+  });
   ErrorCode creation = ErrorCode::none;
   if (!missing.empty()) {
     context.slot.release();  // the controller may be long in coming
-    creation = create_missing(context.world, broker, missing, errors);
+    creation = create_missing(context, broker, missing, errors);
   }
   const Cluster cluster{context, broker};
   const MetadataImage& image = *cluster.image;
@@ -160,7 +166,10 @@ void describe_wanted(RequestContext& context, const Subsystems& broker, const pr
              .second)
       continue;
     Answer& answer = response.topics.emplace_back();
-    if (topic != nullptr) {
+    // The error does not disclose whether a name exists, nor the name or id that the client did not send.
+    const bool denied =
+        topic != nullptr ? !may_access(context, topic->name) : !by_id && !may_access(context, wanted.name.value_or(""));
+    if (topic != nullptr && !denied) {
       describe(cluster, *topic, answer);
       continue;
     }
@@ -171,7 +180,9 @@ void describe_wanted(RequestContext& context, const Subsystems& broker, const pr
     if (const auto told = errors.find(wanted.name.value_or("")); told != errors.end() && told->second != ErrorCode::none) {
       error = told->second;
     }
-    if (!by_id && creation != ErrorCode::none) error = ErrorCode::leader_not_available;
+    if (!by_id && creation != ErrorCode::none && error != ErrorCode::topic_authorization_failed)
+      error = ErrorCode::leader_not_available;
+    if (denied) error = ErrorCode::topic_authorization_failed;
     answer.error_code = wire(error);
     context.metrics.error(answer.error_code);
     constexpr std::int16_t first_with_null_names = 12;
@@ -219,13 +230,19 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const No
   const bool all = !request.topics || (context.version == 0 && request.topics->empty());
   if (all) {
     const Cluster cluster{context, broker};
-    for (const auto& [name, topic] : cluster.image->topics) describe(cluster, *topic, response.topics.emplace_back());
+    for (const auto& [name, topic] : cluster.image->topics) {
+      if (may_access(context, name, Audit::none)) describe(cluster, *topic, response.topics.emplace_back());
+    }
   } else {
     describe_wanted(context, broker, request, response);
   }
-  if (request.include_cluster_authorized_operations) response.cluster_authorized_operations = authorized::on_cluster;
+  if (request.include_cluster_authorized_operations)
+    response.cluster_authorized_operations = authorized_cluster_operations(context);
   if (request.include_topic_authorized_operations) {
-    for (Answer& topic : response.topics) topic.topic_authorized_operations = authorized::on_topic;
+    for (Answer& topic : response.topics) {
+      if (topic.error_code == wire(ErrorCode::topic_authorization_failed) || (!topic.name && has_authorizer(context))) continue;
+      topic.topic_authorized_operations = authorized_operations(context, AclResource::topic, topic.name.value_or(""));
+    }
   }
   list_nodes(*broker.control.image(), listener.config.name, response);
   name_listed_controller(*broker.control.image(), config, listener, response);

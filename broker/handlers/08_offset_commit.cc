@@ -25,6 +25,11 @@ Disposition handle(RequestContext& context, GroupService& groups) {
   if (!context.decode_body(request)) return Disposition::close;
   const bool by_id = context.version >= first_with_topic_ids;
   OffsetCommitResponse response;
+  if (!may_access(context, request.group_id)) {
+    for (const auto& topic : request.topics) refuse(topic, ErrorCode::group_authorization_failed, response);
+    request.topics.clear();
+  }
+  if (!by_id) reject_unreadable_topics(context, request, response);
   const auto image = groups.image();
   std::erase_if(request.topics, [&](auto& topic) {
     const MetadataImage::Topic known = by_id ? image->find(topic.topic_id) : image->find(topic.name);
@@ -35,9 +40,10 @@ Disposition handle(RequestContext& context, GroupService& groups) {
     topic.name = known->name;
     return false;
   });
+  if (by_id) reject_unreadable_topics(context, request, response);
   reject_unknown_partitions(*image, request, response);
   if (!request.topics.empty()) {
-    auto answer = ask_coordinator(context, groups, request);
+    auto answer = ask_permitted(context, groups, request);
     OffsetCommitResponse failed;
     if (!answer) {
       for (const auto& topic : request.topics) refuse(topic, answer.error(), failed);

@@ -50,13 +50,35 @@ void name_topics(const MetadataImage& image, FetchGroupOffsets& group, GroupResp
   });
 }
 
+void reject_undescribable_topics(const RequestContext& context, FetchGroupOffsets& group, GroupResponse& response) {
+  if (!group.topics) return;
+  std::erase_if(*group.topics, [&](const auto& topic) {
+    if (may(context, AclOperation::describe, AclResource::topic, topic.name)) return false;
+    auto& answers = response.topics.emplace_back();
+    answers.name = topic.name;
+    answers.topic_id = topic.topic_id;
+    for (const std::int32_t index : topic.partition_indexes) {
+      auto& answer = answers.partitions.emplace_back();
+      answer.partition_index = index;
+      answer.committed_offset = -1;
+      answer.error_code = wire(ErrorCode::topic_authorization_failed);
+    }
+    return true;
+  });
+}
+
 GroupResponse fetch(RequestContext& context, GroupService& groups, FetchGroupOffsets group) {
   const auto image = groups.image();
   const bool by_id = context.version >= first_with_topic_ids;
   GroupResponse response;
   response.group_id = group.group_id;
+  if (!may_access(context, group.group_id)) {
+    response.error_code = wire(ErrorCode::group_authorization_failed);
+    return response;
+  }
   if (by_id) name_topics(*image, group, response);
-  auto answer = ask_coordinator(context, groups, group);
+  reject_undescribable_topics(context, group, response);
+  auto answer = ask_permitted(context, groups, group);
   if (!answer) {
     response.topics.clear();
     response.error_code = wire(answer.error());
@@ -64,6 +86,7 @@ GroupResponse fetch(RequestContext& context, GroupService& groups, FetchGroupOff
   }
   response.error_code = answer->error_code;  // of a member that is out, or states an old epoch
   for (auto& topic : answer->topics) {
+    if (!group.topics && !may(context, AclOperation::describe, AclResource::topic, topic.name, Audit::none)) continue;
     if (by_id && topic.topic_id.is_zero()) {
       const MetadataImage::Topic known = image->find(topic.name);
       if (known == nullptr) continue;  // it is about to be forgotten

@@ -32,6 +32,12 @@ Coordinator find(RequestContext& context, GroupService& groups, TransactionServi
     return refusal(key, ErrorCode::invalid_request, "Only group and transaction coordinators are supported.");
   }
   const bool is_group = type == of_group;
+  if (is_group && !may_access(context, key)) {
+    return refusal(key, ErrorCode::group_authorization_failed, "Group authorization failed.");
+  }
+  if (!is_group && !may(context, AclOperation::describe, AclResource::transactional_id, key)) {
+    return refusal(key, ErrorCode::transactional_id_authorization_failed, "Transactional Id authorization failed.");
+  }
   context.slot.release();  // the controller may be long in coming
   const auto partitions = is_group ? groups.offsets_partitions() : transactions.state_partitions();
   if (!partitions) {

@@ -1,6 +1,5 @@
 // DescribeGroups: members, and what each was given.
 #include "broker/handlers/ask_coordinator.h"
-#include "broker/handlers/authorized_operations.h"
 #include "protocol/messages/describe_groups.h"
 
 namespace squall::broker {
@@ -13,7 +12,9 @@ Disposition handle(RequestContext& context, GroupService& groups) {
   protocol::DescribeGroupsResponse response;
   ask_for_each<DescribeGroup>(context, groups, request.groups, response.groups);
   for (auto& group : response.groups) {
-    if (request.include_authorized_operations && group.error_code == 0) group.authorized_operations = authorized::on_group;
+    if (request.include_authorized_operations && group.error_code == 0) {
+      group.authorized_operations = authorized_operations(context, AclResource::group, group.group_id);
+    }
   }
   return context.answer(response);
 }

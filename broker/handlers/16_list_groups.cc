@@ -23,7 +23,9 @@ Disposition handle(RequestContext& context, GroupService& groups) {
   if (!context.decode_body(request)) return Disposition::close;
   protocol::ListGroupsResponse response;
   if (const auto all = groups.list()) {
+    const bool sees_all = may_on_cluster(context, AclOperation::describe, Audit::none);
     for (const ListedGroup& group : *all) {
+      if (!sees_all && !may_access(context, group.id, Audit::none)) continue;
       if (!passes(request.states_filter, group.state) || !passes(request.types_filter, group.type)) continue;
       auto& listed = response.groups.emplace_back();
       listed.group_id = group.id;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "broker/groups/core/coordinator_key.h"
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/handlers/internal_topics.h"
 #include "broker/node/node_status.h"
@@ -84,7 +85,14 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions, N
     answers.name = topic.name;
     answers.partitions.resize(topic.partitions.size());
     context.world.charge(runtime::Cost::partition, topic.partitions.size());
+    const bool permitted = may_access(context, topic.name);
     for (std::size_t j = 0; j < topic.partitions.size(); ++j) {
+      if (!permitted) {
+        answers.partitions[j] = {.partition_index = topic.partitions[j].partition_index,
+                                 .low_watermark = -1,
+                                 .error_code = wire(ErrorCode::topic_authorization_failed)};
+        continue;
+      }
       delete_before(partitions, topic.name, topic.partitions[j], answers.partitions[j], waiting);
     }
   }

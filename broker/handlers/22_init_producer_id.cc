@@ -1,4 +1,5 @@
 // InitProducerId: a fresh id with epoch 0 for an idempotent producer; the next epoch of its id for a transactional one.
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/handlers/producer_response.h"
 #include "broker/transactions/transaction_service.h"
@@ -12,8 +13,12 @@ using protocol::ErrorCode;
 
 constexpr std::int16_t first_with_producer_fenced = 4;
 
-TransactionResponse init(ProducerIds& producer_ids, TransactionService& transactions,
+TransactionResponse init(const RequestContext& context, ProducerIds& producer_ids, TransactionService& transactions,
                          const protocol::InitProducerIdRequest& request) {
+  if (request.transactional_id && !may_access(context, *request.transactional_id)) {
+    return {.error = ErrorCode::transactional_id_authorization_failed};
+  }
+  if (!request.transactional_id && !may_write_idempotently(context)) return {.error = ErrorCode::cluster_authorization_failed};
   if ((request.producer_id == -1) != (request.producer_epoch == -1)) return {.error = ErrorCode::invalid_request};
   if (request.transactional_id) {
     InitTransactions body{.timeout_ms = request.transaction_timeout_ms};
@@ -31,7 +36,7 @@ Disposition handle(RequestContext& context, ProducerIds& producer_ids, Transacti
   protocol::InitProducerIdRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   context.slot.release();  // the controller may be long in coming
-  const TransactionResponse outcome = init(producer_ids, transactions, request);
+  const TransactionResponse outcome = init(context, producer_ids, transactions, request);
   return respond_with_producer<protocol::InitProducerIdResponse>(context, outcome, first_with_producer_fenced);
 }
 

@@ -1,4 +1,5 @@
 // OffsetForLeaderEpoch: where an epoch ended, so that a reader can tell whether its log and this one part ways (KIP-320).
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/partition/topic_lookup.h"
 #include "protocol/messages/offset_for_leader_epoch.h"
@@ -14,7 +15,9 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
   protocol::OffsetForLeaderEpochRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::OffsetForLeaderEpochResponse response;
+  const bool is_broker = may_on_cluster(context, AclOperation::cluster_action, Audit::none);
   for (const auto& topic : request.topics) {
+    const bool permitted = is_broker || may_access(context, topic.topic);
     auto& answers = response.topics.emplace_back();
     answers.topic = topic.topic;
     context.world.charge(runtime::Cost::partition, topic.partitions.size());
@@ -22,7 +25,7 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
       auto& answer = answers.partitions.emplace_back();
       answer.partition = partition.partition;
       const FoundPartition found = find_partition(partitions, TopicNaming::by_name, topic.topic, {}, partition.partition);
-      ErrorCode error = found.error;
+      ErrorCode error = permitted ? found.error : ErrorCode::topic_authorization_failed;
       if (error == ErrorCode::none) error = check_leads(*found.partition, partition.current_leader_epoch);
       if (error == ErrorCode::none) {
         const log::Log& log = found.partition->log();

@@ -1,6 +1,7 @@
 // AddOffsetsToTxn: adds the group's partition of the offsets topic to the transaction.
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/groups/group_service.h"
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/transactions/transaction_service.h"
 #include "protocol/messages/add_offsets_to_txn.h"
@@ -13,7 +14,10 @@ using protocol::ErrorCode;
 
 constexpr std::int16_t first_with_producer_fenced = 2;
 
-ErrorCode add(TransactionService& transactions, GroupService& groups, const protocol::AddOffsetsToTxnRequest& request) {
+ErrorCode add(const RequestContext& context, TransactionService& transactions, GroupService& groups,
+              const protocol::AddOffsetsToTxnRequest& request) {
+  if (!may_access(context, request.transactional_id)) return ErrorCode::transactional_id_authorization_failed;
+  if (!may(context, AclOperation::read, AclResource::group, request.group_id)) return ErrorCode::group_authorization_failed;
   // The topic must exist now, because a marker for an unknown topic is skipped.
   const auto partitions = groups.offsets_partitions();
   if (!partitions) return ErrorCode::coordinator_not_available;
@@ -26,7 +30,7 @@ Disposition handle(RequestContext& context, TransactionService& transactions, Gr
   protocol::AddOffsetsToTxnRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   context.slot.park(context.frame.size());
-  const ErrorCode error = add(transactions, groups, request);
+  const ErrorCode error = add(context, transactions, groups, request);
   protocol::AddOffsetsToTxnResponse response;
   response.error_code = wire(fencing_error_for(error, context.version >= first_with_producer_fenced));
   context.metrics.error(response.error_code);

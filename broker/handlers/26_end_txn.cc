@@ -1,4 +1,5 @@
 // EndTxn: responds when the decision is committed. The markers follow.
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/handlers/producer_response.h"
 #include "broker/transactions/transaction_service.h"
@@ -14,6 +15,10 @@ constexpr std::int16_t first_with_epoch_bump = 5;
 Disposition handle(RequestContext& context, TransactionService& transactions) {
   protocol::EndTxnRequest request;
   if (!context.decode_body(request)) return Disposition::close;
+  if (!may_access(context, request.transactional_id)) {
+    const TransactionResponse denial{.error = protocol::ErrorCode::transactional_id_authorization_failed};
+    return respond_with_producer<protocol::EndTxnResponse>(context, denial, first_with_producer_fenced);
+  }
   context.slot.park(context.frame.size());
   const EndTransaction end{.producer = {ProducerId{request.producer_id}, ProducerEpoch{request.producer_epoch}},
                            .commit = request.committed,

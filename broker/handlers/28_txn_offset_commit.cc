@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "broker/groups/group_service.h"
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/handlers/unknown_partitions.h"
 #include "broker/participant/transaction_verifier.h"
@@ -120,7 +121,14 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions, G
   if (!context.decode_body(request)) return Disposition::close;
   TransactionalCommit commit = commit_of(request);
   OffsetCommitResponse response;
+  const bool owns_id = may_access(context, request.transactional_id);
+  if (!owns_id || !may(context, AclOperation::read, AclResource::group, commit.group_id)) {
+    const ErrorCode error = owns_id ? ErrorCode::group_authorization_failed : ErrorCode::transactional_id_authorization_failed;
+    for (const auto& topic : commit.topics) reject(topic, error, response);
+    return respond(context, response);
+  }
   if (context.version >= first_with_topic_ids) resolve_topic_ids(*groups.image(), commit, response);
+  reject_unreadable_topics(context, commit, response);
   reject_unknown_partitions(*groups.image(), commit, response);
   if (commit.topics.empty()) return respond(context, response);
   GroupOutcome outcome = verify_and_commit(context, {partitions, groups, verifier}, request.transactional_id, commit);

@@ -4,6 +4,7 @@
 
 #include "base/quote.h"
 #include "broker/config/stored_settings.h"
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/node/metadata_image.h"
 #include "broker/node/metadata_source.h"
@@ -194,7 +195,13 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const Me
     result.error_message = std::nullopt;
     result.resource_type = resource.resource_type;
     result.resource_name = resource.resource_name;
-    describe(config, *metadata.image(), resource, request, result);
+    const ErrorCode denial =
+        check_config_access(context, AclOperation::describe_configs, resource.resource_type, resource.resource_name);
+    if (denial == ErrorCode::none) {
+      describe(config, *metadata.image(), resource, request, result);
+    } else {
+      refuse(result, denial, "Authorization failed.");
+    }
     context.metrics.error(result.error_code);
   }
   return context.answer(response);

@@ -56,6 +56,21 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions, c
   return context.answer(response);
 }
 
+Disposition refuse(RequestContext& context, ErrorCode code) {
+  protocol::AlterReplicaLogDirsRequest request;
+  if (!context.decode_body(request)) return Disposition::close;
+  protocol::AlterReplicaLogDirsResponse response;
+  for (const auto& entry : request.dirs) {
+    for (const auto& topic : entry.topics) {
+      auto& result = response.results.emplace_back();
+      result.topic_name = topic.name;
+      for (const std::int32_t index : topic.partitions) result.partitions.push_back({index, wire(code)});
+    }
+  }
+  context.metrics.error(wire(code));
+  return context.answer(response);
+}
+
 }  // namespace
 }  // namespace alter_replica_log_dirs_api
 
@@ -64,8 +79,9 @@ ApiHandler alter_replica_log_dirs_handler(const PartitionLookup& partitions, con
           .min = 1,
           .max = 2,
           .advertised_min = 1,
-          .access = Access::per_resource(AclOperation::alter, AclResource::cluster),
-          .handle = bind_handler(&alter_replica_log_dirs_api::handle, partitions, storage, mover)};
+          .access = Access::on_cluster(AclOperation::alter),
+          .handle = bind_handler(&alter_replica_log_dirs_api::handle, partitions, storage, mover),
+          .refuse = &alter_replica_log_dirs_api::refuse};
 }
 
 }  // namespace squall::broker

@@ -1,6 +1,7 @@
 // DescribeLogDirs: what lies in each log directory.
 #include <algorithm>
 
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/storage/node_storage.h"
 #include "broker/storage/replica_mover.h"
@@ -83,8 +84,9 @@ ApiHandler describe_log_dirs_handler(const NodeStorage& storage, const ReplicaMo
           .min = 1,
           .max = 5,
           .advertised_min = 1,
-          .access = Access::per_resource(AclOperation::describe, AclResource::cluster),
-          .handle = bind_handler(&describe_log_dirs_api::handle, storage, mover)};
+          .access = Access::on_cluster(AclOperation::describe),
+          .handle = bind_handler(&describe_log_dirs_api::handle, storage, mover),
+          .refuse = &refuse_request<protocol::DescribeLogDirsRequest>};
 }
 
 }  // namespace squall::broker

@@ -11,8 +11,14 @@ Disposition handle(RequestContext& context, GroupService& groups) {
   protocol::OffsetDeleteRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::OffsetDeleteResponse response;
+  if (!may_access(context, request.group_id)) {
+    response.error_code = wire(protocol::ErrorCode::group_authorization_failed);
+    context.metrics.error(response.error_code);
+    return context.answer(response);
+  }
+  reject_unreadable_topics(context, request, response);
   reject_unknown_partitions(*groups.image(), request, response);
-  auto deleted = ask_coordinator(context, groups, request);
+  auto deleted = ask_permitted(context, groups, request);
   response.error_code = deleted ? deleted->error_code : wire(deleted.error());
   if (response.error_code == 0) {
     merge_topic_results(std::move(deleted->topics), response);

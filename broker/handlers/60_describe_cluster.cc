@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 
 #include "broker/control/quorum_member.h"
-#include "broker/handlers/authorized_operations.h"
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/cluster_nodes.h"
 #include "broker/handlers/handler.h"
 #include "broker/node/metadata_source.h"
@@ -51,9 +51,13 @@ void describe_voters(const raft::Quorum& quorum, protocol::DescribeClusterRespon
 
 Disposition handle(RequestContext& context, const BrokerConfig& config, const NodeIdentity& identity,
                    const MetadataSource& metadata, const QuorumMember& member) {
+  const bool is_broker = context.connection.listener->kind == ListenerKind::broker;
+  // Every client may learn of the brokers, but only an operator of the controllers.
+  if (!is_broker && !may_on_cluster(context, AclOperation::alter)) {
+    return refuse_request<protocol::DescribeClusterRequest>(context, ErrorCode::cluster_authorization_failed);
+  }
   protocol::DescribeClusterRequest request;
   if (!context.decode_body(request)) return Disposition::close;
-  const bool is_broker = context.connection.listener->kind == ListenerKind::broker;
   protocol::DescribeClusterResponse response;
   response.cluster_id = identity.cluster_id;
   response.controller_id = -1;
@@ -72,7 +76,7 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const No
     describe_voters(member.quorum().core(), response);
   }
   if (request.include_cluster_authorized_operations && response.error_code == 0) {
-    response.cluster_authorized_operations = authorized::on_cluster;
+    response.cluster_authorized_operations = authorized_cluster_operations(context);
   }
   return context.answer(response);
 }

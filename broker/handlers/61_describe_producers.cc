@@ -1,6 +1,7 @@
 // DescribeProducers (KIP-664): the producer state of a partition, on its leader or on a follower.
 #include <set>
 
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/partition/topic_lookup.h"
 #include "log/producer_state.h"
@@ -41,11 +42,13 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
   for (const auto& topic : request.topics) {
     auto& results = response.topics.emplace_back();
     results.name = topic.name;
+    const bool permitted = may_access(context, topic.name);
     for (const std::int32_t index : topic.partition_indexes) {
       if (!seen.emplace(topic.name, index).second) continue;
       auto& result = results.partitions.emplace_back();
       result.partition_index = index;
-      describe(partitions, topic.name, result);
+      result.error_code = wire(ErrorCode::topic_authorization_failed);
+      if (permitted) describe(partitions, topic.name, result);
       context.metrics.error(result.error_code);
     }
   }

@@ -2,6 +2,7 @@
 #include <set>
 #include <string_view>
 
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/transactions/transaction_service.h"
 #include "protocol/messages/describe_transactions.h"
@@ -18,7 +19,9 @@ Disposition handle(RequestContext& context, TransactionService& transactions) {
   std::set<std::string_view> seen;
   for (const std::string& id : request.transactional_ids) {
     if (!seen.insert(id).second) continue;  // each repeat would copy all the transaction's partitions
-    const TransactionResponse outcome = transactions.ask({.id = id, .body = DescribeTransaction{}});
+    const TransactionResponse outcome =
+        may_access(context, id) ? transactions.ask({.id = id, .body = DescribeTransaction{}})
+                                : TransactionResponse{.error = protocol::ErrorCode::transactional_id_authorization_failed};
     auto& result = response.transaction_states.emplace_back();
     result.transactional_id = id;
     result.error_code = wire(outcome.error);
@@ -30,7 +33,10 @@ Disposition handle(RequestContext& context, TransactionService& transactions) {
     result.transaction_start_time_ms = metadata.start_ms;
     result.producer_id = metadata.producer.id.value();
     result.producer_epoch = metadata.producer.epoch.value();
-    for (const auto& [topic, indexes] : metadata.partitions) result.topics.push_back({topic, {indexes.begin(), indexes.end()}});
+    for (const auto& [topic, indexes] : metadata.partitions) {
+      if (!may(context, AclOperation::describe, AclResource::topic, topic, Audit::none)) continue;
+      result.topics.push_back({topic, {indexes.begin(), indexes.end()}});
+    }
   }
   return context.answer(response);
 }

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/transactions/transaction_service.h"
 #include "protocol/messages/list_transactions.h"
@@ -57,7 +58,9 @@ protocol::ListTransactionsResponse list(const TransactionService& transactions,
 Disposition handle(RequestContext& context, TransactionService& transactions) {
   protocol::ListTransactionsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
-  const protocol::ListTransactionsResponse response = list(transactions, request, to_ms(context.world.wall_now()));
+  protocol::ListTransactionsResponse response = list(transactions, request, to_ms(context.world.wall_now()));
+  std::erase_if(response.transaction_states,
+                [&](const auto& state) { return !may_access(context, state.transactional_id, Audit::none); });
   context.metrics.error(response.error_code);
   return context.answer(response);
 }

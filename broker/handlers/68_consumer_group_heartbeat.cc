@@ -1,4 +1,6 @@
 // ConsumerGroupHeartbeat: all that a member of the consumer protocol says (KIP-848).
+#include <algorithm>
+
 #include "broker/handlers/ask_coordinator.h"
 #include "protocol/messages/consumer_group_heartbeat.h"
 
@@ -7,13 +9,29 @@ namespace consumer_group_heartbeat_api {
 namespace {
 
 using protocol::ConsumerGroupHeartbeatRequest;
+using protocol::ErrorCode;
+
+ErrorCode admit(const RequestContext& context, const GroupService& groups, const ConsumerGroupHeartbeatRequest& request) {
+  if (!has_consumer_protocol(groups)) return ErrorCode::unsupported_version;
+  if (!may_access(context, request.group_id)) return ErrorCode::group_authorization_failed;
+  if (!request.subscribed_topic_names) return ErrorCode::none;
+  const bool describes_all = std::ranges::all_of(*request.subscribed_topic_names, [&](const std::string& topic) {
+    return may(context, AclOperation::describe, AclResource::topic, topic);
+  });
+  return describes_all ? ErrorCode::none : ErrorCode::topic_authorization_failed;
+}
 
 Disposition handle(RequestContext& context, GroupService& groups) {
-  if (has_consumer_protocol(groups)) return answer_by_coordinator<ConsumerGroupHeartbeatRequest>(context, groups);
   ConsumerGroupHeartbeatRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::ConsumerGroupHeartbeatResponse response;
-  response.error_code = wire(protocol::ErrorCode::unsupported_version);
+  if (const ErrorCode error = admit(context, groups, request); error != ErrorCode::none) {
+    response.error_code = wire(error);
+  } else if (auto answer = ask_permitted(context, groups, request)) {
+    response = std::move(*answer);
+  } else {
+    response.error_code = wire(answer.error());
+  }
   context.metrics.error(response.error_code);
   return context.answer(response);
 }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/node/metadata_image.h"
 #include "broker/node/metadata_source.h"
@@ -54,8 +55,9 @@ ApiHandler list_config_resources_handler(const MetadataSource& metadata) {
           .min = 0,
           .max = 1,
           .advertised_min = 0,
-          .access = Access::per_resource(AclOperation::describe_configs, AclResource::cluster),
-          .handle = bind_handler(&list_config_resources_api::handle, metadata)};
+          .access = Access::on_cluster(AclOperation::describe_configs),
+          .handle = bind_handler(&list_config_resources_api::handle, metadata),
+          .refuse = &refuse_request<protocol::ListConfigResourcesRequest>};
 }
 
 }  // namespace squall::broker

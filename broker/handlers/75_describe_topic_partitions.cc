@@ -3,7 +3,7 @@
 #include <set>
 
 #include "broker/groups/core/coordinator_key.h"
-#include "broker/handlers/authorized_operations.h"
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/cluster_nodes.h"
 #include "broker/handlers/handler.h"
 #include "broker/handlers/internal_topics.h"
@@ -81,14 +81,22 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const Me
   std::int64_t left =
       std::min<std::int64_t>(std::max(request.response_partition_limit, 1), config.integer("max.request.partition.size.limit"));
   const ListenerView brokers{*image, context.connection.listener->config.name};
-  for (const std::string& name : wanted_topics(request, *image)) {
+  std::set<std::string> names = wanted_topics(request, *image);
+  std::vector<std::string> denied;
+  std::erase_if(names, [&](const std::string& name) {
+    const bool is_listing = request.topics.empty();
+    if (may_access(context, name, is_listing ? Audit::none : Audit::denials)) return false;
+    if (!is_listing) denied.push_back(name);
+    return true;
+  });
+  for (const std::string& name : names) {
     if (left <= 0) {
       response.next_cursor.emplace();
       response.next_cursor->topic_name = name;
       break;
     }
     auto& answer = response.topics.emplace_back();
-    answer.topic_authorized_operations = authorized::on_topic;
+    answer.topic_authorized_operations = authorized_operations(context, AclResource::topic, name);
     const MetadataImage::Topic topic = image->find(name);
     if (topic == nullptr) {
       answer.name = name;
@@ -104,6 +112,12 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const Me
       response.next_cursor->partition_index = *next;
       break;
     }
+  }
+  for (const std::string& name : denied) {
+    auto& answer = response.topics.emplace_back();
+    answer.name = name;
+    answer.error_code = wire(ErrorCode::topic_authorization_failed);
+    context.metrics.error(answer.error_code);
   }
   return context.answer(response);
 }

@@ -1,5 +1,4 @@
-// The operations that a client may perform on a resource (KIP-430), as a bit for each of Kafka's ACL operations. Squall has no
-// authorizer, so these are all that apply to the resource.
+// The ACL operations that apply to each type of resource (KIP-430), as a bit for each.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,10 @@
 #include "broker/handlers/forwarding.h"
 
+#include <algorithm>
+
 #include "broker/control/control_plane.h"
 #include "protocol/api.h"
+#include "protocol/request.h"
 #include "runtime/deadline.h"
 
 namespace squall::broker {
@@ -44,6 +47,30 @@ Disposition forward_to_controller(RequestContext& context, const BrokerConfig& c
   }
   relay_response(context, ByteView{*answer}.subspan(header_bytes(context)));
   return Disposition::respond;
+}
+
+ControllerResult<protocol::CreateTopicsResponse> create_topics_as_client(const RequestContext& context, ControlPlane& control,
+                                                                         const protocol::CreateTopicsRequest& request,
+                                                                         Instant deadline) {
+  constexpr std::int16_t version = 7;
+  constexpr std::size_t response_header_bytes = 5;
+  protocol::RequestHeader header;
+  header.request_api_key = protocol::CreateTopicsRequest::api_key;
+  header.request_api_version = version;
+  header.client_id = std::string{context.client_id};
+  ByteBuffer frame;
+  protocol::Writer writer{frame};
+  if (!encode(writer, protocol::request_header_version(header.request_api_key, version), header) ||
+      !encode(writer, version, request)) {
+    return std::unexpected(protocol::ErrorCode::invalid_request);
+  }
+  writer.finish();
+  const auto answer = control.forward(frame, context.principal, as_bytes(context.client_host), deadline);
+  if (!answer) return std::unexpected(answer.error());
+  protocol::Reader reader{ByteView{*answer}.subspan(std::min(response_header_bytes, answer->size()))};
+  protocol::CreateTopicsResponse response;
+  if (!decode(reader, version, response)) return std::unexpected(protocol::ErrorCode::unknown_server_error);
+  return response;
 }
 
 }  // namespace squall::broker

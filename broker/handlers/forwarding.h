@@ -1,7 +1,9 @@
 // Requests of clients that the controller decides on, as a broker hands them on (KIP-590).
 #pragma once
 
+#include "broker/control/controller_channel.h"
 #include "broker/handlers/handler.h"
+#include "protocol/messages/create_topics.h"
 
 namespace squall::broker {
 
@@ -10,5 +12,10 @@ namespace squall::broker {
 // client waits for an answer at most. `handler` is the controller's own.
 [[nodiscard]] Disposition forward_to_controller(RequestContext& context, const BrokerConfig& config, ControlPlane& control,
                                                 const ApiHandler& handler);
+
+// May wait. Creates topics automatically, with the principal and host of the client whose request names them, so that the
+// broker itself needs no Create permission.
+[[nodiscard]] ControllerResult<protocol::CreateTopicsResponse> create_topics_as_client(
+    const RequestContext& context, ControlPlane& control, const protocol::CreateTopicsRequest& request, Instant deadline);
 
 }  // namespace squall::broker

@@ -53,6 +53,7 @@ class TransactionVerifier;
 [[nodiscard]] ApiHandler write_txn_markers_handler(MarkerWriter& markers);
 [[nodiscard]] ApiHandler txn_offset_commit_handler(const PartitionLookup& partitions, GroupService& groups,
                                                    TransactionVerifier& verifier);
+[[nodiscard]] ApiHandler describe_acls_handler(const MetadataSource& metadata);
 [[nodiscard]] ApiHandler describe_configs_handler(const BrokerConfig& config, const MetadataSource& metadata);
 [[nodiscard]] ApiHandler describe_log_dirs_handler(const NodeStorage& storage, const ReplicaMover& mover);
 [[nodiscard]] ApiHandler delete_groups_handler(GroupService& groups);

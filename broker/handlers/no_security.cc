@@ -1,9 +1,5 @@
-// The SASL and ACL APIs. Squall has neither authentication nor an authorizer, and returns the errors of a Kafka broker on which
-// they are not configured.
+// The SASL APIs on a connection without SASL.
 #include "broker/handlers/handler.h"
-#include "protocol/messages/create_acls.h"
-#include "protocol/messages/delete_acls.h"
-#include "protocol/messages/describe_acls.h"
 #include "protocol/messages/sasl_authenticate.h"
 #include "protocol/messages/sasl_handshake.h"
 
@@ -12,14 +8,6 @@ namespace no_security_api {
 namespace {
 
 using protocol::ErrorCode;
-
-template <class Result>
-Result without_authorizer() {
-  Result result;
-  result.error_code = wire(ErrorCode::security_disabled);
-  result.error_message = "Squall does not implement ACLs.";
-  return result;
-}
 
 void fill(const protocol::SaslHandshakeRequest& /*request*/, protocol::SaslHandshakeResponse& response) {
   response.error_code = wire(ErrorCode::illegal_sasl_state);
@@ -30,19 +18,6 @@ void fill(const protocol::SaslAuthenticateRequest& /*request*/, protocol::SaslAu
   response.error_message = "Squall does not implement SASL. Use security.protocol=PLAINTEXT.";
 }
 
-void fill(const protocol::DescribeAclsRequest& /*request*/, protocol::DescribeAclsResponse& response) {
-  response = without_authorizer<protocol::DescribeAclsResponse>();
-}
-
-void fill(const protocol::CreateAclsRequest& request, protocol::CreateAclsResponse& response) {
-  response.results.assign(request.creations.size(), without_authorizer<protocol::CreateAclsResponse::AclCreationResult>());
-}
-
-void fill(const protocol::DeleteAclsRequest& request, protocol::DeleteAclsResponse& response) {
-  response.filter_results.assign(request.filters.size(),
-                                 without_authorizer<protocol::DeleteAclsResponse::DeleteAclsFilterResult>());
-}
-
 template <class Request>
 ApiHandler handler() {
   const auto handle = [](RequestContext& context) {
@@ -50,11 +25,7 @@ ApiHandler handler() {
     if (!context.decode_body(request)) return Disposition::close;
     typename Request::Response response;
     fill(request, response);
-    if constexpr (requires { response.error_code; }) {
-      context.metrics.error(response.error_code);
-    } else {
-      context.metrics.error(wire(ErrorCode::security_disabled));
-    }
+    context.metrics.error(response.error_code);
     return context.answer(response);
   };
   return {.key = Request::api_key,
@@ -71,9 +42,6 @@ ApiHandler handler() {
 void add_security_apis(ApiTable& table) {
   table.add(no_security_api::handler<protocol::SaslHandshakeRequest>());
   table.add(no_security_api::handler<protocol::SaslAuthenticateRequest>());
-  table.add(no_security_api::handler<protocol::DescribeAclsRequest>());
-  table.add(no_security_api::handler<protocol::CreateAclsRequest>());
-  table.add(no_security_api::handler<protocol::DeleteAclsRequest>());
 }
 
 }  // namespace squall::broker

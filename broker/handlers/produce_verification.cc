@@ -24,11 +24,14 @@ TransactionProtocol protocol_of_produce(std::int16_t version) {
 }  // namespace
 
 void ProduceVerification::run(RequestContext& context, const PartitionLookup& partitions, TopicNaming naming,
-                              TransactionVerifier& verifier, const protocol::ProduceRequest& request) {
+                              TransactionVerifier& verifier, const protocol::ProduceRequest& request,
+                              std::span<const ErrorCode> denials) {
   protocol_ = protocol_of_produce(context.version);
   rejection_ = {};
   std::optional<ProducerToVerify> producer;
-  for (const auto& topic : request.topic_data) {
+  for (std::size_t i = 0; i < request.topic_data.size(); ++i) {
+    if (!denials.empty() && denials[i] != ErrorCode::none) continue;
+    const auto& topic = request.topic_data[i];
     for (const PartitionData& data : topic.partition_data) {
       protocol::RecordBatchView batch;
       if (!protocol::BatchCursor{data.records.bytes}.next(batch) || !batch.is_transactional()) continue;

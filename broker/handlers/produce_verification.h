@@ -2,6 +2,7 @@
 #pragma once
 
 #include <expected>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -19,9 +20,10 @@ class ProduceVerification {
     std::string_view message;
   };
 
-  // May wait. Call it only for a request with a transactional id. It skips batches that are invalid or not for this broker.
+  // May wait. Call it only for a request with a transactional id. It skips batches that are invalid or not for this broker,
+  // and topics with an error in `denials` (see produce_denials).
   void run(RequestContext& context, const PartitionLookup& partitions, TopicNaming naming, TransactionVerifier& verifier,
-           const protocol::ProduceRequest& request);
+           const protocol::ProduceRequest& request, std::span<const protocol::ErrorCode> denials);
   // How to append a transactional batch of the request to `partition`, or why not. Call it in the order of the request.
   [[nodiscard]] std::expected<log::TransactionRules, Rejection> result(const PartitionData& data, const Partition& partition);
 

@@ -6,10 +6,32 @@
 #include <utility>
 #include <vector>
 
+#include "broker/handlers/authorization.h"
 #include "broker/node/metadata_image.h"
 #include "protocol/error_code.h"
 
 namespace squall::broker {
+
+// Moves the topics that the client may not read from `request` to `response`. Call it before anything that would disclose
+// whether a name exists.
+template <class Request, class Response>
+void reject_unreadable_topics(const RequestContext& context, Request& request, Response& response) {
+  if (!has_authorizer(context)) return;
+  decltype(request.topics) readable;
+  for (auto& topic : request.topics) {
+    if (may(context, AclOperation::read, AclResource::topic, topic.name)) {
+      readable.push_back(std::move(topic));
+      continue;
+    }
+    auto& rejected = response.topics.emplace_back();
+    rejected.name = topic.name;
+    if constexpr (requires { topic.topic_id; }) rejected.topic_id = topic.topic_id;
+    for (const auto& partition : topic.partitions) {
+      rejected.partitions.push_back({partition.partition_index, wire(protocol::ErrorCode::topic_authorization_failed)});
+    }
+  }
+  request.topics = std::move(readable);
+}
 
 // Moves the unknown partitions from `request` to `response`, with their error. Topics are looked up by name.
 template <class Request, class Response>

@@ -84,6 +84,13 @@ constexpr MetricFamily request_families[] = {
      "kafka.server:type=socket-server-metrics incoming-byte-total"},
     {"squall_broker_sent_bytes_total", counter_type, "", "Bytes of responses.",
      "kafka.server:type=socket-server-metrics outgoing-byte-total"},
+    {"squall_acls", gauge_type, "", "ACLs that the node enforces. Absent without an authorizer.",
+     "kafka.server:type=plugins acls-total-count"},
+    {"squall_acl_allowed_total", counter_type, "", "Permission checks that passed. The filters of listings are not counted.",
+     "kafka.server:type=plugins authorization-allowed-total"},
+    {"squall_acl_denied_total", counter_type, "", "Permission checks that failed.",
+     "kafka.server:type=plugins authorization-denied-total"},
+    {"squall_acl_audit_suppressed_total", counter_type, "", "Denials that the audit log left out, as repeats or over its limit."},
     {"squall_broker_setting", gauge_type, "name",
      "Value of a numeric or boolean (0, 1) setting of the node, including dynamic changes."},
 };

@@ -268,7 +268,7 @@ TEST(NodeRoles, WhatCannotFormAClusterIsRefused) {
       {"advertised.listeners=PLAINTEXT://0.0.0.0:9092", "has no host that clients can connect to"},
       {"advertised.listeners=PLAINTEXT://a:1,PLAINTEXT://b:1", "lists 'PLAINTEXT' twice"},
       {"replica.lag.time.max.ms=100", "replica.fetch.wait.max.ms: must be at most replica.lag.time.max.ms"},
-      {"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "ACLs are not supported"},
+      {"authorizer.class.name=com.example.Authorizer", "is not supported; use org.apache.kafka"},
   };
   for (const auto& [text, error] : rows) EXPECT_THAT(error_of(text), HasSubstr(error)) << text;
 }

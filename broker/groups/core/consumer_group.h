@@ -74,7 +74,8 @@ struct ConsumerGroup {
 
   // ---- of this coordinator ----
   bool topics_may_have_changed = true;
-  bool settling = true;  // nobody has been told that all have what they are to have
+  std::uint64_t topic_filter_version = 0;  // with which the regular expressions were last resolved
+  bool settling = true;                    // nobody has been told that all have what they are to have
 
   [[nodiscard]] ConsumerMember* find(std::string_view member);
   [[nodiscard]] const ConsumerMember* find(std::string_view member) const;

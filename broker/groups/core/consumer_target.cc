@@ -42,6 +42,10 @@ GroupCoordinator::Verdict GroupCoordinator::update_consumer(const GroupMoment& a
   const bool subscribes_anew = is_new || !same_names(known->metadata.subscribed_topic_names, metadata.subscribed_topic_names) ||
                                known->metadata.subscribed_topic_regex != metadata.subscribed_topic_regex ||
                                known->metadata.server_assignor != metadata.server_assignor;
+  if (at.topic_filter != nullptr && !consumer.regexes.empty()) {
+    const std::uint64_t version = at.topic_filter->version();
+    if (std::exchange(consumer.topic_filter_version, version) != version) consumer.topics_may_have_changed = true;
+  }
   const bool is_news = is_new || known->metadata != metadata;
   if (is_news && !write(protocol::ConsumerGroupMemberMetadataKey{group.id, id}, 0, metadata)) {
     return Refusal{protocol::ErrorCode::unknown_server_error, "The subscription is larger than a record may be."};
@@ -69,7 +73,10 @@ void GroupCoordinator::resolve_regexes(const GroupMoment& at, Group& group) {
   }
   for (const std::string& expression : unused) erase(protocol::ConsumerGroupRegularExpressionKey{group.id, expression});
   for (const std::string& expression : used) {
-    const auto topics = at.topics->matching(expression);
+    auto topics = at.topics->matching(expression);
+    if (topics && at.topic_filter != nullptr) {
+      std::erase_if(*topics, [&](const std::string& topic) { return !at.topic_filter->passes(topic); });
+    }
     const auto known = consumer.regexes.find(expression);
     if (!topics || (known != consumer.regexes.end() && known->second.topics == *topics)) continue;
     protocol::ConsumerGroupRegularExpressionValue record;

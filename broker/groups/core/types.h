@@ -66,11 +66,23 @@ class GroupTopics {
   ~GroupTopics() = default;
 };
 
+// The topics that the sender of a request may subscribe to by regular expression.
+class TopicFilter {
+ public:
+  [[nodiscard]] virtual bool passes(std::string_view topic) const = 0;
+  // Changes whenever `passes` may have.
+  [[nodiscard]] virtual std::uint64_t version() const = 0;
+
+ protected:
+  ~TopicFilter() = default;
+};
+
 // Both clocks: timers go by the one that never jumps, what is written down by the other. And what there is at the time.
 struct GroupMoment {
   Instant now;
   std::int64_t wall_ms = 0;
   const GroupTopics* topics = nullptr;
+  const TopicFilter* topic_filter = nullptr;  // null: all topics pass; valid during one call
 
   [[nodiscard]] Duration setting(std::string_view group, std::string_view key, Duration fallback) const {
     return topics == nullptr ? fallback : topics->group_setting(group, key).value_or(fallback);

@@ -5,6 +5,7 @@
 
 #include "broker/control/control_plane.h"
 #include "broker/handlers/controller/controller_handlers.h"
+#include "broker/handlers/controller/denials.h"
 #include "broker/handlers/controller/mutation_quota.h"
 #include "protocol/messages/allocate_producer_ids.h"
 #include "protocol/messages/alter_configs.h"
@@ -104,6 +105,34 @@ void refuse(const Request& request, Response& response, ErrorCode code)
   }
 }
 
+template <class Result>
+Result acl_refusal(ErrorCode code) {
+  Result result;
+  result.error_code = wire(code);
+  result.error_message = std::nullopt;
+  if (code == ErrorCode::security_disabled) result.error_message = std::string{no_authorizer_message};
+  return result;
+}
+
+void refuse(const CreateAclsRequest& request, CreateAclsResponse& response, ErrorCode code) {
+  response.results.assign(request.creations.size(), acl_refusal<CreateAclsResponse::AclCreationResult>(code));
+}
+
+void refuse(const DeleteAclsRequest& request, DeleteAclsResponse& response, ErrorCode code) {
+  response.filter_results.assign(request.filters.size(), acl_refusal<DeleteAclsResponse::DeleteAclsFilterResult>(code));
+}
+
+// Version 0 has no error code of its own.
+void refuse(const ElectLeadersRequest& request, ElectLeadersResponse& response, ErrorCode code) {
+  response.error_code = wire(code);
+  if (code != ErrorCode::cluster_authorization_failed || !request.topic_partitions) return;
+  for (const auto& topic : *request.topic_partitions) {
+    auto& results = response.replica_election_results.emplace_back();
+    results.topic = topic.topic;
+    for (const std::int32_t index : topic.partitions) results.partition_result.push_back({index, wire(code), std::nullopt});
+  }
+}
+
 // ---- before: what this node's configuration forbids ----
 
 template <class Request>
@@ -115,6 +144,14 @@ ErrorCode forbidden(const RequestContext& context, const BrokerConfig& config, c
   constexpr std::int16_t first_with_disabled_code = 3;
   if (config.boolean("delete.topic.enable")) return ErrorCode::none;
   return context.version < first_with_disabled_code ? ErrorCode::invalid_request : ErrorCode::topic_deletion_disabled;
+}
+
+ErrorCode forbidden(const RequestContext& context, const BrokerConfig&, const CreateAclsRequest&) {
+  return has_authorizer(context) ? ErrorCode::none : ErrorCode::security_disabled;
+}
+
+ErrorCode forbidden(const RequestContext& context, const BrokerConfig&, const DeleteAclsRequest&) {
+  return has_authorizer(context) ? ErrorCode::none : ErrorCode::security_disabled;
 }
 
 // ---- after ----
@@ -129,6 +166,14 @@ void finish(RequestContext& context, const CreateTopicsRequest&, CreateTopicsRes
     context.metrics.error(topic.error_code);
     if (topic.error_code != 0) topic.configs = std::nullopt;
   }
+}
+
+void finish(RequestContext& context, const CreateAclsRequest&, CreateAclsResponse& response) {
+  for (const auto& result : response.results) context.metrics.error(result.error_code);
+}
+
+void finish(RequestContext& context, const DeleteAclsRequest&, DeleteAclsResponse& response) {
+  for (const auto& result : response.filter_results) context.metrics.error(result.error_code);
 }
 
 void finish(RequestContext& context, const DeleteTopicsRequest&, DeleteTopicsResponse& response) {
@@ -237,6 +282,16 @@ ControllerResult<typename Request::Response> submit_within_quota(RequestContext&
   return submit_to(plane, request, deadline, end);
 }
 
+// The controller's own authorizer must enforce a change of the ACLs before the client hears of it.
+template <class Request>
+  requires std::same_as<Request, CreateAclsRequest> || std::same_as<Request, DeleteAclsRequest>
+ControllerResult<typename Request::Response> submit_to(ControlPlane& plane, const Request& request, Instant deadline,
+                                                       Offset* end) {
+  auto decided = plane.decide(request, deadline, end);
+  if (decided) (void)plane.wait_until_published(*end, deadline);
+  return decided;
+}
+
 enum class Sender : std::uint8_t { client, node };
 
 template <class Request, Sender sender>
@@ -247,8 +302,10 @@ Disposition decide(RequestContext& context, const BrokerConfig& config, ControlP
   typename Request::Response response;
   if (const ErrorCode code = forbidden(context, config, request); code != ErrorCode::none) {
     refuse(request, response, code);
+    context.metrics.error(wire(code));
     return context.answer(response);
   }
+  const typename Request::Response denied = take_denied(context, plane, request);
   const Instant deadline = runtime::deadline_in(context.world, patience_of(request));
   Offset end = no_offset;
   auto decided = submit_within_quota(context, config, plane, request, deadline, &end);
@@ -261,6 +318,7 @@ Disposition decide(RequestContext& context, const BrokerConfig& config, ControlP
     context.not_controller = decided.error() == ErrorCode::not_controller;
     refuse(request, response, decided.error());
   }
+  add_denied(context, response, denied);
   finish(context, request, response);
   return context.answer(response);
 }
@@ -304,6 +362,8 @@ void add_client_decisions(ApiTable& table, const BrokerConfig& config, ControlPl
                                                                                Access::on_cluster(AclOperation::describe)));
   table.add(decided_handler<AlterClientQuotasRequest, Sender::client>(config, control, 0, 1,
                                                                       Access::on_cluster(AclOperation::alter_configs)));
+  table.add(decided_handler<CreateAclsRequest, Sender::client>(config, control, 1, 3, alters));
+  table.add(decided_handler<DeleteAclsRequest, Sender::client>(config, control, 1, 3, alters));
   table.add(decided_handler<UpdateFeaturesRequest, Sender::client>(config, control, 0, 2, alters));
   table.add(decided_handler<AlterUserScramCredentialsRequest, Sender::client>(config, control, 0, 0, alters));
   table.add(decided_handler<UnregisterBrokerRequest, Sender::client>(config, control, 0, 0, alters));

@@ -6,6 +6,7 @@
 
 #include "base/ip_address.h"
 #include "broker/control/control_plane.h"
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/controller/controller_handlers.h"
 #include "protocol/api.h"
 #include "protocol/request.h"
@@ -97,8 +98,9 @@ ApiHandler envelope_handler(const ForwardedRequests& forwarded) {
           .min = 0,
           .max = 0,
           .advertised_min = 0,
-          .access = Access::per_resource(AclOperation::cluster_action, AclResource::cluster),
-          .handle = bind_handler(&handle_envelope, forwarded)};
+          .access = Access::on_cluster(AclOperation::cluster_action),
+          .handle = bind_handler(&handle_envelope, forwarded),
+          .refuse = &refuse_request<protocol::EnvelopeRequest>};
 }
 
 }  // namespace squall::broker

@@ -1,0 +1,5 @@
+broker_sources += files(
+  'acl_index.cc',
+  'audit_log.cc',
+  'authorizer.cc',
+)

@@ -6,10 +6,13 @@
 #include "protocol/error_code.h"
 #include "protocol/messages/alter_client_quotas.h"
 #include "protocol/messages/alter_partition_reassignments.h"
+#include "protocol/messages/create_acls.h"
 #include "protocol/messages/create_partitions.h"
 #include "protocol/messages/create_topics.h"
+#include "protocol/messages/delete_acls.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/delete_topics.h"
+#include "protocol/messages/describe_acls.h"
 #include "protocol/messages/describe_cluster.h"
 #include "protocol/messages/describe_configs.h"
 #include "protocol/messages/describe_log_dirs.h"
@@ -45,6 +48,41 @@ template <class Items>
 template <class Item>
 [[nodiscard]] Outcome outcome_of(std::string name, const Item& item) {
   return {.name = std::move(name), .code = static_cast<ErrorCode>(item.error_code), .message = item.error_message.value_or("")};
+}
+
+template <class Results>
+ErrorCode first_code_of(const Results& results) {
+  return results.empty() ? ErrorCode::none : static_cast<ErrorCode>(results.front().error_code);
+}
+
+template <class Wire>
+Wire acl_filter_as(const AclFilter& filter) {
+  Wire wire;
+  wire.resource_type_filter = std::to_underlying(filter.resource);
+  wire.resource_name_filter = filter.name;
+  wire.pattern_type_filter = std::to_underlying(filter.pattern);
+  wire.principal_filter = filter.principal;
+  wire.host_filter = filter.host;
+  wire.operation = std::to_underlying(filter.operation);
+  wire.permission_type = std::to_underlying(filter.permission);
+  return wire;
+}
+
+template <class Resource, class Entry>
+Acl acl_from(const Resource& resource, const Entry& entry) {
+  return {.resource = protocol::AclResource{resource.resource_type},
+          .name = resource.resource_name,
+          .pattern = protocol::AclPattern{resource.pattern_type},
+          .principal = entry.principal,
+          .host = entry.host,
+          .operation = protocol::AclOperation{entry.operation},
+          .permission = protocol::AclPermission{entry.permission_type}};
+}
+
+template <class Item>
+Error acl_error_of(const Item& item) {
+  return {
+      .failure = Failure::refused, .code = static_cast<ErrorCode>(item.error_code), .detail = item.error_message.value_or("")};
 }
 
 }  // namespace
@@ -216,6 +254,57 @@ Result<Outcome> Admin::alter_quota(const std::map<std::string, std::optional<std
   if (!response) return std::unexpected{response.error()};
   if (response->entries.empty()) return std::unexpected{Error{.failure = Failure::malformed, .detail = "no result"}};
   return outcome_of(key, response->entries[0]);
+}
+
+Result<std::vector<Outcome>> Admin::create_acls(std::span<const Acl> acls, Instant deadline) {
+  protocol::CreateAclsRequest request;
+  for (const Acl& acl : acls) {
+    request.creations.push_back({.resource_type = std::to_underlying(acl.resource),
+                                 .resource_name = acl.name,
+                                 .resource_pattern_type = std::to_underlying(acl.pattern),
+                                 .principal = acl.principal,
+                                 .host = acl.host,
+                                 .operation = std::to_underlying(acl.operation),
+                                 .permission_type = std::to_underlying(acl.permission)});
+  }
+  const auto response = ask(request, no_node, deadline, [](const auto& answer) { return first_code_of(answer.results); });
+  if (!response) return std::unexpected{response.error()};
+  if (response->results.size() != acls.size()) {
+    return std::unexpected{Error{.failure = Failure::malformed, .detail = "not one result for each ACL"}};
+  }
+  std::vector<Outcome> outcomes;
+  for (std::size_t i = 0; i < acls.size(); ++i) outcomes.push_back(outcome_of(acls[i].name, response->results[i]));
+  return outcomes;
+}
+
+Result<std::vector<Acl>> Admin::describe_acls(const AclFilter& filter, Instant deadline, NodeId broker) {
+  const auto request = acl_filter_as<protocol::DescribeAclsRequest>(filter);
+  const auto response =
+      ask(request, broker, deadline, [](const auto& answer) { return static_cast<ErrorCode>(answer.error_code); });
+  if (!response) return std::unexpected{response.error()};
+  if (response->error_code != 0) return std::unexpected{acl_error_of(*response)};
+  std::vector<Acl> acls;
+  for (const auto& resource : response->resources) {
+    for (const auto& entry : resource.acls) acls.push_back(acl_from(resource, entry));
+  }
+  return acls;
+}
+
+Result<std::vector<Acl>> Admin::delete_acls(const AclFilter& filter, Instant deadline) {
+  protocol::DeleteAclsRequest request;
+  request.filters.push_back(acl_filter_as<protocol::DeleteAclsRequest::DeleteAclsFilter>(filter));
+  const auto response =
+      ask(request, no_node, deadline, [](const auto& answer) { return first_code_of(answer.filter_results); });
+  if (!response) return std::unexpected{response.error()};
+  if (response->filter_results.empty()) return std::unexpected{Error{.failure = Failure::malformed, .detail = "no result"}};
+  const auto& result = response->filter_results.front();
+  if (result.error_code != 0) return std::unexpected{acl_error_of(result)};
+  std::vector<Acl> acls;
+  for (const auto& deleted : result.matching_acls) {
+    if (deleted.error_code != 0) return std::unexpected{acl_error_of(deleted)};
+    acls.push_back(acl_from(deleted, deleted));
+  }
+  return acls;
 }
 
 Result<ClusterDescription> Admin::describe_cluster(Instant deadline) {

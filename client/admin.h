@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/types.h"
+#include "client/acl.h"
 #include "client/cluster.h"
 #include "client/error.h"
 #include "client/offsets.h"
@@ -97,6 +98,12 @@ class Admin {
   // `entity` maps "user", "client-id" or "ip" to a name, or to nothing for the default. No value removes the quota. KRaft only.
   [[nodiscard]] Result<Outcome> alter_quota(const std::map<std::string, std::optional<std::string>>& entity,
                                             const std::string& key, std::optional<double> value, Instant deadline);
+  // One outcome for each ACL, named after its resource. Brokers enforce a change shortly after the call returns.
+  [[nodiscard]] Result<std::vector<Outcome>> create_acls(std::span<const Acl> acls, Instant deadline);
+  // The ACLs as `broker` knows them; by default any broker is asked. An error code fails the call.
+  [[nodiscard]] Result<std::vector<Acl>> describe_acls(const AclFilter& filter, Instant deadline, NodeId broker = no_node);
+  // Returns the deleted ACLs: none if an earlier attempt has deleted them. An error code fails the call.
+  [[nodiscard]] Result<std::vector<Acl>> delete_acls(const AclFilter& filter, Instant deadline);
   [[nodiscard]] Result<ClusterDescription> describe_cluster(Instant deadline);
   // All topics, or refused.
   [[nodiscard]] Result<std::vector<TopicInfo>> list_topics(Instant deadline);

@@ -42,7 +42,8 @@ std::expected<std::vector<std::string>, std::string> parse_early_listeners(const
   std::vector<std::string> known{config.controller_listener_name};
   for (const ListenerConfig& listener : config.controller_listeners) known.push_back(listener.name);
   const auto text = config.text("early.start.listeners");
-  if (!text) return known;
+  const bool is_resolved = !config.listeners.empty() || !config.controller_listeners.empty();  // false after another error
+  if (!text || !is_resolved) return known;
   for (const ListenerConfig& listener : config.listeners) known.push_back(listener.name);
   std::vector<std::string> names = config_text::parse_list(*text);
   for (std::string& name : names) {

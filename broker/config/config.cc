@@ -392,7 +392,7 @@ struct ConfigBuilder {
     for (const auto& [name, property] : properties) parsed.config.given_.emplace(name, property.value);
     if (invalid_keys.empty()) collect(resolve_node());
     check_listener_security();
-    if (invalid_keys.empty()) collect(check_authorizer());
+    collect(check_authorizer());
     if (invalid_keys.empty()) collect(check_times());
     collect(resolve_dirs());
     resolve_numbers();

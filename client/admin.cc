@@ -81,8 +81,7 @@ Acl acl_from(const Resource& resource, const Entry& entry) {
 
 template <class Item>
 Error acl_error_of(const Item& item) {
-  return {
-      .failure = Failure::refused, .code = static_cast<ErrorCode>(item.error_code), .detail = item.error_message.value_or("")};
+  return {.failure = Failure::refused, .code = static_cast<ErrorCode>(item.error_code)};
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include "runtime/linux/directory.h"
 #include "runtime/linux/file.h"
 #include "runtime/linux/socket.h"
+#include "runtime/linux/tls/credentials.h"
 
 namespace squall::runtime {
 namespace {
@@ -113,7 +114,7 @@ void LinuxWorld::fill_secure_random(MutableBytes into) {
 }
 
 std::expected<std::shared_ptr<const TlsCredentials>, std::string> LinuxWorld::load_tls(const TlsSettings& settings) {
-  return World::load_tls(settings);
+  return load_openssl_credentials(*this, core_, settings);
 }
 
 FiberId LinuxWorld::spawn(std::string_view name, FiberFunction function) {

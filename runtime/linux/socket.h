@@ -30,6 +30,8 @@ class LinuxConnection final : public Connection {
   Result<void> end_writing() override;
   void close() override;
   [[nodiscard]] Endpoint peer() const override { return peer_; }
+  // -1 once it is closed.
+  [[nodiscard]] int descriptor() const { return fd_.get(); }
 
  private:
   // Of one system call.

@@ -1,0 +1,27 @@
+// TLS credentials on OpenSSL.
+#pragma once
+
+#include <expected>
+#include <memory>
+#include <string>
+
+#include "runtime/linux/core.h"
+#include "runtime/linux/tls/openssl.h"
+#include "runtime/tls.h"
+#include "runtime/world.h"
+
+namespace squall::runtime {
+
+struct OpenSslContext {
+  SslContextPtr context;
+  std::optional<TlsCertificate> certificate;
+};
+
+// Pure CPU work, apart from reading the system's certificate authorities if `settings` has no trust store.
+[[nodiscard]] std::expected<OpenSslContext, std::string> create_openssl_context(const TlsSettings& settings);
+
+// May wait. `world` and `core` outlive the result and its connections.
+[[nodiscard]] std::expected<std::shared_ptr<const TlsCredentials>, std::string> load_openssl_credentials(
+    World& world, Core& core, const TlsSettings& settings);
+
+}  // namespace squall::runtime

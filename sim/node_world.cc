@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "sim/file.h"
 #include "sim/simulation.h"
+#include "sim/tls.h"
 
 namespace squall::sim {
 
@@ -56,7 +57,7 @@ void NodeWorld::sleep_until(Instant until) {
 
 std::expected<std::shared_ptr<const runtime::TlsCredentials>, std::string> NodeWorld::load_tls(
     const runtime::TlsSettings& settings) {
-  return World::load_tls(settings);
+  return load_sim_credentials(*this, settings);
 }
 
 Random NodeWorld::fork_random(std::string_view name) { return random_.fork(name); }

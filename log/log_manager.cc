@@ -86,24 +86,26 @@ void ManagerState::start() {
     restore_reserves();
     every("log-reserves", 1'000, [](ManagerState& self) { self.restore_reserves(); });
   }
-  every("log-retention", options.retention_check_interval_ms, [](ManagerState& self) { self.run_retention(); });
-  every("log-recovery-points", options.recovery_point_checkpoint_interval_ms, [](ManagerState& self) {
-    for (const auto& dir : self.dirs) (void)dir->checkpoint_recovery_points(Shortage::keeps_old);
-  });
-  every("log-starts", options.log_start_checkpoint_interval_ms, [](ManagerState& self) {
-    for (const auto& dir : self.dirs) (void)dir->checkpoint_log_starts(Shortage::keeps_old);
-  });
   // `on_tick` shares the checkpoint's fiber, unless that runs too rarely.
   constexpr std::int64_t tick_interval_ms_max = 5'000;
   const std::int64_t checkpoint_ms = options.high_watermark_checkpoint_interval_ms;
-  const bool shares_fiber = checkpoint_ms > 0 && checkpoint_ms <= tick_interval_ms_max;
-  every("high-watermarks", checkpoint_ms, [shares_fiber](ManagerState& self) {
-    for (const auto& dir : self.dirs) (void)dir->checkpoint_high_watermarks(Shortage::keeps_old);
-    for (const auto& dir : self.dirs) (void)dir->list_new_logs();
-    if (shares_fiber && !self.stopping_ && self.options.on_tick) self.options.on_tick();
-  });
+  const bool shares_fiber = dirs.size() == 1 && checkpoint_ms > 0 && checkpoint_ms <= tick_interval_ms_max;
+  // Each directory has its own fibers, so that a hung disk does not stop the others.
+  for (const auto& dir : dirs) {
+    every("log-retention", options.retention_check_interval_ms, [dir](ManagerState& self) { self.run_retention(dir.get()); });
+    every("log-recovery-points", options.recovery_point_checkpoint_interval_ms,
+          [dir](ManagerState&) { (void)dir->checkpoint_recovery_points(Shortage::keeps_old); });
+    every("log-starts", options.log_start_checkpoint_interval_ms,
+          [dir](ManagerState&) { (void)dir->checkpoint_log_starts(Shortage::keeps_old); });
+    every("high-watermarks", checkpoint_ms, [dir, shares_fiber](ManagerState& self) {
+      (void)dir->checkpoint_high_watermarks(Shortage::keeps_old);
+      (void)dir->list_new_logs();
+      if (shares_fiber && !self.stopping_ && self.options.on_tick) self.options.on_tick();
+    });
+  }
   if (!shares_fiber && options.on_tick) {
-    every("log-repairs", tick_interval_ms_max, [](ManagerState& self) { self.options.on_tick(); });
+    const std::int64_t tick_ms = checkpoint_ms > 0 ? std::min(checkpoint_ms, tick_interval_ms_max) : tick_interval_ms_max;
+    every("log-repairs", tick_ms, [](ManagerState& self) { self.options.on_tick(); });
   }
   every("producer-expiry", options.producer_id_expiration_check_interval_ms,
         [](ManagerState& self) { self.expire_producers(); });
@@ -117,9 +119,10 @@ void ManagerState::stop() {
   for (const auto& dir : dirs) dir->stop();
 }
 
-void ManagerState::run_retention() {
+void ManagerState::run_retention(const LogDir* only_in) {
   for (const auto& log : all()) {
     if (stopping_) return;
+    if (only_in != nullptr && log->state().dir.get() != only_in) continue;
     const Offset before = log->log_start_offset();
     (void)log->delete_old_segments();
     if (log->log_start_offset() != before && options.on_log_start_moved) options.on_log_start_moved(log->partition());

@@ -35,7 +35,7 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   // ---- background ----
   void start();
   void stop();  // wakes every fiber; does not wait
-  void run_retention();
+  void run_retention(const LogDir* only_in = nullptr);
   void checkpoint();
   void expire_producers();
   void shutdown(std::int64_t broker_epoch);

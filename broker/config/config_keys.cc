@@ -256,7 +256,7 @@ constexpr ConfigKey broker_table[] = {
            "Maximum backoff after a partition's fetch fails, in ms. The retry is sooner if the leader has not yet learned of "
            "its election."),
     number("replica.socket.timeout.ms", int32, "30000", 0, int_max, "Timeout of a follower's request, in ms."),
-    number("num.replica.fetchers", int32, "1", 1, int_max, "Fetchers per source broker."),
+    number("num.replica.fetchers", int32, "1", 1, int_max, "Fetchers per source broker and log directory."),
     text("replica.selector.class", none,
          "Chooses the replica that a consumer reads from (KIP-392). A name ending in `RackAwareReplicaSelector` picks one in "
          "the consumer's rack; unset: the leader."),

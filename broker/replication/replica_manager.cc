@@ -1,6 +1,7 @@
 // Roles come and go: who is fetched from, and by which fiber.
 #include "broker/replication/replica_manager.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
@@ -58,6 +59,7 @@ void ReplicaManager::role_ends(const Partition& partition) {
   const ReplicaKey key = partition.key();
   unfollow(key);
   followed_.erase(key.topic_id, key.partition);
+  directory_numbers_.erase(key.topic_id, key.partition);
   led_.erase(key.topic_id, key.partition);
   asks_.erase(key);
   retries_.erase(key);
@@ -68,6 +70,8 @@ void ReplicaManager::role_begun(const PartitionRef& partition) {
   const ReplicaKey key = partition->key();
   const PartitionCore& core = partition->core();
   if (core.follower() != nullptr) {
+    if (!followed_.contains(key.topic_id, key.partition))
+      directory_numbers_.set(key.topic_id, key.partition, number_of(partition->directory()));
     followed_.set(key.topic_id, key.partition, partition);
     refresh(partition);
   } else if (core.leader() != nullptr && core.registration().replicas.size() > 1) {
@@ -98,12 +102,18 @@ void ReplicaManager::answered(const PartitionRef& partition, const SourceId& fro
 
 void ReplicaManager::follow(const ReplicaKey& key, NodeId leader, const FetchWish& wish) {
   const auto before = planner_.source_of(key);
-  const SourceId source = planner_.follow(key, leader, wish);
+  const SourceId source = planner_.follow(key, leader, wish, directory_numbers_.get(key.topic_id, key.partition));
   if (before != source) {
     if (before) --used_[*before];
     ++used_[source];
   }
   run_fetcher(source);
+}
+
+std::int32_t ReplicaManager::number_of(Uuid directory) {
+  auto found = std::ranges::find(directories_, directory);
+  if (found == directories_.end()) found = directories_.insert(found, directory);
+  return static_cast<std::int32_t>(found - directories_.begin());
 }
 
 void ReplicaManager::unfollow(const ReplicaKey& key) {

@@ -91,6 +91,7 @@ class ReplicaManager final : public PartitionHost, public std::enable_shared_fro
   void refresh(const PartitionRef& partition);
   void answered(const PartitionRef& partition, const SourceId& from, FetchSource& source);
   void follow(const ReplicaKey& key, NodeId leader, const FetchWish& wish);
+  [[nodiscard]] std::int32_t number_of(Uuid directory);
   void unfollow(const ReplicaKey& key);
   void hang_up_unused();
   void run_fetcher(const SourceId& source);
@@ -108,6 +109,9 @@ class ReplicaManager final : public PartitionHost, public std::enable_shared_fro
   ReplicaManagerOptions options_;
   FetchPlanner planner_;
   PartitionMap<Uuid, PartitionRef> followed_;
+  // A fetcher waits for its appends, so each log directory has its own. A log that moves keeps its fetcher until its role ends.
+  std::vector<Uuid> directories_;
+  PartitionMap<Uuid, std::int32_t> directory_numbers_;
   std::map<SourceId, std::size_t> used_;  // partitions that are fetched from there
   std::map<SourceId, std::shared_ptr<ReplicaFetcher>> fetchers_;
   PartitionMap<Uuid, PartitionRef> led_;  // with followers

@@ -12,8 +12,9 @@ SourceId FetchPlanner::source_for(const ReplicaKey& key, NodeId leader) const {
   return {leader, static_cast<std::int32_t>(spread % static_cast<std::uint64_t>(fetchers_))};
 }
 
-SourceId FetchPlanner::follow(const ReplicaKey& key, NodeId leader, const FetchWish& wish) {
-  const SourceId source = source_for(key, leader);
+SourceId FetchPlanner::follow(const ReplicaKey& key, NodeId leader, const FetchWish& wish, std::int32_t directory) {
+  SourceId source = source_for(key, leader);
+  source.fetcher = static_cast<std::int32_t>((source.fetcher + std::int64_t{directory} * fetchers_) % INT32_MAX);
   if (places_.get(key.topic_id, key.partition) != source) {
     stop(key);
     places_.set(key.topic_id, key.partition, source);

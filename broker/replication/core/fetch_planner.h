@@ -20,7 +20,7 @@ namespace squall::broker {
 // One fiber fetches from one of these.
 struct SourceId {
   NodeId broker = no_node;
-  std::int32_t fetcher = 0;  // below num.replica.fetchers
+  std::int32_t fetcher = 0;  // each log directory has num.replica.fetchers numbers
   auto operator<=>(const SourceId&) const = default;
 };
 
@@ -30,7 +30,8 @@ class FetchPlanner {
       : fetchers_{fetchers}, high_watermarks_{told} {}
 
   // The partition is fetched from `leader`, as `wish` says. Returns the source, whose fiber may have to be woken.
-  SourceId follow(const ReplicaKey& key, NodeId leader, const FetchWish& wish);
+  // Partitions of different directories, numbered from 0, never share a source.
+  SourceId follow(const ReplicaKey& key, NodeId leader, const FetchWish& wish, std::int32_t directory = 0);
   // Nothing is fetched for it until `follow`.
   void stop(const ReplicaKey& key);
 

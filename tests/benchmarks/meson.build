@@ -11,6 +11,12 @@ benchmark('log', executable('log_benchmark', files('log_benchmark.cc'),
 wire_benchmark = executable('wire_benchmark', files('wire_benchmark.cc', 'child_process.cc', 'raw_socket.cc'),
   implicit_include_directories: false, include_directories: root, dependencies: [protocol])
 benchmark('wire', wire_benchmark, args: [squall_broker], timeout: 300)
+kafka_load = executable('kafka_load',
+  files('load/bare_loops.cc', 'load/batches.cc', 'load/consumer.cc', 'load/main.cc', 'load/options.cc', 'load/producer.cc', 'load/round.cc',
+    'load/socket.cc', 'load/topic.cc'),
+  implicit_include_directories: false, include_directories: root, dependencies: [isal, lz4, zstd, openssl, threads])
+test('broker benchmark', python, args: files('broker_benchmark_test.py'), suite: 'clients', env: client_environment, timeout: 200,
+  depends: [squall_broker, kafka_load])
 # The generator and the mock cluster are librdkafka's, compiled by the scripts.
 benchmark('load generator', python, args: files('load_generator.py'), suite: 'clusters', timeout: 1200, depends: [squall_broker],
   env: {'SQUALL_BUILD': meson.project_build_root()})
@@ -41,6 +47,8 @@ benchmark('published failovers', python, args: files('published_failovers.py') +
 benchmark('virtual and real', python, args: files('virtual_and_real.py') + ['--partitions', '1000', '--rounds', '1'], suite: 'clusters', timeout: 900,
   depends: [squall_broker, squall], env: {'SQUALL_BUILD': meson.project_build_root()})
 # These need Apache Kafka: tests/kafka/fetch_kafka.sh build/kafka.
+benchmark('brokers', python, args: files('broker_benchmark.py'), suite: 'kafka', timeout: 3600, depends: [squall_broker, kafka_load],
+  env: client_environment)
 benchmark('transaction rate', python, args: [files('transaction_rate.py'), squall_broker], suite: 'kafka', timeout: 600,
   env: {'SQUALL_BUILD': meson.project_build_root()})
 foreach measure : ['rate', 'memory', 'offsets']

@@ -224,6 +224,16 @@ ControllerResult<typename Request::Response> submit_to(ControlPlane& plane, cons
   return plane.decide(request, deadline, end);
 }
 
+// The controller's own authorizer must enforce a change of the ACLs before the client hears of it.
+template <class Request>
+  requires std::same_as<Request, CreateAclsRequest> || std::same_as<Request, DeleteAclsRequest>
+ControllerResult<typename Request::Response> submit_to(ControlPlane& plane, const Request& request, Instant deadline,
+                                                       Offset* end) {
+  auto decided = plane.decide(request, deadline, end);
+  if (decided) (void)plane.wait_until_published(*end, deadline);
+  return decided;
+}
+
 // The older way to alter configurations, which many clients know alone: what it does not name goes back to its default.
 IncrementalAlterConfigsRequest in_increments(const AlterConfigsRequest& request, const raft::MetadataImage& image) {
   constexpr std::int8_t set = 0;
@@ -280,16 +290,6 @@ ControllerResult<typename Request::Response> submit_within_quota(RequestContext&
     }
   }
   return submit_to(plane, request, deadline, end);
-}
-
-// The controller's own authorizer must enforce a change of the ACLs before the client hears of it.
-template <class Request>
-  requires std::same_as<Request, CreateAclsRequest> || std::same_as<Request, DeleteAclsRequest>
-ControllerResult<typename Request::Response> submit_to(ControlPlane& plane, const Request& request, Instant deadline,
-                                                       Offset* end) {
-  auto decided = plane.decide(request, deadline, end);
-  if (decided) (void)plane.wait_until_published(*end, deadline);
-  return decided;
 }
 
 enum class Sender : std::uint8_t { client, node };

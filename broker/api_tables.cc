@@ -4,6 +4,7 @@
 #include "broker/handlers/controller/mutation_quota.h"
 #include "broker/handlers/forwarding.h"
 #include "broker/handlers/handler.h"
+#include "broker/handlers/tls_updates.h"
 #include "broker/zk_mode/control_handlers.h"
 
 namespace squall::broker {
@@ -79,7 +80,7 @@ void BrokerNode::build_api_tables() {
   add_voter_changes(forwardable_apis_, config_, identity_, member_);
   forwardable_apis_.add(describe_quorum_handler(member_));
   for (const ApiHandler& handler : forwardable_apis_.handlers()) {
-    controller_apis_.add(handler);
+    controller_apis_.add(with_tls_update_check(handler, config_, *control_, tls_));
     const bool changes_acls =
         handler.key == protocol::CreateAclsRequest::api_key || handler.key == protocol::DeleteAclsRequest::api_key;
     if (changes_acls && authorizer_ == nullptr) {
@@ -90,7 +91,7 @@ void BrokerNode::build_api_tables() {
     ApiHandler forwarder = handler;
     forwarder.access = Access::forwarded();
     forwarder.handle = bind_handler(&forward_to_controller, config_, *control_, handler);
-    broker_apis_.add(std::move(forwarder));
+    broker_apis_.add(with_tls_update_check(std::move(forwarder), config_, *control_, tls_));
   }
 
   for (const ApiTable* table : {&broker_apis_, &controller_apis_}) {

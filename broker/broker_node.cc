@@ -236,6 +236,8 @@ void BrokerNode::load_partitions(UnassignedLogs unassigned) {
   const std::lock_guard turn{metadata_turn_};
   if (auto unsafe = unsafe_stored_setting(*control_->image(), config_))
     return status_.fail(*std::move(unsafe), ExitCode::bad_usage);
+  // Clients must not meet the stores of server.properties if dynamic settings have replaced them.
+  tls_.reload(ConfigValues{node_settings(*control_->image(), config_)}, NodeTls::Rules::start);
   applied_.set_image(control_->image());
   apply_settings(applied_.image(), {.topics = {}, .brokers = true, .all = true});
   partitions_.set_loaded(

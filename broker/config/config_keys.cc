@@ -188,7 +188,8 @@ constexpr ConfigKey broker_table[] = {
            "Maximum age of an uncompacted record, in ms."),
     {"log.cleaner.min.cleanable.ratio", decimal, "0.5", 0, 1, {}, "Share of uncompacted bytes that starts a compaction."},
     flag("log.cleaner.enable", "true", "Whether the log cleaner runs. Without it, compacted topics grow without limit."),
-    number("log.cleaner.threads", int32, "1", 0, int_max, "Logs that are cleaned concurrently, up to 64. They share the job threads."),
+    number("log.cleaner.threads", int32, "1", 0, int_max,
+           "Logs that are cleaned concurrently, up to 64. They share the job threads."),
     number("log.cleaner.backoff.ms", int64, "15000", 0, long_max, "How often an idle cleaner looks for work, in ms."),
     number("log.cleaner.dedupe.buffer.size", int64, "134217728", 0, long_max,
            "Maximum memory of all the cleaner's offset maps, in bytes. A key takes 20 bytes."),
@@ -498,6 +499,7 @@ std::span<const ConfigKey> dynamic_broker_config_keys() {
 }
 
 const ConfigKey* find_dynamic_broker_config_key(std::string_view name) {
+  if (is_reloadable_tls_key(name)) return find_broker_config_key(name);
   const std::span<const ConfigKey> keys = dynamic_broker_config_keys();
   const auto found = std::ranges::find(keys, name, &ConfigKey::name);
   return found == keys.end() ? nullptr : &*found;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/quote.h"
+#include "broker/config/security_keys.h"
 #include "broker/config/stored_settings.h"
 #include "broker/config/topic_config.h"
 #include "broker/config/unsupported_keys.h"
@@ -38,6 +39,7 @@ std::optional<std::string> BrokerConfigSchema::refuses(ConfigResource resource, 
     if (find_dynamic_broker_config_key(key) != nullptr) continue;
     names += (names.empty() ? "" : ",") + key;
     if (const auto reason = reason_to_ignore(key); reason && why.empty()) why = fmt::format(" ({}: {})", quote(key), *reason);
+    if (is_reloadable_tls_key(listener_prefix("a") + key) && why.empty()) why = " (prefix it with listener.name.NAME.)";
   }
   if (names.empty()) return std::nullopt;
   return fmt::format("Cannot update these configs dynamically: {}{}", quote(names), why);

@@ -9,6 +9,7 @@
 #include "base/quote.h"
 #include "broker/config/config_keys.h"
 #include "broker/config/listener_list.h"
+#include "broker/config/security_keys.h"
 #include "broker/config/topic_config.h"
 #include "broker/config/unsupported_keys.h"
 
@@ -46,6 +47,20 @@ std::optional<std::string> unsafe_stored_listeners(const ConfigValues& stored, c
         "listener.security.protocol.map: the cluster's metadata stores '{}', and dynamic listeners are not supported; "
         "put the same value in server.properties, or delete the dynamic setting with kafka-configs",
         quote(entry));
+  }
+  return std::nullopt;
+}
+
+// Kafka applies these when it creates a listener. Ignoring them could admit more clients, or give them other identities.
+std::optional<std::string> unsafe_stored_tls(const ConfigValues& stored, const BrokerConfig& config) {
+  for (const ListenerConfig& listener : config.listeners) {
+    for (const std::string_view key : {"ssl.client.auth", "ssl.principal.mapping.rules"}) {
+      const auto at = stored.find(listener_prefix(listener.name).append(key));
+      if (!uses_tls(listener.protocol) || at == stored.end() || at->second == config.listener_text(listener.name, key))
+        continue;
+      return fmt::format("{}: the cluster's metadata stores '{}', but only server.properties applies; put the same value there",
+                         at->first, quote(at->second));
+    }
   }
   return std::nullopt;
 }
@@ -102,6 +117,7 @@ std::optional<std::string> unsafe_stored_setting(const raft::MetadataImage& imag
   const ConfigValues& cluster = image.config_of(ConfigResource::broker, "");
   stored.insert(cluster.begin(), cluster.end());
   if (auto unsafe = unsafe_stored_listeners(stored, config)) return unsafe;
+  if (auto unsafe = unsafe_stored_tls(stored, config)) return unsafe;
   for (const auto& [resource, values] : image.configs) {
     if (resource.first != ConfigResource::topic) continue;
     const auto tiered = values->find("remote.storage.enable");

@@ -3,6 +3,7 @@
 #include <charconv>
 
 #include "base/quote.h"
+#include "broker/config/security_keys.h"
 #include "broker/config/stored_settings.h"
 #include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
@@ -98,6 +99,24 @@ void describe_broker(const BrokerConfig& config, const Resource& resource, const
   }
 }
 
+// The `listener.name.` keys that are set, in server.properties or dynamically.
+void describe_listener_keys(const BrokerConfig& config, const MetadataImage& image, const Resource& resource,
+                            const protocol::DescribeConfigsRequest& request, Result& result) {
+  ConfigValues dynamic = node_settings(image, config);
+  std::erase_if(dynamic, [](const auto& entry) { return !is_reloadable_tls_key(entry.first); });
+  ConfigValues values = dynamic;
+  values.insert(config.given().begin(), config.given().end());
+  for (const auto& [name, value] : values) {
+    if (!key_after_listener_prefix(name) || !is_wanted(resource, name)) continue;
+    const ConfigOrigin origin = dynamic.contains(name) ? ConfigOrigin::dynamic_broker : ConfigOrigin::static_broker;
+    Entry& entry = result.configs.emplace_back();
+    if (request.include_synonyms) add_synonym(entry, name, value, origin);
+    fill(entry, *find_broker_config_key(name), value, origin, request.include_documentation);
+    entry.name = name;
+    entry.read_only = !is_reloadable_tls_key(name);
+  }
+}
+
 // What is set while brokers run: for this broker (`own`), or by default for all.
 void describe_dynamic(const BrokerConfig& config, const MetadataImage& image, const Resource& resource,
                       const protocol::DescribeConfigsRequest& request, bool own, Result& result) {
@@ -176,6 +195,7 @@ void describe(const BrokerConfig& config, const MetadataImage& image, const Reso
       }
       // Without a name: the defaults of all brokers.
       if (!resource.resource_name.empty()) describe_broker(config, resource, request, result);
+      if (!resource.resource_name.empty()) describe_listener_keys(config, image, resource, request, result);
       describe_dynamic(config, image, resource, request, !resource.resource_name.empty(), result);
       return;
     case ConfigResource::group:

@@ -44,4 +44,5 @@ broker_sources += files(
   'produce_queue.cc',
   'produce_verification.cc',
   'record_access.cc',
+  'tls_updates.cc',
 )

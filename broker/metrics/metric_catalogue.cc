@@ -263,6 +263,19 @@ constexpr MetricFamily quota_families[] = {
      "Connections closed because their address was over its connection_creation_rate."},
 };
 
+constexpr MetricFamily tls_families[] = {
+    {"squall_tls_handshakes_total", counter_type, "listener, side",
+     "Completed handshakes. The side is server, or client for connections to other nodes. Only TLS listeners have series.",
+     "kafka.server:type=socket-server-metrics successful-authentication-total"},
+    {"squall_tls_handshake_failures_total", counter_type, "listener, side, reason", "Failed handshakes.",
+     "kafka.server:type=socket-server-metrics failed-authentication-total"},
+    {"squall_tls_certificate_expiry_time_seconds", gauge_type, "listener",
+     "Earliest expiry in the listener's certificate chain, in Unix time."},
+    {"squall_tls_reloads_total", counter_type, "listener", "Times that new stores were put into use."},
+    {"squall_tls_reload_failing", gauge_type, "listener", "1 while the configured stores are invalid and older ones are in use."},
+    {"squall_tls_kernel_connections_total", counter_type, "listener", "Accepted connections whose responses the kernel encrypts."},
+};
+
 constexpr MetricFamily client_families[] = {
     {"squall_client_connections", gauge_type, "client", "Open connections whose last request had this client.id."},
     {"squall_client_connections_total", counter_type, "client", "Connections that it has used."},
@@ -370,6 +383,7 @@ constexpr MetricSection metric_sections[] = {
     {"Topics", MetricScope::brokers, topic_families},
     {"Partitions", MetricScope::brokers, partition_families},
     {"Clients", MetricScope::brokers, client_families},
+    {"TLS", MetricScope::kafka_nodes, tls_families},
     {"Quotas", MetricScope::kafka_nodes, quota_families},
     {"Consumer groups", MetricScope::brokers, group_families},
     {"Transactions", MetricScope::brokers, transaction_families},

@@ -37,7 +37,10 @@ ConfigValues dynamic_tls_settings(ConfigValues settings) {
 
 }  // namespace
 
-NodeTls::NodeTls(runtime::World& world, const BrokerConfig& config) : world_{world}, config_{config} {
+NodeTls::NodeTls(runtime::World& world, const BrokerConfig& config)
+    : world_{world},
+      config_{config},
+      collector_{world.metrics().add_collector([this](runtime::MetricPage& page) { collect(page); })} {
   for (const auto* role : {&config.listeners, &config.controller_listeners}) {
     for (const ListenerConfig& listener : *role) add(listener.name, listener.protocol, true);
   }
@@ -53,7 +56,7 @@ std::shared_ptr<runtime::TlsContext> NodeTls::context_of(std::string_view listen
   return found == listeners_.end() ? nullptr : found->context;
 }
 
-std::expected<NodeTls::Loaded, std::string> NodeTls::read(const Listener& listener, const ConfigValues& dynamic) {
+std::expected<NodeTls::Loaded, std::string> NodeTls::read(const Listener& listener, const ConfigValues& dynamic, Rules rules) {
   auto settings = client::read_tls_settings(world_, [&](std::string_view key) -> std::optional<std::string> {
     const auto at = dynamic.find(listener_prefix(listener.name).append(key));
     return at == dynamic.end() ? config_.listener_text(listener.name, key) : at->second;
@@ -74,7 +77,7 @@ std::expected<NodeTls::Loaded, std::string> NodeTls::read(const Listener& listen
       return std::unexpected{"brokers with these settings could not connect to each other: " + error->message};
     }
   }
-  if (auto wrong = current ? check_replacement(listener, **credentials) : std::nullopt)
+  if (auto wrong = rules == Rules::replacement ? check_replacement(listener, **credentials) : std::nullopt)
     return std::unexpected{*std::move(wrong)};
   return Loaded{std::move(*settings), std::move(*credentials)};
 }
@@ -122,7 +125,7 @@ std::expected<void, std::string> NodeTls::load() {
     auto mapper = PrincipalMapper::parse(config_.listener_text(listener.name, "ssl.principal.mapping.rules").value_or(""));
     if (!mapper) return failed("ssl.principal.mapping.rules: " + mapper.error());
     listener.mapper = std::make_shared<const PrincipalMapper>(std::move(*mapper));
-    auto loaded = read(listener, {});
+    auto loaded = read(listener, {}, Rules::start);
     if (!loaded) return failed(loaded.error());
     use(listener, std::move(*loaded));
   }
@@ -138,25 +141,26 @@ void NodeTls::use(Listener& listener, Loaded loaded) {
                                                {"expires_ms", certificate.not_after.time_since_epoch().count()}});
 }
 
-std::optional<std::string> NodeTls::check(const ConfigValues& dynamic) {
+std::optional<std::string> NodeTls::check(const ConfigValues& dynamic, const std::vector<std::string>& keys) {
   const std::scoped_lock one_at_a_time{reloading_};
   for (const Listener& listener : listeners_) {
-    const auto loaded = read(listener, dynamic);
+    const std::string prefix = listener_prefix(listener.name);
+    if (std::ranges::none_of(keys, [&](const std::string& key) { return key.starts_with(prefix); })) continue;
+    const auto loaded = read(listener, dynamic, Rules::replacement);
     if (!loaded) return fmt::format("listener {}: {}", listener.name, loaded.error());
   }
   return std::nullopt;
 }
 
-void NodeTls::reload(const ConfigValues& dynamic) {
+void NodeTls::reload(const ConfigValues& dynamic, Rules rules) {
   const std::scoped_lock one_at_a_time{reloading_};
   for (Listener& listener : listeners_) {
-    auto loaded = read(listener, dynamic);
+    auto loaded = read(listener, dynamic, rules);
     const std::string previous_error = std::exchange(listener.reload_error, loaded ? "" : loaded.error());
     if (loaded && loaded->credentials) {
       ++listener.reloads;
       use(listener, std::move(*loaded));
     } else if (!loaded && listener.reload_error != previous_error) {
-      ++listener.failed_reloads;
       world_.emit(runtime::EventName::tls_reload_failed, {{"listener", listener.name}, {"reason", listener.reload_error}});
     }
   }
@@ -175,15 +179,17 @@ void NodeTls::follow(const NodeStatus& status, const DynamicSettings& dynamic_se
   const Duration poll = std::chrono::milliseconds{250};
   ConfigValues applied;
   Instant files_read_at = world_.now();
+  bool had_started = false;
   while (true) {
     runtime::sleep_for(world_, poll);
     if (status.is_stopping()) return;
+    const Rules rules = std::exchange(had_started, status.has_started()) ? Rules::replacement : Rules::start;
     ConfigValues dynamic = dynamic_tls_settings(dynamic_settings().value_or(applied));
     const bool files_are_due = interval > Duration{} && world_.now() - files_read_at >= interval;
     if (dynamic == applied && !files_are_due) continue;
     applied = std::move(dynamic);
     files_read_at = world_.now();
-    reload(applied);
+    reload(applied, rules);
   }
 }
 
@@ -200,6 +206,7 @@ std::optional<Principal> NodeTls::accept(std::string_view listener, std::unique_
   // Load balancers check a port by connecting and closing, so that is counted but not logged.
   if (!peer && peer.error().failure == runtime::TlsFailure::closed) return std::nullopt;
   if (!peer) return reject(to_string(peer.error().failure), peer.error().message);
+  if (peer->kernel_encrypts) ++found->kernel_connections;
   if (!peer->subject || uses_sasl(found->protocol)) return Principal{};
   auto name = found->mapper->map(*peer->subject);
   if (name) return Principal{.type = "User", .name = std::move(*name)};

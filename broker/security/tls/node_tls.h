@@ -36,11 +36,14 @@ class NodeTls {
     runtime::TlsSettings settings{};  // of the credentials in use
     std::string reload_error{};       // of the last attempt; empty if it succeeded
     std::uint64_t reloads = 0;
-    std::uint64_t failed_reloads = 0;
+    std::uint64_t kernel_connections = 0;
     std::uint64_t unmapped_subjects = 0;
   };
   // Returns this node's dynamic settings, or nothing while they are unknown.
   using DynamicSettings = std::function<std::optional<ConfigValues>()>;
+
+  // At start, stored settings may be several valid rotations ahead of server.properties, so they need only be valid themselves.
+  enum class Rules : std::uint8_t { start, replacement };
 
   // `config` outlives this.
   NodeTls(runtime::World& world, const BrokerConfig& config);
@@ -54,9 +57,9 @@ class NodeTls {
   // Starts a fiber that follows the files and the dynamic settings until the node stops.
   void watch(const NodeStatus& status, DynamicSettings dynamic_settings);
   // May wait. Reads the stores again with these dynamic settings, and switches to those that changed and are valid.
-  void reload(const ConfigValues& dynamic);
-  // May wait. Returns why `reload` would reject these dynamic settings.
-  [[nodiscard]] std::optional<std::string> check(const ConfigValues& dynamic);
+  void reload(const ConfigValues& dynamic, Rules rules);
+  // May wait. Returns why `reload` would reject these dynamic settings, for a listener that one of `keys` belongs to.
+  [[nodiscard]] std::optional<std::string> check(const ConfigValues& dynamic, const std::vector<std::string>& keys);
 
   // May wait. Runs the server's handshake, after which `connection` encrypts. Logs a failure and returns nothing.
   [[nodiscard]] std::optional<Principal> accept(std::string_view listener, std::unique_ptr<runtime::Connection>& connection);
@@ -68,16 +71,18 @@ class NodeTls {
   };
 
   void add(const std::string& name, runtime::SecurityProtocol protocol, bool accepts);
-  [[nodiscard]] std::expected<Loaded, std::string> read(const Listener& listener, const ConfigValues& dynamic);
+  [[nodiscard]] std::expected<Loaded, std::string> read(const Listener& listener, const ConfigValues& dynamic, Rules rules);
   [[nodiscard]] std::optional<std::string> check_replacement(const Listener& listener,
                                                              const runtime::TlsCredentials& credentials) const;
   void use(Listener& listener, Loaded loaded);
   void follow(const NodeStatus& status, const DynamicSettings& dynamic_settings);
+  void collect(runtime::MetricPage& page) const;
 
   runtime::World& world_;
   const BrokerConfig& config_;
   std::vector<Listener> listeners_;
   runtime::Mutex reloading_{world_};
+  std::shared_ptr<const runtime::Metrics::Collector> collector_;
 };
 
 }  // namespace squall::broker

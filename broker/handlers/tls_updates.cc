@@ -1,0 +1,107 @@
+#include "broker/handlers/tls_updates.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "base/quote.h"
+#include "broker/config/security_keys.h"
+#include "broker/config/stored_settings.h"
+#include "broker/handlers/authorization.h"
+#include "protocol/messages/alter_configs.h"
+#include "protocol/messages/incremental_alter_configs.h"
+
+namespace squall::broker {
+namespace {
+
+struct TlsUpdateCheck {
+  ApiHandler::Handle next;
+  const BrokerConfig& config;
+  ControlPlane& control;
+  NodeTls& tls;
+
+  // Returns the TLS keys that the request names or removes. `values` become the node's settings after it.
+  template <class Resource>
+  [[nodiscard]] static std::vector<std::string> apply(const Resource& resource, ConfigValues& values) {
+    constexpr bool is_incremental = std::is_same_v<Resource, protocol::IncrementalAlterConfigsRequest::AlterConfigsResource>;
+    std::vector<std::string> keys;
+    if (!is_incremental) {
+      for (const auto& [key, value] : std::exchange(values, {})) keys.push_back(key);
+    }
+    for (const auto& change : resource.configs) {
+      bool sets = change.value.has_value();
+      if constexpr (is_incremental) sets = sets && change.config_operation == 0;
+      keys.push_back(change.name);
+      values.erase(change.name);
+      if (sets) values.emplace(change.name, *change.value);
+    }
+    std::erase_if(keys, [](const std::string& key) { return !is_reloadable_tls_key(key); });
+    return keys;
+  }
+
+  // May wait.
+  template <class Resource>
+  [[nodiscard]] std::optional<std::string> problem_of(const RequestContext& context, const Resource& resource,
+                                                      bool validate_only) const {
+    if (static_cast<raft::ConfigResource>(resource.resource_type) != raft::ConfigResource::broker) return std::nullopt;
+    const bool is_own = resource.resource_name == std::to_string(config.node_id.value());
+    const ConfigValues current = is_own ? node_settings(*control.image(), config) : ConfigValues{};
+    ConfigValues proposed = current;
+    const std::vector<std::string> keys = apply(resource, proposed);
+    // The controller rejects a client without the permission. Such a client must not learn about this node's files.
+    if (keys.empty() || !may_on_cluster(context, AclOperation::alter_configs, Audit::none)) return std::nullopt;
+    for (const std::string& key : keys) {
+      if (!proposed.contains(key)) continue;
+      if (resource.resource_name.empty()) return fmt::format("{} can be set only for one broker; give its id", quote(key));
+      if (!control.forwards_requests() && find_broker_config_key(key)->type == ConfigType::password) {
+        return fmt::format("{} would be stored unencrypted in ZooKeeper; set it in server.properties", quote(key));
+      }
+    }
+    if (!is_own) return std::nullopt;
+    if (auto problem = tls.check(proposed, keys)) return problem;
+    // As in Kafka, setting the present values again reloads the files.
+    if (proposed == current && !validate_only) tls.reload(current, NodeTls::Rules::replacement);
+    return std::nullopt;
+  }
+
+  template <class Request>
+  Disposition handle(RequestContext& context) const {
+    Request request;
+    protocol::Reader body = context.body;
+    if (!decode(body, context.version, request)) return next(context);
+    for (const auto& resource : request.resources) {
+      const auto problem = problem_of(context, resource, request.validate_only);
+      if (!problem) continue;
+      typename Request::Response response;
+      for (const auto& other : request.resources) {
+        auto& result = response.responses.emplace_back();
+        result.resource_type = other.resource_type;
+        result.resource_name = other.resource_name;
+        result.error_code = wire(protocol::ErrorCode::invalid_request);
+        result.error_message = &other == &resource ? *problem : "Not applied, because the request has invalid TLS settings.";
+        context.metrics.error(result.error_code);
+      }
+      return context.answer(response);
+    }
+    return next(context);
+  }
+};
+
+}  // namespace
+
+ApiHandler with_tls_update_check(ApiHandler handler, const BrokerConfig& config, ControlPlane& control, NodeTls& tls) {
+  const bool is_incremental = handler.key == protocol::IncrementalAlterConfigsRequest::api_key;
+  if (!is_incremental && handler.key != protocol::AlterConfigsRequest::api_key) return handler;
+  handler.handle = [check = TlsUpdateCheck{handler.handle, config, control, tls}, is_incremental](RequestContext& context) {
+    return is_incremental ? check.handle<protocol::IncrementalAlterConfigsRequest>(context)
+                          : check.handle<protocol::AlterConfigsRequest>(context);
+  };
+  return handler;
+}
+
+}  // namespace squall::broker

@@ -105,6 +105,9 @@ std::expected<void, StartError> BrokerNode::start_subsystems() {
     if (!control_->has_image()) return std::nullopt;
     return node_settings(*control_->image(), config_);
   });
+  if (auto loaded = sasl_.load(status_); !loaded) {
+    return status_.is_stop_requested() ? status_.start_aborted() : cannot_start(ExitCode::bad_usage, loaded.error());
+  }
   if (auto found = control_->find_cluster(); !found) return found;
   if (auto opened = storage_.open(identity_.cluster_id); !opened) return opened;
   if (auto bound = bind_listeners(); !bound) return bound;
@@ -130,6 +133,7 @@ std::expected<void, StartError> BrokerNode::check_storage() {
 std::expected<void, StartError> BrokerNode::bind_listeners() {
   ServerSetup setup{world_, config_, metrics_, status_, identity_.listeners, last_connection_};
   setup.tls = &tls_;
+  setup.gates = &sasl_;
   broker_server_ = std::make_unique<Server>(setup, ListenerKind::broker, broker_apis_);
   controller_server_ = std::make_unique<Server>(setup, ListenerKind::controller, controller_apis_);
   for (Server* server : {broker_server_.get(), controller_server_.get()}) {

@@ -22,6 +22,7 @@
 #include "broker/quotas/client_quotas.h"
 #include "broker/quotas/connection_limiter.h"
 #include "broker/replication/replication_service.h"
+#include "broker/security/sasl/node_sasl.h"
 #include "broker/security/tls/node_tls.h"
 #include "broker/transactions/transaction_service.h"
 #include "runtime/mutex.h"
@@ -90,6 +91,7 @@ class BrokerNode final : private ControlPlaneHost {
   runtime::World& world_;
   BrokerConfig config_;
   NodeTls tls_{world_, config_};
+  NodeSasl sasl_{world_, config_, tls_, [this] { return member_.credential_image(); }};
   NodeObserver* observer_;  // may be null
   BrokerMetrics metrics_;
   NodeStatus status_;

@@ -14,6 +14,7 @@ subdir('storage')
 subdir('security/tls')
 subdir('security/acl')
 subdir('network')
+subdir('security/sasl')
 subdir('quotas')
 subdir('partition')
 subdir('fetch')
@@ -32,6 +33,6 @@ broker_sources += files('api_tables.cc', 'broker.cc', 'broker_node.cc')
 
 broker_lib = static_library('squall_broker', broker_sources,
   implicit_include_directories: false, include_directories: root,
-  dependencies: [base, runtime, protocol, log, client, raft, raft_shell, zookeeper, groups, transactions, migration, replication, boost_program_options, re2])
+  dependencies: [base, runtime, protocol, log, client, raft, raft_shell, zookeeper, groups, transactions, migration, replication, boost_program_options, openssl, re2])
 broker = declare_dependency(link_with: broker_lib, include_directories: root,
   dependencies: [base, runtime, protocol, log, client, raft, raft_shell, zookeeper, groups, transactions, migration, replication, boost_program_options, re2])

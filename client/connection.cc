@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/fifo.h"
+#include "client/authentication.h"
 #include "protocol/api.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/api_versions.h"
@@ -74,6 +75,7 @@ struct Connection::State : std::enable_shared_from_this<State> {
   void arm(Instant deadline);
   // What a time-out of the stream means: false if a request has really waited too long.
   bool rearm();
+  void release_held();
   void fail(const Error& with);
   void forget(const ResponseHandler& handler);
 
@@ -93,12 +95,26 @@ struct Connection::State : std::enable_shared_from_this<State> {
   Instant armed = end_of_time;
   std::optional<Error> broken;
   bool writer_active = false;
+
+  Instant reauthenticate_at = end_of_time;
+  bool reauthenticating = false;
+  // Frames that wait for the end of the re-authentication, and those of them that have a response.
+  ByteBuffer held;
+  std::vector<Pending> held_pending;
 };
+
+void Connection::State::release_held() {
+  reauthenticating = false;
+  outgoing.insert(outgoing.end(), held.begin(), held.end());
+  held = ByteBuffer{};
+  for (const Pending& request : std::exchange(held_pending, {})) pending.push_back(request);
+}
 
 void Connection::State::fail(const Error& with) {
   if (broken) return;
   broken = with;
   if (io != nullptr) io->close();
+  if (reauthenticating) release_held();
   while (!pending.empty()) {
     ResponseHandler* const handler = pending.front().handler;
     pending.pop_front();
@@ -108,6 +124,9 @@ void Connection::State::fail(const Error& with) {
 
 void Connection::State::forget(const ResponseHandler& handler) {
   for (Pending& request : pending) {
+    if (request.handler == &handler) request.handler = nullptr;
+  }
+  for (Pending& request : held_pending) {
     if (request.handler == &handler) request.handler = nullptr;
   }
 }
@@ -122,6 +141,7 @@ void Connection::State::arm(Instant deadline) {
 bool Connection::State::rearm() {
   Instant earliest = end_of_time;
   for (const Pending& request : pending) earliest = std::min(earliest, request.deadline);
+  for (const Pending& request : held_pending) earliest = std::min(earliest, request.deadline);
   if (runtime::has_passed(world, earliest)) return false;
   armed = earliest;
   io->set_deadline(earliest);
@@ -236,9 +256,11 @@ void Connection::State::read_answers() {
 
 // ---- the handle ----
 
-Connection::Connection(std::shared_ptr<State> state) : state_{std::move(state)} {}
+Connection::Connection(std::shared_ptr<State> state, Role role) : state_{std::move(state)}, role_{role} {}
 
-Connection::~Connection() { close(); }
+Connection::~Connection() {
+  if (role_ == Role::owner) close();
+}
 
 Result<std::shared_ptr<Connection>> Connection::open(runtime::World& world, const runtime::Endpoint& endpoint,
                                                      const ConnectionOptions& options, Instant deadline) {
@@ -247,10 +269,52 @@ Result<std::shared_ptr<Connection>> Connection::open(runtime::World& world, cons
   if (!io) return std::unexpected{failed_by(io.error())};
   auto state = std::make_shared<State>(world, endpoint, options);
   state->io = std::move(*io);
+  Security* const security = state->options.security.get();
+  const auto tls_failed = [&](const std::string& why) {
+    security->note_failure(world, state->endpoint, std::string{tls_handshake_failed} + ": " + why);
+    return std::unexpected{Error{.failure = Failure::disconnected, .detail = tls_handshake_failed}};
+  };
+  if (security != nullptr && security->tls() != nullptr) {
+    const auto peer = security->tls()->connect(state->io, state->endpoint.host, deadline);
+    if (!peer && peer.error().failure == runtime::TlsFailure::timed_out)
+      return std::unexpected{failed_by(runtime::IoError::timed_out)};
+    if (!peer) return tls_failed(peer.error().message);
+  }
   std::shared_ptr<Connection> connection{new Connection{state}};
   world.spawn("client connection", [state] { state->read_answers(); });
-  if (auto negotiated = connection->negotiate(deadline); !negotiated) return std::unexpected{negotiated.error()};
+  if (auto negotiated = connection->negotiate(deadline); !negotiated) {
+    if (security != nullptr && !state->io->tls_failure().empty()) return tls_failed(state->io->tls_failure());
+    return std::unexpected{negotiated.error()};
+  }
+  if (security == nullptr || security->login() == nullptr) return connection;
+  if (auto logged_in = connection->log_in(deadline); !logged_in) return std::unexpected{logged_in.error()};
   return connection;
+}
+
+// Like Java's client, it logs in again with the first request after 85% of the session, but not within the second that a
+// server requires between two re-authentications.
+Result<void> Connection::log_in(Instant deadline) {
+  runtime::World& world = state_->world;
+  const auto lifetime = authenticate(world, *this, *state_->options.security, deadline);
+  if (!lifetime) return std::unexpected{lifetime.error()};
+  const Duration wait = std::max<Duration>(*lifetime / 20 * 17, std::chrono::seconds{role_ == Role::owner ? 0 : 1});
+  state_->reauthenticate_at = *lifetime > Duration{} ? runtime::deadline_in(world, wait) : end_of_time;
+  return {};
+}
+
+void Connection::reauthenticate(const std::shared_ptr<State>& state) {
+  // The held requests were not sent, so a new connection may try them, and reports the cause.
+  constexpr Error failed{.failure = Failure::disconnected, .detail = "re-authentication failed"};
+  try {
+    Connection handle{state, Role::reauthentication};
+    if (!handle.log_in(end_of_time)) state->fail(failed);
+  } catch (...) {
+    state->fail(failed);
+    throw;
+  }
+  if (state->broken) return;
+  state->release_held();
+  state->flush();
 }
 
 // KIP-511: whoever does not know our version answers in version 0, with UNSUPPORTED_VERSION and what it does know.
@@ -310,7 +374,15 @@ Error Connection::malformed(const protocol::DecodeError& error) {
   return failed;
 }
 
-ByteBuffer& Connection::outgoing() const { return state_->outgoing; }
+ByteBuffer& Connection::outgoing() const {
+  State& state = *state_;
+  if (state.reauthenticate_at == end_of_time || role_ == Role::reauthentication) return state.outgoing;
+  if (!state.reauthenticating && runtime::has_passed(state.world, state.reauthenticate_at)) {
+    state.reauthenticating = true;
+    state.world.spawn("reauthentication", [shared = state_] { reauthenticate(shared); });
+  }
+  return state.reauthenticating ? state.held : state.outgoing;
+}
 
 void Connection::begin_frame(Frame& frame, protocol::Writer& writer, std::int16_t key, std::int16_t version) const {
   frame.begin = writer.position();
@@ -338,8 +410,13 @@ Result<void> Connection::finish_frame(const Frame& frame, ResponseHandler* handl
   store_be(frame.buffer->data() + frame.begin, static_cast<std::int32_t>(length));
   state->next_correlation = (frame.correlation + 1) & INT32_MAX;
   if (handler != nullptr) {
-    state->pending.push_back(
-        {.correlation = frame.correlation, .flexible = frame.flexible_response, .handler = handler, .deadline = deadline});
+    const State::Pending request{
+        .correlation = frame.correlation, .flexible = frame.flexible_response, .handler = handler, .deadline = deadline};
+    if (frame.buffer == &state->held) {
+      state->held_pending.push_back(request);
+    } else {
+      state->pending.push_back(request);
+    }
     state->arm(deadline);
   }
   state->flush();

@@ -6,6 +6,9 @@
 // the answers. A request that is not answered in time breaks the connection, as in Kafka's own clients: the answers behind it
 // could not be told apart any more. A broken connection fails all that is pending and stays broken.
 //
+// With `ConnectionOptions::security` it first runs the TLS handshake and the SASL login. Before a SASL session expires it logs
+// in again (KIP-368); requests that are sent meanwhile are queued without a wait, and keep their order.
+//
 // Lifetime: the handle may be destroyed at any time, from any fiber; that closes the connection and never waits.
 #pragma once
 
@@ -162,7 +165,12 @@ class Connection {
     bool done_ = false;
   };
 
-  explicit Connection(std::shared_ptr<State> state);
+  // The handle of a re-authentication sends ahead of the queued requests, and does not close the connection.
+  enum class Role : std::uint8_t { owner, reauthentication };
+
+  explicit Connection(std::shared_ptr<State> state, Role role = Role::owner);
+  [[nodiscard]] Result<void> log_in(Instant deadline);
+  static void reauthenticate(const std::shared_ptr<State>& state);
   [[nodiscard]] Result<void> negotiate(Instant deadline);
   [[nodiscard]] Instant answer_deadline() const;
   [[nodiscard]] Error failure() const;
@@ -172,6 +180,7 @@ class Connection {
   [[nodiscard]] Result<void> finish_frame(const Frame& frame, ResponseHandler* handler, Instant deadline);
 
   std::shared_ptr<State> state_;
+  Role role_;
 };
 
 }  // namespace squall::client

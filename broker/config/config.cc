@@ -17,6 +17,7 @@
 #include "broker/config/placeholders.h"
 #include "broker/config/properties.h"
 #include "broker/config/quorum_addresses.h"
+#include "broker/config/sasl_settings.h"
 #include "broker/config/security_keys.h"
 #include "broker/config/unsupported_keys.h"
 
@@ -299,6 +300,15 @@ struct ConfigBuilder {
     return std::unexpected(problem(settings.error().key, settings.error().message));
   }
 
+  std::expected<void, std::string> resolve_sasl(const ConfigSource& source) {
+    if (!parsed.config.any_protocol(runtime::uses_sasl)) return {};
+    auto settings = read_sasl_settings(parsed.config, source);
+    if (!settings) return std::unexpected(problem(settings.error().key, settings.error().message));
+    for (const auto& warning : settings->warnings) parsed.advice.push_back(problem(warning.key, warning.message));
+    parsed.config.sasl = std::make_shared<const SaslSettings>(*std::move(settings));
+    return {};
+  }
+
   // Times that only make sense together.
   std::expected<void, std::string> check_times() {
     const BrokerConfig& config = parsed.config;
@@ -392,6 +402,7 @@ struct ConfigBuilder {
     for (const auto& [name, property] : properties) parsed.config.given_.emplace(name, property.value);
     if (invalid_keys.empty()) collect(resolve_node());
     check_listener_security();
+    if (errors.empty()) collect(resolve_sasl(source));
     collect(check_authorizer());
     if (invalid_keys.empty()) collect(check_times());
     collect(resolve_dirs());
@@ -417,6 +428,7 @@ std::optional<std::string> BrokerConfig::listener_text(std::string_view listener
 }
 
 bool BrokerConfig::any_protocol(bool (*uses)(runtime::SecurityProtocol)) const {
+  if (uses(inter_broker_protocol) && !listener_to_brokers(*this).empty()) return true;
   return uses(controller_protocol) || std::ranges::any_of(listeners, uses, &ListenerConfig::protocol) ||
          std::ranges::any_of(controller_listeners, uses, &ListenerConfig::protocol);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "broker/config/sasl_settings.h"
 #include "broker/config/security_keys.h"
 
 namespace squall::broker {
@@ -484,7 +485,7 @@ std::vector<ConfigKey> collect_dynamic_keys() {
 std::span<const ConfigKey> broker_config_keys() {
   static const std::vector<ConfigKey> keys = [] {
     std::vector<ConfigKey> all{std::begin(broker_table), std::end(broker_table)};
-    for (const auto table : {tls_config_keys()}) all.insert(all.end(), table.begin(), table.end());
+    for (const auto table : {tls_config_keys(), sasl_config_keys()}) all.insert(all.end(), table.begin(), table.end());
     return all;
   }();
   return keys;

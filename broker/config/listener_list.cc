@@ -87,7 +87,6 @@ struct ListenerParser {
           "listener.security.protocol.map",
           fmt::format("'{}' of listener '{}' must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", quote(at->second), name));
     }
-    if (uses_sasl(protocol(name))) return wrong(key, fmt::format("listener '{}': SASL is not supported", name));
     return {};
   }
 
@@ -242,7 +241,7 @@ struct ListenerParser {
     NodeListeners result;
     result.inter_broker = std::move(*name);
     if (!controllers.empty()) result.controller_name = controllers.front();
-    result.inter_broker_protocol = protocol(result.inter_broker);
+    result.inter_broker_protocol = protocol(text.is_broker ? result.inter_broker : inter_broker_name().value_or(""));
     if (!text.is_alone) result.controller_protocol = protocol(result.controller_name);
     for (ListenerConfig& listener : listeners) {
       (is_controllers(listener) ? result.controller : result.broker).push_back(std::move(listener));

@@ -12,6 +12,8 @@ broker_sources += files(
   'placeholders.cc',
   'properties.cc',
   'quorum_addresses.cc',
+  'sasl_keys.cc',
+  'sasl_settings.cc',
   'security_keys.cc',
   'stored_settings.cc',
   'throttled_replicas.cc',

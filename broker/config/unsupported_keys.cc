@@ -10,29 +10,24 @@ namespace squall::broker {
 namespace {
 
 // clang-format off
-constexpr std::string_view security_key_names[] = {
-    "connection.failed.authentication.delay.ms", "connections.max.reauth.ms",
+constexpr std::string_view delegation_token_key_names[] = {
     "delegation.token.expiry.check.interval.ms", "delegation.token.expiry.time.ms", "delegation.token.max.lifetime.ms",
-    "delegation.token.secret.key", "sasl.client.callback.handler.class", "sasl.enabled.mechanisms",
-    "sasl.jaas.config", "sasl.kerberos.kinit.cmd", "sasl.kerberos.min.time.before.relogin",
-    "sasl.kerberos.principal.to.local.rules", "sasl.kerberos.service.name", "sasl.kerberos.ticket.renew.jitter",
-    "sasl.kerberos.ticket.renew.window.factor", "sasl.login.callback.handler.class", "sasl.login.class",
-    "sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms", "sasl.login.refresh.buffer.seconds",
-    "sasl.login.refresh.min.period.seconds", "sasl.login.refresh.window.factor", "sasl.login.refresh.window.jitter",
-    "sasl.login.retry.backoff.max.ms", "sasl.login.retry.backoff.ms", "sasl.mechanism.controller.protocol",
-    "sasl.mechanism.inter.broker.protocol", "sasl.oauthbearer.allow.unverified.audience",
-    "sasl.oauthbearer.allow.unverified.issuer", "sasl.oauthbearer.assertion.algorithm", "sasl.oauthbearer.assertion.claim.aud",
+    "delegation.token.secret.key",
+};
+constexpr std::string_view kerberos_key_names[] = {
+    "sasl.kerberos.kinit.cmd", "sasl.kerberos.min.time.before.relogin", "sasl.kerberos.principal.to.local.rules",
+    "sasl.kerberos.service.name", "sasl.kerberos.ticket.renew.jitter", "sasl.kerberos.ticket.renew.window.factor",
+};
+constexpr std::string_view assertion_key_names[] = {
+    "sasl.oauthbearer.assertion.algorithm", "sasl.oauthbearer.assertion.claim.aud",
     "sasl.oauthbearer.assertion.claim.exp.seconds", "sasl.oauthbearer.assertion.claim.iss",
     "sasl.oauthbearer.assertion.claim.jti.include", "sasl.oauthbearer.assertion.claim.nbf.seconds",
-    "sasl.oauthbearer.assertion.claim.sub", "sasl.oauthbearer.assertion.file", "sasl.oauthbearer.assertion.private.key.file",
-    "sasl.oauthbearer.assertion.private.key.passphrase", "sasl.oauthbearer.assertion.template.file",
-    "sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.client.credentials.client.secret",
-    "sasl.oauthbearer.clock.skew.seconds", "sasl.oauthbearer.expected.audience", "sasl.oauthbearer.expected.issuer",
-    "sasl.oauthbearer.jwks.endpoint.refresh.ms", "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
-    "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "sasl.oauthbearer.jwks.endpoint.url",
-    "sasl.oauthbearer.jwt.retriever.class", "sasl.oauthbearer.jwt.validator.class", "sasl.oauthbearer.scope",
-    "sasl.oauthbearer.scope.claim.name", "sasl.oauthbearer.sub.claim.name", "sasl.oauthbearer.token.endpoint.url",
-    "sasl.server.callback.handler.class", "sasl.server.max.receive.size",
+    "sasl.oauthbearer.assertion.claim.sub", "sasl.oauthbearer.assertion.private.key.passphrase",
+    "sasl.oauthbearer.assertion.template.file",
+};
+constexpr std::string_view login_refresh_key_names[] = {
+    "sasl.login.refresh.buffer.seconds", "sasl.login.refresh.min.period.seconds", "sasl.login.refresh.window.factor",
+    "sasl.login.refresh.window.jitter", "sasl.login.retry.backoff.max.ms", "sasl.login.retry.backoff.ms",
 };
 constexpr std::string_view java_security_key_names[] = {
     "security.providers", "ssl.keymanager.algorithm", "ssl.provider", "ssl.secure.random.implementation",
@@ -126,12 +121,14 @@ constexpr std::string_view removed_key_names[] = {
 };
 // clang-format on
 
-constexpr std::string_view no_security = "SASL and ACLs are not supported";
 constexpr std::string_view no_tiered_storage = "tiered storage is not supported";
 constexpr std::string_view removed_in_kafka_4 = "Kafka 4 no longer has this key";
 
 constexpr IgnoredKeys ignored_key_table[] = {
-    {no_security, security_key_names},
+    {"delegation tokens are not supported", delegation_token_key_names},
+    {"Kerberos is not supported", kerberos_key_names},
+    {"OAuth assertions are not supported", assertion_key_names},
+    {"a token is fetched again at the first login after 80% of its lifetime", login_refresh_key_names},
     {"it selects a Java security provider or algorithm, and Squall uses OpenSSL", java_security_key_names},
     {"two-phase commit is not supported", two_phase_commit_key_names},
     {"share groups are not supported", share_groups_key_names},

@@ -13,6 +13,7 @@ BrokerChannel::BrokerChannel(runtime::World& world, const BrokerConfig& config, 
                              std::string_view purpose, std::size_t connections_per_broker)
     : world_{world}, config_{config}, metadata_{metadata}, connections_per_broker_{connections_per_broker} {
   options_.client_id = fmt::format("broker-{}-{}", config.node_id, purpose);
+  options_.security = config.inter_broker_security;
   options_.setup_timeout = std::chrono::seconds{2};
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "broker/config/sasl_settings.h"
 #include "broker/control/lifecycle.h"
 #include "broker/control/stored_metadata.h"
 #include "log/log_manager.h"
@@ -65,6 +66,7 @@ raft::QuorumNodeOptions quorum_options(const ControlPlaneSetup& state) {
   if (state.observer != nullptr) options.observer = &state.observer->metadata();
   options.cluster_id = state.identity.cluster_id;
   options.listener = config.controller_listener_name;
+  options.security = config.controller_security;
   raft::QuorumConfig& quorum = options.quorum;
   quorum.local = {.id = config.node_id, .directory = directory_id(state)};
   quorum.endpoints = own_endpoints(state);
@@ -221,6 +223,10 @@ const raft::MetadataLog& QuorumMember::log() const { return *parts_->log; }
 raft::QuorumNode& QuorumMember::quorum() const { return *parts_->quorum; }
 raft::MetadataLoader& QuorumMember::loader() const { return *parts_->loader; }
 raft::ControllerNode* QuorumMember::controller() const { return parts_->controller.get(); }
+ImageRef QuorumMember::credential_image() const {
+  if (stored_image_) return stored_image_;
+  return is_open() ? loader().image() : nullptr;
+}
 std::int64_t QuorumMember::broker_epoch() const { return lifecycle_ ? lifecycle_->broker_epoch() : -1; }
 
 std::expected<void, StartError> QuorumMember::open_metadata_log(Parts& parts) {
@@ -273,6 +279,10 @@ std::expected<void, StartError> QuorumMember::open(OnImage on_image) {
   for_loader.on_image = [this, apply = std::move(on_image)](const ImageRef& image, const ImageChange& change) {
     warn_of_tolerated_features(*image);
     apply(image, change);
+    // The leader may have truncated what was stored.
+    if (stored_image_ && !image->features.empty() && image->end_offset >= std::min(stored_image_->end_offset, log().log_end())) {
+      stored_image_.reset();
+    }
     if (parts_->extension) parts_->extension->published(image, change);
     if (lifecycle_) lifecycle_->metadata_changed(*image);
   };
@@ -292,6 +302,11 @@ std::expected<void, StartError> QuorumMember::open(OnImage on_image) {
 std::expected<void, StartError> QuorumMember::open_controller(Parts& parts) {
   auto bootstrap = load_bootstrap_records(setup_.world, setup_.config, *parts.log);
   if (!bootstrap) return std::unexpected(bootstrap.error());
+  if (controllers_use_scram(setup_.config)) {
+    auto stored = replay_stored_metadata(setup_.config, *parts.log, *bootstrap);
+    if (!stored) return std::unexpected(stored.error());
+    stored_image_ = *std::move(stored);
+  }
   raft::ControllerNodeOptions options;
   options.settings = controller_settings(setup_);
   options.bootstrap = std::move(*bootstrap);
@@ -313,6 +328,7 @@ std::unique_ptr<ControllerChannel> QuorumMember::open_channel(Duration request_t
   ControllerChannelOptions options;
   options.connection.client_id = fmt::format("broker-{}", setup_.config.node_id);
   options.connection.request_timeout = request_timeout;
+  options.connection.security = setup_.config.controller_security;
   options.serve = [this](ByteView request, const Principal& principal, ByteView client_address, Instant) {
     return setup_.host.serve_forwarded(request, principal, client_address);
   };

@@ -66,6 +66,9 @@ class QuorumMember {
   void stop(Duration grace);
 
   [[nodiscard]] bool is_open() const { return parts_ != nullptr; }
+  // The image whose SCRAM credentials are in force; null before `open`. Voters that log in to each other with SCRAM use their
+  // own log, committed or not, until a quorum has formed.
+  [[nodiscard]] ImageRef credential_image() const;
   // ---- only once it is open ----
   [[nodiscard]] const raft::MetadataLog& log() const;
   [[nodiscard]] raft::QuorumNode& quorum() const;
@@ -100,6 +103,7 @@ class QuorumMember {
   std::unique_ptr<ControllerChannel> replication_channel_;
   std::unique_ptr<BrokerLifecycle> lifecycle_;
   DirectoryReporter directories_;
+  ImageRef stored_image_;                       // see `credential_image`
   raft::SupportedFeatures tolerated_features_;  // of the latest image
 };
 

@@ -40,9 +40,9 @@ broker_sources += files(
   'authorization.cc',
   'cluster_nodes.cc',
   'forwarding.cc',
-  'no_security.cc',
   'produce_queue.cc',
   'produce_verification.cc',
   'record_access.cc',
   'tls_updates.cc',
+  'sasl_outside_login.cc',
 )

@@ -263,6 +263,18 @@ constexpr MetricFamily quota_families[] = {
      "Connections closed because their address was over its connection_creation_rate."},
 };
 
+constexpr MetricFamily sasl_families[] = {
+    {"squall_broker_sasl_logins_total", counter_type, "listener, mechanism, result",
+     "Logins. The result is authenticated, reauthenticated or failed. Only SASL listeners have series.",
+     "kafka.server:type=socket-server-metrics successful-authentication-total"},
+    {"squall_broker_sasl_expired_sessions_total", counter_type, "listener",
+     "Connections closed because they sent a request after their session had ended.",
+     "kafka.server:type=socket-server-metrics expired-connections-killed-count"},
+    {"squall_broker_sasl_unauthenticated_connections", gauge_type, "listener", "Open connections that have not logged in yet."},
+    {"squall_broker_jwks_keys", gauge_type, "listener", "Keys that may sign OAUTHBEARER tokens."},
+    {"squall_broker_jwks_loads_total", counter_type, "listener, result", "Attempts to read those keys: loaded or failed."},
+};
+
 constexpr MetricFamily tls_families[] = {
     {"squall_tls_handshakes_total", counter_type, "listener, side",
      "Completed handshakes. The side is server, or client for connections to other nodes. Only TLS listeners have series.",
@@ -384,6 +396,7 @@ constexpr MetricSection metric_sections[] = {
     {"Partitions", MetricScope::brokers, partition_families},
     {"Clients", MetricScope::brokers, client_families},
     {"TLS", MetricScope::kafka_nodes, tls_families},
+    {"SASL", MetricScope::kafka_nodes, sasl_families},
     {"Quotas", MetricScope::kafka_nodes, quota_families},
     {"Consumer groups", MetricScope::brokers, group_families},
     {"Transactions", MetricScope::brokers, transaction_families},

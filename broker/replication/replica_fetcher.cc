@@ -101,6 +101,7 @@ bool ReplicaFetcher::connect() {
   client::ConnectionOptions options;
   options.client_id = fmt::format("broker-{}-fetcher-{}", manager_.options_.self, source_.fetcher);
   options.request_timeout = manager_.options_.socket_timeout;
+  options.security = manager_.options_.security;
   auto opened = client::Connection::open(world_, endpoint, options);
   if (!opened) return false;
   connection_ = std::move(*opened);

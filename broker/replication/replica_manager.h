@@ -28,6 +28,10 @@ namespace squall::raft {
 struct BrokerEndpointImage;
 }
 
+namespace squall::client {
+class Security;
+}
+
 namespace squall::broker {
 
 class ReplicaFetcher;
@@ -49,6 +53,7 @@ struct ReplicaManagerOptions {
   Duration socket_timeout = std::chrono::seconds{30};  // replica.socket.timeout.ms
   Duration alter_timeout = std::chrono::seconds{30};   // until an AlterPartition counts as lost
   ThrottleWindow follower_throttle;
+  std::shared_ptr<client::Security> security{};  // of connections to leaders; null means plaintext
   // Where brokers reach a broker, as metadata has it now: good until the next wait. Null: it is not there.
   std::function<const raft::BrokerEndpointImage*(NodeId)> endpoint_of;
   // This broker's registration, as metadata has it now.

@@ -69,6 +69,7 @@ ReplicaManagerOptions ReplicationService::manager_options() {
   options.limits.state_high_watermark = fetch_.selects_by_rack;
   options.replication = replication_of(config);
   options.socket_timeout = config.milliseconds("replica.socket.timeout.ms");
+  options.security = config.inter_broker_security;
   options.follower_throttle = replication_throttle(config);
   options.endpoint_of = [this](NodeId id) {
     return endpoint_among_brokers(metadata_.image(), config_.inter_broker_listener, id);

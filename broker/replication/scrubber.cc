@@ -207,6 +207,7 @@ std::shared_ptr<client::Connection> Scrubber::connect(NodeId peer) {
   client::ConnectionOptions options;
   options.client_id = fmt::format("broker-{}-scrubber", config_.node_id);
   options.request_timeout = config_.milliseconds("replica.socket.timeout.ms");
+  options.security = config_.inter_broker_security;
   auto connection = client::Connection::open(world_, endpoint, options);
   return connection ? *std::move(connection) : nullptr;
 }

@@ -8,6 +8,8 @@
 #include "broker/zk_mode/zookeeper_plane.h"
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/api_versions.h"
+#include "protocol/messages/sasl_authenticate.h"
+#include "protocol/messages/sasl_handshake.h"
 #include "runtime/deadline.h"
 
 namespace squall::broker {
@@ -69,7 +71,8 @@ bool is_decided_in_zookeeper_mode(std::int16_t key) { return std::ranges::find(d
 
 void add_control_apis(ApiTable& table, ZooKeeperPlane& plane) {
   using namespace protocol;
-  std::vector<std::int16_t> startup_keys{ApiVersionsRequest::api_key};
+  std::vector<std::int16_t> startup_keys{ApiVersionsRequest::api_key, SaslHandshakeRequest::api_key,
+                                         SaslAuthenticateRequest::api_key};
   const auto add = [&](ApiHandler handler) {
     startup_keys.push_back(handler.key);
     table.add(std::move(handler));

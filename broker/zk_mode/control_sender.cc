@@ -18,10 +18,12 @@ constexpr Duration control_retry_pause = std::chrono::milliseconds{100};
 }  // namespace
 
 struct ControlSender::State {
-  State(runtime::World& its_world, runtime::Endpoint its_broker, std::string client_id, OnAnswer its_on_answer)
-      : world{its_world}, broker{std::move(its_broker)}, on_answer{std::move(its_on_answer)}, news{its_world} {
-    options.client_id = std::move(client_id);
-  }
+  State(runtime::World& its_world, runtime::Endpoint its_broker, client::ConnectionOptions its_options, OnAnswer its_on_answer)
+      : world{its_world},
+        broker{std::move(its_broker)},
+        options{std::move(its_options)},
+        on_answer{std::move(its_on_answer)},
+        news{its_world} {}
 
   void run();
   // False if it is to be sent again.
@@ -70,9 +72,9 @@ bool ControlSender::State::send(const zookeeper::ControlRequest& request) {
       *request.body);
 }
 
-ControlSender::ControlSender(runtime::World& world, std::shared_ptr<void> life, runtime::Endpoint broker, std::string client_id,
-                             OnAnswer on_answer)
-    : state_{std::make_shared<State>(world, std::move(broker), std::move(client_id), std::move(on_answer))} {
+ControlSender::ControlSender(runtime::World& world, std::shared_ptr<void> life, runtime::Endpoint broker,
+                             client::ConnectionOptions options, OnAnswer on_answer)
+    : state_{std::make_shared<State>(world, std::move(broker), std::move(options), std::move(on_answer))} {
   state_->fiber = world.spawn("control-sender", [life = std::move(life), state = state_] { state->run(); });
 }
 

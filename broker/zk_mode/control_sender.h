@@ -6,8 +6,8 @@
 
 #include <functional>
 #include <memory>
-#include <string>
 
+#include "client/connection.h"
 #include "runtime/gate.h"
 #include "runtime/world.h"
 #include "zookeeper/controller/effects.h"
@@ -19,7 +19,7 @@ class ControlSender {
   using OnAnswer = std::function<void(zookeeper::BrokerAnswered)>;  // must not wait
 
   // `life` is held until its fiber has ended.
-  ControlSender(runtime::World& world, std::shared_ptr<void> life, runtime::Endpoint broker, std::string client_id,
+  ControlSender(runtime::World& world, std::shared_ptr<void> life, runtime::Endpoint broker, client::ConnectionOptions options,
                 OnAnswer on_answer);
   ~ControlSender();
   ControlSender(const ControlSender&) = delete;

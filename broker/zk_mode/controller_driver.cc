@@ -20,7 +20,8 @@ ControllerDriver::ControllerDriver(runtime::World& world, ControllerDriverOption
              .listener = options_.controller.listener,
              .life = options_.life,
              .on_znode = [this](zookeeper::ZnodeAnswered answer) { post(std::move(answer)); },
-             .on_broker = [this](zookeeper::BrokerAnswered answer) { post(std::move(answer)); }}} {}
+             .on_broker = [this](zookeeper::BrokerAnswered answer) { post(std::move(answer)); },
+             .security = options_.security}} {}
 
 ControllerDriver::~ControllerDriver() = default;
 

@@ -24,6 +24,7 @@ struct ControllerDriverOptions {
   // What every fiber of the driver holds; null when there are to be no more.
   std::function<std::shared_ptr<void>()> life;
   zookeeper::ControllerObserver* observer = nullptr;  // optional; outlives the driver
+  std::shared_ptr<client::Security> security{};       // of connections to brokers; null means plaintext
 };
 
 class ControllerDriver {

@@ -46,10 +46,12 @@ void CoreLink::send(zookeeper::ControlRequest request, const std::map<NodeId, zo
     const auto endpoint = std::ranges::find(endpoints, options_.listener, &zookeeper::Endpoint::listener);
     auto life = endpoint == endpoints.end() ? nullptr : options_.life();
     if (life == nullptr) return;
+    const client::ConnectionOptions connection{.client_id = fmt::format("controller-{}", options_.node_id),
+                                               .security = options_.security};
     sender = senders_
-                 .emplace(key, std::make_unique<ControlSender>(
-                                   world_, std::move(life), runtime::Endpoint{endpoint->host, endpoint->port},
-                                   fmt::format("controller-{}", options_.node_id), options_.on_broker))
+                 .emplace(key, std::make_unique<ControlSender>(world_, std::move(life),
+                                                               runtime::Endpoint{endpoint->host, endpoint->port}, connection,
+                                                               options_.on_broker))
                  .first;
   }
   sender->second->send(std::move(request));

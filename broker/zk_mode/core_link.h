@@ -33,6 +33,7 @@ class CoreLink {
     // Neither may wait.
     std::function<void(zookeeper::ZnodeAnswered)> on_znode;
     std::function<void(zookeeper::BrokerAnswered)> on_broker;
+    std::shared_ptr<client::Security> security{};  // of `listener`; null means plaintext
   };
 
   CoreLink(runtime::World& world, Options options);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/config/sasl_settings.h"
 #include "raft/controller/controller.h"
 #include "raft/shell/controller_node.h"
 #include "raft/shell/metadata_loader.h"
@@ -17,10 +18,8 @@ constexpr Duration between_images = std::chrono::milliseconds{500};  // when the
 constexpr Duration image_repeat_interval = std::chrono::seconds{1};
 
 MigrationSettings migration_settings(const BrokerConfig& config) {
-  const auto migration_protocol = runtime::security_protocol_named(*config.text("security.inter.broker.protocol"))
-                                      .value_or(runtime::SecurityProtocol::plaintext);
   return {.node_id = config.node_id,
-          .listener = config.text("inter.broker.listener.name").value_or(std::string{to_string(migration_protocol)}),
+          .listener = listener_to_brokers(config),
           .in_flight_max = static_cast<std::size_t>(config.integer("zookeeper.max.in.flight.requests"))};
 }
 
@@ -57,7 +56,8 @@ CoreLink::Options MigrationDriver::link_options() {
           .listener = migration_settings(config_).listener,
           .life = [this] { return life(); },
           .on_znode = [this](zookeeper::ZnodeAnswered answer) { post(std::move(answer)); },
-          .on_broker = [](const zookeeper::BrokerAnswered&) {}};
+          .on_broker = [](const zookeeper::BrokerAnswered&) {},
+          .security = config_.inter_broker_security};
 }
 
 SessionKeeper::Options MigrationDriver::session_options() {

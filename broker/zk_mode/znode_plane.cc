@@ -84,6 +84,7 @@ ControllerDriverOptions ZnodePlane::driver_options() {
                         .unclean_elections = config.boolean("unclean.leader.election.enable"),
                         .auto_rebalance = config.boolean("auto.leader.rebalance.enable"),
                         .rebalance_interval = std::chrono::seconds{config.integer("leader.imbalance.check.interval.seconds")}};
+  options.security = config.inter_broker_security;
   if (setup_.observer != nullptr) options.observer = &setup_.observer->znode_controller();
   options.life = [this] { return life(); };
   return options;

@@ -1,10 +1,14 @@
 #include "protocol/sasl/crypto.h"
 
 #include <openssl/crypto.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
+#include <openssl/pem.h>
+#include <openssl/pkcs12.h>
 
 #include <algorithm>
+#include <memory>
 
 #include "base/assert.h"
 
@@ -90,6 +94,24 @@ bool secrets_equal(ByteView left, ByteView right) {
   const ByteBuffer left_digest = digest(Hash::sha_256, left);
   const ByteBuffer right_digest = digest(Hash::sha_256, right);
   return CRYPTO_memcmp(left_digest.data(), right_digest.data(), left_digest.size()) == 0;
+}
+
+std::optional<std::string> pkcs12_certificates(ByteView store, const std::string& password) {
+  const std::uint8_t* next = non_null(store);
+  const std::unique_ptr<PKCS12, decltype(&PKCS12_free)> parsed{d2i_PKCS12(nullptr, &next, static_cast<long>(store.size())),
+                                                               &PKCS12_free};
+  const std::unique_ptr<BIO, decltype(&BIO_free)> pem{BIO_new(BIO_s_mem()), &BIO_free};
+  STACK_OF(X509)* certificates = nullptr;
+  if (parsed && pem && PKCS12_parse(parsed.get(), password.c_str(), nullptr, nullptr, &certificates) == 1) {
+    for (int index = 0; index < sk_X509_num(certificates); ++index) {
+      (void)PEM_write_bio_X509(pem.get(), sk_X509_value(certificates, index));
+    }
+    sk_X509_pop_free(certificates, X509_free);
+  }
+  ERR_clear_error();
+  std::string text(pem ? BIO_ctrl_pending(pem.get()) : 0, '\0');
+  if (text.empty() || BIO_read(pem.get(), text.data(), static_cast<int>(text.size())) <= 0) return std::nullopt;
+  return text;
 }
 
 }  // namespace squall::protocol::sasl

@@ -27,4 +27,7 @@ enum class Hash : std::uint8_t { sha_256, sha_512 };
 // The time taken does not depend on where the two differ, or on whether their lengths are equal.
 [[nodiscard]] bool secrets_equal(ByteView left, ByteView right);
 
+// The certificates in a PKCS#12 trust store, as PEM. Nothing if it has none, or if the password is wrong.
+[[nodiscard]] std::optional<std::string> pkcs12_certificates(ByteView store, const std::string& password);
+
 }  // namespace squall::protocol::sasl

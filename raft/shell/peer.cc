@@ -113,6 +113,7 @@ std::shared_ptr<client::Connection> Peer::State::connect(const runtime::Endpoint
   if (auto old = std::exchange(connection, nullptr)) old->close();
   client::ConnectionOptions how;
   how.client_id = options.client_id;
+  how.security = options.security;
   how.setup_timeout = options.request_timeout;
   how.request_timeout = options.request_timeout + options.fetch_wait_max;
   connecting = endpoint;

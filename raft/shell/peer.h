@@ -15,6 +15,10 @@
 #include "raft/quorum/effects.h"
 #include "runtime/world.h"
 
+namespace squall::client {
+class Security;
+}
+
 namespace squall::raft {
 
 struct PeerOptions {
@@ -25,6 +29,7 @@ struct PeerOptions {
   Duration request_timeout{};  // a Fetch has as much more as it asks to wait for
   Duration fetch_wait_max{};
   std::size_t fetch_bytes_max = 0;
+  std::shared_ptr<client::Security> security{};  // null means plaintext
 };
 
 // What came of a request.

@@ -21,6 +21,10 @@
 #include "raft/quorum/messages.h"
 #include "runtime/world.h"
 
+namespace squall::client {
+class Security;
+}
+
 namespace squall::raft {
 
 class MetadataLog;
@@ -38,6 +42,7 @@ struct QuorumNodeOptions {
   std::function<void(std::string reason)> on_failure;
   std::size_t fetch_bytes_max = std::size_t{8} << 20;  // of one Fetch, as in Kafka's KafkaRaftClient
   MetadataObserver* observer = nullptr;                // optional; outlives the node
+  std::shared_ptr<client::Security> security{};        // of connections to other voters; null means plaintext
 };
 
 // The core's answer, with the bytes that go with it.

@@ -6,6 +6,7 @@
 #include "runtime/job.h"
 #include "runtime/linux/directory.h"
 #include "runtime/linux/file.h"
+#include "runtime/linux/http_client.h"
 #include "runtime/linux/socket.h"
 #include "runtime/linux/tls/credentials.h"
 
@@ -149,6 +150,10 @@ void LinuxWorld::run_job(Job& job, Duration estimate) {
   core_.threads.jobs().run(run, estimate, OnCancel::withdraw).for_each([this](Cost cost, std::uint64_t count) {
     charge(cost, count);
   });
+}
+
+std::expected<HttpResponse, std::string> LinuxWorld::http(const HttpRequest& request) {
+  return perform_http(*this, core_.threads.disk_of("/").blocking, request);
 }
 
 void LinuxWorld::emit(EventName name, EventFields fields) {

@@ -69,6 +69,7 @@ class LinuxWorld : public World {
   // Like `connect`, from the given local IP address. If that is empty, the kernel chooses.
   Result<std::unique_ptr<Connection>> connect_from(const std::string& source_host, const Endpoint& endpoint, Instant deadline);
   std::expected<std::shared_ptr<const TlsCredentials>, std::string> load_tls(const TlsSettings& settings) override;
+  std::expected<HttpResponse, std::string> http(const HttpRequest& request) override;
 
   void emit(EventName name, EventFields fields) override;
   Metrics& metrics() override { return core_.metrics; }

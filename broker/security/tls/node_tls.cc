@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "broker/config/config_keys.h"
+#include "broker/config/sasl_settings.h"
 #include "broker/config/security_keys.h"
 #include "broker/security/tls/principal_mapper.h"
 #include "client/tls_properties.h"
@@ -45,6 +46,7 @@ NodeTls::NodeTls(runtime::World& world, const BrokerConfig& config)
     for (const ListenerConfig& listener : *role) add(listener.name, listener.protocol, true);
   }
   add(config.controller_listener_name, config.controller_protocol, false);
+  if (const std::string name = listener_to_brokers(config); !name.empty()) add(name, config.inter_broker_protocol, false);
 }
 
 void NodeTls::add(const std::string& name, runtime::SecurityProtocol protocol, bool accepts) {

@@ -565,7 +565,8 @@ TEST(ControlSender, EndsAtOnceThoughItsBrokerCannotBeReached) {
     runtime::Gate gate{world};
     auto life = std::make_shared<runtime::Gate::Inside>(std::move(*gate.enter()));
     const auto answered = [](const zookeeper::BrokerAnswered&) { ADD_FAILURE() << "nobody answers"; };
-    auto sender = std::make_unique<ControlSender>(world, std::move(life), runtime::Endpoint{"there", 9092}, "test", answered);
+    auto sender = std::make_unique<ControlSender>(world, std::move(life), runtime::Endpoint{"there", 9092},
+                                                  client::ConnectionOptions{}, answered);
     sender->send({.tag = {},
                   .broker = NodeId{1},
                   .broker_epoch = {},

@@ -1,0 +1,98 @@
+#include "client/url_source.h"
+
+#include <fmt/format.h>
+
+#include <charconv>
+#include <utility>
+
+#include "base/text.h"
+#include "client/tls_properties.h"
+#include "protocol/sasl/crypto.h"
+
+namespace squall::client {
+namespace {
+
+// Of "file:/path" or "file:///path", with %XX decoded.
+std::string path_of_file_url(std::string_view url) {
+  url.remove_prefix(url.starts_with("file://") ? std::string_view{"file://"}.size() : std::string_view{"file:"}.size());
+  std::string path;
+  while (!url.empty()) {
+    unsigned code = 0;
+    const bool escaped =
+        url.size() >= 3 && url.front() == '%' && std::from_chars(&url[1], &url[1] + 2, code, 16).ptr == &url[1] + 2;
+    path += escaped ? static_cast<char>(code) : url.front();
+    url.remove_prefix(escaped ? 3 : 1);
+  }
+  return path;
+}
+
+std::expected<std::string, std::string> read_url_file(runtime::World& world, const std::string& path, std::size_t bytes_max) {
+  const auto failure = [&](std::string_view why) {
+    return std::unexpected(fmt::format("cannot read {}: {}", printable(path), why));
+  };
+  const auto file = world.open(path, runtime::OpenMode::read);
+  if (!file) return failure(to_string(file.error()));
+  const auto size = (*file)->size();
+  if (!size) return failure(to_string(size.error()));
+  if (*size > bytes_max) return failure("it is too large");
+  ByteBuffer bytes(*size);
+  const auto count = runtime::pread_full(**file, bytes, 0);
+  if (!count) return failure(to_string(count.error()));
+  return std::string{as_text(bytes).substr(0, *count)};
+}
+
+std::expected<void, std::string> add_url_trust(runtime::World& world, const UrlSource& source, runtime::HttpRequest& request) {
+  const auto settings = read_tls_settings(world, [&](std::string_view key) {
+    const auto found = source.options.find(key);
+    return found == source.options.end() ? std::nullopt : std::optional{found->second};
+  });
+  if (!settings) return std::unexpected(settings.error());
+  if (settings->key_store) return std::unexpected("ssl.keystore.*: client certificates for OAuth endpoints are not supported");
+  request.verify_host_name = settings->verify_host_name;
+  if (!settings->trust_store) return {};
+  const runtime::TlsStore& store = *settings->trust_store;
+  auto pem = store.content.contains("-----BEGIN ")
+                 ? std::optional{store.content}
+                 : protocol::sasl::pkcs12_certificates(as_bytes(store.content), store.password.value_or(""));
+  if (!pem) return std::unexpected(store.origin + " has no certificates, or ssl.truststore.password is wrong");
+  request.trusted_certificates = *std::move(pem);
+  return {};
+}
+
+}  // namespace
+
+std::optional<std::string> check_source_url(std::string_view url) {
+  if (url.starts_with("http://") || url.starts_with("https://")) return std::nullopt;
+  if (url.starts_with("file:") && path_of_file_url(url).starts_with('/')) return std::nullopt;
+  return "must start with https://, http:// or file:/";
+}
+
+std::expected<std::string, std::string> read_url(runtime::World& world, const UrlSource& source, runtime::HttpRequest request) {
+  if (source.is_file()) return read_url_file(world, path_of_file_url(source.url), request.response_bytes_max);
+  if (source.url.starts_with("https:")) {
+    if (const auto added = add_url_trust(world, source, request); !added) return std::unexpected(added.error());
+  }
+  request.url = source.url;
+  request.connect_timeout = source.connect_timeout;
+  request.timeout = source.connect_timeout + source.read_timeout;
+  request.headers.emplace_back("Accept", "application/json");
+  auto response = world.http(request);
+  if (!response) return std::unexpected(std::move(response.error()));
+  if (response->status / 100 != 2) return std::unexpected(fmt::format("the server returned HTTP status {}", response->status));
+  return std::move(response->body);
+}
+
+std::string form_encoded(std::string_view text) {
+  constexpr std::string_view kept = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.*";
+  std::string encoded;
+  for (const char letter : text) {
+    if (kept.contains(letter)) {
+      encoded += letter;
+    } else {
+      encoded += letter == ' ' ? "+" : fmt::format("%{:02X}", static_cast<unsigned char>(letter));
+    }
+  }
+  return encoded;
+}
+
+}  // namespace squall::client

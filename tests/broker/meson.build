@@ -18,6 +18,8 @@ test('voters', executable('voters_test',
   implicit_include_directories: false, override_options: test_options, dependencies: [broker, client, sim, gtest, gmock]), suite: 'unit', timeout: 600)
 test('metric parts', executable('metrics_test', files('metrics_test.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [broker, gtest, gmock]), suite: 'unit')
+test('acl', executable('acl_test', files('acl_test.cc'),
+  implicit_include_directories: false, override_options: test_options, dependencies: [broker, client, sim, gtest]), suite: 'unit', timeout: 120)
 subdir('groups')
 subdir('replication')
 subdir('transactions')

@@ -1,6 +1,7 @@
 # Each target takes any bytes. Every build replays the corpus and mutations of it; with -Dfuzz=true (clang) libFuzzer searches
 # on from there for a fixed number of inputs.
 targets = {
+  'acl_identity': [broker],
   'record_batch': [protocol],
   'properties': [broker],
   'decode_request': [protocol_all],
@@ -10,6 +11,7 @@ targets = {
 }
 # About ten seconds each.
 fuzz_runs = {'record_batch': 600000, 'properties': 1000, 'decode_request': 300000, 'scenario': 60000, 'recovery': 35000, 'zookeeper_frame': 600000}
+fuzz_runs += {'acl_identity': 100000}
 foreach name, libraries : targets
   corpus = meson.current_source_dir() / 'corpus' / name
   test('replay ' + name, executable('replay_' + name, files(name + '.cc', 'replay_main.cc'), implicit_include_directories: false, override_options: test_options,

@@ -1,5 +1,6 @@
 # Tests that run Apache Kafka next to Squall. Only `tools/test --kafka` and `--full` download Kafka and run them.
 kafka_tests = [
+  'acl',
   'differential',
   'directory',
   'doctor',

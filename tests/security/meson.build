@@ -1,0 +1,1 @@
+test('acls', python, args: files('acl_test.py'), suite: 'clients', env: client_environment, timeout: 300, depends: [squall_broker])

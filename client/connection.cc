@@ -423,6 +423,20 @@ Result<void> Connection::finish_frame(const Frame& frame, ResponseHandler* handl
   return {};
 }
 
+Result<void> Connection::call_encoded(std::int16_t api_key, std::int16_t version, ByteView request, ResponseBody& response,
+                                      Instant deadline) {
+  if (broken()) return std::unexpected{failure()};
+  Waiter waiter{*this, response};
+  Frame frame{.buffer = &outgoing()};
+  {
+    protocol::Writer writer{*frame.buffer};
+    begin_frame(frame, writer, api_key, version);
+    writer.raw(request);
+  }
+  if (auto sent = finish_frame(frame, &waiter, deadline); !sent) return sent;
+  return waiter.wait(deadline);
+}
+
 Connection::Waiter::Waiter(Connection& connection, ResponseBody& body)
     : state_{connection.state_}, body_{body}, fiber_{state_->world.current_fiber()} {}
 

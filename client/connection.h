@@ -134,6 +134,9 @@ class Connection {
     ResponseBody body;
     return call(request, body, deadline);
   }
+  // The same for a request body that the caller has encoded.
+  [[nodiscard]] Result<void> call_encoded(std::int16_t api_key, std::int16_t version, ByteView request, ResponseBody& response,
+                                          Instant deadline);
   // Breaks the connection: the peer does not speak as it should. Gives the error to return.
   Error malformed(const protocol::DecodeError& error);
 

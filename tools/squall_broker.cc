@@ -29,6 +29,7 @@
 #include "broker/storage/verify.h"
 #include "runtime/linux/linux_world.h"
 #include "runtime/task.h"
+#include "tools/squall_broker_login.h"
 #include "tools/squall_broker_zookeeper.h"
 
 namespace {
@@ -288,6 +289,32 @@ std::expected<squall::broker::FormatOptions, std::string> format_options(const F
   return options;
 }
 
+CLI::App* add_login(CLI::App& app, squall::tools::LoginArguments& into) {
+  CLI::App* login = app.add_subcommand("login", "connect to a listener with Kafka's client properties, and exit");
+  login->footer("Exit codes: 0 connected; 1 the connection, TLS handshake or SASL login failed; 2 bad usage.");
+  login->add_option("address", into.address, "the listener, as HOST:PORT")->required();
+  login->add_option("--command-config", into.command_config, "client properties: security.protocol, ssl.* and sasl.*")
+      ->required();
+  login->add_option("--timeout-ms", into.timeout_ms, "time limit (default: 10000)")->check(CLI::PositiveNumber);
+  CLI::Option* key = login->add_option("--api-key", into.api_key,
+                                       "send standard input as the body of this request, and print the response's body");
+  login->add_option("--api-version", into.api_version, "that request's version")->needs(key);
+  return login;
+}
+
+int log_in(const squall::tools::LoginArguments& arguments) {
+  auto text = read_file(arguments.command_config);
+  if (!text) {
+    return complain(ExitCode::bad_usage,
+                    fmt::format("--command-config: cannot read {}: {}", arguments.command_config, text.error()));
+  }
+  ConfigSource source = config_source({}).value();
+  source.file = arguments.command_config;
+  source.text = *std::move(text);
+  const auto done = squall::tools::log_in(arguments, source);
+  return done ? 0 : complain(done.error().code, done.error().message);
+}
+
 int print_random_uuid() {
   squall::runtime::LinuxWorld world{{}};
   world.run([&] { fmt::print("{}\n", squall::broker::new_cluster_id(world)); });
@@ -356,6 +383,8 @@ int main(int argc, char** argv) {
   const CLI::App* format = add_format(app, format_arguments);
   add_verify(app, arguments);
   add_repair_metadata(app, arguments);
+  squall::tools::LoginArguments login_arguments;
+  const CLI::App* login = add_login(app, login_arguments);
   const CLI::App* zookeeper = app.add_subcommand(
       "zookeeper", "run a ZooKeeper-compatible server; --config names its zoo.cfg (docs/reference/zookeeper.md)");
   const CLI::App* random_uuid = app.add_subcommand("random-uuid", "print a new cluster id, and exit");
@@ -364,6 +393,7 @@ int main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     const bool asked = error.get_exit_code() == 0;
     const std::string_view help = format->parsed()               ? "format --help"
+                                  : login->parsed()              ? "login --help"
                                   : app.got_subcommand("verify") ? "verify --help"
                                                                  : "--help";
     if (!asked) return complain(ExitCode::bad_usage, fmt::format("{}; squall-broker {} lists the options", error.what(), help));
@@ -387,6 +417,7 @@ int main(int argc, char** argv) {
     fmt::print("{}", squall::broker::config_reference_page());
     return 0;
   }
+  if (login->parsed()) return ::log_in(login_arguments);
   if (random_uuid->parsed()) return print_random_uuid();
   if (zookeeper->parsed() && arguments.check_config) return squall::tools::check_zookeeper_config(arguments.config_file);
   if (zookeeper->parsed()) return squall::tools::serve_zookeeper(arguments.config_file, server_options(arguments));

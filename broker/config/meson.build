@@ -1,6 +1,7 @@
 broker_sources += files(
   'authorizer_settings.cc',
   'cleaner_settings.cc',
+  'client_config.cc',
   'config.cc',
   'config_advice.cc',
   'config_keys.cc',

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "client/client_properties.h"
 #include "doctor/sources/http.h"
 #include "doctor/sources/raw_metrics.h"
 #include "runtime/linux/linux_world.h"
@@ -16,9 +17,11 @@ namespace {
 constexpr TimeMs settings_interval_ms = 10'000;
 
 std::expected<runtime::Endpoint, std::string> parse_bootstrap_server(std::string_view text) {
-  if (text.starts_with("PLAINTEXT://")) text.remove_prefix(text.find("//") + 2);
+  for (const std::string_view protocol : {"PLAINTEXT://", "SSL://", "SASL_PLAINTEXT://", "SASL_SSL://"}) {
+    if (text.starts_with(protocol)) text.remove_prefix(protocol.size());
+  }
   if (text.contains('/') || text.contains('@') || !text.contains(':') || text.ends_with(']')) {
-    return std::unexpected{"expected HOST:PORT of a PLAINTEXT listener"};
+    return std::unexpected{"expected HOST:PORT of a broker's listener"};
   }
   const auto url = HttpUrl::parse(text);
   if (!url) return std::unexpected{url.error()};
@@ -37,16 +40,28 @@ std::expected<AdminSampler, std::string> AdminSampler::create(const SourceOption
   }
   sampler.bootstrap_ = sampler.seeds_;
   sampler.timeout_ = options.timeout;
+  if (options.client_properties.empty()) return sampler;
+  runtime::LinuxOptions quiet;
+  quiet.least_level = runtime::EventLevel::off;
+  sampler.secured_world_ = std::make_shared<runtime::LinuxWorld>(quiet);
+  std::expected<std::shared_ptr<client::Security>, std::string> security;
+  sampler.secured_world_->run([&] {
+    security = client::security_from_properties(*sampler.secured_world_, options.client_properties, options.jaas_file);
+  });
+  if (!security) return std::unexpected{"--command-config: " + security.error()};
+  sampler.security_ = *std::move(security);
   return sampler;
 }
 
 std::vector<SampleFailure> AdminSampler::sample() {
   std::vector<SampleFailure> failures;
   std::optional<AdminSnapshot> snapshot;
-  runtime::LinuxWorld world;
+  const auto owned_world = secured_world_ ? secured_world_ : std::make_shared<runtime::LinuxWorld>();
+  runtime::LinuxWorld& world = *owned_world;
   const TimeMs now_ms = to_ms(world.wall_now());
   const SnapshotOptions options{.timeout = timeout_,
-                                .with_settings = std::abs(now_ms - settings_read_ms_) >= settings_interval_ms};
+                                .with_settings = std::abs(now_ms - settings_read_ms_) >= settings_interval_ms,
+                                .security = security_};
   world.run([&] { snapshot = take_admin_snapshot(world, seeds_, options, failures); });
   if (!snapshot) return failures;
   if (history_.latest() && history_.cluster().id != snapshot->cluster_id) {

@@ -10,6 +10,10 @@
 #include "doctor/sources/admin_snapshot.h"
 #include "doctor/sources/observe.h"
 
+namespace squall::runtime {
+class LinuxWorld;
+}
+
 namespace squall::doctor {
 
 // The series of consecutive snapshots. Their `instance` label is the node id. A counter counts the changes between snapshots,
@@ -42,7 +46,7 @@ class AdminHistory {
 
 class AdminSampler {
  public:
-  // Uses `bootstrap_servers` and `timeout` of the options. Contacts nothing.
+  // Uses `bootstrap_servers`, `timeout` and the client properties of the options. Contacts nothing.
   [[nodiscard]] static std::expected<AdminSampler, std::string> create(const SourceOptions& options);
 
   // Blocks the thread.
@@ -54,6 +58,9 @@ class AdminSampler {
   std::vector<runtime::Endpoint> bootstrap_;
   std::vector<runtime::Endpoint> seeds_;  // the bootstrap servers and the live brokers, the most promising first
   Duration timeout_{};
+  // Both are null without client properties. TLS credentials belong to the world that loaded them.
+  std::shared_ptr<runtime::LinuxWorld> secured_world_;
+  std::shared_ptr<client::Security> security_;
   TimeMs settings_read_ms_ = 0;
   AdminHistory history_;
 };

@@ -2,14 +2,17 @@
 
 #include <fmt/format.h>
 
+#include "client/security.h"
 #include "doctor/sources/raw_metrics.h"
 
 namespace squall::doctor {
 
 bool AdminSession::connect() {
   if (failed_ || connection_) return !failed_;
-  const client::ConnectionOptions options{
-      .client_id = std::string{doctor_client_id}, .setup_timeout = timeout_, .request_timeout = timeout_};
+  const client::ConnectionOptions options{.client_id = std::string{doctor_client_id},
+                                          .setup_timeout = timeout_,
+                                          .request_timeout = timeout_,
+                                          .security = security_};
   auto opened = client::Connection::open(world_, endpoint_, options);
   if (opened) {
     connection_ = *std::move(opened);
@@ -28,13 +31,13 @@ void AdminSession::record_failure(const client::Error& error, std::string_view s
     return;
   }
   failed_ = true;
-  std::string why = error.to_string();
+  std::string why = security_ ? security_->explain(error) : error.to_string();
   if (error.failure == client::Failure::timed_out) {
     why = fmt::format("no response to {} within {} ms", request_name, to_ms(timeout_));
   } else if (error.failure == client::Failure::malformed) {
-    why = "the response is not Kafka's protocol; the doctor needs a PLAINTEXT listener";
+    why = "the response is not Kafka's protocol; a TLS listener needs --command-config";
   } else if (connection_ && request_name == "Metadata") {
-    why = "it closed the connection at Metadata; the doctor needs a broker's PLAINTEXT listener, without SASL";
+    why = "it closed the connection at Metadata; the doctor needs a broker's listener, and --command-config if it uses SASL";
   }
   failures_.push_back({.spot = {"the admin API of " + name_, fmt::format("{}: {}", runtime::to_string(endpoint_), why)}});
 }

@@ -37,8 +37,13 @@ class AdminSession {
  public:
   // `name` is for messages, such as "broker 1". Failures are appended to `failures`.
   AdminSession(runtime::World& world, runtime::Endpoint endpoint, std::string name, Duration timeout,
-               std::vector<SampleFailure>& failures)
-      : world_{world}, endpoint_{std::move(endpoint)}, name_{std::move(name)}, timeout_{timeout}, failures_{failures} {}
+               std::vector<SampleFailure>& failures, std::shared_ptr<client::Security> security = nullptr)
+      : world_{world},
+        endpoint_{std::move(endpoint)},
+        name_{std::move(name)},
+        timeout_{timeout},
+        failures_{failures},
+        security_{std::move(security)} {}
 
   // May wait. Connects on the first call, and returns whether the connection is usable.
   [[nodiscard]] bool connect();
@@ -72,6 +77,7 @@ class AdminSession {
   std::string name_;
   Duration timeout_;
   std::vector<SampleFailure>& failures_;
+  std::shared_ptr<client::Security> security_;
   std::shared_ptr<client::Connection> connection_;
   bool failed_ = false;
 };

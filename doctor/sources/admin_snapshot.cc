@@ -226,7 +226,8 @@ void read_all_brokers(runtime::World& world, const SnapshotOptions& options, Adm
   runtime::Condition groups_read{world};
   const Instant groups_deadline = world.now() + std::chrono::milliseconds{250};
   const auto read_broker = [&](NodeId id, BrokerSnapshot& broker) {
-    AdminSession session{world, broker.endpoint, fmt::format("broker {}", id.value()), options.timeout, failures};
+    AdminSession session{world,           broker.endpoint, fmt::format("broker {}", id.value()),
+                         options.timeout, failures,        options.security};
     read_coordinated_groups(world, session, id, snapshot);
     --reading_groups;
     groups_read.notify_all();
@@ -256,7 +257,7 @@ std::optional<AdminSnapshot> take_admin_snapshot(runtime::World& world, std::vec
   std::vector<SampleFailure> seed_failures;
   for (auto seed = seeds.begin(); seed != seeds.end(); ++seed) {
     std::vector<SampleFailure> own_failures;
-    AdminSession session{world, *seed, "the cluster", options.timeout, own_failures};
+    AdminSession session{world, *seed, "the cluster", options.timeout, own_failures, options.security};
     std::optional<AdminSnapshot> snapshot = read_cluster_metadata(session);
     if (!snapshot) {
       seed_failures.insert(seed_failures.end(), own_failures.begin(), own_failures.end());

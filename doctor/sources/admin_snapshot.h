@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -10,6 +11,10 @@
 
 #include "doctor/sources/failure_log.h"
 #include "runtime/world.h"
+
+namespace squall::client {
+class Security;
+}
 
 namespace squall::doctor {
 
@@ -84,6 +89,7 @@ struct AdminSnapshot {
 struct SnapshotOptions {
   Duration timeout{};
   bool with_settings = false;
+  std::shared_ptr<client::Security> security{};  // null means plaintext
 };
 
 // May wait. Gets the metadata from the first of the seeds that responds, and moves that one to the front. Then it queries all

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <expected>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -26,6 +27,9 @@ struct SourceOptions {
   Duration duration = std::chrono::seconds{60};  // for which brokers and endpoints are sampled
   Duration interval = std::chrono::seconds{2};   // between samples
   Duration timeout = std::chrono::seconds{5};    // of a request
+  // Kafka's client properties for the brokers, and the text of a JAAS file. They may hold passwords.
+  std::map<std::string, std::string, std::less<>> client_properties{};
+  std::string jaas_file{};
 };
 
 // Collects samples from the sources. Not thread-safe, and not for use inside a fiber.

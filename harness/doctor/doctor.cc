@@ -7,6 +7,7 @@
 #include <ctime>
 #include <thread>
 
+#include "harness/doctor/command_config.h"
 #include "harness/doctor/doctor_rounds.h"
 #include "harness/host/exit_codes.h"
 #include "harness/host/output_paths.h"
@@ -68,12 +69,19 @@ DoctorResult watch_cluster(const DoctorArguments& arguments) {
 int doctor_command(const DoctorArguments& arguments) {
   if (arguments.journal) return print_doctor_journal(arguments);
   const std::string input = arguments.sources.metrics_file == "-" ? "/dev/stdin" : arguments.sources.metrics_file;
-  const auto paths = check_output_paths({{"--metrics", input}}, {{"--page", arguments.page},
-                                                                 {"--plan", arguments.plan},
-                                                                 {"--scenario", arguments.scenario},
-                                                                 {"--history", arguments.history}});
+  const auto paths = check_output_paths({{"--metrics", input}, {"--command-config", arguments.command_config}},
+                                        {{"--page", arguments.page},
+                                         {"--plan", arguments.plan},
+                                         {"--scenario", arguments.scenario},
+                                         {"--history", arguments.history}});
   if (!paths) return complain(paths.error(), arguments.json, exit_usage);
-  const DoctorResult result = arguments.watch ? watch_cluster(arguments) : diagnose_once(arguments);
+  DoctorArguments resolved = arguments;
+  if (!arguments.command_config.empty()) {
+    auto sources = with_command_config(arguments.sources, arguments.command_config);
+    if (!sources) return complain(sources.error(), arguments.json, exit_usage);
+    resolved.sources = *std::move(sources);
+  }
+  const DoctorResult result = resolved.watch ? watch_cluster(resolved) : diagnose_once(resolved);
   if (!result) return complain(result.error(), arguments.json, exit_usage);
   return *result == doctor::Status::healthy ? exit_held : exit_failed;
 }

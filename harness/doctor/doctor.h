@@ -20,6 +20,7 @@ struct DoctorArguments {
   std::string plan;
   std::string scenario;
   std::string history;
+  std::string command_config;
 
   bool journal = false;
   bool watch = false;

@@ -1,4 +1,5 @@
 doctor_command_files = files(
+  'command_config.cc',
   'doctor.cc',
   'doctor_rounds.cc',
   'observed_scenario.cc',

@@ -2,6 +2,7 @@
 
 import socket
 import struct
+import subprocess
 from dataclasses import dataclass, field
 
 
@@ -14,6 +15,27 @@ class NoAnswer(Exception):
 
 class NotLeader(NoAnswer):
     """The node lives, but only the active controller can say."""
+
+
+class BadClientProperties(Exception):
+    """The file of client properties is unreadable or invalid."""
+
+
+class SecuredListener:
+    """An address that is reached through `squall-broker login`, which implements TLS and SASL."""
+
+    def __init__(self, address, program, command_config):
+        self.address, self.program, self.command_config = address, program, command_config
+        self.failure = ""  # of the last request
+
+    def ask(self, api, version, body, seconds):
+        command = [self.program, "login", f"{self.address[0]}:{self.address[1]}", "--command-config", self.command_config,
+                   "--timeout-ms", str(int(seconds * 1000)), "--api-key", str(api), "--api-version", str(version)]
+        run = subprocess.run(command, input=body, capture_output=True, check=False)
+        self.failure = run.stderr.decode(errors="replace").strip().removeprefix("squall-broker: ") if run.returncode else ""
+        if run.returncode:
+            raise (BadClientProperties if run.returncode == 2 else NoAnswer)(self.failure)
+        return Reader(run.stdout)
 
 
 class Writer:
@@ -105,7 +127,9 @@ class Cluster:
 
 
 def ask(address, api, version, body, seconds=2.0):
-    """The body of the response of `address`, a pair of host and port, to one request in the flexible format."""
+    """The body of the response of `address`, a pair of host and port or a SecuredListener, to one flexible request."""
+    if isinstance(address, SecuredListener):
+        return address.ask(api, version, body, seconds)
     writer = Writer().number("h", api).number("h", version).number("i", 1)
     writer.number("h", 7)
     writer.bytes += b"cluster"

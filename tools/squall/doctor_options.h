@@ -60,6 +60,8 @@ inline CLI::App* add_doctor_command(CLI::App& app, DoctorArguments& arguments, c
   CLI::App* command = app.add_subcommand("doctor", "diagnose a Squall or Kafka cluster, or a file of its metrics");
   command->footer("Exit codes: 0 healthy; 1 findings or a partial result; 2 bad usage or unreadable input.");
   add_doctor_source_options(*command, arguments.sources);
+  command->add_option("--command-config", arguments.command_config, "Kafka client properties for brokers with TLS or SASL")
+      ->type_name("FILE");
   const auto read_capacity = [&arguments](const std::string& text) {
     arguments.network_capacity = static_cast<double>(positive_quantity("--network-capacity", text, scenarios::Unit::bytes));
   };

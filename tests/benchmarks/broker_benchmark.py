@@ -17,15 +17,13 @@ import sys
 import tempfile
 import time
 
-from kafka_comparison import BUILD, LATEST, PROGRAM
-
-# isort: split
 from brokers import report
 from brokers.acl_cost import measure_acl_cost
 from brokers.cluster import BenchmarkError, Cluster
 from brokers.loads import LOADS
 from brokers.measure import measure, measure_bare_loops
 from brokers.workloads import create_workload
+from kafka_comparison import BUILD, LATEST, PROGRAM
 
 OTHER_LOADS = {"bare": "recv + pwrite and sendfile loops without a broker", "acls": "the load 'single' on one node, with and without 10,000 ACLs"}
 FAILURES = (BenchmarkError, AssertionError, OSError, subprocess.SubprocessError)
@@ -77,6 +75,7 @@ def parse_arguments():
 class Benchmark:
     def __init__(self, options, directory):
         self.options, self.directory, self.started = options, directory, time.monotonic()
+        self.properties = dict(setting.split("=", 1) for setting in options.set)
         self.programs = {broker: options.squall if broker == "squall" else None for broker in options.brokers}
         versions = {broker: subprocess.check_output([program, "--version"], text=True).strip() if program else LATEST
                     for broker, program in self.programs.items()}
@@ -103,7 +102,6 @@ class Benchmark:
         program, options = self.programs[broker], self.options
         loads = [load for load in LOADS.values()
                  if load.name in options.loads and (program or not load.squall_only) and (nodes == 1 or not load.cores)]
-        properties = dict(setting.split("=", 1) for setting in options.set)
         with contextlib.ExitStack() as running:
             cluster = workload = None
             for position, load in enumerate(loads):
@@ -116,7 +114,7 @@ class Benchmark:
                         cluster = None
                         running.close()
                         tls = any(later.tls for later in loads[position:])
-                        cluster = running.enter_context(Cluster(self.directory / "cluster", nodes, program, tls, properties))
+                        cluster = running.enter_context(Cluster(self.directory / "cluster", nodes, program, tls, self.properties))
                         warm_up_seconds = options.first_warm_up
                         self.log(f"started {broker}: process ids {' '.join(str(node.process.pid) for node in cluster.nodes)}")
                     workload = create_workload(cluster, load, options)
@@ -138,16 +136,16 @@ class Benchmark:
                 self.run["bare_loops"][mode] = measure_bare_loops(mode, options, self.directory)
         except FAILURES as error:
             self.fail("bare", error)
-        for nodes in options.nodes:
-            for broker in self.programs:
-                self.measure_loads(broker, nodes)
         if "acls" in options.loads:
             # Two more JVMs take minutes to warm up, so Kafka runs this load only when it is the only broker.
             broker = "squall" if "squall" in self.programs else "kafka"
             try:
-                self.run["acl_cost"][broker] = measure_acl_cost(self.directory, self.programs[broker], options)
+                self.run["acl_cost"][broker] = measure_acl_cost(self.directory, self.programs[broker], self.properties, options)
             except FAILURES as error:
                 self.fail(f"{broker}, acls", error)
+        for nodes in options.nodes:
+            for broker in self.programs:
+                self.measure_loads(broker, nodes)
 
 
 def main():

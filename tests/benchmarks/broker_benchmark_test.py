@@ -9,14 +9,12 @@ import sys
 import tempfile
 import unittest
 
-from kafka_comparison import BUILD, PROGRAM
-
-# isort: split
 from brokers import report
 from brokers.acl_cost import median_with_interval
 from brokers.cluster import BenchmarkError, Cluster
 from brokers.measure import is_stable, quantile_ms
 from brokers.workloads import Generator
+from kafka_comparison import BUILD, PROGRAM
 
 GENERATOR = BUILD / "tests/benchmarks/kafka_load"
 BRIEF = ("--brokers", "squall", "--seconds", "0.01", "--round-seconds", "0.04", "--round-megabytes", "6", "--first-warm-up", "0.01")
@@ -44,12 +42,13 @@ class Command(unittest.TestCase):
         return run
 
     def test_one_node_runs_each_kind_of_load(self):
-        run = self.measure(1, ["fsync", "lz4", "zstd-1-core", "cold", "produce", "fetch", "fixed-rate", "connections-100"], "bare")
+        run = self.measure(1, ["fsync", "lz4", "zstd-1-core", "cold", "produce", "fetch", "fixed-rate", "tls-produce", "tls-fetch"], "bare", "acls")
         self.assertCountEqual(run["bare_loops"], ["produce", "fetch"])
-        self.assertEqual([one["load"] for one in run["projections"]], ["produce"])
+        self.assertEqual([one["load"] for one in run["projections"]], ["produce", "tls-produce"])
+        self.assertGreater(run["acl_cost"]["squall"]["throughput"]["median"], 0)
 
     def test_three_nodes_replicate_the_load(self):
-        self.measure(3, ["single", "fetch"])
+        self.measure(3, ["single-5", "fetch"])
 
     def test_a_failed_load_is_reported_and_the_next_one_runs(self):
         process, run = self.run_benchmark("--nodes", "1", "--loads", "produce", "serial", "--set", "message.max.bytes=1000")

@@ -46,10 +46,11 @@ def median_with_interval(values):
     return {"median": statistics.median(values), "low": values[margin], "high": values[-1 - margin]}
 
 
-def measure_acl_cost(directory, program, options):
+def measure_acl_cost(directory, program, properties, options):
     """Ratios of a node with ACLs to a node without an authorizer, under the load with the most requests per second."""
     short_rounds = argparse.Namespace(**vars(options) | {"round_seconds": options.round_seconds / 10})
-    with Cluster(directory / "open", 1, program) as plain, Cluster(directory / "secured", 1, program, properties=AUTHORIZER) as secured:
+    with (Cluster(directory / "open", 1, program, properties=properties) as plain,
+          Cluster(directory / "secured", 1, program, properties=properties | AUTHORIZER) as secured):
         create_acls(secured)
         with Produce(plain, LOADS["single"], short_rounds) as without, Produce(secured, LOADS["single"], short_rounds) as with_acls:
             for workload in (without, with_acls):

@@ -8,15 +8,16 @@ import pathlib
 import re
 import shutil
 import subprocess
+import sys
 import time
 
-from kafka_comparison import KAFKA_OPTIONS
+sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / folder) for folder in ("clients", "kafka", "security")]
 
-# isort: split
-# kafka_comparison puts these on the module path.
-from apache_kafka import CLUSTER_ID, SINGLE_NODE, Node
-from ports import free_port
-from wire_codec import Client, squall_messages
+from apache_kafka import CLUSTER_ID, SINGLE_NODE, Node  # noqa: E402
+from certificates import Identity  # noqa: E402
+from kafka_comparison import KAFKA_OPTIONS  # noqa: E402
+from ports import free_port  # noqa: E402
+from wire_codec import Client, squall_messages  # noqa: E402
 
 PROPERTIES = {
     **dict.fromkeys(SINGLE_NODE),  # None restores a default that the tests change
@@ -37,16 +38,6 @@ CpuTimes = collections.namedtuple("CpuTimes", "total main_thread compilers")
 
 class BenchmarkError(Exception):
     """A load could not run, or the cluster answered wrongly."""
-
-
-def create_certificate(directory):
-    """Returns the paths of a self-signed certificate for 127.0.0.1, and of a PEM key store with its key."""
-    certificate, key, store = (directory / name for name in ("certificate.pem", "key.pem", "keystore.pem"))
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2",
-                    "-subj", "/CN=localhost", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate],
-                   check=True, capture_output=True, timeout=60)
-    store.write_text(key.read_text() + certificate.read_text())
-    return certificate, store
 
 
 class Cluster:
@@ -81,13 +72,17 @@ class Cluster:
         for client, node in zip(self.clients, self.nodes, strict=True):
             client.close()
             node.kill()
+        # Removing a directory may wait for the disk, and there can be thousands.
+        with concurrent.futures.ThreadPoolExecutor(16) as pool:
+            list(pool.map(shutil.rmtree, self.directory.glob("node-*/data/load-*")))
         shutil.rmtree(self.directory)
 
     def _configure(self):
         self.directory.mkdir()
         if self.tls:
-            self.certificate, store = create_certificate(self.directory)
-            self.properties |= {"ssl.keystore.type": "PEM", "ssl.keystore.location": store}
+            identity = Identity(self.directory).issue("CN=broker")
+            self.certificate = identity.trust_store
+            self.properties |= identity.properties()
         voters = ",".join(f"{node.id}@{node.controller_address}" for node in self.nodes)
         for node, tls_port in zip(self.nodes, self.tls_ports, strict=True):
             node.properties |= {**self.properties, "controller.quorum.voters": voters}

@@ -7,10 +7,11 @@ targets = {
   'decode_request': [protocol_all],
   'scenario': [harness],
   'recovery': [log, sim],
+  'tls_settings': [broker, runtime_linux],
   'zookeeper_frame': [zookeeper_wire],
 }
 # About ten seconds each.
-fuzz_runs = {'record_batch': 600000, 'properties': 1000, 'decode_request': 300000, 'scenario': 60000, 'recovery': 35000, 'zookeeper_frame': 600000}
+fuzz_runs = {'tls_settings': 5000, 'record_batch': 600000, 'properties': 1000, 'decode_request': 300000, 'scenario': 60000, 'recovery': 35000, 'zookeeper_frame': 600000}
 fuzz_runs += {'acl_identity': 100000}
 foreach name, libraries : targets
   corpus = meson.current_source_dir() / 'corpus' / name

@@ -24,6 +24,7 @@
 #include "broker/config/config.h"
 #include "broker/config/config_check.h"
 #include "broker/metrics/metric_catalogue.h"
+#include "broker/security/tls/node_tls.h"
 #include "broker/storage/format.h"
 #include "broker/storage/repair_metadata.h"
 #include "broker/storage/verify.h"
@@ -330,6 +331,14 @@ int check_config(const ConfigSource& source) {
   print_warnings(report.warnings);
   int code = 0;
   for (const std::string& error : report.errors) code = complain(ExitCode::bad_usage, error);
+  if (code != 0) return code;
+  const BrokerConfig config = squall::broker::parse_broker_config(source).value().config;
+  if (!config.any_protocol(squall::runtime::uses_tls)) return 0;
+  squall::runtime::LinuxWorld world{{.seed = std::nullopt, .least_level = squall::runtime::EventLevel::off}};
+  world.run([&] {
+    squall::broker::NodeTls tls{world, config};
+    if (const auto loaded = tls.load(); !loaded) code = complain(ExitCode::bad_usage, loaded.error());
+  });
   return code;
 }
 

@@ -279,7 +279,11 @@ struct ConfigBuilder {
   void check_listener_security() {
     const BrokerConfig& config = parsed.config;
     const bool secured = config.any_protocol(runtime::uses_tls) || config.any_protocol(runtime::uses_sasl);
-    for (std::string& error : security_errors) (secured ? errors : parsed.advice).push_back(std::move(error));
+    for (std::string& error : security_errors) (secured ? errors : parsed.warnings).push_back(std::move(error));
+    for (const auto& [name, value] : config.given()) {
+      if (secured || !errors.empty() || !is_listener_security_key(name)) continue;
+      parsed.warnings.push_back(problem(name, "ignored: no listener uses TLS or SASL"));
+    }
     if (!secured && config.text("authorizer.class.name")->empty()) return;
     for (const auto& [name, value] : config.given()) {
       if (name.starts_with("listener.name.") && name != lower_case(name)) {

@@ -57,8 +57,8 @@ TEST_F(ConfigSources, EveryKeyHasOneClass) {
 
 TEST_F(ConfigSources, KeysThatAskForAProtectionStopTheStart) {
   for (const std::string line :
-       {"security.inter.broker.protocol=SSL", "create.topic.policy.class.name=a.B", "alter.config.policy.class.name=a.B",
-        "remote.log.storage.system.enable=true", "zookeeper.set.acl=TRUE", "zookeeper.ssl.client.enable=true"}) {
+       {"create.topic.policy.class.name=a.B", "alter.config.policy.class.name=a.B", "remote.log.storage.system.enable=true",
+        "zookeeper.set.acl=TRUE", "zookeeper.ssl.client.enable=true"}) {
     EXPECT_THAT(messages(line), testing::AllOf(testing::StartsWith("error: f:1: " + line.substr(0, line.find('='))),
                                                testing::HasSubstr("not supported")));
   }
@@ -66,10 +66,10 @@ TEST_F(ConfigSources, KeysThatAskForAProtectionStopTheStart) {
 }
 
 TEST_F(ConfigSources, IgnoredKeysGiveTheirReasonButNotTheirValue) {
-  EXPECT_EQ(messages("ssl.key.password=secret"), "f:1: ssl.key.password: ignored: TLS, SASL and ACLs are not supported\n");
+  EXPECT_EQ(messages("ssl.key.password=secret"), "f:1: ssl.key.password: ignored: no listener uses TLS or SASL\n");
   EXPECT_THAT(messages("zookeeper.clientCnxnSocket=a"), testing::Not(testing::HasSubstr("unknown")));
   EXPECT_THAT(messages("listener.name.a.max.connections=1"), testing::HasSubstr("per-listener"));
-  EXPECT_THAT(read("ssl.key.password=secret")->config.given(), testing::IsEmpty());
+  EXPECT_THAT(read("delegation.token.secret.key=secret")->config.given(), testing::IsEmpty());
 }
 
 TEST_F(ConfigSources, HarmlessValuesThatKafkaRejectsAreAdvice) {
@@ -125,7 +125,8 @@ TEST_F(ConfigSources, ListenerNamesIgnoreCase) {
   ASSERT_TRUE(mixed) << mixed.error();
   EXPECT_EQ(mixed->config.inter_broker_listener, "INTERNAL");
   EXPECT_EQ(mixed->config.listeners.at(0).host, "Host");
-  EXPECT_THAT(messages("listeners=ssl://:1"), testing::HasSubstr("TLS is not supported"));
+  EXPECT_EQ(read("listeners=ssl://:1\ninter.broker.listener.name=Ssl")->config.inter_broker_protocol,
+            runtime::SecurityProtocol::ssl);
   const auto alike = read("listeners=in://:1\nlistener.security.protocol.map=in:PLAINTEXT\ninter.broker.listener.name=in");
   EXPECT_EQ(alike->config.inter_broker_listener, "in") << "as running clusters have registered it";
 }

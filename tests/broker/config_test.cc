@@ -142,7 +142,7 @@ TEST(Config, ABadValueIsAnErrorWithFileLineKeyAndRemedy) {
 TEST(Config, BadListenersAreErrors) {
   EXPECT_THAT(error_of("listeners=localhost:9092"), HasSubstr("PLAINTEXT://host:port"));
   EXPECT_THAT(error_of("listeners=PLAINTEXT://:99999"), HasSubstr("no valid port"));
-  EXPECT_THAT(error_of("listeners=SSL://:9092"), HasSubstr("only PLAINTEXT (unencrypted) is available"));
+  EXPECT_THAT(error_of("listeners=SSL://:9092"), HasSubstr("'PLAINTEXT' must be a listener name"));
   EXPECT_THAT(error_of("listeners=CONTROLLER://:9092"), HasSubstr("has no broker listener"));
   EXPECT_THAT(error_of("advertised.listeners=FOO://h:1"), HasSubstr("not one of the listeners"));
   EXPECT_THAT(error_of("listeners=PLAINTEXT://:1,PLAINTEXT://:2"), HasSubstr("repeats"));

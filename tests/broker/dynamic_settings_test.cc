@@ -223,7 +223,7 @@ TEST(StoredSettings, InvalidValuesAndStaticKeysAreSkippedWithAWarning) {
   EXPECT_EQ(warning("log.retention.ms", "-1"), "none");
   EXPECT_THAT(warning("log.retention.ms", "x"), testing::HasSubstr("whole number"));
   EXPECT_THAT(warning("num.replica.fetchers", "4"), testing::HasSubstr("server.properties"));
-  EXPECT_EQ(warning("ssl.key.password", "secret"), "TLS, SASL and ACLs are not supported");
+  EXPECT_EQ(warning("ssl.key.password", "secret"), "only the value in server.properties applies");
   EXPECT_EQ(warning("log.cleanup.policy", "compact"), "none");
   EXPECT_EQ(warning("log.cleaner.io.max.bytes.per.second", "1e6"), "none");
 }
@@ -251,7 +251,8 @@ TEST(StoredSettings, LostProtectionsStopTheStart) {
   EXPECT_THAT(reason(ConfigResource::broker, "1", "listeners", "SSL://:9093"), testing::HasSubstr("SSL://:9093"));
   EXPECT_EQ(reason(ConfigResource::broker, "2", "listeners", "SSL://:9093"), "starts");
   EXPECT_EQ(reason(ConfigResource::broker, "1", "listeners", "plaintext://:9092"), "starts");
-  EXPECT_THAT(reason(ConfigResource::broker, "1", map, "PLAINTEXT:SSL"), testing::HasSubstr("TLS and SASL are not supported"));
+  EXPECT_THAT(reason(ConfigResource::broker, "1", map, "PLAINTEXT:SSL"),
+              testing::HasSubstr("dynamic listeners are not supported"));
   EXPECT_EQ(reason(ConfigResource::broker, "1", map, "PLAINTEXT:PLAINTEXT,SSL:SSL"), "starts");
   EXPECT_THAT(reason(ConfigResource::topic, "t", "remote.storage.enable", "true"), testing::HasSubstr("topic 't'"));
   EXPECT_EQ(reason(ConfigResource::topic, "t", "remote.storage.enable", "false"), "starts");

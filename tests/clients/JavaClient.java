@@ -18,6 +18,15 @@ public final class JavaClient {
         if (!right.equals(got)) throw new AssertionError(what + ": " + got + " instead of " + right);
     }
 
+    // Adds each system property client.KEY as the setting KEY.
+    static Map<String, Object> withSystemSettings(Map<String, Object> settings) {
+        Map<String, Object> all = new HashMap<>(settings);
+        for (String name : System.getProperties().stringPropertyNames()) {
+            if (name.startsWith("client.")) all.put(name.substring("client.".length()), System.getProperty(name));
+        }
+        return all;
+    }
+
     static void administer(Admin admin) throws Exception {
         admin.createTopics(List.of(new NewTopic(TOPIC, Optional.of(PARTITIONS), Optional.empty()))).all().get();
         ConfigResource topic = new ConfigResource(ConfigResource.Type.TOPIC, TOPIC);
@@ -29,7 +38,7 @@ public final class JavaClient {
 
     static void produce(String servers) throws Exception {
         Map<String, Object> settings = Map.of("bootstrap.servers", servers, "compression.type", "lz4");
-        try (Producer<String, String> producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+        try (Producer<String, String> producer = new KafkaProducer<>(withSystemSettings(settings), new StringSerializer(), new StringSerializer())) {
             List<java.util.concurrent.Future<RecordMetadata>> sent = new ArrayList<>();
             for (int i = 0; i < RECORDS; ++i) sent.add(producer.send(new ProducerRecord<>(TOPIC, "k" + i, "v" + i)));
             for (var one : sent) one.get();
@@ -42,7 +51,7 @@ public final class JavaClient {
         if (!protocol.equals("classic")) settings.put("group.protocol", protocol);
         Set<String> read = new HashSet<>();
         long end = System.nanoTime() + Duration.ofSeconds(60).toNanos();
-        try (Consumer<String, String> consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
+        try (Consumer<String, String> consumer = new KafkaConsumer<>(withSystemSettings(settings), new StringDeserializer(), new StringDeserializer())) {
             consumer.subscribe(List.of(TOPIC));
             while (read.size() < RECORDS && System.nanoTime() < end) {
                 for (var record : consumer.poll(Duration.ofMillis(200))) {
@@ -61,7 +70,7 @@ public final class JavaClient {
 
     static Producer<String, String> transactionalProducer(String servers, String id) {
         Map<String, Object> settings = Map.of("bootstrap.servers", servers, "transactional.id", id, "retry.backoff.ms", 20);
-        Producer<String, String> producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
+        Producer<String, String> producer = new KafkaProducer<>(withSystemSettings(settings), new StringSerializer(), new StringSerializer());
         producer.initTransactions();
         return producer;
     }
@@ -80,7 +89,7 @@ public final class JavaClient {
         admin.createTopics(List.of(new NewTopic(name, Optional.of(PARTITIONS), Optional.empty()))).all().get();
         Map<String, Object> settings = Map.of("bootstrap.servers", servers, "group.id", name, "isolation.level", "read_committed",
                 "auto.offset.reset", "earliest", "enable.auto.commit", false, "fetch.max.wait.ms", 50);
-        try (Consumer<String, String> consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+        try (Consumer<String, String> consumer = new KafkaConsumer<>(withSystemSettings(settings), new StringDeserializer(), new StringDeserializer());
                 Producer<String, String> zombie = transactionalProducer(servers, name)) {
             begin(zombie, consumer, name, "first", 1);
             zombie.commitTransaction();
@@ -115,7 +124,7 @@ public final class JavaClient {
 
     public static void main(String[] arguments) throws Exception {
         String servers = arguments[0];
-        try (Admin admin = Admin.create(Map.of("bootstrap.servers", servers))) {
+        try (Admin admin = Admin.create(withSystemSettings(Map.of("bootstrap.servers", servers)))) {
             administer(admin);
             produce(servers);
             for (String protocol : Arrays.copyOfRange(arguments, 1, arguments.length)) consume(servers, protocol, admin);

@@ -11,6 +11,7 @@ kafka_tests = [
   'served',
   'stored_settings',
   'target',
+  'tls',
   'transactions',
   'verify',
 ]

@@ -22,7 +22,7 @@ listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093
 controller.listener.names=CONTROLLER
 controller.quorum.voters=1@127.0.0.1:9093
 """
-WIRE_TYPES = {"BOOLEAN": 1, "STRING": 2, "INT": 3, "SHORT": 4, "LONG": 5, "DOUBLE": 6, "LIST": 7}
+WIRE_TYPES = {"BOOLEAN": 1, "STRING": 2, "INT": 3, "SHORT": 4, "LONG": 5, "DOUBLE": 6, "LIST": 7, "PASSWORD": 9, "CLASS": 2}  # no class is loaded
 BITS = {"SHORT": 15, "INT": 31, "LONG": 63}
 WORDS = {
     "cleanup.policy": ["", "compact", " delete , compact", "Delete", "delete,delete", "keep"],
@@ -71,6 +71,8 @@ ENVIRONMENT = {"PATH": "/usr/bin:/bin", "SQUALL_TEST_COUNT": "3"}
 
 OWN_DEFAULTS = {"node.id", "broker.id", "process.roles", "controller.listener.names", "listener.security.protocol.map"}
 NOT_DYNAMIC = {"listeners", "listener.security.protocol.map", "num.replica.fetchers", "num.recovery.threads.per.data.dir"}
+# Kafka describes these as dynamic, although it too rejects a change without a listener prefix.
+PER_LISTENER = re.compile(r"ssl\.|sasl\.|principal\.builder")
 # Squall rejects, with this message, what Kafka accepts.
 STRICTER = re.compile(r"not supported|cannot be combined with controller.quorum.voters|needs a dynamic quorum")
 # Kafka does not check the range of these keys. Squall rejects values that have no meaning, such as a negative timeout.
@@ -172,7 +174,7 @@ class PropertiesTest(unittest.TestCase):
                 differences.append((key, own, "type"))
             if (own.value or "null") != (key.default or "null") and key.name not in OWN_DEFAULTS | set(self.node.properties):
                 differences.append((key, own, "default"))
-            if key.scope == "broker" and own.read_only == (key.dynamic == "true" and key.name not in NOT_DYNAMIC):
+            if key.scope == "broker" and own.read_only == (key.dynamic == "true" and key.name not in NOT_DYNAMIC and not PER_LISTENER.match(key.name)):
                 differences.append((key, own, "update mode"))
         self.assertFalse(differences, "\n".join(map(str, differences)))
 

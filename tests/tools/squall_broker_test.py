@@ -67,7 +67,7 @@ class SquallBrokerTest(unittest.TestCase):
         for arguments, error in (
             (("format", "--config", "server.properties"), "--cluster-id is required; squall-broker format --help"),
             (("--override", "num.partitions=x"), "remove the setting to use it"),
-            (("--override", "listeners=SSL://127.0.0.1:0"), "listener 'SSL': TLS is not supported; only PLAINTEXT"),
+            (("--override", "listeners=SSL://127.0.0.1:0", "security.inter.broker.protocol=SSL"), "a TLS listener needs a private key"),
             (("format", "--config", "server.properties", "--cluster-id", "my id"), "invalid cluster id 'my id'"),
             (("format", "--config", "nope", "--cluster-id", CLUSTER), "cannot read nope"),
             (("format", "--config", "server.properties", "--cluster-id", "AAAAAAAAAAAAAAAAAAAAew"), "belongs to node 3 of cluster"),
@@ -106,7 +106,7 @@ class SquallBrokerTest(unittest.TestCase):
 
     def test_check_config_reports_all_errors_and_warnings(self):
         self.config.write_text("log.segment.bytes=1GB\nmin.insync.replicas=0\nlog.retention.hour=1\nretention.ms=5\n"
-                               "log.cleaner.enable=false\nsecurity.inter.broker.protocol=SSL\nauthorizer.class.name=Acls\n")
+                               "log.cleaner.enable=false\nzookeeper.set.acl=true\nauthorizer.class.name=Acls\n")
         done = self.run_it("--config", self.config.name, "--check-config")
         self.assertEqual(done.returncode, BAD_USAGE)
         found = re.findall(r"^squall-broker: (warning: )?server.properties:(\d):", done.stderr, re.MULTILINE)

@@ -70,7 +70,7 @@ TEST(LinuxFile, WhileTheDiskDoesNotKeepUpWritesLeaveTheReactorFree) {
     const auto file = open_file(core, dir / "a", OpenMode::create_new);
     ASSERT_TRUE(file.has_value());
     core.scheduler.spawn("other", [&] { story += "other "; });
-    core.writes_wait_until = core.clock.now() + std::chrono::hours{1};
+    core.threads.disk_of({}).slow_until = core.clock.now() + std::chrono::hours{1};
     EXPECT_TRUE(pwrite_all(**file, as_bytes("text"), 0).has_value());
     story += "written";
     EXPECT_EQ((*file)->size(), 4U);

@@ -134,6 +134,7 @@ std::expected<void, StartError> BrokerNode::bind_listeners() {
   ServerSetup setup{world_, config_, metrics_, status_, identity_.listeners, last_connection_};
   setup.tls = &tls_;
   setup.gates = &sasl_;
+  setup.rates = &connection_limiter_;
   broker_server_ = std::make_unique<Server>(setup, ListenerKind::broker, broker_apis_);
   controller_server_ = std::make_unique<Server>(setup, ListenerKind::controller, controller_apis_);
   for (Server* server : {broker_server_.get(), controller_server_.get()}) {

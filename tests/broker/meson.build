@@ -22,6 +22,8 @@ test('acl', executable('acl_test', files('acl_test.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [broker, client, sim, gtest]), suite: 'unit', timeout: 120)
 test('node_tls', executable('node_tls_test', files('tls_test.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [broker, sim, gtest, gmock]), suite: 'unit')
+test('sasl', executable('sasl_test', files('sasl_test.cc'),
+  implicit_include_directories: false, override_options: test_options, dependencies: [broker, client, sim, gtest]), suite: 'unit', timeout: 120)
 subdir('groups')
 subdir('replication')
 subdir('transactions')

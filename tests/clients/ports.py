@@ -20,3 +20,17 @@ def free_port() -> int:
             return port
         reservation.close()
     raise OSError(f"no free port between {PORTS[0]} and {PORTS[-1]}")
+
+
+def free_base_port(offsets: tuple[int, ...]) -> int:
+    """A port to which each offset can be added. Those ports are unused, and reserved as above."""
+    for base in random.SystemRandom().sample(PORTS[: -max(offsets)], 1000):
+        with contextlib.suppress(OSError), contextlib.ExitStack() as reserved:
+            held = [reserved.enter_context(socket.socket(socket.AF_UNIX)) for _ in offsets]
+            for reservation, offset in zip(held, offsets, strict=True):
+                reservation.bind(f"\0squall-test-port-{base + offset}")
+                socket.create_server(("127.0.0.1", base + offset)).close()
+            reserved.pop_all()
+            _reservations.extend(held)
+            return base
+    raise OSError(f"no free ports between {PORTS[0]} and {PORTS[-1]}")

@@ -5,6 +5,7 @@ targets = {
   'record_batch': [protocol],
   'properties': [broker],
   'decode_request': [protocol_all],
+  'sasl': [broker],
   'scenario': [harness],
   'recovery': [log, sim],
   'tls_settings': [broker, runtime_linux],
@@ -13,6 +14,7 @@ targets = {
 # About ten seconds each.
 fuzz_runs = {'tls_settings': 5000, 'record_batch': 600000, 'properties': 1000, 'decode_request': 300000, 'scenario': 60000, 'recovery': 35000, 'zookeeper_frame': 600000}
 fuzz_runs += {'acl_identity': 100000}
+fuzz_runs += {'sasl': 30000}
 foreach name, libraries : targets
   corpus = meson.current_source_dir() / 'corpus' / name
   test('replay ' + name, executable('replay_' + name, files(name + '.cc', 'replay_main.cc'), implicit_include_directories: false, override_options: test_options,

@@ -8,6 +8,7 @@ kafka_tests = [
   'replacement',
   'properties',
   'reassignment',
+  'sasl',
   'served',
   'stored_settings',
   'target',

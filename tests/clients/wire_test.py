@@ -156,7 +156,7 @@ class Administration(WireTest):
         self.start()
         for call in (self.call, self.connect(self.controller_port)):
             self.assertEqual(codes(call("SaslHandshake", 1, mechanism="PLAIN")), [34])
-            self.assertIn("does not implement SASL", call("SaslAuthenticate", 2)["error_message"])
+            self.assertIn("does not use SASL", call("SaslAuthenticate", 2)["error_message"])
             self.assertIn("No authorizer is configured", call("DescribeAcls", 3)["error_message"])
             self.assertEqual(codes([call("CreateAcls", 3, creations=[{}, {}]), call("DeleteAcls", 3, filters=[{}])]), [54] * 3)
         self.assertIn("Only group and transaction", self.call("FindCoordinator", 3, key="a", key_type=2)["error_message"])

@@ -91,6 +91,7 @@ class FileImage {
   void plant(ByteBuffer bytes, std::uint64_t at);
   // A change's bytes never reach the platter although its commit succeeds: what it replaced is planted again.
   void plant_old_bytes_of_last_change();
+  [[nodiscard]] bool has_latent_faults() const { return !unsettled_->latent.empty(); }
 
  private:
   // There are thousands, for half a virtual minute each, and most are appends: they replace nothing.

@@ -331,6 +331,8 @@ void QuorumObserver::sending(const raft::OutboundResponse& response) {
   sent_epoch(vote->current.epoch);
   const auto pending = process_->votes.extract(response.token);
   if (pending.empty() || !vote->granted) return;
+  cluster_.checks.votes->require(!awaits_repair(), "{} granted a vote or pre-vote before its metadata log was repaired",
+                                 machine_.name());
   const auto& [request, acknowledged, has_leader, previous] = pending.mapped();
   cluster_.checks.votes->require(!has_leader && request.epoch == vote->current.epoch,
                                  "{} granted a vote or pre-vote for epoch {}, although it has a live leader or is in epoch {}",

@@ -54,8 +54,12 @@ TEST(DamageRun, ReplicaIsCheckedAgainOnceTheScrubberHasRepairedAPhantomWrite) {
                     .seconds = 12};
   const Played intact{incident};
   incident.rest = fault_at("5500ms", "phantom_write = { node = 'follower(orders/0)', writes = 1 }");
+  const Played hidden{incident};
+  EXPECT_LT(10 * comparisons_of(hidden, "logs_never_diverge"), 9 * comparisons_of(intact, "logs_never_diverge"))
+      << "the page cache hides the lost write from the scrubber";
+  incident.rest += fault_at("6s", "drop_cache = { node = 'all.brokers' }");
   const Played damaged{incident};
-  EXPECT_EQ(damaged.emitters(runtime::EventName::log_repaired, "orders-0", "drops").size(), 1U);
+  EXPECT_EQ(damaged.emitters(runtime::EventName::log_repaired, "orders-0", "silently drops").size(), 1U);
   EXPECT_THAT(subjects_waived_for(damaged, "acknowledged_survive"), testing::IsEmpty());
   EXPECT_GT(10 * comparisons_of(damaged, "logs_never_diverge"), 9 * comparisons_of(intact, "logs_never_diverge"));
 }
@@ -105,6 +109,40 @@ TEST(DamageRun, ScrubberStartsWithoutAHighWatermarkCheckpoint) {
                     .rest = fault_at("1s", "bit_rot = { node = 'follower(orders/0)', file = 'segment', field = 'records' }"),
                     .seconds = 3}};
   EXPECT_EQ(run.emitters(runtime::EventName::log_repaired, "orders-0", "flipped").size(), 1U);
+}
+
+TEST(DamageRun, WipedVoterMayRepeatItsRepairBeforeItServes) {
+  const Played run{{.cluster = "controllers = 3\ncombined = true",
+                    .rest = fault_at("1s", "wipe = { node = 'broker.1', for = '100ms' }") +
+                            fault_at("5s", "restart = { node = 'broker.1', for = '100ms' }"),
+                    .seconds = 6}};
+  EXPECT_THAT(subjects_waived_for(run, "quorum_commit_durable"), testing::IsEmpty());
+}
+
+TEST(DamageRun, ReplicaIsNotElectedWhileItsLogIsReplaced) {
+  const std::string power_cut = "[[fault]]\non = { event = 'log-removed' }\npower_cut = { for = '5s', node = ";
+  const Played run{{.cluster = kraft_mode + R"toml(
+config.squall.log.scrub.interval.ms = 3000
+config.replica.high.watermark.checkpoint.interval.ms = 500
+config.log.cleaner.backoff.ms = 200
+config.broker.session.timeout.ms = 2000
+config.broker.heartbeat.interval.ms = 300)toml",
+                    .rest = R"toml(
+[[topic]]
+name = "users"
+partitions = 1
+replication = 3
+config = { "min.insync.replicas" = 3, "cleanup.policy" = "compact", "segment.bytes" = 4096, "min.cleanable.dirty.ratio" = "0.01" }
+[[workload]]
+table = "users"
+keys = 10
+rate = "20/s"
+request_timeout = "2s"
+)toml" + fault_at("1500ms", "bit_rot = { node = 'leader(users/0)', file = 'segment', field = 'records', flips = 8 }") +
+                            power_cut + "'in_sync_follower(users/0)' }\n" + power_cut + "'leader(users/0)' }\n",
+                    .seconds = 10}};
+  EXPECT_EQ(run.emitters(runtime::EventName::log_removed, "users-0", "flipped").size(), 1U);
+  EXPECT_THAT(run.emitters(runtime::EventName::log_damaged, "the partition is offline", "flipped"), testing::IsEmpty());
 }
 
 TEST(DamageRun, StartMissesALogThatWasNeverFlushed) {

@@ -108,6 +108,7 @@ class CorruptSegmentTest {
     const sim::InodeRef inode = is_repaired_ ? nullptr : file_.disk->names().find(file_.path);
     if (inode == nullptr) return false;
     const auto& image = inode->image;
+    if (image.has_latent_faults()) return true;  // the page cache still hides them
     if (!corrupt_.empty() && position_ + corrupt_.size() <= image.size() && image.copy(position_, corrupt_.size()) == corrupt_)
       return true;
     const ByteBuffer bytes = image.copy(0, image.size());

@@ -151,6 +151,29 @@ TEST_F(MetadataLogTest, CorruptBaseOffsetNeverMakesATruncationRemoveEarlierRecor
   });
 }
 
+TEST_F(MetadataLogTest, ScrubFindsACorruptBaseOffsetBelowTheLogStartThatHidesLaterRecords) {
+  with_log([&](MetadataLog& log) {
+    // More batches than a segment remembers, so that a lookup reads their headers.
+    for (int i = 0; i < 80; ++i) append(log, records_batch(i, 1));
+    log.set_high_watermark(Offset{80});
+    const auto snapshot_at = [&](int end) {
+      const SnapshotHead head{.voters = {}, .kraft_version = 0, .last_timestamp_ms = 1000};
+      return log.create_snapshot(at(end, 1), head, [](const RecordVisitor&) {}, metadata_version_max).has_value();
+    };
+    ASSERT_TRUE(snapshot_at(2) && snapshot_at(5));
+    ASSERT_TRUE(log.clean({.bytes = 0, .ms = -1}).has_value());
+    ASSERT_EQ(log.log_start(), Offset{5});
+    EXPECT_FALSE(log.scrub([](std::uint64_t) {}));
+
+    disk_.file(path("00000000000000000000.log"))->cached[1] ^= 1U;
+    EXPECT_TRUE(log.scrub([](std::uint64_t) {}));
+    EXPECT_EQ(log.corrupt_below(), Offset{80});
+    ASSERT_TRUE(snapshot_at(80));
+    ASSERT_TRUE(log.delete_corrupt_files().has_value());
+    EXPECT_FALSE(log.scrub([](std::uint64_t) {}));
+  });
+}
+
 TEST_F(MetadataLogTest, AFlushTellsUpToWhereTheLogSurvivesAPowerCut) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     disk_ = {};

@@ -65,6 +65,23 @@ std::optional<std::string> unsafe_stored_tls(const ConfigValues& stored, const B
   return std::nullopt;
 }
 
+// The same for SASL: the file could still hold a user or a provider that the stored setting replaced.
+std::optional<std::string> unsafe_stored_sasl(const ConfigValues& stored, const BrokerConfig& config) {
+  for (const ListenerConfig& listener : config.listeners) {
+    if (!uses_sasl(listener.protocol)) continue;
+    for (const auto& [key, value] : stored) {
+      const bool applies = key.starts_with("sasl.") || (key.starts_with(listener_prefix(listener.name)) && key.contains(".sasl."));
+      if (!applies || key == "sasl.jaas.config" || find_broker_config_key(key) == nullptr) continue;
+      if (const auto given = config.given().find(key); given != config.given().end() && given->second == trim(value)) continue;
+      return fmt::format(
+          "{}: the cluster's metadata stores another value, but only server.properties applies; put the same value there, or "
+          "delete the dynamic setting with kafka-configs",
+          quote(key));
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 const ConfigValues& node_settings(const raft::MetadataImage& image, const BrokerConfig& config) {
@@ -118,6 +135,7 @@ std::optional<std::string> unsafe_stored_setting(const raft::MetadataImage& imag
   stored.insert(cluster.begin(), cluster.end());
   if (auto unsafe = unsafe_stored_listeners(stored, config)) return unsafe;
   if (auto unsafe = unsafe_stored_tls(stored, config)) return unsafe;
+  if (auto unsafe = unsafe_stored_sasl(stored, config)) return unsafe;
   for (const auto& [resource, values] : image.configs) {
     if (resource.first != ConfigResource::topic) continue;
     const auto tiered = values->find("remote.storage.enable");

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/config/stored_settings.h"
 #include "broker/security/sasl/sasl_session.h"
 #include "broker/security/sasl/token_validation.h"
 #include "client/connection.h"
@@ -12,6 +13,7 @@
 #include "protocol/messages/metadata.h"
 #include "protocol/sasl/crypto.h"
 #include "protocol/sasl/scram.h"
+#include "raft/metadata/image_builder.h"
 #include "runtime/deadline.h"
 #include "runtime/task.h"
 #include "tests/broker/fixture.h"
@@ -146,6 +148,30 @@ TEST(Jaas, ReadsQuotesEscapesAndComments) {
   EXPECT_EQ(sasl::parse_jaas_file("A {\n b required;\n}\nB {};").error(), "line 4: expected ';' after the section");
 }
 
+ConfigValues plain_listener(const std::string& jaas) {
+  return {{"listeners", "SASL_PLAINTEXT://broker:9092"},
+           {"security.inter.broker.protocol", "SASL_PLAINTEXT"},
+           {"sasl.enabled.mechanisms", "PLAIN"},
+           {"sasl.mechanism.inter.broker.protocol", "PLAIN"},
+           {"connections.max.reauth.ms", "2000"},
+           {"listener.name.sasl_plaintext.plain.sasl.jaas.config", jaas}};
+}
+
+TEST(StoredSaslSettings, AUserListThatDiffersFromTheFileStopsTheStart) {
+  const std::string key = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
+  const std::string module = std::string{login_module_of(Mechanism::plain)} + " required user_a=secret";
+  const auto parsed = broker_config_from(plain_listener(module + ";"));
+  ASSERT_TRUE(parsed.has_value()) << parsed.error();
+  const auto problem_with = [&](const std::string& stored) {
+    raft::ImageBuilder builder{MetadataImage{}};
+    EXPECT_TRUE(builder.replay(protocol::ConfigRecord{.resource_type = 4, .resource_name = "1", .name = key, .value = stored}, Offset{0}));
+    return unsafe_stored_setting(*builder.finish(Offset{1}), parsed->config).value_or("");
+  };
+  EXPECT_EQ(problem_with(module + ";"), "");
+  const std::string problem = problem_with(module + "2;");
+  EXPECT_TRUE(problem.starts_with(key) && !problem.contains("secret")) << problem;
+}
+
 struct SessionTest : testing::Test {
   using Action = SaslSession::Action;
   static constexpr std::int16_t metadata = 3;
@@ -190,15 +216,7 @@ TEST_F(SessionTest, AReauthenticationCannotChangeTheMechanism) {
 TEST_F(SessionTest, ALoginHasADeadline) { EXPECT_EQ(request(handshake, 10s), Action::timed_out); }
 
 struct ClientLoginTest : BrokerTest {
-  ClientLoginTest() {
-    start({{"listeners", "SASL_PLAINTEXT://broker:9092"},
-           {"security.inter.broker.protocol", "SASL_PLAINTEXT"},
-           {"sasl.enabled.mechanisms", "PLAIN"},
-           {"sasl.mechanism.inter.broker.protocol", "PLAIN"},
-           {"connections.max.reauth.ms", "2000"},
-           {"listener.name.sasl_plaintext.plain.sasl.jaas.config",
-            std::string{login_module_of(Mechanism::plain)} + " required user_a=b;"}});
-  }
+  ClientLoginTest() { start(plain_listener(std::string{login_module_of(Mechanism::plain)} + " required user_a=b;")); }
   client::Result<std::shared_ptr<client::Connection>> open(runtime::World& world) {
     return client::Connection::open(world, {.host = "broker", .port = 9092}, {.security = security});
   }

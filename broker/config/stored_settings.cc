@@ -70,7 +70,8 @@ std::optional<std::string> unsafe_stored_sasl(const ConfigValues& stored, const 
   for (const ListenerConfig& listener : config.listeners) {
     if (!uses_sasl(listener.protocol)) continue;
     for (const auto& [key, value] : stored) {
-      const bool applies = key.starts_with("sasl.") || (key.starts_with(listener_prefix(listener.name)) && key.contains(".sasl."));
+      const bool applies =
+          key.starts_with("sasl.") || (key.starts_with(listener_prefix(listener.name)) && key.contains(".sasl."));
       if (!applies || key == "sasl.jaas.config" || find_broker_config_key(key) == nullptr) continue;
       if (const auto given = config.given().find(key); given != config.given().end() && given->second == trim(value)) continue;
       return fmt::format(

@@ -149,12 +149,9 @@ TEST(Jaas, ReadsQuotesEscapesAndComments) {
 }
 
 ConfigValues plain_listener(const std::string& jaas) {
-  return {{"listeners", "SASL_PLAINTEXT://broker:9092"},
-           {"security.inter.broker.protocol", "SASL_PLAINTEXT"},
-           {"sasl.enabled.mechanisms", "PLAIN"},
-           {"sasl.mechanism.inter.broker.protocol", "PLAIN"},
-           {"connections.max.reauth.ms", "2000"},
-           {"listener.name.sasl_plaintext.plain.sasl.jaas.config", jaas}};
+  return {{"listeners", "SASL_PLAINTEXT://broker:9092"}, {"security.inter.broker.protocol", "SASL_PLAINTEXT"},
+          {"sasl.enabled.mechanisms", "PLAIN"},          {"sasl.mechanism.inter.broker.protocol", "PLAIN"},
+          {"connections.max.reauth.ms", "2000"},         {"listener.name.sasl_plaintext.plain.sasl.jaas.config", jaas}};
 }
 
 TEST(StoredSaslSettings, AUserListThatDiffersFromTheFileStopsTheStart) {
@@ -164,7 +161,8 @@ TEST(StoredSaslSettings, AUserListThatDiffersFromTheFileStopsTheStart) {
   ASSERT_TRUE(parsed.has_value()) << parsed.error();
   const auto problem_with = [&](const std::string& stored) {
     raft::ImageBuilder builder{MetadataImage{}};
-    EXPECT_TRUE(builder.replay(protocol::ConfigRecord{.resource_type = 4, .resource_name = "1", .name = key, .value = stored}, Offset{0}));
+    EXPECT_TRUE(builder.replay(protocol::ConfigRecord{.resource_type = 4, .resource_name = "1", .name = key, .value = stored},
+                               Offset{0}));
     return unsafe_stored_setting(*builder.finish(Offset{1}), parsed->config).value_or("");
   };
   EXPECT_EQ(problem_with(module + ";"), "");

@@ -39,7 +39,7 @@ class Kafka(SharedCases, unittest.TestCase):
     # It replaces the server, so its name sorts last.
     def test_zz_squall_takes_over_kafkas_users_and_serves_kafkas_config_tool(self):
         def add_user(name):
-            run_tool("kafka.admin.ConfigCommand", "--bootstrap-server", self.node.address, "--alter", "--entity-type", "users", "--entity-name", name,
+            run_tool("org.apache.kafka.tools.ConfigCommand", "--bootstrap-server", self.node.address, "--alter", "--entity-type", "users", "--entity-name", name,
                      "--command-config", self.client_file(SHA_512, f'{SCRAM_MODULE} username="alice" password="{PASSWORD}"'),
                      "--add-config", f"{SHA_256}=[password=of-{name}]")
 

@@ -118,7 +118,7 @@ class SharedCases:
         self.assertIsNone(client.call("ApiVersions", 0))
 
     def test_another_request_during_the_login_is_an_illegal_state(self):
-        for api, version, values in [("SaslHandshake", 1, {"mechanism": "PLAIN"}), ("DescribeUserScramCredentials", 0, {"users": None})]:
+        for api, version, values in [("SaslHandshake", 1, {"mechanism": "PLAIN"}), ("DescribeUserScramCredentials", 0, {"users": []})]:
             client = self.client()
             client.call("SaslHandshake", 1, mechanism="PLAIN")
             self.assertEqual(client.call(api, version, **values)["error_code"], ILLEGAL_STATE)
@@ -226,7 +226,7 @@ class SharedCases:
         for name, token in tokens.items():
             with self.subTest(name):
                 self.assert_rejected(lambda client, token=token: client.bearer(token), INVALID_TOKEN)
-        self.assert_rejected(lambda client: client.begin("OAUTHBEARER", "n,,\1auth=Basic abc\1\1"), invalid_credentials("OAUTHBEARER"))
+        self.assert_rejected(lambda client: client.begin("OAUTHBEARER", "n,,\1key=value\1\1"), invalid_credentials("OAUTHBEARER"))
         self.assert_rejected(lambda client: client.bearer(key.token(), "bob"), "Authentication failed: Client requested an authorization id "
                              "(bob) that is different from the token's principal name (alice)")
 

@@ -361,7 +361,7 @@ Result<void> Connection::negotiate(Instant deadline) {
 const ApiVersions& Connection::versions() const { return state_->versions; }
 bool Connection::broken() const { return state_->broken.has_value(); }
 void Connection::close() { state_->fail({.failure = Failure::closed}); }
-std::size_t Connection::pending() const { return state_->pending.size(); }
+std::size_t Connection::pending() const { return state_->pending.size() + state_->held_pending.size(); }
 const runtime::Endpoint& Connection::endpoint() const { return state_->endpoint; }
 void Connection::forget(const ResponseHandler& handler) { state_->forget(handler); }
 Error Connection::failure() const { return state_->broken.value_or(Error{.failure = Failure::closed}); }

@@ -280,7 +280,8 @@ std::expected<void, StartError> QuorumMember::open(OnImage on_image) {
     warn_of_tolerated_features(*image);
     apply(image, change);
     // The leader may have truncated what was stored.
-    if (stored_image_ && !image->features.empty() && image->end_offset >= std::min(stored_image_->end_offset, log().log_end())) {
+    if (stored_image_ && !image->features.empty() &&
+        image->end_offset >= std::min(stored_image_->end_offset, log().log_end())) {
       stored_image_.reset();
     }
     if (parts_->extension) parts_->extension->published(image, change);

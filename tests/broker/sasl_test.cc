@@ -160,7 +160,7 @@ TEST(StoredSaslSettings, AUserListThatDiffersFromTheFileStopsTheStart) {
   const auto parsed = broker_config_from(plain_listener(module + ";"));
   ASSERT_TRUE(parsed.has_value()) << parsed.error();
   const auto problem_with = [&](const std::string& stored) {
-    raft::ImageBuilder builder{MetadataImage{}};
+    raft::ImageBuilder builder{raft::MetadataImage{}};
     EXPECT_TRUE(builder.replay(protocol::ConfigRecord{.resource_type = 4, .resource_name = "1", .name = key, .value = stored},
                                Offset{0}));
     return unsafe_stored_setting(*builder.finish(Offset{1}), parsed->config).value_or("");

@@ -46,16 +46,21 @@ class MatrixTest(OneNode):
     def test_every_served_version_has_a_row(self):
         uncovered = [f"{listener} {api} v{version}" for listener, apis in self.served.items() for api, versions in apis.items() for version in versions
                      if not any(row.since <= version <= row.until for row in acl_matrix.rows_of(api, listener))]
-        # The first has no framed exchange to follow it, and the second cannot ask for controllers.
-        self.assertEqual(uncovered, ["broker SaslHandshake v0", "controller SaslHandshake v0", "controller DescribeCluster v0"])
+        self.assertCountEqual(uncovered, [
+            "broker SaslHandshake v0", "controller SaslHandshake v0",  # needs no permission, and is followed by unframed tokens
+            "controller DescribeCluster v0",  # cannot ask for controllers
+            "controller DescribeUserScramCredentials v0"])  # Kafka advertises it but fails; it is compared with the broker's below
 
     def test_every_principal_gets_the_answers_of_kafka(self):
         expected = acl_matrix.sections(acl_matrix.EXPECTED.read_text())
-        found = acl_matrix.sections(acl_matrix.Matrix(self.clients).run(self.served))
+        matrix = acl_matrix.Matrix(self.clients)
+        found = acl_matrix.sections(matrix.run(self.served))
         self.assertEqual(list(found), list(expected), "record Kafka's answers again: tests/kafka/acl_test.py --record")
         for heading, answers in expected.items():
             with self.subTest(heading):
                 self.assertEqual(found[heading], answers)
+        on_controller = matrix.section(*acl_matrix.rows_of("DescribeUserScramCredentials", "broker"), "controller", [0])
+        self.assertEqual(on_controller.partition("\n")[2], expected["broker DescribeUserScramCredentials v0"])
 
 
 class RulesTest(acl_rules.Rules, OneNode):

@@ -122,7 +122,6 @@ void refuse(const DeleteAclsRequest& request, DeleteAclsResponse& response, Erro
   response.filter_results.assign(request.filters.size(), acl_refusal<DeleteAclsResponse::DeleteAclsFilterResult>(code));
 }
 
-// Version 0 has no error code of its own.
 void refuse(const ElectLeadersRequest& request, ElectLeadersResponse& response, ErrorCode code) {
   response.error_code = wire(code);
   if (code != ErrorCode::cluster_authorization_failed || !request.topic_partitions) return;
@@ -166,6 +165,12 @@ void finish(RequestContext& context, const CreateTopicsRequest&, CreateTopicsRes
     context.metrics.error(topic.error_code);
     if (topic.error_code != 0) topic.configs = std::nullopt;
   }
+}
+
+void finish(RequestContext& context, const ElectLeadersRequest&, ElectLeadersResponse& response) {
+  context.metrics.error(response.error_code);
+  // Version 0 carries a denial only in the results of the partitions.
+  if (context.version == 0 && response.error_code == wire(ErrorCode::cluster_authorization_failed)) response.error_code = 0;
 }
 
 void finish(RequestContext& context, const CreateAclsRequest&, CreateAclsResponse& response) {

@@ -84,7 +84,7 @@ def evaluate_goals(run):
 
 
 def project(results):
-    """Upper bounds for one Squall node on more cores: the cores divide the CPU time, but the logic thread has only one."""
+    """Projects one Squall node on more cores: the cores divide the CPU time, but the logic thread has only one."""
     return [{"load": one["load"], "cores": PROJECTED_CORES, "measured_megabytes_per_second": one["megabytes_per_second"],
              "megabytes_per_second": min(PROJECTED_CORES, 1 / max(one["main_thread_share"], 1e-9)) * 1000 / one["cpu_ns_per_byte"]}
             for one in results if (one["broker"], one["nodes"]) == ("squall", 1) and one["load"] in PROJECTED_LOADS]

@@ -94,7 +94,7 @@ bool is_placement_setting(std::string_view key) {
 bool is_security_setting(std::string_view key) {
   constexpr auto parts =
       std::to_array<std::string_view>({"ssl.", "sasl.", "security.", "password", "secret", "authoriz", ".acl", "super.users",
-                                       "principal", "token", "credential", "config.providers"});
+                                       "principal", "token", "credential", "config.providers", "reauth", "authentication"});
   return std::ranges::any_of(parts, [&](std::string_view part) { return key.contains(part); });
 }
 

@@ -38,16 +38,18 @@ class Kafka(SharedCases, unittest.TestCase):
 
     # It replaces the server, so its name sorts last.
     def test_zz_squall_takes_over_kafkas_users_and_serves_kafkas_config_tool(self):
-        def add_user(name):
-            run_tool("org.apache.kafka.tools.ConfigCommand", "--bootstrap-server", self.node.address, "--alter", "--entity-type", "users", "--entity-name", name,
-                     "--command-config", self.client_file(SHA_512, f'{SCRAM_MODULE} username="alice" password="{PASSWORD}"'),
-                     "--add-config", f"{SHA_256}=[password=of-{name}]")
+        def add_user(name, *login, port=self.node.port):
+            run_tool("org.apache.kafka.tools.ConfigCommand", "--bootstrap-server", f"127.0.0.1:{port}", "--alter", "--entity-type", "users",
+                     "--entity-name", name, "--command-config", self.client_file(*login), "--add-config", f"{SHA_256}=[password=of-{name}]")
 
-        add_user("kafka")
+        alice = f'username="alice" password="{PASSWORD}"'
+        add_user("kafka", SHA_512, f"{SCRAM_MODULE} {alice}")
         self.node.stop()
         self.node.start_squall()
-        add_user("squall")
-        for name in ("kafka", "squall"):
+        add_user("scram", SHA_512, f"{SCRAM_MODULE} {alice}")
+        add_user("plain", "PLAIN", f"{PLAIN_MODULE} {alice}")
+        add_user("token", "OAUTHBEARER", f'{BEARER_MODULE} unsecuredLoginStringClaim_sub="a" unsecuredLoginStringClaim_scope="read"', port=self.short)
+        for name in ("kafka", "scram", "plain", "token"):
             self.assert_accepted(lambda client, name=name: client.scram(SHA_256, name, f"of-{name}"))
 
 

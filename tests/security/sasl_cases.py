@@ -118,7 +118,8 @@ class SharedCases:
         self.assertIsNone(client.call("ApiVersions", 0))
 
     def test_another_request_during_the_login_is_an_illegal_state(self):
-        for api, version, values in [("SaslHandshake", 1, {"mechanism": "PLAIN"}), ("DescribeUserScramCredentials", 0, {"users": []})]:
+        for api, version, values in [("SaslHandshake", 1, {"mechanism": "PLAIN"}), ("ApiVersions", 0, {}),
+                                     ("DescribeUserScramCredentials", 0, {"users": []})]:
             client = self.client()
             client.call("SaslHandshake", 1, mechanism="PLAIN")
             self.assertEqual(client.call(api, version, **values)["error_code"], ILLEGAL_STATE)

@@ -12,15 +12,27 @@ import urllib.request
 import sasl_cases
 from certificates import Identity
 from sasl_cases import FAILED, PASSWORD, SCRAM_USERS, SHA_256, SHA_512
-from sasl_peers import BEARER_MODULE, PLAIN_MODULE, SCRAM_MODULE, TOKEN_LOGIN, IdentityProvider, SaslClient, SigningKey, key_set, validator_properties
+from sasl_peers import (
+    BEARER_MODULE,
+    MESSAGES,
+    PLAIN_MODULE,
+    SCRAM_MODULE,
+    TOKEN_LOGIN,
+    IdentityProvider,
+    SaslClient,
+    SigningKey,
+    key_set,
+    validator_properties,
+)
 
 # isort: split
-from apache_kafka import CLUSTER_ID, PROGRAM, TOP
+from apache_kafka import CLUSTER_ID, PROGRAM, TOP, Node
 from cluster_harness import until
 from confluent_kafka import Producer
 from harness import BUILD, BrokerTest, consume, needs_download, produce, skip_requested
 from kafka import KafkaConsumer
 from ports import free_base_port, free_port
+from zookeeper_servers import OurServer
 
 KAFKAJS = BUILD / "kafkajs" / "node_modules"
 
@@ -98,6 +110,18 @@ class LikeKafka(sasl_cases.SharedCases, unittest.TestCase):
         self.assertIn("sasl.jaas.config", configs)
         for secret in (PASSWORD, "mistyped-secret", token.split(".")[1]):
             self.assertNotIn(secret, self.node.output() + self.metrics() + configs)
+
+    def test_no_api_reveals_the_cluster_during_a_login(self):
+        served = {api["api_key"]: api["max_version"] for api in self.client().call("ApiVersions", 0)["api_keys"]}
+        self.assertGreater(len(served), 50)
+        for name, message in MESSAGES.items():
+            if not name.endswith("Request") or message.key not in served or name == "SaslAuthenticateRequest":
+                continue
+            with self.subTest(name), SaslClient(self.node.port) as client:
+                client.call("SaslHandshake", 1, mechanism="PLAIN")
+                response = client.call(name.removesuffix("Request"), served[message.key])
+                self.assertTrue(response is None or client.is_closed())
+                self.assertNotRegex(str(response), f"{CLUSTER_ID}|127.0.0.1|{self.directory}|alice")
 
     def test_the_login_command_says_why_it_failed(self):
         alice = user_login(SHA_256, "alice", PASSWORD)
@@ -217,6 +241,17 @@ class SecuredCluster(unittest.TestCase):
         self.assertEqual(result.returncode, code, result.stdout + result.stderr)
         return result.stdout + result.stderr
 
+    def commit_a_transaction(self, settings):
+        """Each broker leads a partition, so the verification and the markers cross the network."""
+        producer = Producer({**settings, "transactional.id": "id"})
+        producer.init_transactions(120)
+        producer.begin_transaction()
+        for partition in range(3):
+            producer.produce("transactional", b"value", partition=partition)
+        producer.commit_transaction(120)
+        options = [word for key, value in settings.items() for word in ("-X", f"{key}={value}")]
+        self.assertTrue(until(lambda: len(consume(self, "transactional", *options, "-X", "isolation.level=read_committed")) == 3, 120, 0.1))
+
     def test_the_cluster_tool_and_the_doctor_use_client_properties(self):
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         ca = Identity(self.directory)
@@ -232,7 +267,7 @@ class SecuredCluster(unittest.TestCase):
             "listener.name.secure.scram-sha-512.sasl.jaas.config": f"{SCRAM_MODULE};", **validator_properties("SECURE", provider.url + "/keys"),
             "listener.name.secure.oauthbearer.sasl.jaas.config": f'{BEARER_MODULE} clientId="node" clientSecret="node-secret";',
             **{f"listener.name.secure.oauthbearer.{key}": value for key, value in token_login.items()},
-            "listener.name.controller.connections.max.reauth.ms": 2000,
+            "listener.name.controller.connections.max.reauth.ms": 2000, "num.partitions": 3, "transaction.state.log.num.partitions": 1,
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:node;User:admin"}
         admin = write_properties(self.directory / "admin", {**user_login(SHA_512, "admin", "admin-secret", "SASL_SSL"), **trust})
         wrong = write_properties(self.directory / "wrong", {**user_login(SHA_512, "admin", "wrong", "SASL_SSL"), **trust})
@@ -244,6 +279,7 @@ class SecuredCluster(unittest.TestCase):
         self.address = f"127.0.0.1:{port}"
         login = [*kcat_login(SHA_512, "admin-secret", "admin", "SASL_SSL"), "-X", f"ssl.ca.location={ca.trust_store}"]
         produce(self, "replicated", [b"one"], *login)
+        self.commit_a_transaction({"bootstrap.servers": self.address, **dict(word.split("=", 1) for word in login[1::2])})
         self.assertIn("0 under-replicated", self.cluster("status"))
         self.assertIn("invalid credentials", self.cluster("status", "--command-config", wrong, code=1))
         self.assertIn("cannot read", self.cluster("status", "--command-config", self.directory / "absent", code=2))
@@ -264,11 +300,38 @@ class SecuredCluster(unittest.TestCase):
         self.cluster("kill")
         self.cluster("start")
         produce(self, "replicated", [b"two"], *login)
-        self.assertEqual(consume(self, "replicated", *login), [b"one", b"two"])
+        self.assertEqual(sorted(consume(self, "replicated", *login)), [b"one", b"two"])
         self.assertNotIn("-secret", self.output())
 
     def output(self):
         return self.cluster("logs", "-n", 1000)
+
+
+class ZooKeeperMode(unittest.TestCase):
+    def test_both_kinds_of_controller_log_in_to_brokers(self):
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        ca, ensemble = Identity(directory), OurServer(directory / "zookeeper")
+        self.addCleanup(ensemble.kill)
+        ensemble.start()
+        controller, *brokers = (self.enterContext(Node(directory / str(number), node_id=number)) for number in (101, 1, 2))
+        shared = {"zookeeper.connect": ensemble.address, "zookeeper.metadata.migration.enable": "true", **ca.issue("CN=node").properties(),
+                  "controller.quorum.voters": f"101@{controller.controller_address}", "default.replication.factor": 2, "min.insync.replicas": 2,
+                  "listener.security.protocol.map": "SECURE:SASL_SSL,CONTROLLER:SSL", "inter.broker.listener.name": "SECURE",
+                  "sasl.enabled.mechanisms": "PLAIN", "sasl.mechanism.inter.broker.protocol": "PLAIN",
+                  "listener.name.secure.plain.sasl.jaas.config": f'{PLAIN_MODULE} username="alice" password="{PASSWORD}" user_alice="{PASSWORD}";'}
+        for broker in brokers:
+            broker.properties |= {**shared, "process.roles": None, "listeners": f"SECURE://{broker.address}"}
+            broker.start_squall()
+        login = [*kcat_login("PLAIN", PASSWORD, protocol="SASL_SSL"), "-X", f"ssl.ca.location={ca.trust_store}"]
+        produce(brokers[0], "before", [b"one"], *login)
+
+        controller.properties |= {**shared, "process.roles": "controller", "listeners": f"CONTROLLER://{controller.controller_address}"}
+        cluster_id = (brokers[0].data / "meta.properties").read_text().partition("cluster.id=")[2].split()[0]
+        run(PROGRAM, "format", "--config", controller.write_properties(), "--cluster-id", cluster_id).check_returncode()
+        controller.start_squall()
+        self.assertTrue(until(lambda: "mirrored" in controller.output(), 120, 0.05), controller.output())
+        produce(brokers[0], "after", [b"two"], *login)
+        self.assertEqual([consume(brokers[1], topic, *login) for topic in ("before", "after")], [[b"one"], [b"two"]])
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@
 #include "broker/network/api_table.h"
 #include "broker/security/sasl/sasl_session.h"
 #include "broker/security/sasl/token_validation.h"
+#include "protocol/messages/api_versions.h"
 #include "protocol/messages/sasl_authenticate.h"
 #include "protocol/messages/sasl_handshake.h"
 #include "protocol/sasl/crypto.h"
@@ -64,7 +65,7 @@ class SaslGate final : public ConnectionGate {
       case Action::illegal_state:
         context.slot.release();
         fail("a request other than SaslAuthenticate followed the handshake");
-        return handler.refuse ? handler.refuse(context, protocol::ErrorCode::illegal_sasl_state) : Disposition::unanswered;
+        return is_supported ? refuse(context, handler) : Disposition::unanswered;
       case Action::unexpected:
         context.slot.release();
         fail("the client sent a request without logging in; it needs security.protocol=SASL_SSL or SASL_PLAINTEXT");
@@ -79,6 +80,17 @@ class SaslGate final : public ConnectionGate {
   }
 
  private:
+  static Disposition refuse(RequestContext& context, const ApiHandler& handler) {
+    constexpr auto code = protocol::ErrorCode::illegal_sasl_state;
+    if (context.api_key != protocol::ApiVersionsRequest::api_key) {
+      return handler.refuse ? handler.refuse(context, code) : Disposition::unanswered;
+    }
+    // Its handler rejects only unknown versions, in version 0.
+    protocol::ApiVersionsResponse response;
+    response.error_code = wire(code);
+    return context.answer(response);
+  }
+
   Disposition handshake(RequestContext& context) {
     protocol::SaslHandshakeRequest request;
     if (!context.decode_body(request)) return Disposition::close;

@@ -13,6 +13,7 @@ ApiClient::ApiClient(RunContext& its_run, const ClientNode& node, runtime::World
       world{its_world},
       plan{its_run.plan.workloads[node.workload]},
       random{its_world.fork_random("conformance")},
+      node_{node},
       name_{node.name},
       prefix_{fmt::format("api-{}-{}-{}", node.workload + 1, node.number + 1, node.incarnations)} {}
 
@@ -39,7 +40,7 @@ bool ApiClient::connect_to(NodeId broker) {
   damage_at_start_ = count_damage();
   began_with_damage_ = has_damaged_log();
   auto opened = client::Connection::open(world, run.target.endpoint(server->node, ListenerKind::client),
-                                         run.cluster_options(name_, plan.request_timeout).connection);
+                                         run.cluster_options(name_, plan.request_timeout, &node_).connection);
   if (!opened) return false;
   connection_ = std::move(*opened);
   ended_ = false;

@@ -123,6 +123,7 @@ class ApiClient {
   [[nodiscard]] std::size_t count_damage() const;
   [[nodiscard]] bool is_waived() const;
 
+  const ClientNode& node_;
   std::string name_;
   std::string prefix_;
   std::uint64_t names_ = 0;

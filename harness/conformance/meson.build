@@ -1,4 +1,5 @@
 harness_sources += files(
+  'access_client.cc',
   'api_client.cc',
   'config_requests.cc',
   'conformance.cc',

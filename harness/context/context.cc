@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "harness/context/credentials.h"
 #include "harness/plan/node_config.h"
+#include "harness/plan/security.h"
 #include "harness/targets/node_inspector.h"
 
 namespace squall::scenarios {
@@ -59,7 +61,8 @@ runtime::Endpoint RunContext::controller_endpoint(const ServerPlan& controller) 
   return {.host = controller.name, .port = controller_port};
 }
 
-client::ClusterOptions RunContext::cluster_options(std::string client_id, Duration request_timeout) const {
+client::ClusterOptions RunContext::cluster_options(std::string client_id, Duration request_timeout,
+                                                   const ClientNode* client) const {
   client::ClusterOptions options;
   // If the first brokers may all be removed, clients must know their replacements.
   const bool replaces = std::ranges::count(plan.faults, FaultKind::remove_broker, &FaultSpec::kind) > 0;
@@ -71,6 +74,12 @@ client::ClusterOptions RunContext::cluster_options(std::string client_id, Durati
   options.connection.client_id = std::move(client_id);
   options.connection.request_timeout = request_timeout;
   options.connection.setup_timeout = std::min<Duration>(request_timeout, std::chrono::seconds{10});
+  if (plan.security) {
+    std::string_view user = super_user;
+    if (client != nullptr && !plan.workloads[client->workload].user.empty()) user = plan.workloads[client->workload].user;
+    runtime::World& world = target.world(client != nullptr ? client->node : control);
+    options.connection.security = client_security(world, *plan.security, user, first_password_of(user));
+  }
   return options;
 }
 

@@ -71,6 +71,8 @@ struct ServerNode {
   bool leaving = false;                // a remove_broker step has begun: it gets no new replicas
   std::vector<FaultId> sync_faults{};  // injected faults that make its syncs fail
   std::uint64_t failed_syncs = 0;      // their effects until its last start
+  // Set by the step expire_certificate.
+  std::optional<Instant> certificate_expires{};
 
   [[nodiscard]] bool is_current_broker() const { return plan->is_broker && !absent; }
 };
@@ -141,7 +143,9 @@ struct RunContext {
   [[nodiscard]] runtime::World& control_world() const { return target.world(control); }
   [[nodiscard]] std::vector<runtime::Endpoint> ensemble_endpoints() const;
   [[nodiscard]] static runtime::Endpoint controller_endpoint(const ServerPlan& controller);
-  [[nodiscard]] client::ClusterOptions cluster_options(std::string client_id, Duration request_timeout) const;
+  // For the run's own client, or for a workload's `client`.
+  [[nodiscard]] client::ClusterOptions cluster_options(std::string client_id, Duration request_timeout,
+                                                       const ClientNode* client = nullptr) const;
 
   // Each is null if the node has another role.
   [[nodiscard]] ServerNode* server_at(NodeIndex node) { return node < servers.size() ? &servers[node] : nullptr; }

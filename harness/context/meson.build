@@ -4,6 +4,7 @@ harness_sources += files(
   'atlas_polled.cc',
   'cluster_status.cc',
   'context.cc',
+  'credentials.cc',
   'quiet_periods.cc',
   'series.cc',
   'serve_check.cc',

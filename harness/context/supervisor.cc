@@ -94,6 +94,7 @@ ServerLaunch Supervisor::launching(NodeIndex node) {
   if (run_.atlas.had_metadata_damage(server.plan->id)) run_.checks.nodes().never_truncated->forget(server.name);
   server.runs_in = server.mode;
   server.dir_failed = false;
+  server.certificate_expires.reset();  // it would refuse to start with an expired one
   return {server.config, run_.cluster_id, server.repairs_metadata, run_.atlas.had_metadata_damage(server.plan->id)};
 }
 

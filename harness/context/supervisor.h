@@ -17,6 +17,9 @@ class Supervisor final : public ProcessListener {
   [[nodiscard]] std::expected<void, LanguageError> build_cluster();
 
   [[nodiscard]] ServerLaunch launching(NodeIndex node) override;
+  [[nodiscard]] std::optional<Instant> certificate_expiry(NodeIndex node) const override {
+    return run_.servers[node].certificate_expires;
+  }
   void started_serving(NodeIndex node) override;
   void stopped_serving(NodeIndex node) override { run_.servers[node].serving = false; }
   [[nodiscard]] bool is_serving(NodeIndex node) const override { return run_.servers[node].serving; }

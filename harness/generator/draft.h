@@ -75,6 +75,7 @@ struct Draft {
   Table config;
   Table ensemble_config;
   Table migration;
+  Table security;
   Table expect;
   Table run;
   std::vector<Topic> topics;

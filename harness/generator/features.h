@@ -53,6 +53,9 @@ void add_storage_faults(Draft& draft, const Choices& choices);
 // api_feature.cc
 void add_api_clients(Draft& draft, const Choices& choices);
 
+// security_feature.cc
+void add_security(Draft& draft, const Choices& choices);
+
 // operator_feature.cc
 void add_operator_steps(Draft& draft, const Choices& choices);
 

@@ -37,6 +37,7 @@ constexpr auto features = std::to_array<Feature>({
     {"storage faults", add_storage_faults},
     {"operator", add_operator_steps},
     {"API", add_api_clients},
+    {"security", add_security},
 });
 
 // By the value of Mode.
@@ -62,6 +63,7 @@ std::string scenario_text(const Draft& draft) {
     section("[[topic]]", table);
   }
   for (const Table& workload : draft.workloads) section("[[workload]]", workload);
+  section("[security]", draft.security);
   section("[migration]", draft.migration);
   for (const Table& fault : draft.faults) section("[[fault]]", fault);
   section("[expect]", draft.expect);

@@ -59,6 +59,11 @@ constexpr auto workload_key_help = std::to_array<KeyInfo>({
     {"start", R"("0s")", "when the workload starts"},
     {"stop", "", "when it stops (default: never)"},
     {"request_timeout", R"("5s")", "request.timeout.ms"},
+    {"user", "",
+     "with [security], its principal, which gets only the ACLs that the workload needs (default: a super user). Not for admin "
+     "or znode clients"},
+    {"quota", "",
+     R"(of `user`: producer_byte_rate, consumer_byte_rate or request_percentage, such as { producer_byte_rate = "1MiB" })"},
     {"api_versions", R"("latest")",
      "\"random\" limits each Kafka client to a random version of each API, but none that lacks leader epochs or a feature that "
      "the workload uses"},
@@ -162,7 +167,8 @@ constexpr auto admin_key_help = std::to_array<KeyInfo>({
      "or "
      "skips an epoch of a fetch session), wrong-epoch (a leader's request to a KRaft controller, with a wrong epoch), "
      "large-assignment (up to 16 KiB, in a group of its own). Rounds of boundary and invalid requests for the check "
-     "`api_conforms`, on own topics and groups: test-records, test-topics, test-cluster, test-groups"},
+     "`api_conforms`, on own topics and groups: test-records, test-topics, test-cluster, test-groups. With [security], for "
+     "`nothing_without_grant`: test-access"},
     {"rate", "", "mean rate of operations, with exponential intervals (default: 5/s)"},
     {"topics", "4", "maximum number of own topics"},
     {"topic_replication", "3", "replication factor of own topics, limited to the number of brokers"},
@@ -244,6 +250,11 @@ constexpr auto swarm_key_help = std::to_array<KeyInfo>({
 constexpr auto migration_key_help = std::to_array<KeyInfo>({
     {"at", R"("0s")", "start time"},
     {"back_at", "", "rollback time. If it is set, the irreversible last step is never taken"},
+});
+
+constexpr auto security_key_help = std::to_array<KeyInfo>({
+    {"protocol", R"("SASL_SSL")", R"(of every listener; or "SASL_PLAINTEXT", or "SSL" with client certificates)"},
+    {"mechanism", R"("SCRAM-SHA-256")", R"(of the workloads' users; or "SCRAM-SHA-512", "PLAIN" or "OAUTHBEARER")"},
 });
 
 constexpr auto impact_key_help = std::to_array<KeyInfo>({
@@ -330,6 +341,7 @@ constexpr auto key_tables = std::to_array<KeyTable>({
     {"migration",
      "[migration]: a cluster with `ensemble`, `brokers` and `controllers` starts in ZooKeeper mode and migrates to KRaft",
      migration_key_help},
+    {"security", "[security]: a KRaft cluster with secured listeners and an authorizer", security_key_help},
     {"impact bounds", "[expect]: limits on what clients experience. A breach fails the check with the key's name",
      impact_key_help},
     {"recovery bounds", R"([expect]: limits on recovery and availability, with times such as "< 10s")", recovery_key_help},

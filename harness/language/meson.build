@@ -12,6 +12,7 @@ harness_sources += files(
   'parse_fault.cc',
   'parse_load.cc',
   'parse_quantity.cc',
+  'parse_security.cc',
   'parse_step.cc',
   'parse_transactions.cc',
   'parse_workload.cc',

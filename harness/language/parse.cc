@@ -47,6 +47,9 @@ void parse_document(const toml::table& table, Scenario& scenario, ErrorSink& err
   if (const toml::table* migration = document.table("migration")) {
     scenario.migration = parse_migration(Section{*migration, "migration", errors});
   }
+  if (const toml::table* security = document.table("security")) {
+    scenario.security = parse_security(Section{*security, "security", errors});
+  }
   if (const toml::table* run = document.table("run")) parse_run(Section{*run, "run", errors}, scenario.run);
   if (const toml::table* expect = document.table("expect")) {
     Section section{*expect, "expect", errors};
@@ -166,6 +169,7 @@ std::expected<Scenario, LanguageError> parse_scenario(std::string_view text, std
     check_scenario_limits(scenario, exceeded);
     const auto& limit = exceeded.first();
     if (!limit) check_references(scenario, errors);
+    if (!limit) check_security_references(scenario, errors);
     if (limit && !errors.first()) errors.report(limit->place, limit->key, limit->message);
   });
   if (errors.first()) return std::unexpected(*errors.first());

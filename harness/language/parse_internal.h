@@ -31,6 +31,11 @@ void refuse_own_keys(Section& section, std::string_view name, const KeyPlaces& p
 void parse_step(Section& section, FaultSpec& into);
 [[nodiscard]] std::int64_t parse_rack(Section& section);  // 0: none
 
+// parse_security.cc
+[[nodiscard]] SecuritySpec parse_security(Section section);
+void parse_user(Section& section, WorkloadSpec& into);
+void check_security_references(const Scenario& scenario, ErrorSink& errors);
+
 // parse_load.cc
 [[nodiscard]] std::int64_t mean_record_size(const Value& size);
 void parse_producer_rate(Section& section, WorkloadSpec& into);  // needs `record_size`

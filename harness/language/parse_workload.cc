@@ -45,7 +45,7 @@ constexpr auto group_keys = std::to_array<std::string_view>({"protocol",
 constexpr std::array<std::string_view, admin_operation_count> operations{
     "create-topic",     "delete-topic", "add-partitions", "delete-records", "alter-config",  "describe",     "list-offsets",
     "reassign",         "elect-leader", "recreate-topic", "widen-topic",    "replace-topic", "repeat-fetch", "wrong-epoch",
-    "large-assignment", "move-replica", "test-records",   "test-topics",    "test-cluster",  "test-groups"};
+    "large-assignment", "move-replica", "test-records",   "test-topics",    "test-cluster",  "test-groups",  "test-access"};
 constexpr std::array<std::string_view, znode_operation_count> znode_operations{
     "create", "set", "delete", "multi", "read", "sync", "watch", "list", "sequential", "ephemeral", "test-znodes"};
 
@@ -248,6 +248,7 @@ WorkloadSpec parse_workload(Section section) {
   if (const toml::node* stop = section.node("stop")) workload.stop_place = place_of(*stop);
   workload.rack = parse_rack(section);
   section.read("api_versions", Unit::word, workload.api_versions, {}, version_choices);
+  parse_user(section, workload);
   workload.places = key_places(section);
   switch (workload.kind) {
     case WorkloadKind::produce: parse_produce(section, workload); break;

@@ -158,6 +158,8 @@ std::string workload_text(const WorkloadSpec& workload) {
   if (some) lines.add("operations", operations_text(workload.znode_operations, znode_operation_names()));
   if (!workload.group.empty()) lines.add("group", toml_string(workload.group));
   if (!workload.input.empty()) lines.add("input", toml_string(workload.input));
+  if (!workload.user.empty()) lines.add("user", toml_string(workload.user));
+  lines.add("quota", workload.quota);
   lines.add("rate", workload.rate);
   add_load(workload, lines);
   add_rack(workload.rack, lines);
@@ -241,6 +243,13 @@ std::string migration_text(const MigrationSpec& migration) {
   return lines.empty() ? "\n[migration]\n" : lines.table("[migration]");
 }
 
+std::string security_text(const SecuritySpec& security) {
+  Lines lines;
+  lines.add("protocol", toml_string(security.protocol));
+  if (security.uses_sasl()) lines.add("mechanism", toml_string(security.mechanism));
+  return lines.table("[security]");
+}
+
 std::string bounds_text(const EventExpectation& expected) {
   if (expected.least == expected.most) return fmt::format("{}", expected.least);
   if (expected.most == INT64_MAX) return fmt::format("\">= {}\"", expected.least);
@@ -302,6 +311,7 @@ std::string run_text(const RunSpec& run) {
 
 std::string print_scenario(const Scenario& scenario) {
   std::string text = fmt::format("title = {}\n", toml_string(scenario.title)) + cluster_text(scenario.cluster);
+  if (scenario.security) text += security_text(*scenario.security);
   for (const TopicSpec& topic : scenario.topics) text += topic_text(topic);
   for (const WorkloadSpec& workload : scenario.workloads) text += workload_text(workload);
   for (std::size_t at = 0; at < scenario.faults.size(); ++at) text += fault_text(scenario.faults[at], at + 1);

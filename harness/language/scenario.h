@@ -100,8 +100,9 @@ enum class AdminOperation : std::uint8_t {
   test_topics,
   test_cluster,
   test_groups,
+  test_access,
 };
-inline constexpr std::size_t admin_operation_count = 20;
+inline constexpr std::size_t admin_operation_count = 21;
 [[nodiscard]] std::span<const std::string_view> admin_operation_names();  // by their values
 
 // What a client of an ensemble does.
@@ -146,6 +147,8 @@ struct WorkloadSpec {
   Place stop_place;
   std::int64_t rack = 0;  // from 1; 0: none
   Value api_versions = Value::word("latest");
+  std::string user;     // empty: the super user
+  ConfigEntries quota;  // of `user`; fixed values
   KeyPlaces places;
 
   // produce
@@ -344,6 +347,20 @@ struct MigrationSpec {
   Place back_place;
 };
 
+// In a secured cluster, the nodes, the harness and workloads without a `user` are this user.
+inline constexpr std::string_view super_user = "admin";
+
+// `[security]`: every listener has this protocol, and the authorizer is on.
+struct SecuritySpec {
+  std::string protocol = "SASL_SSL";
+  std::string mechanism = "SCRAM-SHA-256";  // of all users but the super user
+  Place place;
+
+  [[nodiscard]] bool uses_tls() const { return protocol.ends_with("SSL"); }
+  [[nodiscard]] bool uses_sasl() const { return protocol.starts_with("SASL"); }
+  [[nodiscard]] bool uses_scram() const { return uses_sasl() && mechanism.starts_with("SCRAM"); }
+};
+
 struct RunSpec {
   Duration duration{60'000'000'000};
   Duration heal{30'000'000'000};                    // how long the liveness phase after `duration` may take
@@ -369,6 +386,7 @@ struct Scenario {
   std::vector<FaultSpec> faults;
   std::optional<SwarmSpec> swarm;
   std::optional<MigrationSpec> migration;
+  std::optional<SecuritySpec> security;
   ExpectSpec expect;
   RunSpec run;
   Clients clients = Clients::simulated;

@@ -187,6 +187,9 @@ constexpr std::array remove_broker_parameters{
     ParameterInfo{"node", ParameterKind::broker, Unit::word, "any.broker", "the brokers to remove"}, copy_throttle};
 constexpr std::array unregister_broker_parameters{
     ParameterInfo{"node", ParameterKind::broker, Unit::word, "any.broker", "the brokers to unregister"}};
+constexpr std::array expire_certificate_parameters{
+    ParameterInfo{"node", ParameterKind::broker, Unit::word, "all.brokers", "the servers whose certificate expires"},
+    ParameterInfo{"for", ParameterKind::value, Unit::duration, "5s", "time from the expiry to the renewal"}};
 constexpr std::array reassign_parameters{
     step_parameter("partition", "a partition (orders/0), a topic, or an array of these"),
     step_parameter("to", "the new replicas as broker ids, preferred leader first; their number is the new replication factor"),
@@ -289,6 +292,9 @@ constexpr std::array<FaultInfo, fault_kind_count> faults{{
      rolling_restart_parameters},
     {FaultKind::unregister_broker, "unregister_broker", Harm::none,
      "an operator unregisters a running KRaft broker by mistake, and the broker registers again", unregister_broker_parameters},
+    {FaultKind::expire_certificate, "expire_certificate", Harm::none,
+     "the TLS certificate of servers expires 1 s later, and an operator renews it; open connections keep working",
+     expire_certificate_parameters},
 }};
 
 constexpr auto names = [] {

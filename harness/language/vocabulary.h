@@ -69,8 +69,9 @@ enum class FaultKind : std::uint8_t {
   alter_config,
   rolling_restart,
   unregister_broker,
+  expire_certificate,
 };
-inline constexpr std::size_t fault_kind_count = static_cast<std::size_t>(FaultKind::unregister_broker) + 1;
+inline constexpr std::size_t fault_kind_count = static_cast<std::size_t>(FaultKind::expire_certificate) + 1;
 
 // What a fault may cost, when no other replica holds what the node that it strikes held. The atlas turns it into what the
 // checks may still demand.

@@ -1,5 +1,6 @@
 harness_sources += files(
   'alter_config.cc',
+  'expire_certificate.cc',
   'membership.cc',
   'migration_operator.cc',
   'operator_steps.cc',

@@ -17,6 +17,8 @@ StepResult run_procedure(RunningStep& step, const std::vector<NodeIndex>& target
     case FaultKind::unregister_broker: return run_unregister_broker(step, targets);
     case FaultKind::reassign: return run_reassign(step, step.spec.value("throttle").draw(random));
     case FaultKind::alter_config: return run_alter_config(step);
+    case FaultKind::expire_certificate:
+      return run_expire_certificate(step, targets, Duration{step.spec.value("for").draw(random)});
     default: return run_rolling_restart(step, targets, random);
   }
 }

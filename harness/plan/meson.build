@@ -6,5 +6,6 @@ harness_sources += files(
   'plan.cc',
   'rate_schedule.cc',
   'run_id.cc',
+  'security.cc',
   'server_config.cc',
 )

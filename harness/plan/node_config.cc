@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "harness/plan/ensemble_config.h"
+#include "harness/plan/security.h"
 
 namespace squall::scenarios {
 namespace {
@@ -71,6 +72,7 @@ broker::ConfigValues node_values(const Plan& plan, const ServerPlan& server, Met
     for (std::int64_t level = 0; level < plan.log_dir_depth; ++level) dirs += "/kafka";
   }
   values["log.dirs"] = dirs;
+  if (plan.security) add_security_settings(plan, *plan.security, server, values);
   if (!plan.outside_clients) values["auto.create.topics.enable"] = "false";
   for (const auto& [key, value] : plan.config) values[key] = value;
   if (server.is_controller) {

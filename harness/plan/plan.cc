@@ -115,6 +115,8 @@ WorkloadPlan plan_workload(const WorkloadSpec& spec, std::size_t index) {
   plan.kind = spec.kind;
   plan.name = spec.name;
   plan.topic = spec.topic;
+  plan.user = spec.user;
+  plan.quota = spec.quota;
   plan.clients = static_cast<std::size_t>(std::max<std::int64_t>(1, spec.clients.least()));
   plan.start = Duration{spec.start.least()};
   if (spec.stop) plan.stop = Duration{spec.stop->least()};
@@ -350,6 +352,7 @@ Plan make_plan(const Scenario& written, std::uint64_t seed) {
     plan.migration = {.at = Duration{scenario.migration->at.least()}, .back_at = std::nullopt};
     if (scenario.migration->back_at) plan.migration->back_at = Duration{scenario.migration->back_at->least()};
   }
+  plan.security = scenario.security;
   plan.faults = scenario.faults;
   return plan;
 }

@@ -112,6 +112,8 @@ struct WorkloadPlan {
   WorkloadKind kind{};
   std::string name;
   std::string topic;
+  std::string user;  // empty: the super user
+  ConfigEntries quota;
   std::size_t clients = 1;
   Duration start{};
   std::optional<Duration> stop;
@@ -194,6 +196,7 @@ struct Plan {
   std::vector<TopicPlan> topics;
   std::vector<WorkloadPlan> workloads;
   std::optional<MigrationPlan> migration;
+  std::optional<SecuritySpec> security;
   std::vector<FaultSpec> faults;  // those that are in this run, the swarm's included
   std::size_t added_faults = 0;   // the last of `faults`, which a control command has added
   bool core_first = false;        // a core must work before all is healed

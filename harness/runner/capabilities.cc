@@ -38,6 +38,7 @@ std::optional<LanguageError> find_missing_capability(const Scenario& scenario, c
     }
   }
   if (!can_inspect && !scenario.expect.events.empty()) return missing({}, "expect.events", "observe server events");
+  if (!can_inspect && plan.security) return missing(plan.security->place, "security", "secure a cluster");
   if (!can_inspect && plan.migration) return missing({}, "migration", "inspect nodes, which a migration needs");
   if (!can_inspect && plan.dynamic_voters) return missing({}, "cluster", "inspect nodes, which a dynamic quorum needs");
   if (plan.core_first && !can_inject(FaultKind::partition))

@@ -96,7 +96,8 @@ std::expected<void, LanguageError> set_up(ActiveRun& run) {
   run.driver.run_control_task("set-up", set_up_limit(context.plan), [&](runtime::World& world, Instant deadline) {
     await_brokers(context, world, deadline);
     created = (context.ensemble.empty() || create_znodes(context, world, deadline, why)) &&
-              (!context.plan.has_brokers() || create_declared_topics(context, world, deadline, why));
+              (!context.plan.has_brokers() || create_declared_topics(context, world, deadline, why)) &&
+              create_users(context, world, deadline, why);
     if (created && context.inspector == nullptr) await_polled_view(context, world, deadline);
   });
   if (!created && !run.stopped()) {

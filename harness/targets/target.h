@@ -80,6 +80,9 @@ class ProcessListener {
   // Whether the active controller is a ZooKeeper-mode broker. A migration changes this.
   [[nodiscard]] virtual bool controller_is_in_zookeeper() const = 0;
 
+  // When the server's certificate is to expire; empty: never.
+  [[nodiscard]] virtual std::optional<Instant> certificate_expiry(NodeIndex /*node*/) const { return std::nullopt; }
+
   // ---- all servers, including ZooKeeper ----
   virtual void start_failed(NodeIndex node, const std::string& reason, bool corrupt_metadata) = 0;
   virtual void fatal_error(NodeIndex node, const std::string& reason) = 0;

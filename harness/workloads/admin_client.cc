@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/admin.h"
+#include "harness/conformance/access_client.h"
 #include "harness/conformance/conformance.h"
 #include "harness/targets/node_inspector.h"
 #include "harness/workloads/client_versions.h"
@@ -29,6 +30,7 @@ class AdminClient {
         replication_{static_cast<std::int16_t>(std::min(plan_.topic_replication, run.plan.broker_count()))},
         admin_{world, client_options(run, node)} {
     if (plan_.tests_api()) conformance_.emplace(run, node, world);
+    if (plan_.tests_api() && run.plan.security) access_.emplace(run, node, world, admin_, *run.plan.security);
   }
 
   void run() {
@@ -80,6 +82,7 @@ class AdminClient {
       case AdminOperation::test_topics: return conformance_->test_topics();
       case AdminOperation::test_cluster: return conformance_->test_cluster();
       case AdminOperation::test_groups: return conformance_->test_groups();
+      case AdminOperation::test_access: return access_->run_round();
       case AdminOperation::replace_topic: return replace();
       case AdminOperation::repeat_fetch: return send_rare(&RareRequests::fetch_out_of_order);
       case AdminOperation::wrong_epoch: return send_rare(&RareRequests::send_wrong_epoch);
@@ -515,6 +518,7 @@ class AdminClient {
   std::int32_t width_ = 0;             // partitions of the declared topic, once it was widened
   client::Admin admin_;
   std::optional<ConformanceClient> conformance_;
+  std::optional<conformance::AccessClient> access_;
   RareRequests rare_{run_, admin_.cluster(), random_, plan_.request_timeout};
 };
 

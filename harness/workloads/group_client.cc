@@ -279,7 +279,7 @@ class GroupClient final : public client::RebalanceListener {
                              .current = given_as_,
                              .ended = ended_as_};
     const Instant deadline = world_.now() + std::min(plan_.request_timeout, member_polls_for);
-    send_stray_request(world_, run_.cluster_options(node_.name, plan_.request_timeout), sender, random_, deadline);
+    send_stray_request(world_, run_.cluster_options(node_.name, plan_.request_timeout, &node_), sender, random_, deadline);
     misbehaviour_.unsteady();
   }
 

@@ -4,6 +4,7 @@ harness_sources += files(
   'committed_reader.cc',
   'consumer_client.cc',
   'control_client.cc',
+  'create_users.cc',
   'group_client.cc',
   'member_events.cc',
   'producer_client.cc',

@@ -28,6 +28,8 @@ void run_transactions(RunContext& run, ClientNode& client, runtime::World& world
 // ---- the run's own client ----
 // Creates the declared topics, trying until they are there. False when `deadline` came first; `why` says what failed last.
 [[nodiscard]] bool create_declared_topics(RunContext& run, runtime::World& world, Instant deadline, std::string& why);
+// Likewise for the users of a secured cluster.
+[[nodiscard]] bool create_users(RunContext& run, runtime::World& world, Instant deadline, std::string& why);
 using OnProbed = std::function<void(const PartitionHistory&, bool worked)>;
 // Writes to and reads from each partition until it works, or `deadline`.
 void probe_partitions(RunContext& run, runtime::World& world, std::span<const PartitionId> partitions, Instant deadline,

@@ -64,10 +64,10 @@ TEST(Generator, UsesEveryWorkloadKey) {
     if (!table.help.starts_with("[[workload]]")) continue;
     for (const scenarios::KeyInfo& key : table.keys) names.push_back(key.name);
   }
-  // These shape the load of an incident, and reach no other code.
-  EXPECT_THAT(
-      unregistered(names, {"retry_backoff_max", "rate_changes", "records", "partition_work", "work_start", "rewind_at"}),
-      IsEmpty());
+  // These shape the load of an incident, and reach no other code. The operation test-access has its own user and quota.
+  EXPECT_THAT(unregistered(names, {"retry_backoff_max", "rate_changes", "records", "partition_work", "work_start", "rewind_at",
+                                   "user", "quota"}),
+              IsEmpty());
 }
 
 TEST(Generator, SamplesEveryNumericSetting) {
@@ -90,6 +90,13 @@ TEST(Generator, SamplesEveryNumericSetting) {
       // Bounds of group settings, which no workload changes.
       "group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms",
       "group.consumer.min.heartbeat.interval.ms", "group.consumer.max.heartbeat.interval.ms",
+      // They limit clients that no generated scenario has.
+      "max.connection.creation.rate", "controller.quota.window.num", "controller.quota.window.size.seconds",
+      "quota.window.size.seconds", "sasl.server.max.receive.size", "squall.sasl.authentication.timeout.ms",
+      // The simulator has no identity provider.
+      "sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms", "sasl.oauthbearer.jwks.endpoint.refresh.ms",
+      "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
+      "sasl.oauthbearer.clock.skew.seconds",
       // Without the cleaner, a run would test less.
       "log.cleaner.enable",
       // Preallocation reserves nothing on a simulated disk.

@@ -90,6 +90,8 @@ TEST(Runner, AQuietRunHoldsAndComparesWithEveryRecordCheck) {
                                         "zab_commit_durable",
                                         "producer_state_matches_log",
                                         "api_conforms",
+                                        "nothing_without_grant",
+                                        "quotas_enforced",
                                         "compaction_valid",
                                         "transaction_decisions_valid",
                                         "compaction_progresses",

@@ -41,7 +41,12 @@ struct ServiceChecks {
                                            "moves the broker's partitions before its own timeout.")},
         conforms{list.add<ServiceCheck>("api_conforms",
                                         "Requests with boundary or invalid arguments get the responses that Kafka or "
-                                        "ZooKeeper specifies, in every API version.")} {}
+                                        "ZooKeeper specifies, in every API version.")},
+        granted{list.add<ServiceCheck>("nothing_without_grant",
+                                       "No login succeeds without a valid credential, and no request without an ACL that "
+                                       "allows it. What every server knows to be granted is not denied.")},
+        quotas{list.add<ServiceCheck>("quotas_enforced",
+                                      "A client over its quota is told to wait, and is not served before that time.")} {}
 
   ServiceCheck* responses = nullptr;
   ServiceCheck* timely = nullptr;
@@ -49,6 +54,8 @@ struct ServiceChecks {
   ServiceCheck* bounded = nullptr;
   ServiceCheck* handed_over = nullptr;
   ServiceCheck* conforms = nullptr;
+  ServiceCheck* granted = nullptr;
+  ServiceCheck* quotas = nullptr;
 };
 
 }  // namespace squall::scenarios

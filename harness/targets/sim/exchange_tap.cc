@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/fifo.h"
+#include "harness/targets/sim/handshake_filter.h"
 #include "protocol/api.h"
 
 namespace squall::scenarios {
@@ -17,6 +18,7 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
 
   void written(std::size_t side, ByteView bytes, Instant at) override {
     next_->written(side, bytes, at);
+    bytes = handshake_.skip(side, bytes);
     while (!bytes.empty()) bytes = side == 0 ? take_request(bytes, at) : take_response(bytes, at);
   }
   void taken(std::size_t side, std::size_t count, Instant at) override { next_->taken(side, count, at); }
@@ -129,6 +131,7 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
   }
 
   ExchangeTap& tap_;
+  HandshakeFilter handshake_;
   std::unique_ptr<sim::ConnectionObserver> next_;
   NodeIndex client_;
   NodeIndex server_;

@@ -5,6 +5,7 @@ harness_sources += files(
   'exchange_tap.cc',
   'file_faults.cc',
   'hardware.cc',
+  'key_store_writer.cc',
   'link_faults.cc',
   'message_log.cc',
   'replica_files.cc',

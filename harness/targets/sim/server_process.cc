@@ -10,6 +10,8 @@
 #include "broker/storage/repair_metadata.h"
 #include "harness/invariants/server_observer.h"
 #include "harness/plan/node_config.h"
+#include "harness/plan/security.h"
+#include "harness/targets/sim/key_store_writer.h"
 #include "harness/targets/sim/request_faults.h"
 #include "raft/metadata/metadata_image.h"
 #include "raft/quorum/voter_set.h"
@@ -184,6 +186,7 @@ class ServerProcess {
  private:
   // An operator formats a node before its first start. A single node and a ZooKeeper-mode broker format themselves.
   std::expected<void, broker::StartError> start() {
+    if (replaces_certificates(setup_.plan)) start_key_store_writer(setup_.processes, *server_.plan, node_, world_);
     if (launch_.config->uses_znodes()) server_.formatted = true;
     if ((setup_.plan.is_cluster() || setup_.plan.transaction_version) && !server_.formatted) {
       const auto options = format_options(setup_.plan, *server_.plan, launch_.cluster_id, server_.ever_formatted);

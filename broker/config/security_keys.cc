@@ -59,7 +59,7 @@ constexpr std::array tls_key_table{
               .max = INT32_MAX,
               .choices = {},
               .doc = "Interval between checks for changed key store and trust store files, in ms. 0 disables them."},
-    tls_key("squall.ssl.kernel.enable", ConfigType::boolean, "false",
+    tls_key("squall.ssl.kernel.enable", ConfigType::boolean, "true",
             "Lets the kernel encrypt responses where it can (kTLS), so that fetches use `sendfile`."),
 };
 

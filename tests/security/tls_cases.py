@@ -84,7 +84,8 @@ def keytool(*arguments):
 
 
 def on_one_line(pem):
-    return pem.replace("\n", " ")
+    """Kafka needs a line break between two certificates."""
+    return pem.replace("-\n-", "-\\n-").replace("\n", " ")
 
 
 class SharedCases:

@@ -15,7 +15,7 @@ import tls_cases
 from apache_kafka import CLUSTER_ID, PROGRAM
 from certificates import Identity
 from cluster_harness import Cluster, until
-from harness import BUILD, BrokerTest, consume, kcat, needs_download, produce
+from harness import BUILD, BrokerTest, consume, kcat, needs_download, produce, skip_requested
 from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 from ports import free_port
 from tls_cases import PASSWORD, TlsClient, is_served, keytool, served_certificate
@@ -223,6 +223,8 @@ class ThreeNodes(unittest.TestCase):
             self.assertIn(b"127.0.0.1" + node.broker_port.to_bytes(2, "big") + b"\0\1", log)
 
     def test_java_clients_use_groups_and_transactions(self):
+        if skip_requested("java"):
+            self.skipTest("tools/test --skip java")
         needs_download("java", JAVA_CLIENTS.is_dir())
         settings = {"security.protocol": "SSL", **self.user.properties()}
         command = ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", f"{JAVA_CLIENTS}/*", *(f"-Dclient.{key}={value}" for key, value in settings.items()),

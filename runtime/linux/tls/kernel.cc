@@ -8,6 +8,8 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
+#include <cerrno>
 #include <cstdint>
 #include <cstring>
 #include <string>
@@ -59,10 +61,14 @@ std::optional<ByteBuffer> kernel_tls_parameters(std::string_view cipher_suite, B
 }
 
 bool start_kernel_tls(int socket, std::string_view cipher_suite, ByteView secret) {
-  auto parameters = kernel_tls_parameters(cipher_suite, secret);
+  // For a privileged process, each attempt without the module runs modprobe and blocks the logic thread.
+  static std::atomic<bool> module_is_missing{false};
+  auto parameters = module_is_missing ? std::nullopt : kernel_tls_parameters(cipher_suite, secret);
   if (!parameters) return false;
-  const bool started = setsockopt(socket, IPPROTO_TCP, TCP_ULP, "tls", sizeof "tls") == 0 &&
-                       setsockopt(socket, SOL_TLS, TLS_TX, parameters->data(), static_cast<socklen_t>(parameters->size())) == 0;
+  const bool attached = setsockopt(socket, IPPROTO_TCP, TCP_ULP, "tls", sizeof "tls") == 0;
+  if (!attached && errno == ENOENT) module_is_missing = true;
+  const bool started =
+      attached && setsockopt(socket, SOL_TLS, TLS_TX, parameters->data(), static_cast<socklen_t>(parameters->size())) == 0;
   OPENSSL_cleanse(parameters->data(), parameters->size());
   return started;
 }

@@ -148,6 +148,7 @@ void BrokerNode::stop() {
   if (!status_.request_stop()) return;
   if (status_.is_starting()) control_->abort_start();
   status_.wait_until_start_ended();
+  tls_.stop();
   const Duration grace = config_.milliseconds("squall.shutdown.grace.ms");
   if (broker_server_ == nullptr) {
     status_.begin_stop();

@@ -19,6 +19,10 @@
 #include "tests/runtime/scratch_dir.h"
 #include "tests/runtime/thread_limits.h"
 
+// OpenSSL is not instrumented, so ThreadSanitizer sees its calls to memcpy but not the atomics that order them.
+// NOLINTNEXTLINE(bugprone-reserved-identifier)
+extern "C" const char* __tsan_default_suppressions() { return "race:libcrypto.so\n"; }
+
 namespace squall::runtime {
 namespace {
 

@@ -170,9 +170,18 @@ void NodeTls::reload(const ConfigValues& dynamic, Rules rules) {
 
 void NodeTls::watch(const NodeStatus& status, DynamicSettings dynamic_settings) {
   if (listeners_.empty()) return;
-  world_.spawn("tls reload", [this, &status, alive = status.keep_alive(), dynamic_settings = std::move(dynamic_settings)] {
-    follow(status, dynamic_settings);
-  });
+  // The gate is left before the node goes.
+  struct Life {
+    std::shared_ptr<void> node;
+    std::optional<runtime::Gate::Inside> inside;
+  };
+  watcher_ = world_.spawn("tls reload", [this, &status, life = Life{status.keep_alive(), watching_.enter()},
+                                         dynamic_settings = std::move(dynamic_settings)] { follow(status, dynamic_settings); });
+}
+
+void NodeTls::stop() {
+  if (watching_.inside() > 0) world_.cancel(watcher_);
+  watching_.close_and_wait();
 }
 
 // Polls the settings, because a node that is only a controller applies no metadata images.
@@ -184,7 +193,6 @@ void NodeTls::follow(const NodeStatus& status, const DynamicSettings& dynamic_se
   bool had_started = false;
   while (true) {
     runtime::sleep_for(world_, poll);
-    if (status.is_stopping()) return;
     const Rules rules = std::exchange(had_started, status.has_started()) ? Rules::replacement : Rules::start;
     ConfigValues dynamic = dynamic_tls_settings(dynamic_settings().value_or(applied));
     const bool files_are_due = interval > Duration{} && world_.now() - files_read_at >= interval;

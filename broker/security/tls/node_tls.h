@@ -17,6 +17,7 @@
 #include "broker/config/config.h"
 #include "broker/node/node_status.h"
 #include "broker/node/principal.h"
+#include "runtime/gate.h"
 #include "runtime/mutex.h"
 #include "runtime/tls.h"
 #include "runtime/world.h"
@@ -54,8 +55,10 @@ class NodeTls {
 
   // May wait. Loads the stores that server.properties names. The error is one line.
   [[nodiscard]] std::expected<void, std::string> load();
-  // Starts a fiber that follows the files and the dynamic settings until the node stops.
+  // Starts a fiber that follows the files and the dynamic settings until `stop`.
   void watch(const NodeStatus& status, DynamicSettings dynamic_settings);
+  // May wait, for that fiber to end.
+  void stop();
   // May wait. Reads the stores again with these dynamic settings, and switches to those that changed and are valid.
   void reload(const ConfigValues& dynamic, Rules rules);
   // May wait. Returns why `reload` would reject these dynamic settings, for a listener that one of `keys` belongs to.
@@ -81,6 +84,8 @@ class NodeTls {
   runtime::World& world_;
   const BrokerConfig& config_;
   std::vector<Listener> listeners_;
+  runtime::FiberId watcher_;
+  runtime::Gate watching_{world_};
   runtime::Mutex reloading_{world_};
   std::shared_ptr<const runtime::Metrics::Collector> collector_;
 };

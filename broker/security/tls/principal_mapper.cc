@@ -54,7 +54,7 @@ int take_group_number(std::string_view& text, int groups) {
 
 // Converts ASCII and Latin-1 letters. Other scripts stay as they are.
 std::string in_letter_case(std::string name, char letter_case) {
-  const unsigned first = letter_case == 'L' ? 'A' : 'a';
+  const unsigned first = letter_case == 'L' ? unsigned{'A'} : unsigned{'a'};
   const unsigned latin_first = letter_case == 'L' ? 0x80U : 0xA0U;
   bool is_latin = false;
   for (char& c : name) {

@@ -19,6 +19,7 @@ from harness import BUILD, BrokerTest, consume, kcat, needs_download, produce, s
 from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 from ports import free_port
 from tls_cases import PASSWORD, TlsClient, is_served, keytool, served_certificate
+from zookeeper_servers import OurServer
 
 JAVA_CLIENTS = BUILD / "java" / "4.1.0"
 
@@ -146,6 +147,21 @@ class SingleNode(BrokerTest):
         self.assertEqual(served_certificate(broker.start().port, self.context), renewed.der())
         with TlsClient(broker.port, self.context) as client:
             self.assertNotIn(PASSWORD, str(client.describe()))
+
+    def test_zookeeper_mode_serves_tls_but_stores_no_password(self):
+        ensemble = OurServer(self.directory / "zookeeper")
+        self.addCleanup(ensemble.kill)
+        ensemble.start()
+        broker = self.secured({"zookeeper.connect": f"127.0.0.1:{ensemble.port}"})
+        del broker.properties["process.roles"]
+        broker.start()
+        produce(broker, "orders", [b"one"], *kcat_options(self.user))
+        self.assertEqual(consume(broker, "orders", *kcat_options(self.user)), [b"one"])
+        renewed = self.ca.issue("CN=broker")
+        with TlsClient(broker.port, self.context) as client:
+            self.assertIn("unencrypted in ZooKeeper", client.alter({"listener.name.ssl.ssl.key.password": PASSWORD})[1])
+            self.assertEqual(client.alter({"listener.name.ssl.ssl.keystore.location": renewed.key_store})[0], 0)
+        self.assertTrue(until(lambda: served_certificate(broker.port, self.context) == renewed.der(), 60, 0.05))
 
     def test_invalid_stores_and_settings_are_explained(self):
         location = "ssl.keystore.location"

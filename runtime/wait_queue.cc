@@ -30,7 +30,7 @@ void WaitQueue::remove(Waiter& waiter) {
   waiter.queue = nullptr;
 }
 
-[[gnu::flatten]] Wake WaitQueue::wait(Instant deadline) {
+Wake WaitQueue::wait(Instant deadline) {
   // Not a handler that throws again: then the stack would be searched twice for each fiber of a node that dies.
   struct PassOn {
     WaitQueue& queue;

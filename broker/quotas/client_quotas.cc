@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/reached.h"
+#include "broker/network/request_pipeline.h"
 
 namespace squall::broker {
 namespace {
@@ -66,7 +67,10 @@ Disposition ClientQuotas::serve_client(const raft::MetadataImage& image, Request
   if (!time) return handler.handle(context);
   const Duration excess = std::min(time->account.usage.excess(window_, started, time->rate), window_.sample);
   throttle_for(context, excess);
-  const Disposition disposition = handler.handle(context);
+  // A pipelined request is validated and appended after its handler has returned, where its time could not be charged.
+  if (produces && !context.pipeline->finish_earlier(context)) return Disposition::unanswered;
+  Disposition disposition = handler.handle(context);
+  if (disposition == Disposition::deferred) disposition = context.pipeline->await_response(context);
   if (const auto after = context.quotas != nullptr ? account_of(QuotaKind::request, context) : std::nullopt) {
     const Instant now = world_.now();
     after->account.usage.record(window_, now, (std::clamp(context.slot.parked_at, started, now) - started).count());

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/reached.h"
+#include "base/short_text.h"
 #include "client/consumer_core.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/offset_for_leader_epoch.h"
@@ -236,9 +237,14 @@ std::int16_t Consumer::Core::gather(Fetcher& fetcher) {
   fetcher.targets.clear();
   const Instant sent = fetch_clock_();
   const Instant now = world_.now();
+  const TopicInfo* topic = nullptr;
+  std::string_view topic_name;
   for (const PartitionPointer& partition : fetcher.led) {
     if (!partition->fetchable(now)) continue;
-    const TopicInfo* const topic = cluster_.find_topic(partition->name.topic);
+    if (topic == nullptr || !same_text(topic_name, partition->name.topic)) {
+      topic_name = partition->name.topic;
+      topic = cluster_.find_topic(topic_name);
+    }
     if (topic == nullptr) continue;
     if (topic->id.is_zero()) version_max = topic_ids_from - 1;
     fetcher.targets.push_back({.partition = &partition->name,

@@ -15,7 +15,7 @@ std::uint32_t EventQueue::draw() {
 
 // Control events inject faults. Their order depends on their instant and not on the counter, so removing a fault leaves the run
 // unchanged up to the fault's first effect. The shrinker relies on that.
-std::uint32_t EventQueue::draw_for_control(Instant at) {
+[[gnu::noinline]] std::uint32_t EventQueue::draw_for_control(Instant at) {
   controls_at_.erase(controls_at_.begin(), controls_at_.lower_bound(std::min(at, earliest())));
   const auto time = static_cast<std::uint64_t>(at.time_since_epoch().count());
   std::uint64_t z = seed_ + time * 0xd1342543de82ef95U + ++controls_at_[at] * 0x9e3779b97f4a7c15U;
@@ -61,12 +61,11 @@ void EventQueue::sift_up(std::size_t hole, const Event& event) {
   heap_[hole] = event;
 }
 
-Event EventQueue::pop() {
-  SQUALL_ASSERT(!empty(), "an empty queue has no event");
-  if (next_.empty()) return pop_heap();
-  const Event result = next_.back();
-  next_.pop_back();
-  return result;
+// Taking several moves the front of the heap further ahead, so that more new timers bypass the heap.
+void EventQueue::refill() {
+  SQUALL_ASSERT(!heap_.empty(), "an empty queue has no event");
+  next_.resize(std::min(refill_count, heap_.size()));
+  for (auto event = next_.rbegin(); event != next_.rend(); ++event) *event = pop_heap();
 }
 
 // The hole that the first event leaves goes down to a leaf, without a look at the last event, which then rises from there:

@@ -35,7 +35,12 @@ class EventQueue {
   explicit EventQueue(std::uint64_t seed) : seed_{seed} {}
 
   void push(Instant at, EventKind kind, std::uint64_t a, std::uint64_t b);
-  Event pop();
+  Event pop() {
+    if (next_.empty()) refill();
+    const Event result = next_.back();
+    next_.pop_back();
+    return result;
+  }
   [[nodiscard]] bool empty() const { return next_.empty() && heap_.empty(); }
   [[nodiscard]] std::size_t size() const { return next_.size() + heap_.size(); }
   [[nodiscard]] Instant earliest() const {
@@ -60,9 +65,11 @@ class EventQueue {
   void push_next(const Event& event);
   void push_heap(const Event& event);
   Event pop_heap();
+  void refill();
   void sift_up(std::size_t hole, const Event& event);
 
   static constexpr std::size_t next_max = 64;
+  static constexpr std::size_t refill_count = 16;
   std::vector<Event> next_;  // the earliest last
   std::vector<Event> heap_;
   std::uint64_t seed_;

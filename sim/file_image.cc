@@ -32,6 +32,12 @@ void for_chunks(std::uint64_t at, std::uint64_t length, Visit visit) {
 // ---- bytes ----
 
 void FileImage::read(MutableBytes into, std::uint64_t at) const {
+  if (const std::uint64_t chunk = at / chunk_bytes; chunk < chunks_.size() && !into.empty()) {
+    if (const std::uint64_t inside = at % chunk_bytes; inside + into.size() <= chunks_[chunk].size()) [[likely]] {
+      std::memcpy(into.data(), chunks_[chunk].bytes().data() + inside, into.size());
+      return;
+    }
+  }
   for_chunks(at, into.size(), [&](std::uint64_t chunk, std::uint64_t inside, std::uint64_t count, std::uint64_t done) {
     const std::uint64_t stored = chunk < chunks_.size() ? chunks_[chunk].size() : 0;
     const std::uint64_t present = stored > inside ? std::min(count, stored - inside) : 0;

@@ -33,11 +33,12 @@ RunEnd Scheduler::run(Instant until, const std::function<bool()>& predicate,
   SQUALL_ASSERT(until >= now_, "time does not go back");
   horizon_ = predicate ? now_ : until;  // with a predicate each step must come back here
   stop_ = false;
+  const bool has_predicate = predicate != nullptr;
   while (true) {
     if (!dead_.empty()) unwind_dead();
     if (!interrupts_.empty()) [[unlikely]]
       run_interrupts();
-    if (stop_ || steps_ >= last_step_ || (predicate && !predicate())) return RunEnd::stopped;
+    if (stop_ || steps_ >= last_step_ || (has_predicate && !predicate())) return RunEnd::stopped;
     if (++steps_at_instant_ > livelock_steps_) return RunEnd::livelock;
     if (!ready_.empty()) {
       ++steps_;
@@ -63,7 +64,7 @@ RunEnd Scheduler::run(Instant until, const std::function<bool()>& predicate,
   }
 }
 
-void Scheduler::run_interrupts() {
+[[gnu::noinline]] void Scheduler::run_interrupts() {
   while (!interrupts_.empty()) {
     for (auto& function : std::exchange(interrupts_, {})) function();
   }
@@ -193,7 +194,7 @@ void Scheduler::unwind(NodeWorld& world) {
   if (engine_.running() == nullptr) unwind_dead();
 }
 
-void Scheduler::unwind_dead() {
+[[gnu::noinline]] void Scheduler::unwind_dead() {
   while (!dead_.empty()) {
     NodeWorld* world = dead_.front();
     dead_.erase(dead_.begin());

@@ -70,7 +70,7 @@ Node* Simulation::running_node() const {
   return fiber == nullptr ? nullptr : &static_cast<NodeWorld*>(fiber->owner)->node();
 }
 
-void Simulation::dispatch(const Event& event) {
+[[gnu::noinline]] void Simulation::dispatch(const Event& event) {
   switch (event.kind) {
     case EventKind::fiber_timer: return;  // the scheduler's own
     case EventKind::control: {
@@ -85,12 +85,14 @@ void Simulation::dispatch(const Event& event) {
   }
 }
 
-RunEnd Simulation::run_until(Instant until) {
-  return scheduler_.run(until, {}, [this](const Event& event) { dispatch(event); });
-}
+RunEnd Simulation::run_until(Instant until) { return run_while({}, until); }
 
 RunEnd Simulation::run_while(const std::function<bool()>& predicate, Instant limit) {
-  return scheduler_.run(limit, predicate, [this](const Event& event) { dispatch(event); });
+  return scheduler_.run(limit, predicate, [this](const Event& event) {
+    if (event.kind == EventKind::pipe_arrival) [[likely]]
+      return network_->on_arrival(event);
+    dispatch(event);
+  });
 }
 
 std::vector<std::string> Simulation::recent(std::size_t limit) const {

@@ -99,7 +99,7 @@ Result<std::size_t> SimConnection::read(MutableBytes into) {
 }
 
 // Compiled into its callers, as `wait_for_bytes` is.
-inline Result<std::uint64_t> SimConnection::wait_for_room() {
+[[gnu::always_inline]] inline Result<std::uint64_t> SimConnection::wait_for_room() {
   while (true) {
     if (stream_ == nullptr || own().write_shut) return std::unexpected{IoError::closed};
     if (own().reset) return std::unexpected{IoError::connection_reset};

@@ -32,6 +32,7 @@ class Throttle {
  private:
   [[nodiscard]] Duration cost(std::uint64_t bytes) const {
     constexpr std::uint64_t second = 1'000'000'000;
+    if (bytes < bytes_per_second_) return Duration{static_cast<std::int64_t>(divide(bytes * second))};
     const std::uint64_t whole = divide(bytes);
     const std::uint64_t rest = bytes - whole * bytes_per_second_;
     return Duration{static_cast<std::int64_t>(whole * second + divide(rest * second))};

@@ -6,6 +6,11 @@ squall_broker = executable('squall-broker', files('squall_broker.cc', 'squall_br
 allocator = get_option('b_sanitize') == 'none' and not get_option('poison') ? ['-Wl,--push-state,--no-as-needed', '-lmimalloc', '-Wl,--pop-state'] : []
 # What tools/profiled needs to lay the code out anew (docs/adr/0016-laid-out-by-bolt.md).
 relocations = get_option('b_sanitize') == 'none' ? ['-Wl,--emit-relocs', '-Wl,-z,now'] : []
+# For each of 10,000 symbols, the dynamic loader searches the libraries in this order at every start. These define most of them.
+searched_first = []
+if get_option('b_sanitize') == 'none'
+  searched_first = ['-Wl,--push-state,--no-as-needed', '-lcrypto', '-lstdc++', '-lsqlite3', '-lssl', '-Wl,--pop-state']
+endif
 squall = executable('squall', files('squall/main.cc'), override_options: cold_options,
   implicit_include_directories: false, include_directories: root, dependencies: [commands, doctor_command, cli11],
-  link_with: build_stamp, link_args: allocator + relocations, install: true)
+  link_with: build_stamp, link_args: allocator + searched_first + relocations, install: true)

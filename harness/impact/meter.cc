@@ -40,7 +40,8 @@ ImpactMeter::ImpactMeter(RunContext& run) : run_{run} {
     if (std::ranges::none_of(run.plan.workloads, uses_it)) continue;
     for (std::int32_t index = 0; index < topic.partitions; ++index) {
       partitions_.push_back({topic.name, index, fmt::format("{}/{}", topic.name, index)});
-      by_directory_[fmt::format("{}-{}", topic.name, index)] = &partitions_.back();
+      const std::string directory = fmt::format("{}-{}", topic.name, index);
+      by_directory_[directory] = by_event_name_[directory] = &partitions_.back();
     }
   }
 }
@@ -92,9 +93,9 @@ void ImpactMeter::replica_event(const runtime::ProductEvent& event) {
   using enum runtime::EventName;
   // Servers are the first nodes. These events begin with the partition and, if they have one, the offset.
   if (event.node >= run_.servers.size()) return;
-  const auto found = by_directory_.find(std::get<std::string_view>(event.fields[0].value));
-  if (found == by_directory_.end()) return;
-  MeteredPartition& partition = *found->second;
+  MeteredPartition* const* const found = by_event_name_.find(std::get<std::string_view>(event.fields[0].value));
+  if (found == nullptr) return;
+  MeteredPartition& partition = **found;
   RecordLedger& ledger = partition.ledger;
   const NodeId broker = run_.servers[event.node].plan->id;
   const auto offset = [&] { return std::get<std::int64_t>(event.fields[1].value); };

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/name_map.h"
 #include "client/error.h"
 #include "harness/checks/history/check.h"
 #include "harness/context/series.h"
@@ -108,6 +109,7 @@ class ImpactMeter {
   WriteObserver on_write_;  // may be empty
   std::deque<MeteredPartition> partitions_;
   std::map<std::string, MeteredPartition*, std::less<>> by_directory_;  // "orders-0", as events name them
+  NameMap<MeteredPartition*> by_event_name_;                            // the same, for the look-up of every append and commit
   std::vector<MeteredPartition*> by_id_;                                // null: no workload uses it
   std::deque<ConsumerMeter> consumers_;
   std::map<std::size_t, ConsumerMeter*> by_workload_;

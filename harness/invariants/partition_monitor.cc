@@ -9,12 +9,7 @@ bool PartitionMonitor::Replica::once_had(LogPrefix prefix) const {
   return std::ranges::any_of(lost, [&](const LogShape& former) { return former.has(prefix); });
 }
 
-PartitionMonitor::Replica& PartitionMonitor::replica(NodeId node) {
-  for (Replica& one : replicas_) {
-    if (one.node == node) return one;
-  }
-  return replicas_.emplace_back(Replica{.node = node});
-}
+PartitionMonitor::Replica& PartitionMonitor::add_replica(NodeId node) { return replicas_.emplace_back(Replica{.node = node}); }
 
 const PartitionMonitor::Replica* PartitionMonitor::leader_of(LeaderEpoch epoch) const {
   for (const Replica& one : replicas_) {

@@ -107,7 +107,13 @@ class PartitionMonitor {
     std::map<Offset, std::vector<std::uint64_t>> records{};  // by base offset, if the topic was compacted at the time
   };
 
-  Replica& replica(NodeId node);
+  Replica& replica(NodeId node) {
+    for (Replica& one : replicas_) {
+      if (one.node == node) return one;
+    }
+    return add_replica(node);
+  }
+  [[gnu::noinline]] Replica& add_replica(NodeId node);
   [[nodiscard]] const Replica* leader_of(LeaderEpoch epoch) const;
   [[nodiscard]] EpochHistory* history_of(LeaderEpoch epoch);
   void require_prefix(NodeId node, std::string_view role, LogPrefix prefix, bool may_have_lost_it);

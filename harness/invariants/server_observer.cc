@@ -89,8 +89,7 @@ std::optional<std::int64_t> ServerObserver::marker_epoch() const {
   return common;
 }
 
-bool ServerObserver::is_observed(const broker::Partition& partition, Resume resume) {
-  if (!cluster_.scope.disk_corrupted()) return true;
+bool ServerObserver::is_observed_after_corruption(const broker::Partition& partition, Resume resume) {
   const log::TopicPartition& name = partition.name();
   const std::string directory = log::directory_name(name);
   const ReplicaDamage damage = cluster_.scope.replica_damage(id_, directory);
@@ -134,8 +133,17 @@ void ServerObserver::stop_tracking(const broker::Partition& partition) {
 
 ServerObserver::Replica* ServerObserver::find(const broker::Partition& partition, Resume resume) {
   if (!is_checked() || !partition.online() || !is_observed(partition, resume)) return nullptr;
+  return find_tracked(partition);
+}
+
+ServerObserver::Replica* ServerObserver::find_tracked(const broker::Partition& partition) {
   const auto found = tracked_.find(&partition);
   return found == tracked_.end() ? nullptr : &found->second;
+}
+
+ServerObserver::Replica* ServerObserver::find_by_name(std::string_view name) {
+  Replica* const* const found = by_name_.find(name);
+  return found == nullptr ? nullptr : *found;
 }
 
 ServerObserver::Replica& ServerObserver::track(const broker::Partition& partition, Offset end) {
@@ -173,14 +181,14 @@ void ServerObserver::renaming(const std::string& from, const std::string& to) {
   const bool ends = from.ends_with(".log.swap") && to.ends_with(log::log_suffix);
   if ((!begins && !ends) || !is_checked()) return;
   const std::string path = log::parent_of(from);
-  const auto found = by_name_.find(std::string_view{path}.substr(path.rfind('/') + 1));
-  if (found == by_name_.end() || !found->second->partition.online() || found->second->files.path() != path) {
+  Replica* const found = find_by_name(std::string_view{path}.substr(path.rfind('/') + 1));
+  if (found == nullptr || !found->partition.online() || found->files.path() != path) {
     // A swap continues after another call has taken its directory offline.
     if (begins) cleaner_.unobserved_swap_begins(path);
     return;
   }
-  if (!is_observed(found->second->partition, Resume::no)) return;
-  Replica& replica = *found->second;
+  if (!is_observed(found->partition, Resume::no)) return;
+  Replica& replica = *found;
   const log::Log& log = replica.partition.log();
   if (ends) return cleaner_.swap_ends(replica.files.disk(), path, std::string_view{from}.substr(path.size() + 1));
   note_cleanup_policy(replica);
@@ -261,9 +269,9 @@ void ServerObserver::log_recovered(const runtime::ProductEvent& event) {
 // The copy must hold the same batches, durably, and no power cut may bring the original back.
 void ServerObserver::log_moved(const runtime::ProductEvent& event) {
   const std::string_view name = event.text("partition").value_or("");
-  const auto found = by_name_.find(name);
-  if (found == by_name_.end() || !is_observed(found->second->partition, Resume::no)) return;
-  Replica& replica = *found->second;
+  Replica* const found = find_by_name(name);
+  if (found == nullptr || !is_observed(found->partition, Resume::no)) return;
+  Replica& replica = *found;
   const log::Log& log = replica.partition.log();
   const std::string original = replica.files.path();
   replica.files = StoredLog{machine_.disk(log.path()), log.path()};
@@ -284,8 +292,7 @@ void ServerObserver::log_event(const runtime::ProductEvent& event) {
   if (name == raft::metadata_log_name) return quorum_.event(event);
   if (!is_checked()) return;
   const Offset offset{std::get<std::int64_t>(event.fields[1].value)};
-  const auto found = by_name_.find(name);
-  Replica* replica = found == by_name_.end() ? nullptr : found->second;
+  Replica* replica = find_by_name(name);
   if (replica != nullptr && !is_observed(replica->partition, Resume::no)) return;
   if (replica == nullptr) {
     const auto parsed = log::parse_directory_name(name);
@@ -534,7 +541,7 @@ void ServerObserver::truncating(const broker::Partition& partition, Offset end) 
 // The next fetch acknowledges the whole log.
 void ServerObserver::fetch_applied(const broker::Partition& partition) {
   if (!is_checked() || !partition.online() || !is_observed(partition, Resume::if_repaired)) return;
-  Replica* replica = find(partition);
+  Replica* replica = find_tracked(partition);
   // A follower can append before its broker has opened the whole topic. `log_event` cannot find it by name until then.
   if (replica == nullptr && partition.log().log_end_offset() > Offset{0}) {
     replica = &track(partition, partition.log().log_end_offset());

@@ -9,6 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/name_map.h"
 #include "broker/node/node_observer.h"
 #include "broker/partition/core/types.h"
 #include "harness/invariants/cleaner_observer.h"
@@ -71,24 +72,24 @@ class ServerObserver final : public broker::NodeObserver {
     bool is_observed = true;
   };
   enum class Resume : bool { no, if_repaired };
-  struct NameHash {
-    using is_transparent = void;
-    std::size_t operator()(std::string_view name) const {
-      return std::hash<std::string_view>{}(name);  // allowed: only for look-ups
-    }
-  };
 
   [[nodiscard]] bool is_checked() const;
   // Whether the files outside the logs are checked too.
   [[nodiscard]] bool are_directories_checked() const;
   // False from a fault on the replica's files until they are repaired. It is not tracked meanwhile. Resume only between writes.
-  [[nodiscard]] bool is_observed(const broker::Partition& partition, Resume resume);
+  [[nodiscard]] bool is_observed(const broker::Partition& partition, Resume resume) {
+    return !cluster_.scope.disk_corrupted() || is_observed_after_corruption(partition, resume);
+  }
+  [[nodiscard]] bool is_observed_after_corruption(const broker::Partition& partition, Resume resume);
   [[nodiscard]] bool resume_tracking(const broker::Partition& partition);
   void stop_tracking(const broker::Partition& partition);
   // The broker epoch in the clean-shutdown markers, or -1 if they differ. Nothing if a log directory has none.
   [[nodiscard]] std::optional<std::int64_t> marker_epoch() const;
   // Null if the replica is not tracked, damaged or offline.
   [[nodiscard]] Replica* find(const broker::Partition& partition, Resume resume = Resume::no);
+  // Both return null if the replica is not tracked.
+  [[nodiscard]] Replica* find_tracked(const broker::Partition& partition);
+  [[nodiscard]] Replica* find_by_name(std::string_view name);
   Replica& track(const broker::Partition& partition, Offset end);
   void log_recovered(const runtime::ProductEvent& event);
   void log_moved(const runtime::ProductEvent& event);
@@ -119,7 +120,7 @@ class ServerObserver final : public broker::NodeObserver {
   std::map<std::string, Damaged> damaged_;  // by directory name
   // Neither map is iterated.
   std::unordered_map<const broker::Partition*, Replica> tracked_;
-  std::unordered_map<std::string, Replica*, NameHash, std::equal_to<>> by_name_;
+  NameMap<Replica*> by_name_;
   // In ZooKeeper mode.
   std::int32_t controller_epoch_ = -1;      // the highest that this process has accepted
   std::int64_t previous_broker_epoch_ = 0;  // of the last registration before this process started

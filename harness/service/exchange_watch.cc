@@ -122,10 +122,7 @@ void ExchangeWatch::note_progress(std::vector<ProgressByPartition>& servers, con
   const auto* partition = std::get_if<std::string_view>(&event.fields.front().value);
   const auto* offset = std::get_if<std::int64_t>(&event.fields.back().value);
   if (partition == nullptr || offset == nullptr) return;
-  ProgressByPartition& partitions = servers[event.node];
-  auto found = partitions.find(*partition);
-  if (found == partitions.end()) found = partitions.emplace(*partition, Progress{}).first;
-  Progress& progress = found->second;
+  Progress& progress = servers[event.node][*partition];
   if (progress.newer.at != end_of_time && event.at < progress.newer.at + run_.quiet.allowances().response) return;
   progress.older = std::exchange(progress.newer, {.at = event.at, .end = *offset + past});
 }
@@ -267,10 +264,10 @@ void ExchangeWatch::judge_fetch_wait(const Exchange& exchange, const ResponseSum
   const Instant now = run_.now();
   for (const FetchedRecords& records : summary.records) {
     const auto topic = image->find(records.topic);
-    const auto found =
-        topic == nullptr ? partitions.end() : partitions.find(fmt::format("{}-{}", topic->name, records.partition));
-    if (found == partitions.end()) continue;
-    for (const Mark& mark : {found->second.older, found->second.newer}) {
+    const Progress* const found =
+        topic == nullptr ? nullptr : partitions.find(fmt::format("{}-{}", topic->name, records.partition));
+    if (found == nullptr) continue;
+    for (const Mark& mark : {found->older, found->newer}) {
       const bool was_late = mark.end > records.last_offset && mark.at < now - run_.quiet.allowances().response;
       checks_.timely->expect(!was_late, now, [&] {
         return fmt::format("{} waited for {} although offset {} of {}/{} was available", subject(exchange),

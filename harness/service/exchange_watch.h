@@ -3,11 +3,11 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <string>
 #include <vector>
 
+#include "base/name_map.h"
 #include "harness/context/context.h"
 #include "harness/service/error_rules.h"
 #include "harness/service/response_reader.h"
@@ -48,7 +48,7 @@ class ExchangeWatch final : public ExchangeListener {
     Mark older;
     Mark newer;
   };
-  using ProgressByPartition = std::map<std::string, Progress, std::less<>>;
+  using ProgressByPartition = NameMap<Progress>;
 
   // Whether a client may have sent the request to test the API. `api_conforms` then validates the response.
   [[nodiscard]] bool may_be_invalid(const Exchange& exchange) const;

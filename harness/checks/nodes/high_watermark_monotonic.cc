@@ -10,8 +10,8 @@ namespace squall::scenarios {
 HighWatermarkMonotonic::Place HighWatermarkMonotonic::place(std::uint32_t node, std::string_view partition, Offset first) {
   if (node >= nodes_.size()) nodes_.resize(node + 1);
   Marks& marks = nodes_[node];
-  if (const auto found = marks.find(partition); found != marks.end()) return {&found->second, false};
-  return {&marks.emplace(partition, Mark{first, &commits_[std::string{partition}]}).first->second, true};
+  if (Mark* const found = marks.find(partition)) return {found, false};
+  return {&(marks[partition] = Mark{first, &commits_[std::string{partition}]}), true};
 }
 
 // The waiver ends by offset, not by the time of the truncation. A replica may return at any time with the lost records, or
@@ -41,8 +41,7 @@ void HighWatermarkMonotonic::truncated(std::uint32_t node, std::string_view node
 }
 
 void HighWatermarkMonotonic::removed(std::uint32_t node, std::string_view partition) {
-  if (node >= nodes_.size()) return;
-  if (const auto found = nodes_[node].find(partition); found != nodes_[node].end()) nodes_[node].erase(found);
+  if (node < nodes_.size()) nodes_[node].erase(partition);
 }
 
 void HighWatermarkMonotonic::started(std::uint32_t node) {

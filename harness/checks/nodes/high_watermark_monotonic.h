@@ -2,14 +2,13 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
+#include "base/name_map.h"
 #include "base/types.h"
 #include "harness/checks/history/check.h"
 
@@ -48,12 +47,6 @@ class HighWatermarkMonotonic final : public Check {
   void started(std::uint32_t node);
 
  private:
-  struct NameHash {
-    using is_transparent = void;
-    std::size_t operator()(std::string_view name) const {
-      return std::hash<std::string_view>{}(name);  // allowed: to look up, never to walk
-    }
-  };
   // One per partition, for all its replicas.
   struct Commits {
     std::vector<std::pair<Instant, Offset>> peaks;  // each new maximum of the high watermarks
@@ -63,7 +56,7 @@ class HighWatermarkMonotonic final : public Check {
     Offset offset;
     Commits* commits;
   };
-  using Marks = std::unordered_map<std::string, Mark, NameHash, std::equal_to<>>;
+  using Marks = NameMap<Mark>;
   struct Place {
     Mark* known;
     bool first;

@@ -74,7 +74,17 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
 
   // Both return the bytes that they did not use.
   ByteView take_request(ByteView bytes, Instant at) {
-    if (request_seen_ == 0) request_.sent = at;
+    if (request_seen_ == 0) {
+      request_.sent = at;
+      // Usually the whole request is written at once, and its size need not be gathered first.
+      if (bytes.size() >= request_head_bytes && frame_bytes(bytes.data(), request_head_bytes) <= bytes.size()) {
+        const std::size_t whole = frame_bytes(bytes.data(), request_head_bytes);
+        request_.captured = std::min(whole, request_.bytes.size());
+        std::memcpy(request_.bytes.data(), bytes.data(), request_.captured);
+        finish_request();
+        return bytes.subspan(whole);
+      }
+    }
     const auto wanted = [&] {
       return request_seen_ < size_bytes ? size_bytes : frame_bytes(request_.bytes.data(), request_head_bytes);
     };
@@ -83,11 +93,13 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
     std::memcpy(request_.bytes.data() + request_.captured, bytes.data(), kept);
     request_.captured += kept;
     request_seen_ += count;
-    if (request_seen_ == wanted()) {
-      if (protocol::api_info(request_.key()) != nullptr && !is_one_way(request_)) pending_.push_back(request_);
-      request_seen_ = request_.captured = 0;
-    }
+    if (request_seen_ == wanted()) finish_request();
     return bytes.subspan(count);
+  }
+
+  void finish_request() {
+    if (protocol::api_info(request_.key()) != nullptr && !is_one_way(request_)) pending_.push_back(request_);
+    request_seen_ = request_.captured = 0;
   }
 
   ByteView take_response(ByteView bytes, Instant at) {

@@ -19,7 +19,7 @@ class MessageLog::Conversation final : public sim::ConnectionObserver {
   Conversation(const Conversation&) = delete;
   Conversation& operator=(const Conversation&) = delete;
 
-  void written(std::size_t side, ByteView bytes, Instant at) override {
+  [[gnu::flatten]] void written(std::size_t side, ByteView bytes, Instant at) override {
     Direction& direction = directions_[side];
     while (!bytes.empty()) {
       if (direction.left == 0) {
@@ -80,7 +80,7 @@ class MessageLog::Conversation final : public sim::ConnectionObserver {
   };
 
   // Of a head that comes in pieces; what is left of the bytes.
-  ByteView gather_head(std::size_t side, ByteView bytes, Instant at) {
+  [[gnu::noinline]] ByteView gather_head(std::size_t side, ByteView bytes, Instant at) {
     Direction& direction = directions_[side];
     const std::size_t count = std::min(head_bytes(side) - direction.known, bytes.size());
     std::copy_n(bytes.data(), count, direction.head.data() + direction.known);
@@ -117,6 +117,11 @@ class MessageLog::Conversation final : public sim::ConnectionObserver {
 
   // Those that were asked before it got no answer: a Produce with acks=0.
   Asked take_answer(std::uint32_t correlation, Instant at) {
+    if (!asked_.empty() && asked_.front().correlation == correlation) [[likely]] {
+      const Asked request = asked_.front();
+      asked_.pop_front();
+      return request;
+    }
     const auto question = std::ranges::find(asked_, correlation, &Asked::correlation);
     if (question == asked_.end()) return {.sent = at};
     const Asked request = *question;

@@ -76,10 +76,10 @@ std::expected<std::string, std::string> Security::token(runtime::World& world, c
     return token_->value;
   }
   if (&login == login_.get()) {
-    token_ = {.value = issued->value,
-              .fetched = now,
-              .refresh_at = now + (issued->lifetime / 5 * 4),
-              .expires = now + issued->lifetime};
+    token_ = CachedToken{.value = issued->value,
+                         .fetched = now,
+                         .refresh_at = now + (issued->lifetime / 5 * 4),
+                         .expires = now + issued->lifetime};
   }
   return std::move(issued->value);
 }
@@ -90,7 +90,7 @@ ByteBuffer Security::salted_password(runtime::World& world, const SaslLogin& log
   ByteBuffer salted = runtime::compute(world, std::chrono::microseconds{parameters.iterations}, [&](runtime::JobCosts&) {
     return protocol::sasl::salted_password(login.mechanism, login.password, parameters);
   });
-  if (&login == login_.get()) key_ = {.parameters = parameters, .salted_password = salted};
+  if (&login == login_.get()) key_ = CachedKey{.parameters = parameters, .salted_password = salted};
   return salted;
 }
 

@@ -19,7 +19,11 @@ namespace jwks {
 namespace {
 
 template <class T, void (*release)(T*)>
-using Owned = std::unique_ptr<T, decltype([](T* object) { release(object); })>;
+struct Releaser {
+  void operator()(T* object) const { release(object); }
+};
+template <class T, void (*release)(T*)>
+using Owned = std::unique_ptr<T, Releaser<T, release>>;
 using PublicKey = std::shared_ptr<EVP_PKEY>;
 using Number = Owned<BIGNUM, BN_free>;
 

@@ -60,9 +60,13 @@ void AccessClient::run_round() {
   if (prepared_at_ == no_offset && !prepare()) return;
   if (security_.uses_scram() && random_.below(5) == 0) {
     const std::int64_t old = model_.current().password;
+    if (random_.below(2) == 0) {
+      if (!delete_password()) return;
+      try_password(old);
+    }
     if (!rotate_password()) return;
-    runtime::sleep_for(world_, random_.exponential(std::chrono::milliseconds{200}));
     try_password(old);
+    try_password(model_.current().password);
   } else {
     toggle_rule();
   }
@@ -140,18 +144,31 @@ void AccessClient::toggle_rule() {
   if (change(send, next) != Change::done_once) model_.doubt(rule);
 }
 
-bool AccessClient::rotate_password() {
+bool AccessClient::change_password(const protocol::AlterUserScramCredentialsRequest& request) {
   AccessState next = model_.current();
-  const auto request = scram_change(security_, user_, password_text(++next.password));
+  ++next.password;
   const auto send = [&] {
     const auto connection = admin_.cluster().controller_connection(deadline());
     if (!connection) return false;
     const auto changed = (*connection)->call(request, deadline());
-    return changed && changed->results.size() == 1 && changed->results.front().error_code == 0;
+    if (!changed || changed->results.size() != 1) return false;
+    const std::int16_t code = changed->results.front().error_code;
+    return code == 0 || code == protocol::to_wire(protocol::ErrorCode::resource_not_found);
   };
   const Change outcome = change(send, next);
   if (outcome != Change::done_once) model_.doubt_password(next.password);
   return outcome != Change::abandoned;
+}
+
+bool AccessClient::rotate_password() {
+  return change_password(scram_change(security_, user_, password_text(model_.current().password + 1)));
+}
+
+// In the model, a deletion sets a password that is never tried.
+bool AccessClient::delete_password() {
+  protocol::AlterUserScramCredentialsRequest request;
+  request.deletions.push_back({.name = user_, .mechanism = scram_mechanism_code(security_)});
+  return change_password(request);
 }
 
 // ---- attempts ----
@@ -221,12 +238,11 @@ std::optional<std::int16_t> AccessClient::alter_config() {
 }
 
 void AccessClient::try_password(std::int64_t password) {
-  for (const std::int64_t tried : {password, model_.current().password}) {
-    const Offset oldest = oldest_metadata();
-    const auto link = connect(credentials(tried), "tester");
-    if (!link && !client::is_authentication_failure(link.error())) continue;
-    judge(model_.accepts(tried, oldest), link.has_value(), fmt::format("log in with password {}", tried));
-  }
+  runtime::sleep_for(world_, random_.exponential(std::chrono::milliseconds{100}));
+  const Offset oldest = oldest_metadata();
+  const auto link = connect(credentials(password), "tester");
+  if (!link && !client::is_authentication_failure(link.error())) return;
+  judge(model_.accepts(password, oldest), link.has_value(), fmt::format("log in with password {}", password));
 }
 
 void AccessClient::try_bad_credential() {

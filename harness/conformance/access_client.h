@@ -30,7 +30,9 @@ class AccessClient {
   [[nodiscard]] bool prepare();
   [[nodiscard]] Change change(const std::function<bool()>& send, AccessState next);
   void toggle_rule();
+  [[nodiscard]] bool change_password(const protocol::AlterUserScramCredentialsRequest& request);
   [[nodiscard]] bool rotate_password();
+  [[nodiscard]] bool delete_password();
 
   // ---- attempts ----
   void try_operation(protocol::AclOperation operation);

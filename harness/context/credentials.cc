@@ -65,7 +65,7 @@ protocol::AlterUserScramCredentialsRequest scram_change(const SecuritySpec& secu
   protocol::AlterUserScramCredentialsRequest request;
   auto& change = request.upsertions.emplace_back();
   change.name = user;
-  change.mechanism = mechanism == protocol::sasl::Mechanism::scram_sha_256 ? 1 : 2;
+  change.mechanism = scram_mechanism_code(security);
   change.iterations = parameters.iterations;
   change.salt = parameters.salt;
   change.salted_password = protocol::sasl::salted_password(mechanism, password, parameters);

@@ -19,6 +19,10 @@ enum class CredentialFlaw : std::uint8_t { none, no_certificate, untrusted_certi
                                                                 std::string_view user, std::string password,
                                                                 CredentialFlaw flaw = CredentialFlaw::none);
 
+// The scenario's SCRAM mechanism on the wire.
+[[nodiscard]] inline std::int8_t scram_mechanism_code(const SecuritySpec& security) {
+  return security.mechanism.ends_with("256") ? 1 : 2;
+}
 // Sets the user's password for the scenario's SCRAM mechanism.
 [[nodiscard]] protocol::AlterUserScramCredentialsRequest scram_change(const SecuritySpec& security, const std::string& user,
                                                                       const std::string& password);

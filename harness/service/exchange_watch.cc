@@ -74,6 +74,16 @@ bool may_have_lost_metadata(RunContext& run) {
          (run.atlas.may_lose_metadata() || run.checks.metadata().destroyed() || run.checks.znodes().survive->destroyed());
 }
 
+// A throttled connection is not read, so its requests wait without a fault.
+bool may_be_over_quota(RunContext& run, const Exchange& exchange) {
+  const ClientNode* client = run.plan.security ? run.client_at(exchange.client) : nullptr;
+  if (client == nullptr) return false;
+  const WorkloadPlan& workload = run.plan.workloads[client->workload];
+  const auto limits_it = [&](const WorkloadPlan& one) { return one.user == workload.user && !one.quota.empty(); };
+  return std::ranges::count(workload.operations, AdminOperation::test_access) > 0 ||
+         std::ranges::any_of(run.plan.workloads, limits_it);
+}
+
 }  // namespace
 
 ExchangeWatch::ExchangeWatch(RunContext& run)
@@ -234,7 +244,7 @@ Duration ExchangeWatch::confirmation_wait(const Exchange& exchange, const Respon
 
 // A Fetch may wait for as long as its sender wants. The wait of a forwarded request is judged on its way to the broker.
 void ExchangeWatch::judge_duration(const Exchange& exchange, const ResponseSummary* summary) {
-  if (exchange.api == ApiKey::fetch || !run_.quiet.covers(exchange.sent)) return;
+  if (exchange.api == ApiKey::fetch || !run_.quiet.covers(exchange.sent) || may_be_over_quota(run_, exchange)) return;
   const Allowances& allowances = run_.quiet.allowances();
   const bool needs_followers = exchange.api == ApiKey::produce || exchange.api == ApiKey::delete_records;
   // Other requests may wait for a long poll of the metadata log.
@@ -256,7 +266,7 @@ void ExchangeWatch::judge_fetch_wait(const Exchange& exchange, const ResponseSum
   const bool from_follower = sender_of(exchange) == SenderKind::server;
   if (!wants_large_response(exchange) || (from_follower && may_throttle_) || fetch_min_bytes(exchange).value_or(2) > 1) return;
   // A read_committed Fetch waits for the last stable offset.
-  if (is_from_transactional_client(run_, exchange)) return;
+  if (is_from_transactional_client(run_, exchange) || may_be_over_quota(run_, exchange)) return;
   const ServerInspector* server = run_.inspector->server(exchange.server);
   const auto image = server == nullptr ? nullptr : server->image();
   if (image == nullptr) return;

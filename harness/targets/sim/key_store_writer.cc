@@ -13,7 +13,8 @@ namespace {
 bool write_key_store(runtime::World& world, const std::string& text) {
   const std::string path{server_key_store_path};
   const auto file = world.open(path + ".new", runtime::OpenMode::create);
-  return file && (*file)->truncate(0) && runtime::pwrite_all(**file, as_bytes(text), 0) && (*file)->sync() && world.rename(path + ".new", path);
+  return file && (*file)->truncate(0) && runtime::pwrite_all(**file, as_bytes(text), 0) && (*file)->sync() &&
+         world.rename(path + ".new", path);
 }
 
 }  // namespace

@@ -16,16 +16,17 @@ FIXTURES = Path(__file__).resolve().parent / "fixtures"
 # ApiVersions responses list more APIs, and a new KRaft cluster writes a record for transaction.version.
 # A KRaft node reads the file flushed-offset at startup, and a voter with peers syncs it after each metadata flush.
 # The file quorum-state has one more key, and a new log is soon listed in the recovery point checkpoint.
+# Produce requests are pipelined, and large jobs run on a thread pool.
 CHANGES = {
-    "own/failed.toml@1#b2371be9": {"end": -156, "findings": -36, "counts": {"records_acked": 51, "records_read": 50}},
-    "own/inconclusive.toml@1#e4917a86": {"end": 159, "counts": {"batches_acked": 109}},
-    "own/passed.toml@1#9f9316cf": {"end": 159, "counts": {"batches_acked": 109}},
-    "dense/dedicated_controllers@1#e66d50ae": {"end": 2064},
+    "own/failed.toml@1#b2371be9": {"end": 22, "findings": -18},
+    "own/inconclusive.toml@1#e4917a86": {"end": 149},
+    "own/passed.toml@1#9f9316cf": {"end": 149},
+    "dense/dedicated_controllers@1#e66d50ae": {"end": 2250, "counts": {"batches_acked": 152}},
     "dense/ensemble@1#427c6240": {"end": 4},
-    "dense/group@1#c38e2994": {"end": 1354},
-    "dense/one_node@1#3feb40c5": {"end": 252},
-    "dense/three_nodes@1#3d686361": {"end": 1300},
-    "dense/zookeeper_mode@1#d69d0073": {"end": 643, "faults": 505},
+    "dense/group@1#c38e2994": {"end": 1342},
+    "dense/one_node@1#3feb40c5": {"end": 86},
+    "dense/three_nodes@1#3d686361": {"end": 1301},
+    "dense/zookeeper_mode@1#d69d0073": {"end": 658, "faults": 505},
 }
 
 

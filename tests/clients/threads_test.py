@@ -15,7 +15,7 @@ from wire_test import WireTest, codes
 
 HUNG_DISK = BUILD / "tests" / "clients" / "libhung_disk.so"
 needs(HUNG_DISK, HUNG_DISK.is_file(), "it is not built")
-RECORDS = batch([record(0)])
+RECORDS = batch([record(0)], timestamp=int(time.time() * 1000))  # young enough for retention
 
 
 def append(call, topic):

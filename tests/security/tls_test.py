@@ -154,7 +154,7 @@ class SingleNode(BrokerTest):
         ensemble.start()
         broker = self.secured({"zookeeper.connect": f"127.0.0.1:{ensemble.port}"})
         del broker.properties["process.roles"]
-        broker.start()
+        self.assert_logs(broker.start(), "node-started")
         produce(broker, "orders", [b"one"], *kcat_options(self.user))
         self.assertEqual(consume(broker, "orders", *kcat_options(self.user)), [b"one"])
         renewed = self.ca.issue("CN=broker")

@@ -9,6 +9,7 @@ kafka_tests = [
   'properties',
   'reassignment',
   'sasl',
+  'security',
   'served',
   'stored_settings',
   'target',

@@ -9,6 +9,8 @@ Each page runs in one shell, in a temporary directory that looks like a built ch
                     A command that installs or builds is marked `# setup`, and is not run.
   text              Consecutive output lines of the preceding sh block. `…` stands for any lines, or for any text within a line.
                     Blank lines and the width of spaces are ignored.
+
+A guide that runs Kafka's scripts belongs to KafkaToolsTest. Only tests/kafka/security_test.py runs that, with the scripts on the PATH.
 """
 
 import contextlib
@@ -41,13 +43,15 @@ def require(condition, message):
 
 
 def with_free_ports(text):
-    """Replaces the ports of the three-node cluster (from 19092, controllers 100 higher) and the single node (9092)."""
+    """Replaces the ports of the three-node cluster (from 19092, controllers 100 higher) and the single node (9092 to 9095)."""
     for _ in range(100):
         with contextlib.suppress(OSError, OverflowError), contextlib.ExitStack() as probes:
             base = probes.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
             for offset in (1, 2, 3, 100, 101, 102):
                 probes.enter_context(socket.create_server(("127.0.0.1", base + offset)))
-            return re.sub(r"\b9092\b", str(base + 3), re.sub(r"\b19092\b", str(base), text))
+            offsets = {"19092": 0, "9092": 3, "9093": 100, "9094": 101, "9095": 102}
+            ports = {port: str(base + offset) for port, offset in offsets.items()}
+            return "".join(ports.get(word, word) for word in re.split(r"(\w+)", text))
     raise AssertionError("no free range of ports")
 
 
@@ -135,11 +139,23 @@ def check_page(text):
             require(is_excerpt(shown, output), f"the page shows:\n{shown}\nbut the output is:\n{output}")
 
 
+def guides(with_kafka_tools):
+    pages = [page for page in sorted((ROOT / "docs/guide").glob("*.md"))
+             if bool(re.search(r"^kafka-[\w-]+\.sh ", page.read_text(), re.MULTILINE)) == with_kafka_tools]
+    require(pages, "no guide was found")
+    return pages
+
+
+class KafkaToolsTest(unittest.TestCase):
+    def test_examples_work_as_shown(self):
+        for page in guides(with_kafka_tools=True):
+            with self.subTest(page=page.name):
+                check_page(page.read_text())
+
+
 class ManualTest(unittest.TestCase):
     def test_examples_work_as_shown(self):
-        guides = sorted((ROOT / "docs/guide").glob("*.md"))
-        self.assertTrue(guides)
-        for page in [ROOT / "README.md", *guides]:
+        for page in [ROOT / "README.md", *guides(with_kafka_tools=False)]:
             with self.subTest(page=page.name):
                 check_page(page.read_text())
 
@@ -159,4 +175,4 @@ class ManualTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]])
+    unittest.main(defaultTest="ManualTest", argv=[sys.argv[0], *sys.argv[3:]])

@@ -85,7 +85,7 @@ class NodeTlsTest : public testing::Test {
       const BrokerConfig config = broker_config_from(values_).value().config;
       NodeTls tls{world, config};
       tls_ = &tls;
-      load_error_ = tls.load() ? "" : tls.load().error();
+      if (const auto loaded = tls.load(); !loaded) load_error_ = loaded.error();
       body();
       ended = true;
     });

@@ -121,6 +121,7 @@ std::optional<std::string> NodeTls::check_replacement(const Listener& listener,
 
 std::expected<void, std::string> NodeTls::load() {
   for (Listener& listener : listeners_) {
+    SQUALL_ASSERT(!listener.mapper, "the stores are loaded once, and then reloaded");
     const auto failed = [&](std::string_view why) {
       return std::unexpected{fmt::format("listener {}: {}", listener.name, why)};
     };

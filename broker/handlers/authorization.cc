@@ -1,5 +1,7 @@
 #include "broker/handlers/authorization.h"
 
+#include <utility>
+
 #include "base/assert.h"
 #include "broker/handlers/authorized_operations.h"
 #include "broker/security/acl/authorizer.h"
@@ -15,7 +17,6 @@ AclQuery query_of(const RequestContext& context, AclOperation operation, AclReso
 
 Disposition guard(RequestContext& context, const ApiHandler& handler) {
   const Access& access = handler.access;
-  if (access.kind() == Access::Kind::anyone || access.kind() == Access::Kind::forwarded) return handler.handle(context);
   const bool on_cluster = access.kind() == Access::Kind::on_cluster;
   const AclQuery query = query_of(context, access.operation(), access.resource(),
                                   on_cluster ? protocol::cluster_resource_name : protocol::acl_wildcard);
@@ -44,8 +45,18 @@ bool check_declared(const RequestContext& context, std::string_view name, Audit 
 }  // namespace authorization
 
 void enforce_access(ApiTable& table, Authorizer& authorizer) {
-  table.set_authorizer(authorizer);
-  table.intercept(&authorization::guard);
+  ApiTable guarded;
+  for (ApiHandler handler : table.handlers()) {
+    const Access::Kind kind = handler.access.kind();
+    // Only brokers serve Produce, after the ACLs are loaded, so the most frequent request is spared the indirection.
+    if (kind == Access::Kind::on_cluster ||
+        (kind == Access::Kind::per_resource && handler.key != protocol::ProduceRequest::api_key)) {
+      handler.handle = [inner = handler](RequestContext& context) { return authorization::guard(context, inner); };
+    }
+    guarded.add(std::move(handler));
+  }
+  guarded.set_authorizer(authorizer);
+  table = std::move(guarded);
 }
 
 bool may_create_topic(const RequestContext& context, std::string_view topic) {

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "broker/handlers/authorization.h"
+#include "broker/security/acl/authorizer.h"
 #include "protocol/record_batch.h"
 
 namespace squall::broker {
@@ -16,12 +17,20 @@ using protocol::ErrorCode;
 // An id that is not published yet is unknown, even if the broker already has its partitions.
 ErrorCode check_topic(const RequestContext& context, const MetadataSource& metadata, TopicNaming naming, std::string_view name,
                       Uuid id) {
+  Authorizer& authorizer = *context.apis.authorizer();
+  const TopicUse use{.connection = context.connection.id,
+                     .api_key = context.api_key,
+                     .topic_id = naming == TopicNaming::by_id ? id : Uuid{},
+                     .topic = naming == TopicNaming::by_id ? std::string_view{} : name};
+  if (authorizer.recalls_grant(use)) return ErrorCode::none;
   if (naming == TopicNaming::by_id) {
     const MetadataImage::Topic* const topic = metadata.image()->topics_by_id.get(id);
     if (topic == nullptr) return ErrorCode::unknown_topic_id;
     name = (*topic)->name;
   }
-  return may_access(context, name) ? ErrorCode::none : ErrorCode::topic_authorization_failed;
+  if (!may_access(context, name)) return ErrorCode::topic_authorization_failed;
+  authorizer.remember_grant(use);
+  return ErrorCode::none;
 }
 
 bool has_transactional_batch(const protocol::ProduceRequest& request) {

@@ -74,6 +74,17 @@ class Rules:
         self.clients.grant(acl("reader", "Read", "Topic", "watched"))
         self.assertTrue(any(fields_of(reader("Fetch", 16, session_id=opened["session_id"], session_epoch=4), "records")))
 
+    def test_a_grant_to_one_connection_covers_no_other_topic_operation_or_user(self):
+        writer = self.user("writer")
+        for name in ("one-same", "two-same"):
+            self.topic_with_records(name)
+        self.clients.grant(acl("writer", "Write", "Topic", "one-same"))
+        self.assertEqual([produce(writer, name) for name in ("one-same", "one-same", "two-same")], [[], [], [TOPIC_DENIED]])
+        self.assertEqual(errors(writer("Fetch", 12, topics=[{"topic": "one-same", "partitions": [{}]}])), [TOPIC_DENIED])
+        self.assertEqual(produce(self.user("anyone"), "one-same"), [TOPIC_DENIED])
+        self.clients.revoke(resource_name_filter="one-same")
+        self.assertEqual(produce(writer, "one-same"), [TOPIC_DENIED])
+
     def test_a_denied_topic_is_not_added_to_the_transaction(self):
         writer = self.user("writer")
         for name in ("journal", "vault"):

@@ -11,6 +11,7 @@
 #include "broker/config/authorizer_settings.h"
 #include "broker/security/acl/acl_index.h"
 #include "broker/security/acl/audit_log.h"
+#include "broker/security/acl/grant_cache.h"
 #include "runtime/metrics.h"
 #include "runtime/world.h"
 
@@ -37,6 +38,14 @@ class Authorizer {
   // Whether the operation is permitted on at least one resource of the type (KIP-679).
   [[nodiscard]] bool permits_some_resource(const AclQuery& query) const;
 
+  // Whether `remember_grant` was called for `use` since the ACLs last changed. If so, the decision is counted.
+  [[nodiscard]] bool recalls_grant(const TopicUse& use) {
+    if (!grants_.contains(use, version_)) return false;
+    allowed_.add();
+    return true;
+  }
+  void remember_grant(const TopicUse& use) { grants_.add(use, version_); }
+
  private:
   struct Outcome {
     bool allowed = false;
@@ -48,6 +57,7 @@ class Authorizer {
   runtime::World& world_;
   AuthorizerSettings settings_;
   AclIndex index_;
+  GrantCache grants_;
   AuditLog audit_;
   bool is_loaded_ = false;
   std::uint64_t version_ = 1;

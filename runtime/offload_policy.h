@@ -33,7 +33,7 @@ class OffloadPolicy {
   template <class Demand>
   [[nodiscard]] bool is_loaded(Instant now, Demand demand) {
     const Duration elapsed = now - measured_at_;
-    if (elapsed < window) return loaded_;
+    if (elapsed < (loaded_ ? falling_window : rising_window)) return loaded_;
     const Duration total = demand();
     loaded_ = (total - demand_) * (loaded_ ? 10 : 5) >= elapsed;
     demand_ = total;
@@ -42,7 +42,9 @@ class OffloadPolicy {
   }
 
  private:
-  static constexpr Duration window = std::chrono::milliseconds{50};
+  // A burst must reach the pools quickly, and a short pause must not end their use.
+  static constexpr Duration rising_window = std::chrono::milliseconds{10};
+  static constexpr Duration falling_window = std::chrono::milliseconds{250};
 
   Instant measured_at_{};
   Duration demand_{};

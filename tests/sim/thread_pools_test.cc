@@ -60,7 +60,7 @@ TEST(ThreadPools, MediumJobsLeaveTheLogicCoreOnlyUnderLoad) {
     }
     EXPECT_EQ(pool.tasks, 0U);
     for (int job = 0; job < 30; ++job) EXPECT_TRUE(compress_job(world, 100us));
-    EXPECT_EQ(pool.tasks, 25U);
+    EXPECT_EQ(pool.tasks, 29U);
   });
 }
 

@@ -13,13 +13,8 @@ add_project_arguments(get_option('unity') == 'off' ? ['-Wshadow'] : cpp.get_supp
 if get_option('poison')
   add_project_arguments('-ftrivial-auto-var-init=pattern', language: 'cpp')
 endif
-# Sanitizers need frame pointers for their stack traces. Without them, BOLT (tools/profiled) breaks the exception handling of functions
-# that push call arguments, so g++ reserves that room on entry instead.
-if get_option('b_sanitize') != 'none' or cpp.get_id() != 'gcc' or host_machine.cpu_family() != 'x86_64'
-  add_project_arguments('-fno-omit-frame-pointer', language: 'cpp')
-else
-  add_project_arguments('-maccumulate-outgoing-args', '-fno-plt', language: 'cpp')
-endif
+# By which `perf record -g` and sanitizers find their way, and BOLT (tools/profiled) past exceptions.
+add_project_arguments('-fno-omit-frame-pointer', language: 'cpp')
 # These look at every access to memory, for what ASan or the processor would stop at anyway: a third of the time of a build.
 if get_option('b_sanitize').contains('undefined')
   add_project_arguments('-fno-sanitize=null,alignment,object-size,vptr', language: 'cpp')

@@ -58,6 +58,8 @@ void RequestPipeline::add(RequestContext& context, const RequestTimes& times) {
 
 // The requests of a group share its time equally as local time. The rest of it counts as time in the queue.
 Instant RequestPipeline::execute_staged() {
+  // Appends to a hung disk must not use up the slots that requests for the other directories need.
+  if (world_.metrics().disks().size() > 1) slot_.release();
   const Instant ended = deferred_->execute();
   const std::size_t count = std::exchange(staged_, 0);
   const auto group = std::span{entries_}.last(count);

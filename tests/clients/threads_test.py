@@ -84,14 +84,15 @@ class Threads(WireTest):
 
     def test_a_hung_disk_stops_neither_the_other_disk_nor_heartbeats_nor_the_metadata_log(self):
         session_s = 3
-        node = self.start_with_two_disks(log_flush_interval_messages=1, broker_session_timeout_ms=session_s * 1000, broker_heartbeat_interval_ms=100)
+        node = self.start_with_two_disks(log_flush_interval_messages=1, broker_session_timeout_ms=session_s * 1000, broker_heartbeat_interval_ms=100,
+                                         queued_max_requests=3)
         topics = [f"topic{number}" for number in range(12)]
         for topic in topics:
             self.create(topic)
             self.assertEqual(append(self.call, topic), [])
         hung = [topic for topic in topics if (self.second / f"{topic}-0").exists()]
         healthy = [topic for topic in topics if topic not in hung]
-        self.assertGreater(len(hung), 4, "more than the disk has threads")
+        self.assertGreater(len(hung), 4, "more than the disk has threads, and more than queued.max.requests")
 
         self.flag.touch()
         with concurrent.futures.ThreadPoolExecutor(len(hung)) as pool:

@@ -146,13 +146,14 @@ std::optional<Principal> Server::secure(std::unique_ptr<runtime::Connection>& co
 }
 
 void Server::serve(std::unique_ptr<runtime::Connection> connection, const ListenerState& listener, std::int64_t id) {
-  std::optional<Principal> principal = secure(connection, listener);
-  if (!principal) return connection->close();
+  // Checked first, because the TLS handshake is most of what a connection costs.
   if (const auto hold = setup_.rates != nullptr ? setup_.rates->reject_after(connection->peer().host) : std::nullopt) {
     setup_.metrics.rejected->add();
     setup_.world.emit(runtime::EventName::request_rejected, {{"reason", "connection-rate"}, {"peer", connection->peer().host}});
     return pause_for(*hold);
   }
+  std::optional<Principal> principal = secure(connection, listener);
+  if (!principal) return connection->close();
   // Undone however the fiber ends.
   struct Entry {
     Server& server;

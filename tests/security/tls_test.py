@@ -6,6 +6,7 @@ import random
 import re
 import shlex
 import socket
+import ssl
 import subprocess
 import tempfile
 import unittest
@@ -117,6 +118,21 @@ class SingleNode(BrokerTest):
         self.enterContext(socket.create_connection(("127.0.0.1", broker.port))).sendall(b"\x16\x03\x01\x02\x00")
         self.assertTrue(is_served(broker.port, self.context))
         self.assertEqual(broker.stop(), 0)
+
+    def test_an_address_over_its_connection_rate_gets_no_handshake(self):
+        broker = self.secured({"quota.window.num": 2}).start()
+        entry = {"entity": [{"entity_type": "ip", "entity_name": None}], "ops": [{"key": "connection_creation_rate", "value": 1.0, "remove": False}]}
+        with TlsClient(broker.port, self.context) as client:
+            self.assertEqual(client.call("AlterClientQuotas", 1, entries=[entry])["entries"][0]["error_code"], 0)
+
+        def handshake_fails():
+            try:
+                self.context.wrap_socket(socket.create_connection(("127.0.0.1", broker.port), timeout=60), server_hostname="localhost").close()
+            except (ssl.SSLError, ConnectionError):
+                return True
+            return False
+
+        self.assertTrue(until(handshake_fails, 60, 0.01))
 
     def test_changed_files_are_reloaded_and_bad_ones_are_not(self):
         renewed, other_ca = self.ca.issue("CN=broker", days=(-1, 90)), Identity(self.directory, "CN=other-ca")

@@ -38,7 +38,8 @@ constexpr std::string_view lenient_keys[] = {
     "transaction.abort.timed.out.transaction.cleanup.interval.ms", "transaction.max.timeout.ms",
     "transaction.partition.verification.enable", "transaction.remove.expired.transaction.cleanup.interval.ms",
     "transaction.state.log.load.buffer.size", "transaction.state.log.num.partitions", "transaction.state.log.segment.bytes",
-    "transactional.id.expiration.ms",
+    "transactional.id.expiration.ms", "allow.everyone.if.no.acl.found", "max.connection.creation.rate", "quota.window.num",
+    "quota.window.size.seconds", "controller.quota.window.num", "controller.quota.window.size.seconds",
 };
 // clang-format on
 
@@ -79,13 +80,28 @@ struct ConfigBuilder {
   std::vector<std::string> invalid_keys{};
   std::vector<std::string> security_errors{};  // errors only if a listener uses TLS or SASL
   std::vector<std::string> invalid_security_keys{};
+  std::size_t last_pem_line = 0;
 
   std::string problem(std::string_view key, std::string_view message) const {
     const auto at = properties.find(key);
     return fmt::format("{}: {}", at == properties.end() ? std::string{key} : where(file, at->second), message);
   }
 
+  // Without backslashes, each line of an inline private key becomes an unknown key. Only the last one is short.
+  bool is_pem_line(const Property& property) const {
+    constexpr std::string_view base64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    constexpr std::size_t line_bytes_min = 32;
+    if (property.line == 0 || property.key.find_first_not_of(base64) != std::string::npos) return false;
+    return property.key.size() >= line_bytes_min || (last_pem_line != 0 && property.line == last_pem_line + 1);
+  }
+
   void take(const Property& property) {
+    if (is_pem_line(property) && find_broker_config_key(property.key) == nullptr) {
+      last_pem_line = property.line;
+      parsed.warnings.push_back(fmt::format(
+          "{}:{}: ignored: it looks like PEM text; end a line with a backslash to continue its value", file, property.line));
+      return;
+    }
     if (property.key == "config.providers" || property.key.starts_with("config.providers.")) {
       providers[property.key] = property.value;
       return;
@@ -282,6 +298,7 @@ struct ConfigBuilder {
     for (std::string& error : security_errors) (secured ? errors : parsed.warnings).push_back(std::move(error));
     for (const auto& [name, value] : config.given()) {
       if (secured || !errors.empty() || !is_listener_security_key(name)) continue;
+      if (name.ends_with(".max.connection.creation.rate")) continue;  // applies to any listener
       parsed.warnings.push_back(problem(name, "ignored: no listener uses TLS or SASL"));
     }
     if (!secured && config.text("authorizer.class.name")->empty()) return;

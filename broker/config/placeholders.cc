@@ -131,7 +131,8 @@ std::expected<ExpandedValue, std::string> expand_placeholders(std::string_view v
     const std::size_t colon = inside.find(':');
     const ConfigProvider provider{inside.substr(0, colon), providers, source};
     std::optional<std::string> found;
-    std::string_view why = "no such provider is declared in config.providers";
+    // Text that names no provider may be part of a password.
+    std::string warning = "a ${...} placeholder is not replaced: no such provider is declared in config.providers";
     if (colon != std::string_view::npos && provider.is_declared()) {
       const std::string_view rest = inside.substr(colon + 1);
       const std::size_t second = rest.find(':');
@@ -140,9 +141,9 @@ std::expected<ExpandedValue, std::string> expand_placeholders(std::string_view v
                                    std::string{has_path ? rest.substr(second + 1) : rest});
       if (!provided) return std::unexpected(fmt::format("{}: {}", quote(placeholder), provided.error()));
       found = *std::move(provided);
-      why = "its provider has no such value, or may not read it";
+      warning = fmt::format("{} is not replaced: its provider has no such value, or may not read it", quote(placeholder));
     }
-    if (!found) result.warnings.push_back(fmt::format("{} is not replaced: {}", quote(placeholder), why));
+    if (!found) result.warnings.push_back(std::move(warning));
     result.value += found.value_or(std::string{placeholder});
   }
   result.value += value;

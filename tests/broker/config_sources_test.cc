@@ -65,6 +65,19 @@ TEST_F(ConfigSources, KeysThatAskForAProtectionStopTheStart) {
   EXPECT_EQ(messages("security.inter.broker.protocol=PLAINTEXT\nzookeeper.set.acl=False\ncreate.topic.policy.class.name="), "");
 }
 
+TEST_F(ConfigSources, WarningsQuoteNoPartOfASecret) {
+  using testing::HasSubstr;
+  const std::string pem = "ssl.keystore.key=-----BEGIN PRIVATE KEY-----\nHUSH" + std::string(60, 'A') + "\nHUSH/w==\nzzz.zzz=1";
+  EXPECT_THAT(messages(pem), testing::AllOf(HasSubstr("f:2: ignored: it looks like PEM text"), HasSubstr("f:3: ignored"),
+                                            HasSubstr("f:4: zzz.zzz: unknown key"), testing::Not(HasSubstr("HUSH"))));
+  EXPECT_THAT(messages("ssl.key.password=a${HUSH}b"),
+              testing::AllOf(HasSubstr("no such provider"), testing::Not(HasSubstr("HUSH"))));
+}
+
+TEST_F(ConfigSources, ConnectionRateOfAPlaintextListenerIsNotReportedAsIgnored) {
+  EXPECT_EQ(messages("listener.name.plaintext.max.connection.creation.rate=5"), "");
+}
+
 TEST_F(ConfigSources, IgnoredKeysGiveTheirReasonButNotTheirValue) {
   EXPECT_EQ(messages("ssl.key.password=secret"), "f:1: ssl.key.password: ignored: no listener uses TLS or SASL\n");
   EXPECT_THAT(messages("zookeeper.clientCnxnSocket=a"), testing::Not(testing::HasSubstr("unknown")));
@@ -88,7 +101,8 @@ TEST_F(ConfigSources, InvalidValuesOfFormerlyIgnoredKeysFallBackToTheDefault) {
   for (const std::string line :
        {"transactional.id.expiration.ms=2592000000", "transaction.max.timeout.ms=15m", "transaction.state.log.num.partitions=0",
         "transaction.partition.verification.enable=no", "add.partitions.to.txn.retry.backoff.ms=", "log.cleaner.threads=-1",
-        "log.cleaner.dedupe.buffer.size=128M"}) {
+        "log.cleaner.dedupe.buffer.size=128M", "allow.everyone.if.no.acl.found=yes", "quota.window.num=0",
+        "max.connection.creation.rate=-1"}) {
     const std::string key = line.substr(0, line.find('='));
     EXPECT_THAT(messages(line), testing::AllOf(testing::StartsWith("f:1: " + key), testing::HasSubstr("using the default")));
     const auto parsed = read(line);

@@ -19,9 +19,10 @@ bool write_key_store(runtime::World& world, const std::string& text) {
 
 }  // namespace
 
-void start_key_store_writer(const ProcessListener& harness, const ServerPlan& server, sim::Node& node, runtime::World& world) {
+runtime::Task<void> start_key_store_writer(const ProcessListener& harness, const ServerPlan& server, sim::Node& node,
+                                           runtime::World& world) {
   while (!write_key_store(world, server_key_store(server))) runtime::sleep_for(world, key_store_check_interval);
-  world.spawn("key-store", [&harness, &server, &node, &world] {
+  return runtime::start_task(world, "key-store", [&harness, &server, &node, &world] {
     for (std::optional<Instant> written;; runtime::sleep_for(world, key_store_check_interval / 2)) {
       const std::optional<Instant> wanted = harness.certificate_expiry(node.index());
       if (wanted == written) continue;

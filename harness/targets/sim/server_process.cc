@@ -186,7 +186,9 @@ class ServerProcess {
  private:
   // An operator formats a node before its first start. A single node and a ZooKeeper-mode broker format themselves.
   std::expected<void, broker::StartError> start() {
-    if (replaces_certificates(setup_.plan)) start_key_store_writer(setup_.processes, *server_.plan, node_, world_);
+    if (replaces_certificates(setup_.plan)) {
+      key_store_writer_ = start_key_store_writer(setup_.processes, *server_.plan, node_, world_);
+    }
     if (launch_.config->uses_znodes()) server_.formatted = true;
     if ((setup_.plan.is_cluster() || setup_.plan.transaction_version) && !server_.formatted) {
       const auto options = format_options(setup_.plan, *server_.plan, launch_.cluster_id, server_.ever_formatted);
@@ -212,6 +214,7 @@ class ServerProcess {
   runtime::FiberId main_;
   bool stop_requested_ = false;
   bool stopped_ = false;
+  runtime::Task<void> key_store_writer_;
   broker::Broker broker_;
   BrokerInspector inspector_{setup_.processes, broker_, server_.plan->id};
 };

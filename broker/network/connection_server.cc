@@ -100,7 +100,7 @@ ConnectionServer::Ended ConnectionServer::serve_request() {
   shrink();
   if (is_throttled) {
     if (const Ended ended = wait_for_pipeline(&RequestPipeline::drain)) return ended;
-    mute();
+    if (const Ended ended = mute()) return ended;
   }
   return pipeline_.is_full() ? wait_for_pipeline(&RequestPipeline::wait_for_room) : std::nullopt;
 }
@@ -118,9 +118,13 @@ ConnectionServer::Ended ConnectionServer::wait_for_pipeline(Ended (RequestPipeli
   return (pipeline_.*wait)();
 }
 
-void ConnectionServer::mute() {
-  const Instant until = runtime::deadline_in(setup_.world, std::exchange(throttle_, {}));
+// A muted connection does not notice that its peer has left, so the idle timeout must end it.
+ConnectionServer::Ended ConnectionServer::mute() {
+  const Duration throttle = std::exchange(throttle_, {});
+  const Duration idle = setup_.config.connections_max_idle;
+  const Instant until = runtime::deadline_in(setup_.world, std::min(throttle, idle));
   while (!stopping_ && !runtime::has_passed(setup_.world, until)) (void)muted_.wait(until);
+  return throttle > idle && !stopping_ ? Ended{"idle"} : std::nullopt;
 }
 
 void ConnectionServer::forget_large_messages(std::size_t request_bytes) {

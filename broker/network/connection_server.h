@@ -56,7 +56,7 @@ class ConnectionServer final : private RequestPipeline::Host {
   runtime::Result<std::size_t> read_some(MutableBytes into);
   void make_room(std::size_t wanted);
   void shrink();
-  void mute();
+  Ended mute();
   std::size_t drop_frame();
   void forget_large_messages(std::size_t request_bytes);
   void refresh_deadline(Instant now);

@@ -127,6 +127,18 @@ TEST_F(Quotas, AThrottledConnectionDoesNotDelayAShutdown) {
   });
 }
 
+TEST_F(Quotas, TheIdleTimeoutClosesAConnectionThatIsThrottledForLonger) {
+  start({{"connections.max.idle.ms", "10000"}});
+  talk([](Caller& caller) {
+    create(caller, {"t"}, 1);
+    set_quota(caller, test_client(), "producer_byte_rate", 1);
+    produce(caller, batch_of(100));
+    const Instant throttled = caller.world().now();
+    EXPECT_FALSE(caller.receive());
+    EXPECT_EQ(std::chrono::round<std::chrono::seconds>(caller.world().now() - throttled), 10s);
+  });
+}
+
 TEST_F(Quotas, AConsumerGetsEmptyResponsesOverItsRateAndMissesNothing) {
   start({{"quota.window.num", "3"}});
   talk([](Caller& caller) {

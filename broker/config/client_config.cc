@@ -7,11 +7,14 @@
 #include "broker/config/placeholders.h"
 #include "broker/config/properties.h"
 #include "broker/config/sasl_settings.h"
+#include "broker/config/spelling.h"
 
 namespace squall::broker {
 
 std::expected<ClientConfig, std::string> parse_client_config(const ConfigSource& source) {
-  const auto lines = parse_properties(source.text);
+  std::string_view content = source.text;
+  if (content.starts_with(utf8_byte_order_mark)) content.remove_prefix(utf8_byte_order_mark.size());
+  const auto lines = parse_properties(content);
   if (!lines) return std::unexpected(fmt::format("{}:{}: {}", source.file, lines.error().line, lines.error().message));
   ClientConfig config;
   for (const Property& line : *lines) config.properties[line.key] = line.value;

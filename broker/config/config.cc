@@ -19,6 +19,7 @@
 #include "broker/config/quorum_addresses.h"
 #include "broker/config/sasl_settings.h"
 #include "broker/config/security_keys.h"
+#include "broker/config/spelling.h"
 #include "broker/config/unsupported_keys.h"
 
 namespace squall::broker {
@@ -80,6 +81,8 @@ struct ConfigBuilder {
   std::vector<std::string> invalid_keys{};
   std::vector<std::string> security_errors{};  // errors only if a listener uses TLS or SASL
   std::vector<std::string> invalid_security_keys{};
+  std::vector<std::pair<Property, std::string>> misspelt{};  // each with the protective key that it resembles
+  std::vector<std::string> marked_lines{};                   // warnings about settings after a byte order mark
   std::size_t last_pem_line = 0;
 
   std::string problem(std::string_view key, std::string_view message) const {
@@ -95,7 +98,20 @@ struct ConfigBuilder {
     return property.key.size() >= line_bytes_min || (last_pem_line != 0 && property.line == last_pem_line + 1);
   }
 
+  // As in Kafka, the mark is part of the key. To honour the line now could move the data of an existing node.
+  void take_marked(Property property) {
+    property.key.erase(0, utf8_byte_order_mark.size());
+    const bool is_protective = intended_protective_key(property.key).has_value();
+    const bool is_setting =
+        is_protective || find_broker_config_key(property.key) != nullptr || find_rejected_key(property.key) != nullptr;
+    (is_setting ? marked_lines : parsed.warnings)
+        .push_back(
+            fmt::format("{}: the line starts with a UTF-8 byte order mark, so it is ignored{}; save the file without the mark",
+                        where(file, property), is_protective ? " and this protection is off" : ""));
+  }
+
   void take(const Property& property) {
+    if (property.key.starts_with(utf8_byte_order_mark)) return take_marked(property);
     if (is_pem_line(property) && find_broker_config_key(property.key) == nullptr) {
       last_pem_line = property.line;
       parsed.warnings.push_back(fmt::format(
@@ -107,6 +123,10 @@ struct ConfigBuilder {
       return;
     }
     if (find_broker_config_key(property.key) == nullptr && find_rejected_key(property.key) == nullptr) {
+      if (auto intended = intended_protective_key(property.key)) {
+        misspelt.emplace_back(property, *std::move(intended));
+        return;
+      }
       if (const auto reason = reason_to_ignore(property.key)) {
         parsed.warnings.push_back(fmt::format("{}: ignored: {}", where(file, property), *reason));
         return;
@@ -315,6 +335,51 @@ struct ConfigBuilder {
     }
   }
 
+  // The protocol map also names the listeners of the other role, whose settings a shared file may hold.
+  std::vector<std::string> known_listener_names() const {
+    std::vector<std::string> names = parse_list(lower_case(*parsed.config.text("controller.listener.names")));
+    for (const std::string& entry : parse_list(*parsed.config.text("listener.security.protocol.map"))) {
+      names.push_back(lower_case(trim(std::string_view{entry}.substr(0, entry.find(':')))));
+    }
+    return names;
+  }
+
+  void find_misspelt_listeners() {
+    const std::vector<std::string> known = known_listener_names();
+    for (const auto& [name, property] : properties) {
+      if (!is_protective_key(key_after_listener_prefix(name).value_or(""))) continue;
+      const std::string_view rest = std::string_view{name}.substr(std::string_view{"listener.name."}.size());
+      if (std::ranges::any_of(known, [&](const std::string& one) { return rest.starts_with(one + "."); })) continue;
+      const std::string_view written = rest.substr(0, rest.find('.'));
+      auto meant = std::ranges::find(known, lower_case(written));
+      if (meant == known.end())
+        meant = std::ranges::find_if(known, [&](const std::string& one) { return is_near_miss(written, one); });
+      if (meant == known.end()) {
+        parsed.advice.push_back(problem(name, "protects nothing: listener.security.protocol.map has no such listener"));
+      } else {
+        misspelt.emplace_back(property, listener_prefix(*meant).append(rest.substr(written.size() + 1)));
+      }
+    }
+  }
+
+  // Other nodes only warn, because release a6a95d1 started with these mistakes.
+  void check_spelling() {
+    const BrokerConfig& config = parsed.config;
+    const bool strict = config.any_protocol(runtime::uses_tls) || config.any_protocol(runtime::uses_sasl) ||
+                        !config.text("authorizer.class.name")->empty();
+    if (strict) find_misspelt_listeners();
+    for (std::string& message : marked_lines) (strict ? errors : parsed.warnings).push_back(std::move(message));
+    for (const auto& [property, intended] : misspelt) {
+      const bool is_off = !properties.contains(intended);
+      const bool is_error = strict && is_off;
+      const std::string_view effect = is_error ? "so this protection would be off"
+                                      : is_off ? "ignored, so this protection is off"
+                                               : "ignored";
+      (is_error ? errors : parsed.warnings)
+          .push_back(fmt::format("{}: unknown key, {}; did you mean '{}'?", where(file, property), effect, intended));
+    }
+  }
+
   std::expected<void, std::string> check_authorizer() const {
     const auto settings = authorizer_settings(parsed.config);
     if (settings) return {};
@@ -422,6 +487,7 @@ struct ConfigBuilder {
     check();
     for (const auto& [name, property] : properties) parsed.config.given_.emplace(name, property.value);
     if (invalid_keys.empty()) collect(resolve_node());
+    check_spelling();
     check_listener_security();
     if (errors.empty()) collect(resolve_sasl(source));
     collect(check_authorizer());

@@ -7,6 +7,7 @@
 
 #include "base/quote.h"
 #include "broker/config/config_keys.h"
+#include "broker/config/spelling.h"
 #include "broker/config/topic_config.h"
 
 namespace squall::broker {
@@ -21,6 +22,7 @@ class ConfigAdviser {
     on_connections();
     on_replication();
     on_groups();
+    on_security();
     return std::move(advice_);
   }
 
@@ -101,6 +103,15 @@ class ConfigAdviser {
         config_.integer("group.consumer.heartbeat.interval.ms") >= config_.integer("group.consumer.session.timeout.ms"),
         "group.consumer.heartbeat.interval.ms",
         "is not below group.consumer.session.timeout.ms, so members expire between heartbeats");
+  }
+
+  void on_security() {
+    for (const auto& [key, value] : config_.given()) {
+      if (is_jaas_with_curly_quotes(key, value)) advice_.push_back({key, std::string{curly_quotes_warning}});
+      if (key == "super.users" && (value.contains(",User:") || value.contains(", User:"))) {
+        advice_.push_back({key, "a comma is part of a principal's name; separate super users with ';'"});
+      }
+    }
   }
 
   const BrokerConfig& config_;

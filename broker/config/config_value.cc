@@ -8,6 +8,7 @@
 #include "base/quote.h"
 #include "broker/config/config_keys.h"
 #include "broker/config/listener_list.h"
+#include "broker/config/spelling.h"
 
 namespace squall::broker {
 namespace {
@@ -177,6 +178,11 @@ std::optional<std::string> check_value(const ConfigKey& key, std::string_view te
     case ConfigType::password: break;
   }
   return std::nullopt;
+}
+
+bool is_near_miss(std::string_view written, std::string_view name) {
+  constexpr std::size_t edits_max = 2;
+  return written.size() <= name.size() + edits_max && edit_distance(lower_case(written), name) <= edits_max;
 }
 
 std::string_view nearest_broker_config_key(std::string_view name) {

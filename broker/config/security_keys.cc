@@ -4,6 +4,8 @@
 #include <array>
 #include <cstdint>
 
+#include "broker/config/spelling.h"
+
 namespace squall::broker {
 namespace {
 
@@ -63,6 +65,23 @@ constexpr std::array tls_key_table{
             "Lets the kernel encrypt responses where it can (kTLS), so that fetches use `sendfile`."),
 };
 
+// clang-format off
+constexpr std::string_view protective_keys[] = {
+    "authorizer.class.name", "connections.max.reauth.ms", "inter.broker.listener.name", "listener.security.protocol.map",
+    "principal.builder.class", "sasl.enabled.mechanisms", "sasl.oauthbearer.expected.audience",
+    "sasl.oauthbearer.expected.issuer", "sasl.server.callback.handler.class", "security.inter.broker.protocol",
+    "ssl.cipher.suites", "ssl.client.auth", "ssl.enabled.protocols", "ssl.principal.mapping.rules",
+    "ssl.truststore.certificates", "ssl.truststore.location",
+};
+// clang-format on
+
+std::optional<std::string> protective_key_near(std::string_view written) {
+  for (const std::string_view key : protective_keys) {
+    if (is_near_miss(written, key)) return std::string{key};
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::span<const ConfigKey> tls_config_keys() { return tls_key_table; }
@@ -90,6 +109,22 @@ bool is_reloadable_tls_key(std::string_view name) {
   const std::string_view key = key_after_listener_prefix(name).value_or("");
   const bool is_of_store = key.starts_with("ssl.keystore.") || key.starts_with("ssl.truststore.") || key == "ssl.key.password";
   return is_of_store && std::ranges::find(tls_key_table, key, &ConfigKey::name) != tls_key_table.end();
+}
+
+bool is_protective_key(std::string_view key) { return std::ranges::count(protective_keys, key) > 0; }
+
+std::optional<std::string> intended_protective_key(std::string_view name) {
+  if (auto key = protective_key_near(name)) return key;
+  const std::size_t prefix_end = name.find('.', name.find('.') + 1);
+  if (!is_near_miss(name.substr(0, prefix_end), "listener.name")) return std::nullopt;
+  for (std::size_t dot = prefix_end; dot != std::string_view::npos; dot = name.find('.', dot + 1)) {
+    auto key = protective_key_near(name.substr(dot + 1));
+    if (!key) continue;
+    std::string prefixed = "listener.name" + lower_case(name.substr(prefix_end, dot + 1 - prefix_end)) + *key;
+    if (key_after_listener_prefix(prefixed) == *key) return prefixed;
+    return key;  // it has no per-listener form, or the listener's name is missing
+  }
+  return std::nullopt;
 }
 
 }  // namespace squall::broker

@@ -24,4 +24,9 @@ namespace squall::broker {
 // Whether a new value of this TLS key takes effect while the node runs. Kafka requires the listener prefix for that.
 [[nodiscard]] bool is_reloadable_tls_key(std::string_view name);
 
+// Whether a node can be less protected without this key than with it. Takes a key without a listener prefix.
+[[nodiscard]] bool is_protective_key(std::string_view key);
+// The protective key, with its listener prefix, that the unknown key `name` is a near miss of.
+[[nodiscard]] std::optional<std::string> intended_protective_key(std::string_view name);
+
 }  // namespace squall::broker

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/config/client_config.h"
 #include "broker/config/config.h"
 #include "broker/config/config_keys.h"
 #include "broker/config/environment.h"
@@ -183,6 +184,61 @@ TEST_F(ConfigSources, KafkaVariablesAreReadOnlyOnRequest) {
   source.environment = {{"KAFKA_NUM_PARTITIONS", "x"}};
   EXPECT_THAT(messages(""), testing::StartsWith("error: KAFKA_NUM_PARTITIONS: num.partitions: must be"));
   EXPECT_EQ(key_of_variable("KAFKA_A_B__C___D"), "a.b_c-d");
+}
+
+constexpr const char* tls_node =
+    "listeners=CLIENT://:9092\ninter.broker.listener.name=CLIENT\n"
+    "listener.security.protocol.map=CLIENT:SSL,CONTROLLER:SSL,OTHER:SSL\n";
+
+TEST_F(ConfigSources, SecuredNodeRejectsMisspeltProtectiveKey) {
+  const std::string per_listener = "listener.name.client.ssl.client.auth";
+  for (const auto& [wrong, right] : ConfigValues{{"authoriser.class.name", "authorizer.class.name"},
+                                                 {"ssl.client.auht", "ssl.client.auth"},
+                                                 {"listener.name.ssl.client.auth", "ssl.client.auth"},
+                                                 {"listener.name.client.ssl.client.auht", per_listener},
+                                                 {"listener.name.clinet.ssl.client.auth", per_listener},
+                                                 {"listener.name.CLIENT.ssl.client.auth", per_listener},
+                                                 {"listeners.name.client.ssl.client.auth", per_listener}}) {
+    EXPECT_EQ(messages(wrong + "=required\n" + tls_node),
+              "error: f:1: " + wrong + ": unknown key, so this protection would be off; did you mean '" + right + "'?");
+    EXPECT_TRUE(read(wrong + "=required\n")) << wrong;
+  }
+  EXPECT_FALSE(read("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nssl.client.auht=required"));
+  EXPECT_EQ(
+      messages("authoriser.class.name=x"),
+      "f:1: authoriser.class.name: unknown key, ignored, so this protection is off; did you mean 'authorizer.class.name'?\n");
+}
+
+TEST_F(ConfigSources, SecuredNodeStartsWithOtherIgnoredKeys) {
+  const std::string node = tls_node;
+  for (const IgnoredKeys& keys : ignored_broker_keys()) {
+    for (const std::string_view name : keys.names) EXPECT_TRUE(read(node + std::string{name} + "=1")) << name;
+  }
+  EXPECT_TRUE(read(node + "opa.authorizer.class.name=x\nlistener.name.client.my.plugin=x\nlog.segment.byts=1"));
+  EXPECT_TRUE(read(node + "ssl.client.auht=required\nssl.client.auth=required"));
+  EXPECT_EQ(messages(node + "listener.name.other.ssl.client.auth=required"), "");
+  EXPECT_THAT(messages(node + "listener.name.retired.ssl.client.auth=required"),
+              testing::StartsWith("f:4: listener.name.retired.ssl.client.auth: protects nothing"));
+}
+
+TEST_F(ConfigSources, ByteOrderMarkIsNamed) {
+  const std::string mark = "\xEF\xBB\xBF";
+  EXPECT_THAT(messages(mark + "log.dirs=/a"),
+              testing::StartsWith("f:1: log.dirs: the line starts with a UTF-8 byte order mark"));
+  EXPECT_FALSE(read(mark + "log.dirs=/a").value().config.given().contains("log.dirs"));
+  EXPECT_THAT(messages(mark + "authorizer.class.name=x"), testing::HasSubstr("this protection is off"));
+  EXPECT_THAT(messages(mark + "ssl.client.auth=required\n" + tls_node),
+              testing::StartsWith("error: f:1: ssl.client.auth: the line"));
+  EXPECT_TRUE(read(mark + "# comment\n" + tls_node));
+  source.text = mark + "security.protocol=SSL";
+  EXPECT_EQ(parse_client_config(source).value().properties, (ConfigValues{{"security.protocol", "SSL"}}));
+}
+
+TEST_F(ConfigSources, WarnsAboutCommasInSuperUsersAndCurlyQuotes) {
+  EXPECT_THAT(messages("super.users=User:a,User:b"), testing::HasSubstr("separate super users with ';'"));
+  EXPECT_EQ(messages("super.users=User:CN=a,O=b;User:c"), "");
+  EXPECT_THAT(messages("listener.name.client.plain.sasl.jaas.config=M required user_a=\u201CHUSH\u201D;"),
+              testing::AllOf(testing::HasSubstr("curly quotes"), testing::Not(testing::HasSubstr("HUSH"))));
 }
 
 }  // namespace

@@ -131,6 +131,10 @@ class LikeKafka(sasl_cases.SharedCases, unittest.TestCase):
                 (self.node.port, alice, 0, f"logged in with {SHA_256}"), (self.short, bearer, 0, "logged in with OAUTHBEARER"),
                 (self.node.port, bearer, 1, "invalid_token"), (self.node.port, user_login("PLAIN", "alice", "x"), 1, "Invalid username or password"),
                 (self.short, {**alice, "sasl.mechanism": SHA_512}, 1, "the listener offers only PLAIN"),
+                (self.node.port, {}, 1, "check that security.protocol matches the listener"),
+                (self.node.port, {"security.protocl": "SASL_PLAINTEXT"}, 1, "did you mean 'security.protocol'?"),
+                (self.node.controller_port, {}, 0, "without TLS; the listener accepts requests"),
+                (self.node.controller_port, {"sasl.jaas.config": "password=\\u201cx\\u201d"}, 0, "curly quotes"),
                 (self.node.controller_port, alice, 1, "does not expect SASL"),
                 (self.node.port, {**alice, "sasl.mechanism": "GSSAPI"}, 2, "sasl.mechanism: 'GSSAPI' is not supported"),
                 (self.node.port, {**alice, "sasl.jaas.config": f'{SCRAM_MODULE} password="{PASSWORD}'}, 2, "expected a closing quote")]:

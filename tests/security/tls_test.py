@@ -197,7 +197,7 @@ class SingleNode(BrokerTest):
                 ({location: self.ca.issue("CN=broker", days=(-2, -1)).key_store}, "'CN=broker' expired at"),
                 ({location: Identity(self.directory, "CN=other-ca").issue("CN=broker").key_store}, "could not connect to each other"),
                 ({**pkcs12, "ssl.keystore.password": PASSWORD + "?"}, "the store password is wrong"),
-                (pkcs12, "needs a store password"),
+                (pkcs12, "needs a store password; set ssl.keystore.password"),
                 ({"ssl.truststore.location": self.server.key_file}, "has no trusted certificate"),
                 ({"ssl.cipher.suites": "ECDHE-RSA-AES128-GCM-SHA256"}, "use Java's names"),
                 ({"ssl.cipher.suites": tls_cases.SUITE_1_2, "ssl.enabled.protocols": "TLSv1.3"}, "has no suite for a version"),

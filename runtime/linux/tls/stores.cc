@@ -132,7 +132,10 @@ StoreStep read_pkcs12_store(const TlsStore& store, const KeyWanted& key_password
   if (PKCS12_mac_present(file.get()) == 1 && PKCS12_verify_mac(file.get(), password, -1) != 1) {
     password = nullptr;  // the other encoding of an empty password
     if (!text.empty()) return std::unexpected{"cannot be opened: the store password is wrong, or the file is corrupt"};
-    if (PKCS12_verify_mac(file.get(), nullptr, 0) != 1) return std::unexpected{"needs a store password, and none is set"};
+    if (PKCS12_verify_mac(file.get(), nullptr, 0) != 1) {
+      const std::string_view kind = store.origin.starts_with("ssl.truststore") ? "truststore" : "keystore";
+      return std::unexpected{fmt::format("needs a store password; set ssl.{}.password", kind)};
+    }
   }
   const OpenSslPtr<STACK_OF(PKCS7), free_pkcs12_safes> safes{PKCS12_unpack_authsafes(file.get())};
   for (int safe = 0; safe < sk_PKCS7_num(safes.get()); ++safe) {

@@ -90,7 +90,10 @@ void BrokerNode::build_api_tables() {
     if (zookeeper_ != nullptr && !is_decided_in_zookeeper_mode(handler.key)) continue;
     ApiHandler forwarder = handler;
     forwarder.access = Access::forwarded();
-    forwarder.handle = bind_handler(&forward_to_controller, config_, *control_, handler);
+    // A copy of `handler`, because `enforce_access` rebuilds its table.
+    forwarder.handle = [this, handler](RequestContext& context) {
+      return forward_to_controller(context, config_, *control_, handler);
+    };
     broker_apis_.add(with_tls_update_check(std::move(forwarder), config_, *control_, tls_));
   }
 

@@ -175,6 +175,7 @@ void BrokerNode::stop() {
   transactions_.stop_markers();
   replication_.stop();
   control_->stop(grace);
+  if (acl_loader_) (void)acl_loader_.join();  // it ends with the metadata loader
   controller_server_->stop(runtime::deadline_in(world_, grace));
   storage_.shutdown(clean_shutdown_epoch());
   world_.emit(runtime::EventName::node_stopped, {{"node_id", config_.node_id.value()}});
@@ -269,9 +270,8 @@ void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
   verifier_.follow();
 }
 
-// The fiber ends when the metadata loader stops.
 void BrokerNode::load_acls() {
-  world_.spawn("load-acls", [this, alive = status_.keep_alive()] {
+  acl_loader_ = runtime::start_task(world_, "load-acls", [this] {
     if (member_.loader().wait_until_current(world_.now(), end_of_time)) authorizer_->set_loaded();
   });
 }

@@ -26,6 +26,7 @@
 #include "broker/security/tls/node_tls.h"
 #include "broker/transactions/transaction_service.h"
 #include "runtime/mutex.h"
+#include "runtime/task.h"
 
 namespace squall::broker {
 
@@ -129,6 +130,7 @@ class BrokerNode final : private ControlPlaneHost {
   std::unique_ptr<Server> broker_server_;
   std::unique_ptr<Server> controller_server_;
   NodeMonitor monitor_;
+  runtime::Task<void> acl_loader_;
 };
 
 }  // namespace squall::broker

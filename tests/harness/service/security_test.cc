@@ -73,6 +73,33 @@ TEST(SecuredRun, AUserWhoNeedsNoGrantFailsTheCheck) {
   EXPECT_THAT(result.findings.front().what, HasSubstr("without a grant"));
 }
 
+void expect_no_violation(const std::string& text) {
+  const auto scenario =
+      parse_scenario("title = 't'\ntopic = [{ name = 'orders' }]\nsecurity.mechanism = 'PLAIN'\n" + text, "t.toml", "t");
+  ASSERT_TRUE(scenario.has_value()) << scenario.error().to_string();
+  const auto result = run_scenario(*scenario, {});
+  ASSERT_TRUE(result.has_value());
+  for (const Finding& finding : result->findings) ADD_FAILURE() << finding.what;
+}
+
+// The broker responds with the forwarded API's own handler, which must still exist. AddressSanitizer checks that.
+TEST(SecuredRun, AForwardedRequestTimesOutWithoutAController) {
+  expect_no_violation(R"toml(
+cluster = { brokers = 1, controllers = 1 }
+workload = [{ admin = 'orders', operations = ['test-access'], rate = '5/s', request_timeout = '40s' }]
+fault = [{ at = '1s', crash = { node = 'controller.1', for = '35s' } }]
+run.duration = '37s'
+)toml");
+}
+
+TEST(SecuredRun, AStartThatFailsBeforeTheAclsAreLoadedLeaksNothing) {
+  expect_no_violation(R"toml(
+workload = [{ produce = 'orders', rate = '5/s' }]
+fault = [{ at = '1s', crash = { for = '100ms' } }, { at = '1050ms', disk_eio = { op = 'name', one_in = 4, times = 8 } }]
+run.duration = '6s'
+)toml");
+}
+
 TEST(SecuredScenario, PrintsAsItWasParsed) {
   const auto scenario = parse_scenario(scenario_text("[security]\nmechanism = 'PLAIN'"), "t.toml", "t");
   ASSERT_TRUE(scenario.has_value());

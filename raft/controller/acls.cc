@@ -194,7 +194,7 @@ Decision<protocol::DeleteAclsResponse> decide_delete_acls(const MetadataImage& i
   for (const Uuid id : deleted) {
     protocol::RemoveAccessControlEntryRecord record;
     record.id = id;
-    decision.records.emplace_back(std::move(record));
+    decision.records.emplace_back(record);
   }
   return decision;
 }

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include <algorithm>
+#include <cmath>
 #include <limits>
 #include <vector>
 
@@ -105,7 +106,7 @@ TEST_F(Quotas, TheResponseComesAtOnceAndTheNextRequestWaits) {
   talk([](Caller& caller) {
     create(caller, {"t"}, 1);
     const ByteBuffer batch = batch_of(2000);
-    set_quota(caller, test_client(), "producer_byte_rate", static_cast<double>(batch.size() / 15));
+    set_quota(caller, test_client(), "producer_byte_rate", std::floor(static_cast<double>(batch.size()) / 15));
     const Instant sent = caller.world().now();
     EXPECT_NEAR(produce(caller, batch), 5000, 100) << "15 s of bytes in a window of 10 s";
     EXPECT_LT(caller.world().now() - sent, 1s);
@@ -179,7 +180,7 @@ TEST_F(Quotas, ABatchLargerThanTheWindowCanBeRead) {
     create(caller, {"t"}, 1);
     const ByteBuffer batch = batch_of(1000);
     produce(caller, batch);
-    set_quota(caller, test_client(), "consumer_byte_rate", static_cast<double>(batch.size() / 12));
+    set_quota(caller, test_client(), "consumer_byte_rate", std::floor(static_cast<double>(batch.size()) / 12));
     const auto response = call(caller, fetch_request(1 << 20), 12);
     EXPECT_EQ(response.responses.at(0).partitions.at(0).records.bytes.size(), batch.size());
     EXPECT_NEAR(response.throttle_time_ms, 2000, 100);

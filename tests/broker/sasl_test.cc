@@ -40,7 +40,7 @@ sasl::ScramServer rfc_server(std::string nonce = "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0
                                          .iterations = 4096};
   const auto credential =
       scram_credential(Mechanism::scram_sha_256, salted_password(Mechanism::scram_sha_256, "pencil", parameters), parameters);
-  return {Mechanism::scram_sha_256, std::move(nonce), [credential](const std::string&) { return credential; }};
+  return {Mechanism::scram_sha_256, std::move(nonce), [credential](const std::string&) { return std::optional{credential}; }};
 }
 
 TEST(Scram, BothSidesProduceTheMessagesOfRfc7677) {

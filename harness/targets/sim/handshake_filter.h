@@ -25,7 +25,8 @@ class HandshakeFilter {
         continue;
       }
       state.had_record = true;
-      if (++state.seen > header_bytes - 2 && state.seen <= header_bytes) state.length = state.length << 8 | bytes.front();
+      ++state.seen;
+      if (state.seen > header_bytes - 2 && state.seen <= header_bytes) state.length = state.length << 8 | bytes.front();
       if (state.seen == header_bytes + state.length) state.seen = state.length = 0;
     }
     return bytes;

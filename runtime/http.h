@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/time.h"
 
 namespace squall::runtime {
@@ -24,12 +25,16 @@ struct HttpRequest {
   std::size_t response_bytes_max = std::size_t{1} << 20;
   std::string trusted_certificates{};  // PEM; if empty, the system's certificate authorities
   bool verify_host_name = true;
+  // Saves a copy: a World may store the body of a 2xx response here if all of it fits, and then sets `body_bytes_in_place`.
+  // The content is undefined after any other result.
+  MutableBytes response_buffer{};
 };
 
 struct HttpResponse {
   std::int32_t status = 0;
   HttpHeaders headers{};  // names in lower case
   std::string body{};
+  std::size_t body_bytes_in_place = 0;  // if not 0, `body` is empty; see `HttpRequest::response_buffer`
 };
 
 }  // namespace squall::runtime

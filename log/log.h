@@ -11,6 +11,10 @@
 // Failure: after any I/O error the directory is offline and every later call is refused with storage_error; nothing is
 // accepted in between (KAFKA-10778). One exception: LogConfig::survives_full_disk.
 //
+// Tiered storage: the records from the log start up to the local log start are only in remote storage. Reads see local records
+// only. Without tiered storage the two offsets are equal.
+//
+// Invariant: log start <= local log start <= high watermark.
 // Invariant: log start <= last stable offset <= high watermark <= log end; recovery point <= log end.
 // Invariant: bytes below the high watermark never change. Compaction writes new files (log/cleaner/swap.h).
 #pragma once
@@ -127,7 +131,7 @@ class Log : public std::enable_shared_from_this<Log> {
   std::expected<void, LogError> roll();
 
   // ---- reading ----
-  // offset_out_of_range below the log start or above the log end. May wait (index and batch headers).
+  // offset_out_of_range below the local log start or above the log end. May wait (index and batch headers).
   std::expected<ReadResult, LogError> read(Offset from, const ReadLimits& limits);
   // The first record, below `upper_bound`, whose timestamp is at least `timestamp_ms`. May wait.
   std::expected<std::optional<TimestampOffset>, LogError> offset_for_timestamp(std::int64_t timestamp_ms, Offset upper_bound);
@@ -144,6 +148,7 @@ class Log : public std::enable_shared_from_this<Log> {
 
   // ---- offsets ----
   [[nodiscard]] Offset log_start_offset() const;
+  [[nodiscard]] Offset local_log_start_offset() const;
   [[nodiscard]] Offset log_end_offset() const;
   [[nodiscard]] Offset high_watermark() const;
   [[nodiscard]] Offset last_stable_offset() const;
@@ -182,6 +187,17 @@ class Log : public std::enable_shared_from_this<Log> {
   // Deletes what retention.ms, retention.bytes and the log start allow, never beyond the high watermark (KAFKA-5634).
   // Returns the number of segments deleted. May wait.
   std::expected<std::size_t, LogError> delete_old_segments();
+
+  // ---- tiered storage (see also log/tiering.h) ----
+  // Remote storage has this log's records from the local log start up to `offset`, so local retention may delete them. Not
+  // durable. A truncation lowers it.
+  void set_copied_end(Offset offset);
+  [[nodiscard]] Offset copied_end() const;
+  // Removes all local records and continues at `local_start`, with the records from `log_start` up to there in remote storage.
+  // `epochs` and `producer_snapshot` (log/producer_snapshot.h) are the state at `local_start`. Durable when it returns; a crash
+  // before that leaves the old log or an empty one. corrupt_message for an invalid snapshot. May wait.
+  std::expected<void, LogError> restart_after_remote(Offset log_start, Offset local_start, std::vector<EpochStart> epochs,
+                                                     ByteView producer_snapshot);
 
   // ---- producers ----
   [[nodiscard]] const ProducerStateManager& producers() const;

@@ -36,6 +36,12 @@ struct LogConfig {
   std::int64_t min_compaction_lag_ms = 0;                     // min.compaction.lag.ms
   std::int64_t max_compaction_lag_ms = unlimited;             // max.compaction.lag.ms
   std::int64_t min_cleanable_dirty_ratio_ppm = 500'000;       // min.cleanable.dirty.ratio
+  bool remote_storage = false;                                // remote.storage.enable, on a broker with tiered storage
+  bool remote_copy_disabled = false;                          // remote.log.copy.disable
+  std::int64_t local_retention_ms = -1;                       // local.retention.ms, with -2 resolved
+  std::int64_t local_retention_bytes = -1;                    // local.retention.bytes, with -2 resolved
+  std::int64_t remote_copy_lag_ms = 0;                        // remote.copy.lag.ms
+  std::int64_t remote_copy_lag_bytes = -1;                    // remote.copy.lag.bytes
   // No topic configuration: an append whose write finds the disk full is refused and leaves no trace, and the directory stays
   // online. A roll or a sync that does still fails the directory, and so does any other log in it.
   bool survives_full_disk = false;

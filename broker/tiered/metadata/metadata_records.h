@@ -1,0 +1,40 @@
+// The record values of __remote_log_metadata, in Kafka's format (docs/reference/formats/remote-segment.md). Pure.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <string_view>
+#include <variant>
+
+#include "base/bytes.h"
+#include "broker/tiered/metadata/remote_partition.h"
+
+namespace squall::broker {
+
+struct RemoteSegmentUpdate {
+  Uuid segment;
+  RemoteSegmentState state = RemoteSegmentState::copy_finished;
+  bool is_abort = false;  // with delete_started: it has no effect on a finished copy
+  bool operator==(const RemoteSegmentUpdate&) const = default;
+};
+
+// The values are Kafka's.
+enum class RemotePartitionDeletion : std::uint8_t { marked = 0, started = 1, finished = 2 };
+
+struct RemoteMetadataRecord {
+  RemotePartitionId partition;
+  NodeId broker = no_node;
+  std::int64_t time_ms = 0;
+  std::variant<RemoteSegment, RemoteSegmentUpdate, RemotePartitionDeletion> change;
+  bool operator==(const RemoteMetadataRecord&) const = default;
+};
+
+[[nodiscard]] ByteBuffer encode_remote_record(const RemoteMetadataRecord& record);
+// Or what is wrong with the bytes.
+[[nodiscard]] std::expected<RemoteMetadataRecord, std::string_view> decode_remote_record(ByteView value);
+void replay_remote_record(const RemoteMetadataRecord& record, RemotePartition& partition);
+
+// The partition of __remote_log_metadata that holds the records of `id`, by Kafka's RemoteLogMetadataTopicPartitioner.
+[[nodiscard]] std::int32_t metadata_partition_of(const RemotePartitionId& id, std::int32_t partitions);
+
+}  // namespace squall::broker

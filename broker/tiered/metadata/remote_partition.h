@@ -1,0 +1,83 @@
+// The remote segments of one partition: the result of replaying its records in __remote_log_metadata. Pure.
+//
+// Segments may overlap, because replicas roll at different offsets. After an unclean election they may also hold records that
+// are no longer in the log. Two logs that have the same leader epoch at an offset are equal up to that offset, so a replica
+// finds its own records by comparing epochs.
+//
+// Invariant: a segment's state only moves forwards, so every broker reaches the same state from the same records.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "broker/tiered/metadata/remote_segment.h"
+
+namespace squall::broker {
+
+// A copy that does not change, so it may be held across waits.
+using RemoteSegmentRef = std::shared_ptr<const RemoteSegment>;
+
+// The history of one replica's log.
+struct Lineage {
+  std::vector<log::EpochStart> epochs;  // Log::leader_epochs()
+  Offset end{0};                        // the log end offset
+};
+
+// The offsets [from, to) of `segment` are records of the lineage. A reader must stop at `to`, which is a batch boundary.
+struct RemoteSpan {
+  RemoteSegmentRef segment;
+  Offset from{0};
+  Offset to{0};
+  [[nodiscard]] bool reaches_segment_end() const { return to == segment->end_offset; }
+};
+
+// The offset up to which `segment` holds the lineage's records; its start offset if it holds none.
+[[nodiscard]] Offset end_in_lineage(const RemoteSegment& segment, const Lineage& lineage);
+
+class RemotePartition {
+ public:
+  // ---- replay; each ignores a record that is a duplicate or comes too late ----
+  void add(RemoteSegment segment);
+  void update(Uuid segment, RemoteSegmentState state);
+  // Moves the segment to delete_started, unless its copy has finished.
+  void abort(Uuid segment);
+  // The topic was deleted. No segment is added or finished afterwards.
+  void start_deletion();
+  void finish_deletion(std::int64_t time_ms);
+
+  // ---- finished copies ----
+  // The span from `offset` on that reaches furthest. Empty if no segment has that offset.
+  [[nodiscard]] std::optional<RemoteSpan> find(Offset offset, const Lineage& lineage) const;
+  // Rising spans that do not overlap and cover all that is stored of [from, to). There may be gaps between them. The last may
+  // end after `to`.
+  [[nodiscard]] std::vector<RemoteSpan> spans(Offset from, Offset to, const Lineage& lineage) const;
+  // The end of the gapless chain, from `from` on, of segments that are wholly in the lineage; `from` if there is none. Called
+  // with the local log start offset, it is the earliest offset that awaits its upload (KIP-1023).
+  [[nodiscard]] Offset copied_end(Offset from, const Lineage& lineage) const;
+  // The highest end offset of a finished copy that was deleted later.
+  [[nodiscard]] Offset deleted_end() const { return deleted_end_; }
+
+  // ---- all segments that are not yet deleted ----
+  [[nodiscard]] RemoteSegmentRef segment(Uuid id) const;  // null if there is none
+  [[nodiscard]] const std::map<Uuid, RemoteSegmentRef>& segments() const { return segments_; }
+  [[nodiscard]] bool is_deleting() const { return is_deleting_; }  // also once that has finished
+  [[nodiscard]] std::optional<std::int64_t> deleted_at_ms() const { return deleted_at_ms_; }
+
+ private:
+  // Calls `visit` for each finished copy that contains `offset`.
+  template <class Visit>
+  void for_each_containing(Offset offset, Visit visit) const;
+
+  std::map<Uuid, RemoteSegmentRef> segments_;
+  std::map<std::pair<Offset, Uuid>, RemoteSegmentRef> finished_;  // by end offset
+  std::int64_t offsets_per_segment_max_ = 0;                      // bounds a search in `finished_`
+  Offset deleted_end_{0};
+  bool is_deleting_ = false;
+  std::optional<std::int64_t> deleted_at_ms_;
+};
+
+}  // namespace squall::broker

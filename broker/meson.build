@@ -4,6 +4,7 @@ subdir('replication/core')
 subdir('groups/core')
 subdir('transactions/core')
 subdir('zk_mode/migration')
+subdir('link/mirror/core')
 
 # The subsystems, lowest first. ../layers.toml lists what each may include.
 broker_sources = []
@@ -33,6 +34,6 @@ broker_sources += files('api_tables.cc', 'broker.cc', 'broker_node.cc')
 
 broker_lib = static_library('squall_broker', broker_sources,
   implicit_include_directories: false, include_directories: root,
-  dependencies: [base, runtime, protocol, log, client, raft, raft_shell, zookeeper, groups, transactions, migration, replication, boost_program_options, openssl, re2])
+  dependencies: [base, runtime, protocol, log, client, raft, raft_shell, zookeeper, groups, transactions, migration, mirror_core, replication, boost_program_options, openssl, re2])
 broker = declare_dependency(link_with: broker_lib, include_directories: root,
-  dependencies: [base, runtime, protocol, log, client, raft, raft_shell, zookeeper, groups, transactions, migration, replication, boost_program_options, re2])
+  dependencies: [base, runtime, protocol, log, client, raft, raft_shell, zookeeper, groups, transactions, migration, mirror_core, replication, boost_program_options, re2])

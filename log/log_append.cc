@@ -14,6 +14,7 @@
 #include "log/checkpoint_text.h"
 #include "log/files.h"
 #include "log/log_state.h"
+#include "log/producer_reset.h"
 #include "log/producer_snapshot.h"
 #include "log/validation.h"
 #include "runtime/cost.h"
@@ -137,6 +138,8 @@ void apply(LogState& log, ByteView bytes, std::int64_t now_ms) {
     active.note(batch, log.config->index_interval_bytes);
     if (batch.has_producer_data()) {
       log.producers.update(batch.producer_batch(), now_ms);
+    } else if (is_producer_reset(batch)) {
+      log.producers.forget_producers();
     } else if (batch.control) {
       const auto marker = marker_of(protocol::RecordBatchView{bytes.subspan(appended.position, appended.bytes)});
       if (!marker) continue;

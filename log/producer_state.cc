@@ -216,6 +216,11 @@ std::optional<CompletedTransaction> ProducerStateManager::update(const Transacti
   return completed;
 }
 
+void ProducerStateManager::forget_producers() {
+  if (producers_->empty()) return;
+  std::erase_if(producers_.change(), [](const auto& item) { return item.second.current_txn_first_offset == no_offset; });
+}
+
 void ProducerStateManager::set_end(Offset end) {
   SQUALL_ASSERT(end >= end_, "producer state only moves forward");
   end_ = end;

@@ -132,6 +132,8 @@ class ProducerStateManager {
   void update(const ProducerBatch& batch, std::int64_t now_ms);
   // The transaction that the marker ends, if one was open.
   std::optional<CompletedTransaction> update(const TransactionMarker& marker, std::int64_t now_ms);
+  // A producer reset (log/producer_reset.h): forgets every producer without an open transaction.
+  void forget_producers();
   // All below `end` is applied. Never goes back, but by `reset`.
   void set_end(Offset end);
   [[nodiscard]] Offset end() const { return end_; }

@@ -4,6 +4,7 @@
 
 #include "log/files.h"
 #include "log/log_state.h"
+#include "log/producer_reset.h"
 #include "log/producer_snapshot.h"
 #include "log/recovery.h"
 #include "runtime/events.h"
@@ -78,6 +79,7 @@ SegmentResult<void> replay_segment(LogState& log, Segment& segment, Offset from,
         const ProducerBatch produced = batch.producer_batch();
         log.producers.update(produced, last_seen_when_loaded(produced.timestamp_ms, now_ms));
       }
+      if (is_producer_reset(batch)) log.producers.forget_producers();
       if (!batch.control || batch.producer_id <= no_producer) continue;
       const auto marker = read_marker(segment, batch);
       if (!marker) return std::unexpected(marker.error());

@@ -81,6 +81,10 @@ namespace squall::runtime {
   X(tls_loaded, 70, "tls-loaded")                               \
   X(tls_reload_failed, 71, "tls-reload-failed")                 \
   X(tls_handshake_failed, 72, "tls-handshake-failed")           \
+  X(mirror_failed, 150, "mirror-failed")                        \
+  X(mirror_stopped, 151, "mirror-stopped")                      \
+  X(mirror_fetch_failed, 152, "mirror-fetch-failed")            \
+  X(mirror_skipped, 153, "mirror-skipped")                      \
   X(log_moved, 80, "log-moved")                                 \
   X(log_move_failed, 81, "log-move-failed")                     \
   X(transaction_state_changed, 90, "transaction-state-changed") \

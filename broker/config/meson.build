@@ -10,6 +10,7 @@ broker_sources += files(
   'config_value.cc',
   'environment.cc',
   'listener_list.cc',
+  'mirror_config.cc',
   'placeholders.cc',
   'properties.cc',
   'quorum_addresses.cc',

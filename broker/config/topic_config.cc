@@ -133,6 +133,7 @@ TopicConfig resolve_topic_config(const ConfigValues& overrides, const BrokerConf
   };
   config.throttled_leaders = throttled("leader.replication.throttled.replicas");
   config.throttled_followers = throttled("follower.replication.throttled.replicas");
+  config.mirror = resolve_mirror_config(overrides);
   config.log = resolve_log_config(from);
   config.log.create_empty_indexes = broker.create_empty_indexes;
   return config;

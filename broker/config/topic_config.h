@@ -8,6 +8,7 @@
 
 #include "broker/config/config.h"
 #include "broker/config/config_keys.h"
+#include "broker/config/mirror_config.h"
 #include "broker/config/throttled_replicas.h"
 #include "log/log_config.h"
 
@@ -22,6 +23,7 @@ struct TopicConfig {
   bool unclean_leader_election = false;
   ThrottledReplicas throttled_leaders;    // leader.replication.throttled.replicas
   ThrottledReplicas throttled_followers;  // follower.replication.throttled.replicas
+  MirrorConfig mirror;
   log::LogConfig log;
   bool operator==(const TopicConfig&) const = default;
 };

@@ -23,9 +23,9 @@ void note_offsets(PartitionRead& read) {
   read.log_start = log.log_start_offset();
 }
 
-EpochEndOffset epoch_end(const log::Log& log, LeaderEpoch epoch) {
+EpochEndOffset epoch_end(const Partition& partition, LeaderEpoch epoch) {
   if (epoch <= no_epoch) return {};
-  const log::EpochEnd end = log.end_offset_for_epoch(epoch);
+  const log::EpochEnd end = partition.end_offset_for_epoch(epoch);
   return {end.epoch, end.end_offset};
 }
 
@@ -128,7 +128,7 @@ void read_one(FetchService& fetch, const FetchPartition& wanted, const FetchLimi
   const log::Log& log = read.partition->log();
   read.epoch = read.partition->leader_epoch();
   read.seen_end = limits.from_replica() ? log.log_end_offset() : readable_end(*read.partition, limits);
-  const EpochEndOffset end = epoch_end(log, wanted.last_fetched_epoch);
+  const EpochEndOffset end = epoch_end(*read.partition, wanted.last_fetched_epoch);
   const LeaderEpoch last_epoch = std::max(wanted.last_fetched_epoch, no_epoch);
   switch (fit_of_fetch(wanted.fetch_offset, last_epoch, end, read.log_start, log.log_end_offset())) {
     case FetchFit::diverges: read.diverging = end; return;

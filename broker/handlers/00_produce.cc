@@ -94,6 +94,10 @@ void append_one(ProduceCall& call, std::string_view topic, Uuid topic_id, const 
   if (is_internal_topic(partition->name().topic)) {
     return refuse(answer, ErrorCode::invalid_topic_exception, "Clients may not write to an internal topic.");
   }
+  if (partition->is_mirror()) {
+    return refuse(answer, partition->mirror_write_error(),
+                  "The topic is a read-only mirror of another cluster. Write to the source, or promote the mirror.");
+  }
   log::TransactionRules rules;
   if (protocol::RecordBatchView{data.records.bytes}.is_transactional()) {
     const auto verified = call.verification.result(data, *partition);

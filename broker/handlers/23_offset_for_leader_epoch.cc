@@ -28,9 +28,8 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
       ErrorCode error = permitted ? found.error : ErrorCode::topic_authorization_failed;
       if (error == ErrorCode::none) error = check_leads(*found.partition, partition.current_leader_epoch);
       if (error == ErrorCode::none) {
-        const log::Log& log = found.partition->log();
         // Not cut to the high watermark: that of a new leader may be below what consumers have read, and is not lost.
-        const log::EpochEnd end = log.end_offset_for_epoch(LeaderEpoch{partition.leader_epoch});
+        const log::EpochEnd end = found.partition->end_offset_for_epoch(LeaderEpoch{partition.leader_epoch});
         answer.leader_epoch = end.epoch.value();
         answer.end_offset = end.end_offset.value();
       }

@@ -51,6 +51,7 @@ void ProduceVerification::run(RequestContext& context, const PartitionLookup& pa
       FoundPartition found = find_partition(partitions, naming, topic.name, topic.topic_id, data.index);
       if (found.error != ErrorCode::none || !found.partition->leads() || is_internal_topic(found.partition->name().topic))
         continue;
+      if (found.partition->is_mirror()) continue;
       batches_.push_back(&data);
       writes_.push_back({.partition = std::move(found.partition), .first_sequence = batch.base_sequence()});
     }

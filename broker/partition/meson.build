@@ -3,6 +3,7 @@ broker_sources += files(
   'partition.cc',
   'partition_follower.cc',
   'partition_leader.cc',
+  'partition_mirror.cc',
   'partition_table.cc',
   'recompress.cc',
   'topic_lookup.cc',

@@ -47,6 +47,7 @@ void Partition::notify() {
 }
 
 void Partition::configure(const TopicConfig& config) {
+  configure_mirror(config.mirror);
   compression_ = config.compression;
   compression_level_ = config.compression_level;
   throttled_as_leader_ = config.throttled_leaders.contains(name_.partition, self_);
@@ -112,6 +113,7 @@ void Partition::take_over(const PartitionRegistration& registration, const Broke
   if (observer_ != nullptr) observer_->role_applied(*this);
   if (led && core_.leader() != nullptr) tell_isr(in_sync);
   carry_out(effects.leader);
+  if (effects.begin_epoch) end_mirror();
   if (!changing_) {
     note_role();
     return;
@@ -126,7 +128,8 @@ bool Partition::begin_epoch(const EpochBegin& begin) {
     return true;
   }
   const LeaderEpoch last_epoch = log_->latest_epoch();
-  if (!log_->assign_epoch_start(begin.epoch, begin.start)) {
+  // The epochs in a mirror's log are the source's.
+  if (!is_mirror() && !log_->assign_epoch_start(begin.epoch, begin.start)) {
     fail();
     return false;
   }

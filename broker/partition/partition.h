@@ -161,6 +161,22 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Retention has durably moved the log start offset. A follower reports it in its next fetch; a leader does nothing.
   void retention_applied();
 
+  // ---- as a mirror (docs/internals/mirroring.md) ----
+  void configure_mirror(const MirrorConfig& config);
+  // Only a cluster link writes to it, and its batches have the source's leader epochs. This changes only with the leader epoch.
+  [[nodiscard]] bool is_mirror() const { return leader_epoch() < mirror_end_.first_local_epoch; }
+  // The response to a client's write.
+  [[nodiscard]] protocol::ErrorCode mirror_write_error() const;
+  // As Log::end_offset_for_epoch, for followers and consumers.
+  [[nodiscard]] log::EpochEnd end_offset_for_epoch(LeaderEpoch epoch) const;
+  [[nodiscard]] bool is_being_written() const { return writers_ > 0; }
+  // On the leader; all three may wait. `batches` are appended unchanged, and their epochs must be below the leader's.
+  std::expected<void, log::LogError> append_mirrored(MutableBytes batches);
+  // `offset` is at most the high watermark.
+  std::expected<void, log::LogError> advance_mirror_start(Offset offset);
+  // Removes all records. `offset` is above the log end.
+  std::expected<void, log::LogError> restart_mirror_at(Offset offset);
+
   // Record bytes of clients, counted by the request handlers.
   struct Traffic {
     std::uint64_t produced_bytes = 0;
@@ -194,6 +210,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   std::optional<FetchTag> carry_out(FollowerEffects effects, MutableBytes records);
   FollowerEffects obey(const LogOrder& order, MutableBytes records);
   std::expected<void, log::LogError> append_fetched(MutableBytes records, LeaderEpoch epoch);
+  template <class Change>
+  std::expected<void, log::LogError> change_mirror(const Change& change);
+  void end_mirror();
 
   runtime::World& world_;
   log::TopicPartition name_;
@@ -202,6 +221,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   PartitionHost* host_;
   NodeObserver* observer_;
   PartitionCore core_;
+  raft::MirrorEnd mirror_end_;
   // The small ones together: a cluster may have a million partitions.
   NodeId self_;
   std::int32_t min_in_sync_;
@@ -210,6 +230,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   TopicCompression compression_ = TopicCompression::producer;
   bool throttled_as_leader_ = false;
   bool throttled_as_follower_ = false;
+  bool mirror_is_stopping_ = false;
   bool removed_ = false;
   bool failed_ = false;
   bool leads_ = false;

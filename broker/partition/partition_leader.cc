@@ -16,12 +16,13 @@ Offset Partition::epoch_start() const { return core_.leader() == nullptr ? no_of
 
 ErrorCode Partition::admit_produce(std::int16_t acks) const {
   if (!leads_) return ErrorCode::not_leader_or_follower;
+  if (is_mirror()) return mirror_write_error();
   return alone_ ? ErrorCode::none : core_.leader()->admit_produce(acks);
 }
 
 std::expected<log::AppendInfo, log::AppendError> Partition::append(MutableBytes batches, log::AppendOrigin origin,
                                                                    const log::TransactionRules& rules) {
-  SQUALL_ASSERT(leads_, "only a leader takes what clients produce");
+  SQUALL_ASSERT(leads_ && !is_mirror(), "only a leader takes what clients produce");
   const Writing writing{*this};
   const Offset stable = log_->last_stable_offset();
   auto appended = log_->append(batches, leader_epoch(), origin, rules);
@@ -31,7 +32,7 @@ std::expected<log::AppendInfo, log::AppendError> Partition::append(MutableBytes 
 }
 
 void Partition::append(log::AppendGroup& group) {
-  SQUALL_ASSERT(leads_, "only a leader takes what clients produce");
+  SQUALL_ASSERT(leads_ && !is_mirror(), "only a leader takes what clients produce");
   const Writing writing{*this};
   log::append_group(*log_, group, leader_epoch());
   log_moved();
@@ -76,6 +77,7 @@ std::optional<ErrorCode> Partition::outcome(std::uint64_t leadership, Offset end
 
 std::expected<void, ErrorCode> Partition::delete_records_before(Offset offset) {
   if (!leads_) return std::unexpected(ErrorCode::not_leader_or_follower);
+  if (is_mirror()) return std::unexpected(mirror_write_error());
   const Writing writing{*this};
   if (const auto done = log_->delete_records_before(offset); !done) return std::unexpected(error_code_of(done.error()));
   log_moved();

@@ -184,6 +184,9 @@ void PartitionTable::configure(Topic& held) {
   const bool lowers_min_isr = held.applied != nullptr && config.min_insync_replicas < held.config.min_insync_replicas;
   held.config = std::move(config);
   logs_.config_changed(held.name);
+  for (const PartitionRef& partition : held.partitions) {
+    if (partition != nullptr) partition->configure_mirror(held.config.mirror);  // never deferred: the new role depends on it
+  }
   // The same image may depose a leader in favour of an ELR member. That leader must not commit under the lower minimum.
   if (lowers_min_isr) return deferred_.push_back(ordered_.at(held.name));
   for (const PartitionRef& partition : held.partitions) {

@@ -180,6 +180,8 @@ void MarkerSender::settle(const std::vector<Attempt>& batch, const protocol::Wri
         if (error == ErrorCode::none || error == ErrorCode::invalid_producer_epoch) {
           settled.emplace(marker.producer_id, topic.name, partition.partition_index);
         }
+        // The name now belongs to a mirror topic, which has no record of the transaction.
+        if (error == ErrorCode::policy_violation) settled.emplace(marker.producer_id, topic.name, partition.partition_index);
       }
     }
   }

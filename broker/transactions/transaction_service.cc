@@ -44,7 +44,8 @@ protocol::CreateTopicsRequest::CreatableTopic describe_state_topic(const BrokerC
 ErrorCode check_added_partition(const MetadataImage& image, const std::string& name, std::int32_t index, std::int16_t version) {
   if (version < add_partitions_from_brokers && protocol::is_internal_topic(name)) return ErrorCode::topic_authorization_failed;
   const MetadataImage::Topic topic = image.find(name);
-  return topic == nullptr || topic->partition(index) == nullptr ? ErrorCode::unknown_topic_or_partition : ErrorCode::none;
+  if (topic == nullptr || topic->partition(index) == nullptr) return ErrorCode::unknown_topic_or_partition;
+  return rejects_local_writes(image.config_of(ConfigResource::topic, name)) ? ErrorCode::policy_violation : ErrorCode::none;
 }
 
 template <class ErrorOf>

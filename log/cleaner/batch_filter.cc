@@ -5,6 +5,7 @@
 
 #include "base/reached.h"
 #include "log/log_config.h"
+#include "log/producer_reset.h"
 
 namespace squall::log {
 
@@ -81,6 +82,7 @@ std::optional<BatchFilter::Kept> BatchFilter::filter_marker(const protocol::Reco
 std::optional<FilteredBatch> BatchFilter::filter(const protocol::RecordBatchView& batch, bool ends_segment) {
   FilteredBatch result{.bytes = batch.bytes()};
   const bool starts_epoch = std::exchange(last_epoch_, batch.partition_leader_epoch()) != batch.partition_leader_epoch();
+  if (is_producer_reset(batch)) return result;  // a replica that copies the cleaned log must forget the same producers
   const auto kept = batch.is_control() ? filter_marker(batch, result) : filter_data(batch, result);
   if (!kept) return std::nullopt;
   result.records_removed = batch.record_count() - kept->records.count;

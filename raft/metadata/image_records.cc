@@ -63,25 +63,6 @@ void visit_nodes(const MetadataImage& image, const Visit& visit) {
   }
 }
 
-protocol::PartitionRecord record_of(Uuid topic, std::int32_t index, const PartitionImage& partition) {
-  protocol::PartitionRecord record;
-  record.topic_id = topic;
-  record.partition_id = index;
-  record.replicas = partition.replicas.ids();
-  record.isr = partition.in_sync_replicas.ids();
-  record.removing_replicas = partition.removing_replicas().ids();
-  record.adding_replicas = partition.adding_replicas().ids();
-  record.leader = partition.leader.value();
-  record.leader_recovery_state = static_cast<std::int8_t>(partition.recovery);
-  record.leader_epoch = partition.leader_epoch.value();
-  record.partition_epoch = partition.partition_epoch;
-  record.directories = partition.directories.ids();
-  if (!partition.eligible_leader_replicas().empty())
-    record.eligible_leader_replicas = partition.eligible_leader_replicas().ids();
-  if (!partition.last_known_leaders().empty()) record.last_known_elr = partition.last_known_leaders().ids();
-  return record;
-}
-
 void visit_topics(const MetadataImage& image, const Visit& visit) {
   for (const auto& [name, topic] : image.topics) {
     protocol::TopicRecord record;
@@ -89,7 +70,7 @@ void visit_topics(const MetadataImage& image, const Visit& visit) {
     record.topic_id = topic->id;
     visit(record);
     for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
-      visit(record_of(topic->id, static_cast<std::int32_t>(i), topic->partitions[i]));
+      visit(partition_record(topic->id, static_cast<std::int32_t>(i), topic->partitions[i]));
     }
   }
 }
@@ -113,6 +94,25 @@ void visit_kept(const Map& records, const Visit& visit) {
 }
 
 }  // namespace
+
+protocol::PartitionRecord partition_record(Uuid topic, std::int32_t index, const PartitionImage& partition) {
+  protocol::PartitionRecord record;
+  record.topic_id = topic;
+  record.partition_id = index;
+  record.replicas = partition.replicas.ids();
+  record.isr = partition.in_sync_replicas.ids();
+  record.removing_replicas = partition.removing_replicas().ids();
+  record.adding_replicas = partition.adding_replicas().ids();
+  record.leader = partition.leader.value();
+  record.leader_recovery_state = static_cast<std::int8_t>(partition.recovery);
+  record.leader_epoch = partition.leader_epoch.value();
+  record.partition_epoch = partition.partition_epoch;
+  record.directories = partition.directories.ids();
+  if (!partition.eligible_leader_replicas().empty())
+    record.eligible_leader_replicas = partition.eligible_leader_replicas().ids();
+  if (!partition.last_known_leaders().empty()) record.last_known_elr = partition.last_known_leaders().ids();
+  return record;
+}
 
 void visit_records(const MetadataImage& image, const Visit& visit) {
   SQUALL_ASSERT(image.before_transaction == nullptr, "a snapshot is of what is decided");

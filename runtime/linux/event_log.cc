@@ -113,6 +113,9 @@ EventLevel level_of(EventName name) {
     case EventName::disk_full:
     case EventName::transaction_timed_out:
     case EventName::registration_refused:
+    case EventName::mirror_failed:
+    case EventName::mirror_fetch_failed:
+    case EventName::mirror_skipped:
     case EventName::coordinator_unavailable:
     case EventName::replication_reduced:
     case EventName::feature_not_implemented:

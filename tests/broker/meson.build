@@ -25,6 +25,7 @@ test('node_tls', executable('node_tls_test', files('tls_test.cc'),
 test('sasl', executable('sasl_test', files('sasl_test.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [broker, client, sim, gtest]), suite: 'unit', timeout: 120)
 subdir('groups')
+subdir('mirror')
 subdir('replication')
 subdir('transactions')
 test('migration', executable('migration_test',

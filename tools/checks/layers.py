@@ -21,6 +21,7 @@ PURE_PARTS = {
     "broker/groups/core/": ("base/", "protocol/", "broker/coordinator/record.h"),
     "broker/transactions/core/": ("base/", "protocol/", "broker/coordinator/record.h"),
     "broker/zk_mode/migration/": ("base/", "protocol/", "raft/", "zookeeper/controller/", "zookeeper/wire/"),
+    "broker/link/mirror/core/": ("base/", "protocol/"),
     "broker/partition/core/": ("base/", "protocol/"),
     "broker/replication/core/": ("base/", "protocol/", "broker/partition/core/"),
     "zookeeper/controller/": ("base/", "protocol/", "zookeeper/wire/"),

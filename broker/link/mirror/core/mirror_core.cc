@@ -1,0 +1,193 @@
+#include "broker/link/mirror/core/mirror_core.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/reached.h"
+#include "protocol/record_batch.h"
+
+namespace squall::broker {
+namespace {
+
+using protocol::ErrorCode;
+using protocol::MirrorReport;
+
+constexpr Duration mirror_backoff_min = std::chrono::milliseconds{5};
+constexpr Duration mirror_backoff_max = std::chrono::seconds{1};
+// An election at the source causes errors for a moment. They are worth a message only if they last.
+constexpr Duration mirror_backoff_reported = mirror_backoff_max;
+
+bool is_about_source_leader(ErrorCode error) {
+  switch (error) {
+    case ErrorCode::not_leader_or_follower:
+    case ErrorCode::leader_not_available:
+    case ErrorCode::replica_not_available:
+    case ErrorCode::offset_not_available:
+    case ErrorCode::fenced_leader_epoch:
+    case ErrorCode::unknown_leader_epoch:
+    case ErrorCode::unknown_topic_or_partition:
+    case ErrorCode::unknown_topic_id:
+    case ErrorCode::inconsistent_topic_id:
+    case ErrorCode::kafka_storage_error: return true;
+    default: return false;
+  }
+}
+
+}  // namespace
+
+bool MirrorCore::is_mirroring() const {
+  return protocol::is_fetching(setup_.state) && failure_.empty() && source_epoch_ < setup_.leader_epoch;
+}
+
+bool MirrorCore::is_current(const SourceRequest& request, const MirrorLog& log) const {
+  const bool current = is_mirroring() && request.kind == next_ && request.offset == log.end && !log.is_being_written;
+  if (!current) reached<"mirror: a late response of the source is dropped">();
+  return current;
+}
+
+void MirrorCore::see_source_epoch(LeaderEpoch epoch) {
+  if (epoch > protocol::source_epoch_max) {
+    failure_ = fmt::format("the source's leader epoch {} is too high to be mirrored", epoch.value());
+  } else if (epoch > source_epoch_) {
+    source_epoch_ = epoch;
+    ready_at_ = {};
+    backoff_ = {};
+  }
+}
+
+void MirrorCore::back_off(Instant now) {
+  backoff_ = std::clamp(backoff_ * 2, mirror_backoff_min, mirror_backoff_max);
+  ready_at_ = now + backoff_;
+}
+
+bool MirrorCore::source_described(Uuid topic_id, LeaderEpoch source_epoch, const MirrorLog& log) {
+  if (!protocol::is_fetching(setup_.state) || !failure_.empty()) return false;
+  if (!topic_id.is_zero() && !setup_.source_topic_id.is_zero() && topic_id != setup_.source_topic_id) {
+    reached<"mirror: the source topic was re-created">();
+    failure_ = fmt::format(
+        "the source topic was deleted and re-created: its id is {}, not {}. Fail the mirror over to keep its records, or "
+        "delete it to mirror the new topic",
+        topic_id.to_string(), setup_.source_topic_id.to_string());
+    return false;
+  }
+  // A leader from before the last batch's epoch may lack that batch, and would seem to be truncated.
+  see_source_epoch(std::max(source_epoch, log.last_epoch));
+  return failure_.empty() && source_epoch == source_epoch_;
+}
+
+// Without a window, a leader that catches up with the source would leave its followers behind until they drop out of the ISR.
+bool MirrorCore::is_window_full(const MirrorLog& log) {
+  if (window_used_ < setup_.window_bytes) return false;
+  if (log.high_watermark < window_start_) return true;
+  window_start_ = log.end;
+  window_used_ = 0;
+  return false;
+}
+
+std::optional<SourceRequest> MirrorCore::next_request(Instant now, const MirrorLog& log) {
+  if (!is_mirroring() || now < ready_at_) return std::nullopt;
+  if (log.is_being_written || is_window_full(log)) {
+    if (!log.is_being_written) reached<"mirror: fetching waits for the followers">();
+    back_off(now);
+    return std::nullopt;
+  }
+  return SourceRequest{.kind = next_, .offset = log.end, .last_epoch = log.last_epoch, .source_epoch = source_epoch_};
+}
+
+MirrorEffects MirrorCore::rejected(Instant now, ErrorCode error) {
+  back_off(now);
+  MirrorEffects effects{.refresh_metadata = is_about_source_leader(error)};
+  if (!effects.refresh_metadata || backoff_ >= mirror_backoff_reported) {
+    effects.problem = fmt::format("the source returned {}", to_string(error));
+  }
+  return effects;
+}
+
+void MirrorCore::fail_as_truncated(const MirrorLog& log, const std::string& evidence) {
+  failure_ = fmt::format(
+      "the source was truncated, for example by an unclean election: the mirror ends at offset {}, but {}. Fail the mirror "
+      "over to keep its records, or delete it to mirror the source again",
+      log.end.value(), evidence);
+}
+
+// A response may end inside a batch.
+void MirrorCore::take_batches(Instant now, ByteView records, MirrorEffects& effects) {
+  protocol::BatchCursor cursor{records};
+  for (protocol::RecordBatchView batch; cursor.next(batch);) {
+    if (batch.partition_leader_epoch() >= setup_.leader_epoch) return see_source_epoch(batch.partition_leader_epoch());
+    effects.append_bytes += batch.size_bytes();
+  }
+  const auto error = cursor.error();
+  if (effects.append_bytes > 0 || !error || error == protocol::BatchError::truncated) return;
+  if (error == protocol::BatchError::old_magic) {
+    failure_ = "the source has records in message format 0 or 1, which cannot be mirrored byte for byte";
+  } else {
+    effects.problem = fmt::format("the source returned a corrupt batch: {}", to_string(*error));
+    back_off(now);
+  }
+}
+
+MirrorEffects MirrorCore::fetched(Instant now, const SourceRequest& request, const SourceFetched& response,
+                                  const MirrorLog& log) {
+  if (!is_current(request, log)) return {};
+  if (response.error == ErrorCode::offset_out_of_range) {
+    next_ = SourceRequest::Kind::find_start;
+    return {};
+  }
+  if (response.error != ErrorCode::none) return rejected(now, response.error);
+  if (response.diverges_at) {
+    reached<"mirror: the source has diverged">();
+    fail_as_truncated(log, fmt::format("the source has no records of its last epoch, {}, from offset {} on",
+                                       log.last_epoch.value(), std::min(*response.diverges_at, log.end - 1).value()));
+    return {};
+  }
+  // The high watermark of a new leader may be lower than that of its predecessor.
+  source_high_watermark_ = std::max(source_high_watermark_, response.high_watermark);
+  MirrorEffects effects;
+  take_batches(now, response.records, effects);
+  // An append may still fail. The backoff ends when a fetch finds the log where the previous append has left it.
+  if (effects.problem.empty() && (effects.append_bytes == 0 || log.end != last_append_at_)) backoff_ = {};
+  if (effects.append_bytes > 0) last_append_at_ = log.end;
+  window_used_ += effects.append_bytes;
+  const Offset start = std::min(response.log_start, log.high_watermark);
+  if (start > log.start && failure_.empty()) effects.log_start = start;
+  return effects;
+}
+
+MirrorEffects MirrorCore::offset_found(Instant now, const SourceRequest& request, ErrorCode error, Offset offset,
+                                       const MirrorLog& log) {
+  if (!is_current(request, log)) return {};
+  next_ = SourceRequest::Kind::fetch;
+  if (error != ErrorCode::none) return rejected(now, error);
+  if (request.kind == SourceRequest::Kind::find_start) {
+    if (offset <= log.end) {
+      next_ = SourceRequest::Kind::find_end;
+      return {};
+    }
+    reached<"mirror: the source's log start is after the mirror's end">();
+    return {.restart_at = offset};
+  }
+  if (offset < Offset{0} || offset >= log.end) return rejected(now, ErrorCode::offset_out_of_range);
+  fail_as_truncated(log, fmt::format("the source ends at offset {}", offset.value()));
+  return {};
+}
+
+std::optional<MirrorReport> MirrorCore::report(const MirrorLog& log) const {
+  MirrorReport report{.leader_epoch = setup_.leader_epoch};
+  if (protocol::is_stopping(setup_.state)) {
+    if (log.is_being_written) return std::nullopt;
+    report.kind = MirrorReport::Kind::stop;
+    report.end = log.end;
+  } else if (!failure_.empty()) {
+    report.kind = MirrorReport::Kind::fail;
+    report.reason = failure_;
+  } else if (source_epoch_ >= setup_.leader_epoch) {
+    report.source_epoch = source_epoch_;
+  } else {
+    return std::nullopt;
+  }
+  return report;
+}
+
+}  // namespace squall::broker

@@ -1,0 +1,123 @@
+// The decisions of one mirror partition's leader: what to request from the source, what a response means for the log, and what
+// to report to the controller (docs/internals/mirroring.md).
+//
+// Pure. It lasts for one leader epoch and one state of the mirror, and keeps nothing that a successor needs: each fetch names
+// the log's end and last epoch, so the source verifies every time that its log continues this one.
+//
+// Invariant: a batch is appended only if its epoch is below the leader's.
+// Invariant: after a failure, or in a state that does not fetch, the log is not changed.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/bytes.h"
+#include "base/time.h"
+#include "base/types.h"
+#include "base/uuid.h"
+#include "protocol/cluster_link.h"
+#include "protocol/error_code.h"
+#include "protocol/mirror_report.h"
+
+namespace squall::broker {
+
+// The local log at the moment of a call.
+struct MirrorLog {
+  Offset start{0};
+  Offset end{0};
+  Offset high_watermark{0};
+  LeaderEpoch last_epoch = no_epoch;  // of the last batch, even if that is deleted
+  bool is_being_written = false;
+};
+
+// One partition of a request to the source's leader.
+struct SourceRequest {
+  enum class Kind : std::uint8_t { fetch, find_start, find_end };
+
+  Kind kind = Kind::fetch;
+  Offset offset = no_offset;  // the local log end
+  LeaderEpoch last_epoch = no_epoch;
+  LeaderEpoch source_epoch = no_epoch;  // a source broker with another leader epoch rejects the request
+
+  bool operator==(const SourceRequest&) const = default;
+};
+
+struct SourceFetched {
+  protocol::ErrorCode error = protocol::ErrorCode::none;
+  Offset high_watermark = no_offset;
+  Offset log_start = no_offset;
+  std::optional<Offset> diverges_at{};  // the source's log has no batch of `last_epoch` from this offset on
+  ByteView records{};
+};
+
+struct MirrorEffects {
+  std::size_t append_bytes = 0;        // this prefix of the fetched records is to be appended
+  std::optional<Offset> log_start{};   // then the log start is to be moved here
+  std::optional<Offset> restart_at{};  // the source has deleted the next record: the log is to begin again here
+  bool refresh_metadata = false;
+  std::string problem{};  // for the operator; the request is retried
+};
+
+struct MirrorSetup {
+  protocol::MirrorState state = protocol::MirrorState::active;
+  LeaderEpoch leader_epoch = no_epoch;
+  Uuid source_topic_id{};  // zero if the source has no topic ids
+  // Fetching pauses when the followers lack between one and two times this much.
+  std::uint64_t window_bytes = 0;
+};
+
+class MirrorCore {
+ public:
+  explicit MirrorCore(const MirrorSetup& setup) : setup_{setup} {}
+
+  // The source's metadata for the partition. False if its leader must not be used: the topic is another one, or the epoch old.
+  [[nodiscard]] bool source_described(Uuid topic_id, LeaderEpoch source_epoch, const MirrorLog& log);
+
+  // Nothing while there is no request to send: until `ready_at`, or for good.
+  [[nodiscard]] std::optional<SourceRequest> next_request(Instant now, const MirrorLog& log);
+  [[nodiscard]] Instant ready_at() const { return is_mirroring() ? ready_at_ : end_of_time; }
+
+  // A response is dropped if the log has changed since its request.
+  [[nodiscard]] MirrorEffects fetched(Instant now, const SourceRequest& request, const SourceFetched& response,
+                                      const MirrorLog& log);
+  // The response to `find_start` or `find_end`.
+  [[nodiscard]] MirrorEffects offset_found(Instant now, const SourceRequest& request, protocol::ErrorCode error, Offset offset,
+                                           const MirrorLog& log);
+  // The log has rejected the effects.
+  void write_failed(Instant now) { back_off(now); }
+
+  // What the controller has to know. It is sent until new metadata replaces this core.
+  [[nodiscard]] std::optional<protocol::MirrorReport> report(const MirrorLog& log) const;
+  // Whether a report is due, or will be when the log is no longer being written.
+  [[nodiscard]] bool has_report() const { return report({}).has_value(); }
+  // Empty unless the source no longer continues the log.
+  [[nodiscard]] const std::string& failure() const { return failure_; }
+  // `no_offset` until a fetch has succeeded.
+  [[nodiscard]] Offset source_high_watermark() const { return source_high_watermark_; }
+  [[nodiscard]] const MirrorSetup& setup() const { return setup_; }
+
+ private:
+  [[nodiscard]] bool is_mirroring() const;
+  [[nodiscard]] bool is_current(const SourceRequest& request, const MirrorLog& log) const;
+  [[nodiscard]] bool is_window_full(const MirrorLog& log);
+  void see_source_epoch(LeaderEpoch epoch);
+  void back_off(Instant now);
+  void fail_as_truncated(const MirrorLog& log, const std::string& evidence);
+  MirrorEffects rejected(Instant now, protocol::ErrorCode error);
+  void take_batches(Instant now, ByteView records, MirrorEffects& effects);
+
+  MirrorSetup setup_;
+  SourceRequest::Kind next_ = SourceRequest::Kind::fetch;
+  LeaderEpoch source_epoch_ = no_epoch;  // the highest that is known
+  Offset source_high_watermark_ = no_offset;
+  std::string failure_;
+  Instant ready_at_{};
+  Duration backoff_{};
+  Offset last_append_at_ = no_offset;
+  Offset window_start_{0};  // a log end; `window_used_` bytes were appended after it
+  std::uint64_t window_used_ = 0;
+};
+
+}  // namespace squall::broker

@@ -70,7 +70,7 @@ void BrokerNode::build_api_tables() {
     table->add(api_versions_handler(config_, identity_, *control_));
     add_security_apis(*table);
     table->add(describe_acls_handler(*control_));
-    table->add(describe_configs_handler(config_, *control_));
+    table->add(describe_configs_handler(config_, *control_, links_));
     if (zookeeper_ == nullptr) table->add(describe_user_scram_credentials_handler(*control_));
     table->add(describe_cluster_handler(config_, identity_, *control_, member_));
   }

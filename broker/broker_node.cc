@@ -165,6 +165,7 @@ void BrokerNode::stop() {
   control_->begin_stop();
   // Fetches no longer wait, so clients would spin on an open connection while a coordinator finishes a slow write.
   broker_server_->begin_stop();
+  links_.stop();
   verifier_.stop();
   groups_.stop();  // responds to members that wait for others
   transactions_.stop();
@@ -267,6 +268,7 @@ void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
   groups_.follow(*image, partitions_.table());
   groups_.topics_changed(*before, *image, change);
   transactions_.follow(*image, partitions_.table());
+  links_.follow(*image);
   verifier_.follow();
 }
 

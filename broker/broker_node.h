@@ -13,6 +13,7 @@
 #include "broker/fetch/fetch_service.h"
 #include "broker/groups/group_service.h"
 #include "broker/handlers/controller/controller_handlers.h"
+#include "broker/link/link_service.h"
 #include "broker/metrics/broker_metrics.h"
 #include "broker/monitoring/node_monitor.h"
 #include "broker/network/server.h"
@@ -115,6 +116,7 @@ class BrokerNode final : private ControlPlaneHost {
   MarkerWriter markers_;
   TransactionService transactions_;
   TransactionVerifier verifier_;
+  LinkService links_{world_, config_, status_, *control_, member_};
 
   ClientQuotas quotas_{world_, config_};
   ConnectionLimiter connection_limiter_{world_, config_};

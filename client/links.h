@@ -7,6 +7,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/admin.h"
@@ -46,7 +47,10 @@ struct LinkDescription {
   protocol::LinkState state = protocol::LinkState::active;
   std::string source_cluster_id;
   NodeId coordinator = no_node;
-  std::string health;  // "connecting", "ok" or "error"; "unknown" if the coordinator did not respond or the link is idle
+  // "connecting", "ok", "degraded" (a step of the last pass failed) or "error" (the source cannot be used); "unknown" if the
+  // coordinator did not respond or the link is idle.
+  std::string health;
+  std::int64_t epoch = -1;
   std::string error;
   LinkSettings settings;
   std::vector<MirrorDescription> mirrors;  // by topic
@@ -79,7 +83,13 @@ class LinkAdmin {
                                                       Instant deadline);
 
  private:
+  [[nodiscard]] LinkResult<void> act(const std::string& link, std::string_view action, const LinkSettings& fields,
+                                     Instant deadline);
+  [[nodiscard]] LinkResult<LinkDescription> finish(const std::string& link, std::string_view action,
+                                                   std::span<const std::string> topics, Instant deadline);
+
   Admin& admin_;
+  std::map<std::string, std::int64_t> epochs_;  // after this object's last action on each link; `describe` waits for it
 };
 
 }  // namespace squall::client

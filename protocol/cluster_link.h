@@ -24,6 +24,9 @@ inline constexpr std::string_view link_action_topics_key = "action.topics";
 // Stored with a link's settings; only the controller writes them.
 inline constexpr std::string_view link_state_key = "state";
 inline constexpr std::string_view link_source_cluster_key = "source.cluster.id";
+// Grows with every action of an operator. The response to an action has the new value as its error message, so that the client
+// can tell when a broker has applied the action.
+inline constexpr std::string_view link_epoch_key = "epoch";
 
 // Stored with a mirror topic's settings; only the controller writes keys with this prefix.
 inline constexpr std::string_view mirror_key_prefix = "squall.mirror.";
@@ -32,25 +35,27 @@ inline constexpr std::string_view mirror_source_topic_key = "squall.mirror.sourc
 inline constexpr std::string_view mirror_state_key = "squall.mirror.state";
 inline constexpr std::string_view mirror_epoch_key = "squall.mirror.epoch";
 inline constexpr std::string_view mirror_reason_key = "squall.mirror.reason";
-// Followed by a partition's index. The controller removes these keys at every change of the state.
-inline constexpr std::string_view mirror_partition_key_prefix = "squall.mirror.partition.";
 
 // DescribeConfigs of a link adds these read-only entries.
 inline constexpr std::string_view link_coordinator_key = "coordinator";  // a broker id
-inline constexpr std::string_view link_health_key = "health";            // only from the coordinator: connecting, ok or error
+inline constexpr std::string_view link_health_key = "health";  // only from the coordinator: connecting, ok, degraded or error
 inline constexpr std::string_view link_error_key = "error";
 // Followed by "state.", "reason.", "partitions." or "lag.", and a topic's name.
 inline constexpr std::string_view link_mirror_key_prefix = "mirror.";
 
 enum class LinkState : std::uint8_t {
   active,
-  paused,   // does not contact the source
-  stopped,  // promoted or failed over as a whole: creates no more mirrors
+  paused,    // creates no mirrors
+  draining,  // is being promoted as a whole; a new mirror starts in `draining`
+  stopped,   // promoted or failed over as a whole: creates no more mirrors
 };
 
-//   active <-> paused          active, paused -> draining -> promoting -> promoted
-//   draining, failed -> active     active, paused, draining, failed -> failing_over -> failed_over
-//   active, draining -> failed     draining -> paused
+// The legal transitions:
+//   pause:      active, draining -> paused
+//   resume:     paused, draining, failed -> active
+//   promote:    active, paused -> draining -> promoting -> promoted
+//   fail over:  active, paused, draining, promoting, failed -> failing_over -> failed_over
+//   an error:   active, draining -> failed
 enum class MirrorState : std::uint8_t {
   active,
   paused,
@@ -62,7 +67,7 @@ enum class MirrorState : std::uint8_t {
   failed,        // stopped for a reason; still read-only
 };
 
-inline constexpr std::array<std::string_view, 3> link_state_names{"active", "paused", "stopped"};
+inline constexpr std::array<std::string_view, 4> link_state_names{"active", "paused", "draining", "stopped"};
 inline constexpr std::array<std::string_view, 8> mirror_state_names{"active",       "paused",   "draining",    "promoting",
                                                                     "failing_over", "promoted", "failed_over", "failed"};
 

@@ -71,6 +71,8 @@ constexpr std::array every_fields{
     Fields{EventName::mirror_fetch_failed, {"link", "reason"}},
     Fields{EventName::mirror_skipped, {"partition", "from", "to"}},
     Fields{EventName::coordinator_unavailable, {"topic", "reason"}},
+    Fields{EventName::link_connected, {"link", "source_cluster"}},
+    Fields{EventName::link_failed, {"link", "reason"}},
     Fields{EventName::replication_reduced, {"topic", "replicas", "default"}},
     Fields{EventName::feature_not_implemented, {"feature", "finalized"}},
     Fields{EventName::coordinator_unloaded, {"partition"}},

@@ -78,6 +78,8 @@ namespace squall::runtime {
   X(jwks_refresh_failed, 121, "jwks-refresh-failed")            \
   X(authorization_denied, 130, "authorization-denied")          \
   X(acls_loaded, 131, "acls-loaded")                            \
+  X(link_connected, 170, "link-connected")                      \
+  X(link_failed, 171, "link-failed")                            \
   X(tls_loaded, 70, "tls-loaded")                               \
   X(tls_reload_failed, 71, "tls-reload-failed")                 \
   X(tls_handshake_failed, 72, "tls-handshake-failed")           \

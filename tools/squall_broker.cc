@@ -30,6 +30,7 @@
 #include "broker/storage/verify.h"
 #include "runtime/linux/linux_world.h"
 #include "runtime/task.h"
+#include "tools/squall_broker_link.h"
 #include "tools/squall_broker_login.h"
 #include "tools/squall_broker_zookeeper.h"
 
@@ -316,6 +317,37 @@ int log_in(const squall::tools::LoginArguments& arguments) {
   return done ? 0 : complain(done.error().code, done.error().message);
 }
 
+CLI::App* add_link(CLI::App& app, squall::tools::LinkArguments& into) {
+  CLI::App* link = app.add_subcommand("link", "manage the links that mirror topics from other clusters, and exit");
+  link->footer(
+      "Actions: create NAME --source HOST:PORT; list [NAME]; alter, pause, resume, promote, failover or delete NAME.\n"
+      "promote waits until the mirrors have all records and group offsets; stop the source's clients first.\n"
+      "failover makes them writable at once, without the source. See docs/reference/cluster-linking.md.\n"
+      "Exit codes: 0 done; 1 failed, rejected or timed out; 2 bad usage.");
+  link->add_option("action", into.action, "what to do")
+      ->required()
+      ->check(CLI::IsMember({"create", "list", "alter", "pause", "resume", "promote", "failover", "delete"}));
+  link->add_option("name", into.name, "the link's name");
+  link->add_option("--bootstrap-server", into.bootstrap_server, "the destination cluster, as HOST:PORT[,...]")->required();
+  link->add_option("--command-config", into.command_config, "client properties for the destination");
+  link->add_option("--source", into.source, "create, alter: the source cluster, as HOST:PORT[,...]");
+  link->add_option("--source-config", into.source_config, "create, alter: link settings and client properties for the source");
+  link->add_option("--topic", into.topics, "a topic to mirror, or the mirror to act on; may be repeated")
+      ->allow_extra_args(false);
+  link->add_option("--pattern", into.pattern, "create, alter: mirror all topics that match this regular expression");
+  link->add_option("--set", into.set, "create, alter: a link setting, as key=value; may be repeated")->allow_extra_args(false);
+  link->add_option("--unset", into.unset, "alter: a link setting to remove; may be repeated")->allow_extra_args(false);
+  link->add_flag("--no-wait", into.no_wait, "create, alter: do not wait until the link has reached its source");
+  link->add_option("--timeout-ms", into.timeout_ms, "time limit (default: 60000)")->check(CLI::PositiveNumber);
+  link->add_flag("--json", into.json, "print JSON on standard output");
+  return link;
+}
+
+int manage_link(const squall::tools::LinkArguments& arguments) {
+  const auto done = squall::tools::manage_link(arguments, config_source({}).value());
+  return done ? 0 : complain(done.error().code, done.error().message);
+}
+
 int print_random_uuid() {
   squall::runtime::LinuxWorld world{{}};
   world.run([&] { fmt::print("{}\n", squall::broker::new_cluster_id(world)); });
@@ -394,6 +426,8 @@ int main(int argc, char** argv) {
   add_repair_metadata(app, arguments);
   squall::tools::LoginArguments login_arguments;
   const CLI::App* login = add_login(app, login_arguments);
+  squall::tools::LinkArguments link_arguments;
+  const CLI::App* link = add_link(app, link_arguments);
   const CLI::App* zookeeper = app.add_subcommand(
       "zookeeper", "run a ZooKeeper-compatible server; --config names its zoo.cfg (docs/reference/zookeeper.md)");
   const CLI::App* random_uuid = app.add_subcommand("random-uuid", "print a new cluster id, and exit");
@@ -403,6 +437,7 @@ int main(int argc, char** argv) {
     const bool asked = error.get_exit_code() == 0;
     const std::string_view help = format->parsed()               ? "format --help"
                                   : login->parsed()              ? "login --help"
+                                  : link->parsed()               ? "link --help"
                                   : app.got_subcommand("verify") ? "verify --help"
                                                                  : "--help";
     if (!asked) return complain(ExitCode::bad_usage, fmt::format("{}; squall-broker {} lists the options", error.what(), help));
@@ -427,6 +462,7 @@ int main(int argc, char** argv) {
     return 0;
   }
   if (login->parsed()) return ::log_in(login_arguments);
+  if (link->parsed()) return ::manage_link(link_arguments);
   if (random_uuid->parsed()) return print_random_uuid();
   if (zookeeper->parsed() && arguments.check_config) return squall::tools::check_zookeeper_config(arguments.config_file);
   if (zookeeper->parsed()) return squall::tools::serve_zookeeper(arguments.config_file, server_options(arguments));

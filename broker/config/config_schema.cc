@@ -3,12 +3,14 @@
 #include <fmt/format.h>
 
 #include "base/quote.h"
+#include "broker/config/link_settings.h"
 #include "broker/config/security_keys.h"
 #include "broker/config/stored_settings.h"
 #include "broker/config/topic_config.h"
 #include "broker/config/unsupported_keys.h"
 #include "raft/controller/configs.h"
 #include "raft/controller/decision.h"
+#include "raft/metadata/links.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::broker {
@@ -46,6 +48,7 @@ std::optional<std::string> BrokerConfigSchema::refuses(ConfigResource resource, 
 }
 
 bool BrokerConfigSchema::knows(ConfigResource resource, std::string_view key) const {
+  if (resource == raft::link_resource) return is_link_key(key);
   if (resource == ConfigResource::broker) return find_dynamic_broker_config_key(key) != nullptr;
   if (resource == ConfigResource::group) return find_group_config_key(key) != nullptr;
   return resource == ConfigResource::topic && find_topic_config_key(key) != nullptr;
@@ -60,6 +63,7 @@ bool BrokerConfigSchema::is_list(ConfigResource resource, std::string_view key) 
 std::optional<std::string> BrokerConfigSchema::check(ConfigResource resource, std::string_view key,
                                                      std::string_view value) const {
   if (resource == ConfigResource::topic) return check_topic_config(key, value);
+  if (resource == raft::link_resource) return check_link_setting(key, value);
   const auto wrong = resource == ConfigResource::group ? check_value(bounded_group_key(key, config_), value)
                                                        : check_value(*find_dynamic_broker_config_key(key), value);
   if (!wrong) return std::nullopt;

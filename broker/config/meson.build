@@ -9,6 +9,7 @@ broker_sources += files(
   'config_schema.cc',
   'config_value.cc',
   'environment.cc',
+  'link_settings.cc',
   'listener_list.cc',
   'mirror_config.cc',
   'placeholders.cc',

@@ -12,6 +12,7 @@
 #include "broker/config/security_keys.h"
 #include "broker/config/topic_config.h"
 #include "broker/config/unsupported_keys.h"
+#include "protocol/cluster_link.h"
 
 namespace squall::broker {
 namespace {
@@ -151,6 +152,7 @@ std::optional<std::string> unsafe_stored_setting(const raft::MetadataImage& imag
 
 std::optional<std::string> stored_setting_warning(ConfigResource resource, std::string_view key, std::string_view value) {
   if (resource == ConfigResource::topic) {
+    if (key.starts_with(protocol::mirror_key_prefix)) return std::nullopt;
     if (find_topic_config_key(key) == nullptr) return "unknown key";
     return key == "remote.storage.enable" ? check_topic_config(key, value) : std::nullopt;
   }

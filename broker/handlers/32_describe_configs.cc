@@ -7,6 +7,7 @@
 #include "broker/config/stored_settings.h"
 #include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
+#include "broker/link/link_service.h"
 #include "broker/node/metadata_image.h"
 #include "broker/node/metadata_source.h"
 #include "protocol/messages/describe_configs.h"
@@ -206,7 +207,24 @@ void describe(const BrokerConfig& config, const MetadataImage& image, const Reso
   refuse(result, ErrorCode::invalid_request, raft::unsupported_resource_message(resource.resource_type));
 }
 
-Disposition handle(RequestContext& context, const BrokerConfig& config, const MetadataSource& metadata) {
+void describe_link(const LinkService& links, const MetadataImage& image, const Resource& resource, Result& result) {
+  auto entries = links.describe(image, resource.resource_name);
+  if (!entries) return refuse(result, ErrorCode::resource_not_found, "The link does not exist.");
+  for (LinkEntry& described : *entries) {
+    if (!is_wanted(resource, described.key)) continue;
+    Entry& entry = result.configs.emplace_back();
+    entry.name = std::move(described.key);
+    entry.is_sensitive = !described.value;
+    entry.config_type = static_cast<std::int8_t>(described.value ? ConfigType::string : ConfigType::password);
+    entry.value = std::move(described.value);
+    entry.read_only = !described.is_setting;
+    entry.config_source = 0;
+    entry.documentation = std::nullopt;
+  }
+}
+
+Disposition handle(RequestContext& context, const BrokerConfig& config, const MetadataSource& metadata,
+                   const LinkService& links) {
   protocol::DescribeConfigsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::DescribeConfigsResponse response;
@@ -217,7 +235,9 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const Me
     result.resource_name = resource.resource_name;
     const ErrorCode denial =
         check_config_access(context, AclOperation::describe_configs, resource.resource_type, resource.resource_name);
-    if (denial == ErrorCode::none) {
+    if (denial == ErrorCode::none && resource.resource_type == protocol::link_resource_type) {
+      describe_link(links, *metadata.image(), resource, result);
+    } else if (denial == ErrorCode::none) {
       describe(config, *metadata.image(), resource, request, result);
     } else {
       refuse(result, denial, "Authorization failed.");
@@ -230,13 +250,13 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const Me
 }  // namespace
 }  // namespace describe_configs_api
 
-ApiHandler describe_configs_handler(const BrokerConfig& config, const MetadataSource& metadata) {
+ApiHandler describe_configs_handler(const BrokerConfig& config, const MetadataSource& metadata, const LinkService& links) {
   return {.key = 32,
           .min = 1,
           .max = 4,
           .advertised_min = 1,
           .access = Access::per_resource(AclOperation::describe_configs, AclResource::topic),
-          .handle = bind_handler(&describe_configs_api::handle, config, metadata)};
+          .handle = bind_handler(&describe_configs_api::handle, config, metadata, links)};
 }
 
 }  // namespace squall::broker

@@ -6,6 +6,7 @@
 #include "broker/handlers/handler.h"
 #include "broker/node/metadata_image.h"
 #include "broker/node/metadata_source.h"
+#include "protocol/cluster_link.h"
 #include "protocol/messages/list_config_resources.h"
 
 namespace squall::broker {
@@ -38,7 +39,8 @@ Disposition handle(RequestContext& context, const MetadataSource& metadata) {
   std::set<std::int8_t> types{request.resource_types.begin(), request.resource_types.end()};
   if (types.empty()) types = context.version == 0 ? std::set<std::int8_t>{client_metrics} : known;
   protocol::ListConfigResourcesResponse response;
-  if (std::ranges::includes(known, types)) {
+  // Links are listed only on request, because Kafka's clients do not know their type.
+  if (std::ranges::includes(known, types) || types == std::set<std::int8_t>{protocol::link_resource_type}) {
     for (const std::int8_t type : types) list(*metadata.image(), type, response);
   } else {
     response.error_code = wire(protocol::ErrorCode::unsupported_version);

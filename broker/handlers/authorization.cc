@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "broker/handlers/authorized_operations.h"
 #include "broker/security/acl/authorizer.h"
+#include "protocol/cluster_link.h"
 
 namespace squall::broker {
 namespace authorization {
@@ -80,6 +81,8 @@ protocol::ErrorCode check_config_access(const RequestContext& context, AclOperat
   if (ConfigResource{type} == ConfigResource::group) {
     return may(context, operation, AclResource::group, name) ? ErrorCode::none : ErrorCode::group_authorization_failed;
   }
+  if (type == protocol::link_resource_type && operation == AclOperation::alter_configs) operation = AclOperation::alter;
+  if (type == protocol::link_report_resource_type) operation = AclOperation::cluster_action;
   return may_on_cluster(context, operation) ? ErrorCode::none : ErrorCode::cluster_authorization_failed;
 }
 

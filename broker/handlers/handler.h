@@ -13,6 +13,7 @@ namespace squall::broker {
 class ControlPlane;
 struct FetchService;
 class GroupService;
+class LinkService;
 class LocalPartitions;
 class MarkerWriter;
 class MetadataSource;
@@ -54,7 +55,8 @@ class TransactionVerifier;
 [[nodiscard]] ApiHandler txn_offset_commit_handler(const PartitionLookup& partitions, GroupService& groups,
                                                    TransactionVerifier& verifier);
 [[nodiscard]] ApiHandler describe_acls_handler(const MetadataSource& metadata);
-[[nodiscard]] ApiHandler describe_configs_handler(const BrokerConfig& config, const MetadataSource& metadata);
+[[nodiscard]] ApiHandler describe_configs_handler(const BrokerConfig& config, const MetadataSource& metadata,
+                                                  const LinkService& links);
 [[nodiscard]] ApiHandler describe_log_dirs_handler(const NodeStorage& storage, const ReplicaMover& mover);
 [[nodiscard]] ApiHandler delete_groups_handler(GroupService& groups);
 [[nodiscard]] ApiHandler offset_delete_handler(GroupService& groups);

@@ -326,6 +326,14 @@ constexpr MetricFamily group_families[] = {
      "Estimated time since the first unconsumed record was committed."},
 };
 
+constexpr MetricFamily link_families[] = {
+    {"squall_link_state", gauge_type, "link, state", "Always 1, on the link's coordinator: active, paused, draining or stopped."},
+    {"squall_link_healthy", gauge_type, "link", "1 if the coordinator's last pass succeeded. Absent while the link is idle."},
+    {"squall_mirror_topic_state", gauge_type, "link, topic, state", "Always 1, on the link's coordinator."},
+    {"squall_link_mirror_lag", gauge_type, "link, topic",
+     "The source's high watermarks minus the mirror's, over all partitions, when the coordinator last read both."},
+};
+
 constexpr MetricFamily transaction_families[] = {
     {"squall_broker_transactional_ids", gauge_type, "", "Transactional ids that this broker coordinates."},
     {"squall_broker_transactions_open", gauge_type, "", "Their transactions that are ongoing or wait for markers."},
@@ -400,6 +408,7 @@ constexpr MetricSection metric_sections[] = {
     {"Quotas", MetricScope::kafka_nodes, quota_families},
     {"Consumer groups", MetricScope::brokers, group_families},
     {"Transactions", MetricScope::brokers, transaction_families},
+    {"Cluster links", MetricScope::brokers, link_families},
     {"Log maintenance", MetricScope::brokers, maintenance_families},
     {"ZooKeeper server", MetricScope::zookeeper_servers, zookeeper_families},
 };

@@ -10,6 +10,7 @@
 #include "base/config_text.h"
 #include "base/quote.h"
 #include "protocol/reader.h"
+#include "raft/controller/links.h"
 #include "raft/metadata/record_version.h"
 
 namespace squall::raft {
@@ -135,6 +136,10 @@ void clear_eligible(const Target& target, Records& records) {
 
 Verdict alter_one(const Target& target, const Alteration& change, Records& records) {
   const bool remove = removes(change);
+  if (target.resource == ConfigResource::topic && change.name.starts_with(protocol::mirror_key_prefix)) {
+    return Refusal{ErrorCode::invalid_config,
+                   fmt::format("{} cannot be altered; use `squall-broker link`.", quote(change.name))};
+  }
   if (!remove && !target.context.schema.knows(target.resource, change.name)) {
     const std::string_view kind = target.resource == ConfigResource::topic   ? "topic "
                                   : target.resource == ConfigResource::group ? "group "
@@ -157,6 +162,9 @@ Verdict alter_one(const Target& target, const Alteration& change, Records& recor
     if (auto wrong = new_value(target, change, value)) return wrong;
     if (at != target.set.end() && at->second == value) return std::nullopt;
     record.value = std::move(value);
+  }
+  if (target.resource == ConfigResource::topic) {
+    if (auto wrong = check_mirror_setting(target.context.image, target.name, change.name)) return wrong;
   }
   records.emplace_back(std::move(record));
   if (change.name == min_isr_key) clear_eligible(target, records);
@@ -251,6 +259,8 @@ Decision<protocol::IncrementalAlterConfigsResponse> decide_alter_configs(
     Verdict refusal;
     if (times[{resource.resource_type, resource.resource_name}] > 1) {
       refusal = Refusal{ErrorCode::invalid_request, "Each resource must appear at most once."};
+    } else if (is_link_request(resource)) {
+      refusal = decide_link_request(context, resource, request.resources.size(), records);
     } else {
       refusal = alter_resource(context, resource, records);
     }
@@ -260,6 +270,7 @@ Decision<protocol::IncrementalAlterConfigsResponse> decide_alter_configs(
     note(result, refusal);
     if (!refusal && !request.validate_only) std::ranges::move(records, std::back_inserter(decision.records));
   }
+  add_link_epochs(context.image, decision.response);
   return decision;
 }
 

@@ -12,8 +12,7 @@ namespace squall::raft {
 
 [[nodiscard]] bool is_legal_transition(MirrorState from, MirrorState to);
 
-// Appends the records of a legal transition: the state, the next epoch, the reason, and the removal of every
-// `squall.mirror.partition.*` key that `image` has for the topic.
+// Appends the records of a legal transition: the state, the next epoch and the reason.
 void change_mirror_state(const MetadataImage& image, const std::string& topic, MirrorState to, Records& records,
                          std::string_view reason = {});
 

@@ -10,6 +10,7 @@
 #include "raft/controller/partition_change.h"
 #include "raft/controller/placement.h"
 #include "raft/controller/topics.h"
+#include "raft/metadata/links.h"
 #include "raft/metadata/record_version.h"
 
 namespace squall::raft {
@@ -129,6 +130,14 @@ Verdict grow(const DecisionContext& context, const NewPartitions& wanted, Record
 
 }  // namespace
 
+Verdict add_partitions(const DecisionContext& context, const std::string& topic, std::int32_t count, Records& records) {
+  NewPartitions wanted;
+  wanted.name = topic;
+  wanted.count = count;
+  wanted.assignments.reset();
+  return grow(context, wanted, records);
+}
+
 Decision<protocol::CreatePartitionsResponse> decide_create_partitions(const DecisionContext& context,
                                                                       const protocol::CreatePartitionsRequest& request) {
   Decision<protocol::CreatePartitionsResponse> decision;
@@ -141,6 +150,10 @@ Decision<protocol::CreatePartitionsResponse> decide_create_partitions(const Deci
     result.name = topic.name;
     if (count > 1) {
       note(result, Refusal{ErrorCode::invalid_request, "Duplicate topic name."});
+    } else if (is_read_only_mirror(context.image.config_of(ConfigResource::topic, topic.name))) {
+      note(result, Refusal{ErrorCode::invalid_request,
+                           fmt::format("Topic '{}' is a mirror: add the partitions on the source cluster, or promote it first.",
+                                       quote(topic.name))});
     } else {
       note(result, grow(context, topic, decision.records));
     }

@@ -14,6 +14,9 @@ namespace squall::raft {
                                                                             const protocol::DeleteTopicsRequest& request);
 [[nodiscard]] Decision<protocol::CreatePartitionsResponse> decide_create_partitions(
     const DecisionContext& context, const protocol::CreatePartitionsRequest& request);
+// Appends the records that grow a topic, also a read-only mirror, to `count` partitions.
+[[nodiscard]] Verdict add_partitions(const DecisionContext& context, const std::string& topic, std::int32_t count,
+                                     Records& records);
 
 using Assignment = std::vector<std::int32_t>;
 

@@ -46,6 +46,11 @@ struct MirrorImage {
 // Sorted. O(log n) in a cluster without links.
 [[nodiscard]] std::vector<std::string> link_names(const MetadataImage& image);
 
+// See protocol::link_epoch_key; -1 if there is no such link.
+[[nodiscard]] std::int64_t link_epoch(const MetadataImage& image, std::string_view name);
+// Whether a mirror of `link` takes the topic setting `key` from its source. The others belong to the destination.
+[[nodiscard]] bool follows_setting(const LinkImage& link, std::string_view key);
+
 // Nothing for an ordinary topic. A promoted or failed-over topic keeps its entry until its link is deleted.
 [[nodiscard]] std::optional<MirrorImage> mirror_of(const ConfigValues& topic_settings);
 [[nodiscard]] std::optional<MirrorImage> find_mirror(const MetadataImage& image, std::string_view topic);

@@ -117,6 +117,7 @@ EventLevel level_of(EventName name) {
     case EventName::mirror_fetch_failed:
     case EventName::mirror_skipped:
     case EventName::coordinator_unavailable:
+    case EventName::link_failed:
     case EventName::replication_reduced:
     case EventName::feature_not_implemented:
     case EventName::voter_unreachable:

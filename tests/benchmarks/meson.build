@@ -51,6 +51,8 @@ benchmark('brokers', python, args: files('broker_benchmark.py'), suite: 'kafka',
   env: client_environment)
 benchmark('transaction rate', python, args: [files('transaction_rate.py'), squall_broker], suite: 'kafka', timeout: 600,
   env: {'SQUALL_BUILD': meson.project_build_root()})
+benchmark('cluster link', python, args: [files('link.py'), squall_broker], suite: 'kafka', timeout: 600,
+  env: {'SQUALL_BUILD': meson.project_build_root()})
 foreach measure : ['rate', 'memory', 'offsets']
   benchmark('compaction ' + measure, python, args: [files('compaction.py'), squall_broker, '--measure', measure], suite: 'kafka', timeout: 900,
     env: {'SQUALL_BUILD': meson.project_build_root()})

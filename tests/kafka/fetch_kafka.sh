@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # fetch_kafka.sh DIRECTORY: downloads Apache Kafka's broker and tools through Maven, each version into DIRECTORY/VERSION,
-# Kafka Streams into DIRECTORY/streams-VERSION, and the Prometheus JMX exporter into DIRECTORY/jmx-exporter.
+# Kafka Streams into DIRECTORY/streams-VERSION, MirrorMaker 2 into DIRECTORY/mirror-VERSION,
+# and the Prometheus JMX exporter into DIRECTORY/jmx-exporter.
 set -eu
 mkdir -p "$1"
 directory=$(cd "$1" && pwd)
@@ -35,4 +36,5 @@ POM
 fetch 4.4.0 org.apache.kafka 4.4.0 kafka_2.13 kafka-tools
 fetch 3.9.1 org.apache.kafka 3.9.1 kafka_2.13 kafka-tools
 fetch streams-4.4.0 org.apache.kafka 4.4.0 kafka-streams
+fetch mirror-4.4.0 org.apache.kafka 4.4.0 connect-mirror connect-runtime
 fetch jmx-exporter io.prometheus.jmx 1.0.1 jmx_prometheus_javaagent

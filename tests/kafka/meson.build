@@ -5,6 +5,7 @@ kafka_tests = [
   'directory',
   'doctor',
   'exactly_once',
+  'link',
   'replacement',
   'properties',
   'reassignment',

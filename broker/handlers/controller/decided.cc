@@ -7,6 +7,7 @@
 #include "broker/handlers/controller/controller_handlers.h"
 #include "broker/handlers/controller/denials.h"
 #include "broker/handlers/controller/mutation_quota.h"
+#include "protocol/cluster_link.h"
 #include "protocol/messages/allocate_producer_ids.h"
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/alter_partition.h"
@@ -199,7 +200,8 @@ void finish(RequestContext& context, const Request& request, Response& response)
 {
   for (const auto& result : response.responses) {
     context.metrics.error(result.error_code);
-    if (result.error_code != 0 || request.validate_only) continue;
+    if (result.error_code != 0 || request.validate_only || result.resource_type == protocol::link_report_resource_type)
+      continue;
     context.world.emit(runtime::EventName::config_changed, {{"type", result.resource_type}, {"name", result.resource_name}});
   }
 }
@@ -254,6 +256,7 @@ IncrementalAlterConfigsRequest in_increments(const AlterConfigsRequest& request,
     }
     const auto type = static_cast<raft::ConfigResource>(resource.resource_type);
     for (const auto& [name, value] : image.config_of(type, resource.resource_name)) {
+      if (name.starts_with(protocol::mirror_key_prefix)) continue;
       const auto named = std::ranges::find(resource.configs, name, &AlterConfigsRequest::AlterableConfig::name);
       if (named != resource.configs.end()) continue;
       changed.configs.push_back({.name = name, .config_operation = remove, .value = std::nullopt});

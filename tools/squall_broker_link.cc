@@ -1,0 +1,276 @@
+#include "tools/squall_broker_link.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/json.h"
+#include "base/text.h"
+#include "broker/config/client_config.h"
+#include "broker/config/link_settings.h"
+#include "broker/config/quorum_addresses.h"
+#include "broker/link/source.h"
+#include "client/client_properties.h"
+#include "client/links.h"
+#include "raft/controller/decision.h"
+#include "runtime/deadline.h"
+#include "runtime/linux/linux_world.h"
+
+namespace squall::tools {
+namespace link_command {
+namespace {
+
+using client::LinkDescription;
+using client::LinkError;
+using client::LinkResult;
+using Links = std::vector<LinkDescription>;
+
+// For undoing an action after the command's own time limit has passed.
+constexpr Duration undo_timeout = std::chrono::seconds{10};
+
+std::optional<std::string> usage_error(const LinkArguments& arguments) {
+  const std::string& action = arguments.action;
+  const bool takes_settings = action == "create" || action == "alter";
+  const bool has_settings = arguments.source || !arguments.source_config.empty() || arguments.pattern || !arguments.set.empty();
+  if (arguments.name.empty() && action != "list") return fmt::format("link {} needs the link's name", action);
+  if (!takes_settings && (has_settings || arguments.no_wait)) {
+    return "--source, --source-config, --pattern, --set and --no-wait apply only to create and alter";
+  }
+  if (action != "alter" && !arguments.unset.empty()) return "--unset applies only to alter";
+  if ((action == "list" || action == "delete") && !arguments.topics.empty()) {
+    return fmt::format("--topic does not apply to {}", action);
+  }
+  if (action == "alter" && !has_settings && arguments.topics.empty() && arguments.unset.empty()) {
+    return "link alter needs a change: --source, --source-config, --topic, --pattern, --set or --unset";
+  }
+  for (const std::string& topic : arguments.topics) {
+    if (raft::check_topic_name(topic)) return fmt::format("--topic {}: not a topic name; give one topic per --topic", topic);
+  }
+  return std::nullopt;
+}
+
+std::expected<broker::ClientConfig, std::string> read_properties(std::string_view option, const std::string& path,
+                                                                 broker::ConfigSource source) {
+  if (path.empty()) return {};
+  auto text = source.read_file(path);
+  if (!text) return std::unexpected(fmt::format("{}: cannot read {}: {}", option, path, text.error()));
+  source.file = path;
+  source.text = *std::move(text);
+  return broker::parse_client_config(source);
+}
+
+std::expected<client::LinkSettings, std::string> settings_of(const LinkArguments& arguments,
+                                                             const broker::ConfigSource& source) {
+  const auto file = read_properties("--source-config", arguments.source_config, source);
+  if (!file) return std::unexpected(file.error());
+  client::LinkSettings settings;
+  for (const auto& [key, value] : file->properties) {
+    if (broker::is_link_key(key)) {
+      settings[key] = value;
+    } else if (!key.starts_with("config.providers")) {
+      fmt::print(stderr, "squall-broker: warning: {}: {}: not a link setting; ignored\n", printable(arguments.source_config),
+                 printable(key));
+    }
+  }
+  if (arguments.source) settings["bootstrap.servers"] = arguments.source;
+  if (arguments.pattern) settings["topics.pattern"] = arguments.pattern;
+  std::string topics;
+  for (const std::string& topic : arguments.topics) topics += (topics.empty() ? "" : ",") + topic;
+  if (!topics.empty()) settings["topics"] = topics;
+  for (const std::string& text : arguments.set) {
+    const std::size_t equals = text.find('=');
+    if (equals == std::string::npos || equals == 0) return std::unexpected("--set: write it as key=value");
+    settings[text.substr(0, equals)] = text.substr(equals + 1);
+  }
+  for (const std::string& key : arguments.unset) settings[key] = std::nullopt;
+  for (const auto& [key, value] : settings) {
+    if (!broker::is_link_key(key)) {
+      return std::unexpected(fmt::format("unknown link setting '{}'; docs/reference/cluster-linking.md lists them", key));
+    }
+    if (auto wrong = value ? broker::check_link_setting(key, *value) : std::nullopt) return std::unexpected(*std::move(wrong));
+  }
+  if (arguments.action != "create") return settings;
+  if (!settings.contains("bootstrap.servers")) return std::unexpected("link create needs --source HOST:PORT");
+  if (!settings.contains("topics") && !settings.contains("topics.pattern")) {
+    return std::unexpected("link create needs the topics to mirror: --topic NAME or --pattern REGEX");
+  }
+  return settings;
+}
+
+Json json_of(const LinkDescription& link) {
+  const auto text_or_null = [](const std::string& text) { return text.empty() ? Json{} : Json{text}; };
+  Json settings = Json::object();
+  for (const auto& [key, value] : link.settings) settings.add(key, value ? Json{*value} : Json{});
+  const auto mirror_json = [&](const client::MirrorDescription& mirror) {
+    return Json::object({{"topic", mirror.topic},
+                         {"state", mirror.state ? name_of(*mirror.state) : "not_mirrored"},
+                         {"partitions", mirror.partitions},
+                         {"lag", mirror.lag ? Json{*mirror.lag} : Json{}},
+                         {"reason", text_or_null(mirror.reason)}});
+  };
+  return Json::object({{"name", link.name},
+                       {"state", name_of(link.state)},
+                       {"health", link.health},
+                       {"error", text_or_null(link.error)},
+                       {"source_cluster_id", text_or_null(link.source_cluster_id)},
+                       {"coordinator", link.coordinator},
+                       {"settings", std::move(settings)},
+                       {"mirrors", Json::array(link.mirrors, mirror_json)}});
+}
+
+void print_link(const LinkDescription& link) {
+  fmt::print("link {}: {}, health {}, source cluster {}, coordinator {}\n", printable(link.name), name_of(link.state),
+             printable(link.health), link.source_cluster_id.empty() ? "unknown" : printable(link.source_cluster_id),
+             link.coordinator.value());
+  if (!link.error.empty()) fmt::print("  error: {}\n", printable(link.error));
+  for (const auto& [key, value] : link.settings) fmt::print("  {}={}\n", printable(key), printable(value.value_or("[hidden]")));
+  if (link.mirrors.empty()) return fmt::print("  no mirror topics\n");
+  std::size_t width = std::string_view{"TOPIC"}.size();
+  for (const auto& mirror : link.mirrors) width = std::max(width, mirror.topic.size());
+  fmt::print("  {:{}}  {:12}  {:>10}  {:>10}  REASON\n", "TOPIC", width, "STATE", "PARTITIONS", "LAG");
+  for (const auto& mirror : link.mirrors) {
+    fmt::print("  {:{}}  {:12}  {:>10}  {:>10}{}{}\n", printable(mirror.topic), width,
+               mirror.state ? name_of(*mirror.state) : "not_mirrored", mirror.partitions,
+               mirror.lag ? std::to_string(*mirror.lag) : "-", mirror.reason.empty() ? "" : "  ", printable(mirror.reason));
+  }
+}
+
+struct Command {
+  runtime::World& world;
+  const LinkArguments& arguments;
+  const client::LinkSettings& settings;
+  client::LinkAdmin& links;
+  Instant deadline;
+
+  [[nodiscard]] LinkResult<Links> list() const {
+    const auto names = links.list(deadline);
+    if (!names) return std::unexpected(names.error());
+    Links all;
+    for (const std::string& name : *names) {
+      auto link = links.describe(name, deadline);
+      if (!link && link.error().code != protocol::ErrorCode::resource_not_found) return std::unexpected(link.error());
+      if (link) all.push_back(*std::move(link));
+    }
+    return all;
+  }
+
+  // A link that never reached its source is removed, so that the corrected command can be repeated.
+  [[nodiscard]] LinkResult<LinkDescription> create() const {
+    const bool existed = links.describe(arguments.name, deadline).has_value();
+    if (auto created = links.create(arguments.name, settings, deadline); !created) return std::unexpected(created.error());
+    if (arguments.no_wait) return links.describe(arguments.name, deadline);
+    auto link = links.wait_until_connected(arguments.name, deadline);
+    if (link || existed) return link;
+    const bool removed = links.remove(arguments.name, runtime::deadline_in(world, undo_timeout)).has_value();
+    link.error().message += removed ? "; the link was not created" : "; the link exists and keeps trying";
+    return link;
+  }
+
+  [[nodiscard]] LinkResult<LinkDescription> alter() const {
+    if (auto altered = links.alter(arguments.name, settings, deadline); !altered) return std::unexpected(altered.error());
+    if (arguments.no_wait) return links.describe(arguments.name, deadline);
+    auto link = links.wait_until_connected(arguments.name, deadline);
+    if (!link) link.error().message += "; the new settings are stored";
+    return link;
+  }
+
+  [[nodiscard]] LinkResult<LinkDescription> run_on_link() const {
+    const std::string& action = arguments.action;
+    if (action == "create") return create();
+    if (action == "alter") return alter();
+    if (action == "promote" || action == "failover") {
+      auto link = action == "promote" ? links.promote(arguments.name, arguments.topics, deadline)
+                                      : links.fail_over(arguments.name, arguments.topics, deadline);
+      if (!link && link.error().kind == LinkError::Kind::timed_out) {
+        link.error().message += action == "promote"
+                                    ? "; the promotion continues: repeat the command to wait, `link resume` cancels it, and "
+                                      "`link failover` ends it without the source"
+                                    : "; the failover continues when every partition has a leader";
+      }
+      return link;
+    }
+    LinkResult<void> done;
+    if (action == "pause") done = links.pause(arguments.name, arguments.topics, deadline);
+    if (action == "resume") done = links.resume(arguments.name, arguments.topics, deadline);
+    if (!done) return std::unexpected(done.error());
+    return links.describe(arguments.name, deadline);
+  }
+
+  [[nodiscard]] LinkResult<Links> run() const {
+    if (arguments.name.empty()) return list();
+    if (arguments.action == "delete") {
+      if (auto removed = links.remove(arguments.name, deadline); !removed) return std::unexpected(removed.error());
+      return Links{};
+    }
+    const auto link = run_on_link();
+    if (!link) return std::unexpected(link.error());
+    return Links{*link};
+  }
+};
+
+// The client library retries a failed connection without keeping its cause.
+std::optional<std::string> connection_error(runtime::World& world, const client::ClusterOptions& options, Instant deadline) {
+  std::optional<std::string> error;
+  for (const runtime::Endpoint& endpoint : options.bootstrap) {
+    const auto connection = client::Connection::open(world, endpoint, options.connection, deadline);
+    // A SASL listener accepts a client without credentials until its first real request.
+    const auto served =
+        connection ? (*connection)->call(protocol::MetadataRequest{}, deadline) : std::unexpected(connection.error());
+    if (served) return std::nullopt;
+    error = fmt::format("the destination broker at {}: {}", to_string(endpoint),
+                        broker::explain_source_error(options, served.error()));
+  }
+  return error;
+}
+
+std::expected<Links, broker::StartError> connect_and_run(runtime::World& world, const LinkArguments& arguments,
+                                                         client::ClusterOptions options, const broker::ClientConfig& config,
+                                                         const client::LinkSettings& settings) {
+  const Instant deadline = runtime::deadline_in(world, std::chrono::milliseconds{arguments.timeout_ms});
+  auto security = client::security_from_properties(world, config.properties, config.jaas_file);
+  if (!security) {
+    return broker::cannot_start(ExitCode::bad_usage, fmt::format("{}: {}", arguments.command_config, security.error()));
+  }
+  options.connection.client_id = "squall-link-command";
+  options.connection.security = *std::move(security);
+  if (auto error = connection_error(world, options, deadline)) return broker::cannot_start(ExitCode::check_failed, *error);
+  client::Admin admin{world, std::move(options)};
+  client::LinkAdmin links{admin};
+  auto result =
+      Command{.world = world, .arguments = arguments, .settings = settings, .links = links, .deadline = deadline}.run();
+  if (result) return *std::move(result);
+  return broker::cannot_start(ExitCode::check_failed, fmt::format("link {}: {}", arguments.action, result.error().message));
+}
+
+}  // namespace
+}  // namespace link_command
+
+std::expected<void, broker::StartError> manage_link(const LinkArguments& arguments, const broker::ConfigSource& environment) {
+  if (auto wrong = link_command::usage_error(arguments)) return broker::cannot_start(ExitCode::bad_usage, *wrong);
+  client::ClusterOptions options;
+  options.bootstrap = broker::parse_bootstrap_servers(arguments.bootstrap_server).value_or(options.bootstrap);
+  if (options.bootstrap.empty()) return broker::cannot_start(ExitCode::bad_usage, "give --bootstrap-server as HOST:PORT");
+  const auto config = link_command::read_properties("--command-config", arguments.command_config, environment);
+  if (!config) return broker::cannot_start(ExitCode::bad_usage, config.error());
+  const bool takes_settings = arguments.action == "create" || arguments.action == "alter";
+  const auto settings = takes_settings ? link_command::settings_of(arguments, environment) : client::LinkSettings{};
+  if (!settings) return broker::cannot_start(ExitCode::bad_usage, settings.error());
+
+  runtime::LinuxOptions quiet;
+  quiet.least_level = runtime::EventLevel::off;
+  runtime::LinuxWorld world{quiet};
+  std::expected<link_command::Links, broker::StartError> links;
+  world.run([&] { links = link_command::connect_and_run(world, arguments, options, *config, *settings); });
+  if (!links) return std::unexpected(links.error());
+  if (arguments.json) {
+    fmt::print("{}\n", Json::object({{"links", Json::array(*links, link_command::json_of)}}).dump());
+  } else if (links->empty()) {
+    fmt::print("{}\n", arguments.action == "delete" ? fmt::format("deleted link {}", printable(arguments.name)) : "no links");
+  } else {
+    for (const client::LinkDescription& link : *links) link_command::print_link(link);
+  }
+  return {};
+}
+
+}  // namespace squall::tools

@@ -10,6 +10,7 @@
 #include "broker/control/kraft_plane.h"
 #include "broker/security/acl/authorizer.h"
 #include "broker/storage/format.h"
+#include "broker/tiered/tiered_storage.h"
 #include "broker/zk_mode/migration_driver.h"
 #include "broker/zk_mode/zookeeper_plane.h"
 #include "log/files.h"
@@ -59,6 +60,9 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config, NodeObserver*
   auto settings = authorizer_settings(config_);
   SQUALL_ASSERT(settings.has_value(), "the configuration was checked");
   if (settings->enabled) authorizer_ = std::make_unique<Authorizer>(world_, std::move(*settings));
+  if (config_.object_store != nullptr) {
+    tiered_ = std::make_unique<TieredStorage>(world_, config_, status_, identity_.cluster_id, *control_, partitions_);
+  }
   build_api_tables();
 }
 
@@ -166,6 +170,7 @@ void BrokerNode::stop() {
   // Fetches no longer wait, so clients would spin on an open connection while a coordinator finishes a slow write.
   broker_server_->begin_stop();
   links_.stop();
+  if (tiered_ != nullptr) tiered_->stop();
   verifier_.stop();
   groups_.stop();  // responds to members that wait for others
   transactions_.stop();
@@ -232,6 +237,7 @@ void BrokerNode::apply_settings(const MetadataImage& image, const ImageChange& c
   if (!change.brokers && !change.all) return;
   apply_connection_limits(image, config_);
   apply_thread_counts(image, config_);
+  if (tiered_ != nullptr) tiered_->configure(image);
   world_.set_thread_limits(thread_limits(config_));
   storage_.logs().configure_cleaner(
       resolve_cleaner_settings(config_, node_settings(image, config_), image.config_of(ConfigResource::broker, "")));
@@ -270,6 +276,7 @@ void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
   transactions_.follow(*image, partitions_.table());
   links_.follow(*image);
   verifier_.follow();
+  if (tiered_ != nullptr) tiered_->follow();
 }
 
 void BrokerNode::load_acls() {
@@ -289,6 +296,7 @@ void BrokerNode::begin_serving() {
   storage_.start();
   world_.emit(runtime::EventName::node_started, {{"node_id", config_.node_id.value()}, {"cluster", identity_.cluster_id}});
   replication_.start();
+  if (tiered_ != nullptr && partitions_.is_loaded()) tiered_->start();
 }
 
 ControllerResult<ByteBuffer> BrokerNode::serve_forwarded(ByteView request, const Principal& principal,

@@ -32,6 +32,7 @@
 namespace squall::broker {
 
 class Authorizer;
+class TieredStorage;
 class ZooKeeperPlane;
 
 class BrokerNode final : private ControlPlaneHost {
@@ -117,6 +118,7 @@ class BrokerNode final : private ControlPlaneHost {
   TransactionService transactions_;
   TransactionVerifier verifier_;
   LinkService links_{world_, config_, status_, *control_, member_};
+  std::unique_ptr<TieredStorage> tiered_;  // null without tiered storage
 
   ClientQuotas quotas_{world_, config_};
   ConnectionLimiter connection_limiter_{world_, config_};

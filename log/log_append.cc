@@ -66,7 +66,7 @@ std::optional<AppendInfo> duplicate_of(const LogState& log, AppendOrigin origin)
   info.last_offset = kept->last_offset;
   info.max_timestamp_ms = kept->timestamp_ms;
   if (log.config->timestamp_type == TimestampType::log_append_time) info.log_append_time_ms = kept->timestamp_ms;
-  info.log_start_offset = log.log_start;
+  info.log_start_offset = log.first_offset();
   info.duplicate = true;
   return info;
 }
@@ -163,7 +163,7 @@ AppendInfo info_of(const LogState& log, AppendOrigin origin, std::int64_t now_ms
     info.max_timestamp_ms = std::max(info.max_timestamp_ms, batch.max_timestamp_ms);
   const bool stamped = origin == AppendOrigin::client && log.config->timestamp_type == TimestampType::log_append_time;
   if (stamped) info.log_append_time_ms = now_ms;
-  info.log_start_offset = log.log_start;
+  info.log_start_offset = log.first_offset();
   return info;
 }
 

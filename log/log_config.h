@@ -40,13 +40,15 @@ struct LogConfig {
   bool remote_copy_disabled = false;                          // remote.log.copy.disable
   std::int64_t local_retention_ms = -1;                       // local.retention.ms, with -2 resolved
   std::int64_t local_retention_bytes = -1;                    // local.retention.bytes, with -2 resolved
-  std::int64_t remote_copy_lag_ms = 0;                        // remote.copy.lag.ms
-  std::int64_t remote_copy_lag_bytes = -1;                    // remote.copy.lag.bytes
+  std::int64_t remote_copy_lag_ms = 0;                        // remote.copy.lag.ms, with -1 resolved
+  std::int64_t remote_copy_lag_bytes = -1;                    // remote.copy.lag.bytes, with -1 resolved
   // No topic configuration: an append whose write finds the disk full is refused and leaves no trace, and the directory stays
   // online. A roll or a sync that does still fails the directory, and so does any other log in it.
   bool survives_full_disk = false;
   // No topic configuration either: what one append adds may be more than segment_bytes, and then has a segment of its own.
   bool exceeds_segment_bytes = false;
+  // Not a topic configuration: the broker has tiered storage. A log is loaded before its topic's settings are known.
+  bool may_be_tiered = false;
   // Not a topic configuration: a new segment gets its index files at once, because Kafka's tools expect them.
   bool create_empty_indexes = false;
 

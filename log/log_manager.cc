@@ -341,7 +341,7 @@ std::expected<void, LogError> LogManager::set_aside_for_repair(const TopicPartit
   const std::shared_ptr<Log> log = find(partition);
   if (log == nullptr) return std::unexpected(LogError::not_found);
   const Offset end = std::max(log->log_end_offset(), lost_below(partition).value_or(Offset{0}));
-  const Damage missing{.kind = DamageKind::directory_missing, .from = log->log_start_offset(), .to = end};
+  const Damage missing{.kind = DamageKind::directory_missing, .from = log->local_log_start_offset(), .to = end};
   const auto stray = state_->take_out(partition, "stray");
   if (!stray) return std::unexpected(stray.error());
   log->state().dir->set_damage(partition, missing);

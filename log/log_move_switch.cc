@@ -112,7 +112,7 @@ bool LogMove::publish_copy() {
   if (!check_usable()) return false;
   is_marked_ = true;
   const MoveMarker marker{.partition = log_->partition(),
-                          .log_start = log_->log_start_offset(),
+                          .log_start = log_->local_log_start_offset(),
                           .high_watermark = log_->high_watermark(),
                           .recovery_point = log_->state().durable_point()};
   const std::string marker_path = path_in(*target_, move_marker_kind);

@@ -85,7 +85,7 @@ std::expected<ReadResult, LogError> read_range(LogState& log, Offset from, const
     if (const auto usable = log.usable(); !usable) return std::unexpected(usable.error());
     if (from < log.log_start || from > log.log_end) return std::unexpected(LogError::offset_out_of_range);
     ReadResult result{.range = {},
-                      .log_start_offset = log.log_start,
+                      .log_start_offset = log.first_offset(),
                       .high_watermark = log.high_watermark,
                       .last_stable_offset = log.last_stable()};
     const Offset bound = std::min(limits.upper_bound, log.log_end);

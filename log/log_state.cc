@@ -39,9 +39,9 @@ std::shared_ptr<Segment> LogState::segment_of(Offset offset) const {
 }
 
 Offset LogState::last_stable() const {
-  if (needs_replay) return log_start;
+  if (needs_replay) return first_offset();
   if (producers.all_stable()) return high_watermark;
-  return std::min(high_watermark, std::max(*producers.first_unstable_offset(), log_start));
+  return std::min(high_watermark, std::max(*producers.first_unstable_offset(), first_offset()));
 }
 
 Offset LogState::durable_point() const {
@@ -124,7 +124,7 @@ bool Log::lacks_files() const { return state_->lacks_files; }
 bool Log::quarantined() const { return state_->quarantined; }
 bool Log::is_offline() const { return state_->quarantined || !state_->dir->online(); }
 const std::string& Log::quarantined_why() const { return *state_->quarantined_why; }
-Offset Log::log_start_offset() const { return state_->log_start; }
+Offset Log::log_start_offset() const { return state_->first_offset(); }
 Offset Log::log_end_offset() const { return state_->log_end; }
 Offset Log::high_watermark() const { return state_->high_watermark; }
 Offset Log::last_stable_offset() const { return state_->last_stable(); }

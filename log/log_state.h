@@ -42,11 +42,13 @@ struct LogState {
   std::vector<std::shared_ptr<Segment>> segments;
   LeaderEpochs epochs;
   ProducerStateManager producers;
-  Offset log_start{0};
+  Offset log_start{0};  // of the local records
   Offset log_end{0};
   Offset high_watermark{0};
   Offset recovery_point{0};
   Offset policy_end{0};
+  Offset remote_start = no_offset;  // the log start offset, if there are records below `log_start`: see log/tiering.h
+  Offset copied_end{0};             // see Log::set_copied_end
 
   // ---- taking turns ----
   runtime::Mutex writing;      // append, roll, truncate, retention: whoever changes what the log holds
@@ -92,6 +94,8 @@ struct LogState {
   [[nodiscard]] const Segment& active() const { return *segments.back(); }
   // The segment that holds `offset`: the last whose base is not above it. Null if all are above.
   [[nodiscard]] std::shared_ptr<Segment> segment_of(Offset offset) const;
+  // The log start offset over both tiers.
+  [[nodiscard]] Offset first_offset() const { return remote_start == no_offset ? log_start : remote_start; }
   [[nodiscard]] Offset last_stable() const;
   // Up to where a start after a crash need not check anything: the recovery point, but not past a segment whose indexes are
   // not durable. Of a quarantined log: what was flushed before, for ever.
@@ -132,6 +136,9 @@ struct LogState {
 // then the log accepts no append, takes no producer snapshot, and has no stable record. Also clears `blocked_truncation` if its
 // cause is gone. May wait.
 void finish_truncation(LogState& log);
+
+// Log::truncate_fully_and_start_at without its event. The log has files, and the caller holds `writing` and `swapping`.
+std::expected<void, LogError> empty_log(LogState& log, Offset offset);
 
 // Puts the end of a closed or deleted log into effect: flush, indexes, snapshot. See LogManager::shutdown.
 std::expected<void, LogError> close_cleanly(LogState& log);

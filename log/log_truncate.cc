@@ -7,6 +7,7 @@
 #include "base/reached.h"
 #include "log/log_state.h"
 #include "log/recovery.h"
+#include "log/tiering.h"
 #include "log/transaction_check.h"
 #include "log/truncation_point.h"
 #include "runtime/events.h"
@@ -88,6 +89,7 @@ std::expected<void, LogError> lower_ends(LogState& log, Offset end) {
   log.high_watermark = std::min(log.high_watermark, end);
   log.log_start = std::min(log.log_start, end);
   log.policy_end = std::min(log.policy_end, end);
+  log.copied_end = std::min(log.copied_end, end);
   if (log.recovery_point > end) {
     reached<"log: a log is cut below what was flushed">();
     log.recovery_point = end;
@@ -102,7 +104,7 @@ std::expected<void, LogError> lower_ends(LogState& log, Offset end) {
 
 // What was exposed before: what an operator wants to know of a truncation is whether it took any of it.
 struct Bounds {
-  explicit Bounds(const LogState& log) : high_watermark{log.high_watermark}, log_start{log.log_start} {}
+  explicit Bounds(const LogState& log) : high_watermark{log.high_watermark}, log_start{log.first_offset()} {}
   Offset high_watermark;
   Offset log_start;
   Offset gap_end = no_offset;  // the offsets from the new log end up to this one had no record
@@ -149,8 +151,14 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
   }
   std::unique_lock no_swap{log.swapping};
   if (const auto usable = log.usable(); !usable) return std::unexpected(usable.error());
-  const std::shared_ptr<Segment> segment = log.segment_of(offset);
+  const bool cuts_remote = log.remote_start != no_offset && offset < log.log_start;
+  const std::shared_ptr<Segment> segment = cuts_remote ? nullptr : log.segment_of(offset);
   if (segment == nullptr) {
+    // The producer state at a remote offset is unknown. From the log start, the follower gets it like a new replica.
+    if (cuts_remote) {
+      reached<"tiered: a log is truncated below its local start">();
+      offset = std::min(offset, log.remote_start);
+    }
     no_swap.unlock();
     turn.unlock();
     if (auto done = truncate_fully_and_start_at(offset); !done) return std::unexpected(done.error());
@@ -223,6 +231,14 @@ std::expected<void, LogError> Log::truncate_fully_and_start_at(Offset offset) {
   if (const auto usable = log.usable(); !usable) return usable;
   if (auto made = log.make_files(); !made) return made;
   const Bounds before{log};
+  if (auto emptied = empty_log(log, offset); !emptied) return emptied;
+  tell_truncated(log, offset, before);
+  return {};
+}
+
+std::expected<void, LogError> empty_log(LogState& log, Offset offset) {
+  if (auto forgotten = forget_remote_records(log); !forgotten) return forgotten;
+  log.copied_end = Offset{0};
   ++log.truncations;
   log.truncating = true;
   // At once: a flush that goes on or begins meanwhile must not claim what lies above.
@@ -258,15 +274,15 @@ std::expected<void, LogError> Log::truncate_fully_and_start_at(Offset offset) {
   log.producers.reset({}, offset, to_ms(log.world.wall_now()));
   log.needs_replay = false;
   if (auto removed = remove_snapshots_above(log, Offset{-1}); !removed) return log.failed(removed.error(), "truncate");
+  log.copied_end = Offset{0};
   log.check_invariants();
-  tell_truncated(log, offset, before);
   return {};
 }
 
 std::expected<void, LogError> Log::delete_records_before(Offset offset) {
   if (const auto usable = state_->usable(); !usable) return usable;
   if (offset > state_->high_watermark) return std::unexpected(LogError::offset_out_of_range);
-  if (offset > state_->log_start) return advance_log_start(offset);
+  if (offset > state_->first_offset()) return advance_log_start(offset);
   // The writer that moved the log start may still be making it durable.
   const std::lock_guard turn{state_->writing};
   return state_->usable();
@@ -275,13 +291,13 @@ std::expected<void, LogError> Log::delete_records_before(Offset offset) {
 std::expected<void, LogError> Log::advance_log_start(Offset offset) {
   LogState& log = *state_;
   if (const auto usable = log.usable(); !usable) return usable;
-  if (offset <= log.log_start) return {};
+  if (offset <= log.first_offset()) return {};
   if (offset > log.log_end) return std::unexpected(LogError::offset_out_of_range);
   std::lock_guard turn{log.writing};
   // Removed meanwhile, its path may be that of another log of the same name by now.
   if (const auto usable = log.usable(); !usable) return usable;
-  if (offset <= log.log_start) return {};
   if (offset > log.log_end) return std::unexpected(LogError::offset_out_of_range);
+  if (auto moved = advance_remote_start(log, offset); !moved || offset <= log.log_start) return moved;
   if (auto synced = log.sync_snapshots_below(offset); !synced) return synced;
   log.log_start = offset;
   log.high_watermark = std::max(log.high_watermark, offset);

@@ -7,6 +7,7 @@
 #include "base/reached.h"
 #include "log/files.h"
 #include "log/log_state.h"
+#include "log/tiering.h"
 #include "runtime/events.h"
 
 namespace squall::log {
@@ -60,6 +61,14 @@ void note_lost_start(const LogState& log, const LoadInput& input, RecoveryReport
   const Offset start = std::max(log.epochs.entries().front().start, input.log_start.value_or(Offset{0}));
   if (start >= first) return;
   report.vanished.push_back({.kind = DamageKind::start_missing, .from = start, .to = first});
+}
+
+// Without tiered storage, the epochs below the log start are removed before any segment is. So earlier epochs show that the
+// remote checkpoint is lost. Taking the local log start for the log start would delete the remote records.
+bool has_lost_remote_checkpoint(const LogState& log, const LoadInput& input, const RecoveryReport& report) {
+  if (!log.config->may_be_tiered || log.epochs.entries().empty() || report.has(RecoveryCase::below_log_start)) return false;
+  const Offset first = log.segments.front()->base_offset();
+  return log.epochs.entries().front().start < first && input.log_start == first;
 }
 
 // Rows 6 and 12 for the active segment after a clean stop.
@@ -121,7 +130,12 @@ std::expected<void, LogError> settle_epochs(LogState& log, bool read, RecoveryRe
     report.note(RecoveryCase::epochs_above_end);
     changed = log.epochs.truncate_from_end(end + 1) || changed;
   }
-  changed = log.epochs.truncate_from_start(log.log_start) || changed;
+  if (report.has_remote_checkpoint) {
+    const auto restored = load_remote_checkpoint(log);
+    if (!restored) return std::unexpected(restored.error());
+    changed = changed || *restored;
+  }
+  changed = log.epochs.truncate_from_start(log.first_offset()) || changed;
   return changed ? log.write_epochs() : std::expected<void, LogError>{};
 }
 
@@ -214,6 +228,7 @@ std::expected<RecoveryReport, LogError> load_log(LogState& log, const LoadInput&
   const auto epochs_read = read_epochs(log);
   if (!epochs_read) return std::unexpected(epochs_read.error());
   note_lost_start(log, input, report);
+  if (has_lost_remote_checkpoint(log, input, report)) report.has_remote_checkpoint = true;
   const auto checked_from = load_segments(log, input, report);
   if (!checked_from) return std::unexpected(checked_from.error());
   if (log.quarantined) {

@@ -99,7 +99,8 @@ struct LoadInput {
 struct RecoveryReport {
   std::vector<RecoveryCase> cases;  // the rows that applied, each once, in the order they were found
   std::uint64_t bytes_cut = 0;
-  std::optional<Damage> corrupt;  // spans the batches of row 10
+  bool has_remote_checkpoint = false;  // or it had one: see log/tiering.h
+  std::optional<Damage> corrupt;       // spans the batches of row 10
   // The last batches, if each follows a gap or a gap skips the recovery point. Only compaction or corruption causes that.
   std::optional<Damage> tail_gap;
   std::vector<Damage> vanished;  // segments of row 4 that no deletion explains, and that a later one follows

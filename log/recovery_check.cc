@@ -10,6 +10,7 @@
 #include "log/files.h"
 #include "log/log_state.h"
 #include "log/recovery.h"
+#include "log/tiering.h"
 #include "runtime/cost.h"
 #include "runtime/events.h"
 
@@ -220,6 +221,7 @@ std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, Recov
   std::vector<std::pair<Offset, std::string>> indexes;
   for (const auto& entry : *entries) {
     if (entry.is_directory) continue;
+    if (entry.name == remote_checkpoint_name) report.has_remote_checkpoint = true;
     const auto name = parse_segment_file_name(entry.name);
     if (entry.name.ends_with(deleted_suffix)) {
       // See LogDir::delete_path.

@@ -3,6 +3,7 @@
 #include <mutex>
 
 #include "log/log_state.h"
+#include "log/tiering.h"
 #include "runtime/events.h"
 
 namespace squall::log {
@@ -67,10 +68,16 @@ std::expected<std::size_t, LogError> Log::delete_old_segments() {
   std::lock_guard turn{log.writing};
   const std::lock_guard no_swap{log.swapping};
   if (const auto usable = log.usable(); !usable) return std::unexpected(usable.error());
+  if (log.config->remote_storage && !log.config->remote_copy_disabled)
+    return delete_copied_segments(*this, below_log_start(log));
   const auto old = too_old(log, to_ms(log.world.wall_now()));
   if (!old) return log.failed(old.error(), "retention");
   const std::size_t count = std::max({*old, too_much(log), below_log_start(log)});
   if (count == 0) return 0;
+  // Remote records are older than the local ones that expire.
+  if (count > below_log_start(log)) {
+    if (auto moved = advance_remote_start(log, log.log_start); !moved) return std::unexpected(moved.error());
+  }
   // All of them: the log goes on in a new, empty one.
   if (count == log.segments.size()) {
     if (auto rolled = log.roll(shared_from_this(), log.log_end); !rolled) return std::unexpected(rolled.error());

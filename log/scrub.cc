@@ -274,7 +274,7 @@ bool needs_whole_log(const Log& log, const ScrubFinding& finding) {
   // A read error may pass.
   return is_still_stored(log.state(), finding) && !finding.is_read_error &&
          (may_be_compacted(log.state()) || finding.flaw.kind == FlawKind::offsets_missing ||
-          finding.flaw.from < log.log_start_offset());
+          finding.flaw.from < log.local_log_start_offset());
 }
 
 std::optional<Damage> damage_blocking_appends(const Log& log) {

@@ -87,6 +87,13 @@ namespace squall::runtime {
   X(mirror_stopped, 151, "mirror-stopped")                      \
   X(mirror_fetch_failed, 152, "mirror-fetch-failed")            \
   X(mirror_skipped, 153, "mirror-skipped")                      \
+  X(local_log_start_moved, 140, "local-log-start-moved")        \
+  X(remote_copy_started, 141, "remote-copy-started")            \
+  X(remote_copy_finished, 142, "remote-copy-finished")          \
+  X(remote_copy_aborted, 143, "remote-copy-aborted")            \
+  X(remote_segment_deleted, 144, "remote-segment-deleted")      \
+  X(remote_objects_deleted, 145, "remote-objects-deleted")      \
+  X(remote_storage_failed, 146, "remote-storage-failed")        \
   X(log_moved, 80, "log-moved")                                 \
   X(log_move_failed, 81, "log-move-failed")                     \
   X(transaction_state_changed, 90, "transaction-state-changed") \

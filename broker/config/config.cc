@@ -20,6 +20,7 @@
 #include "broker/config/sasl_settings.h"
 #include "broker/config/security_keys.h"
 #include "broker/config/spelling.h"
+#include "broker/config/tiered_settings.h"
 #include "broker/config/unsupported_keys.h"
 
 namespace squall::broker {
@@ -84,6 +85,7 @@ struct ConfigBuilder {
   std::vector<std::pair<Property, std::string>> misspelt{};  // each with the protective key that it resembles
   std::vector<std::string> marked_lines{};                   // warnings about settings after a byte order mark
   std::size_t last_pem_line = 0;
+  TieredPrefixes prefixes{};
 
   std::string problem(std::string_view key, std::string_view message) const {
     const auto at = properties.find(key);
@@ -110,7 +112,8 @@ struct ConfigBuilder {
                         where(file, property), is_protective ? " and this protection is off" : ""));
   }
 
-  void take(const Property& property) {
+  void take(Property property) {
+    property.key = prefixes.standard_key(property.key);
     if (property.key.starts_with(utf8_byte_order_mark)) return take_marked(property);
     if (is_pem_line(property) && find_broker_config_key(property.key) == nullptr) {
       last_pem_line = property.line;
@@ -478,9 +481,13 @@ struct ConfigBuilder {
   void build(const ConfigSource& source) {
     const auto lines = parse_properties(source.text);
     if (!lines) return errors.push_back(fmt::format("{}:{}: {}", file, lines.error().line, lines.error().message));
+    prefixes = {*lines, source};
     for (const Property& property : *lines) take(property);
     take_variables(source);
     for (const auto& [key, value] : source.overrides) take({key, std::string{trim(value)}, 0});
+    for (const Property& unused : remove_unused_tiered_keys(properties)) {
+      parsed.warnings.push_back(fmt::format("{}: ignored: {} is not true", where(file, unused), tiered_storage_key));
+    }
     expand(source);
     check_protections();
     drop_invalid_lenient_values();
@@ -493,6 +500,9 @@ struct ConfigBuilder {
     collect(check_authorizer());
     if (invalid_keys.empty()) collect(check_times());
     collect(resolve_dirs());
+    if (const auto wrong = errors.empty() ? resolve_tiered_storage(parsed.config, source) : std::nullopt) {
+      errors.push_back(wrong->key.empty() ? wrong->message : problem(wrong->key, wrong->message));
+    }
     resolve_numbers();
     for (const ConfigAdvice& advice : advice_on(parsed.config)) {
       const auto is_involved = [&](const std::string& key) { return advice.key == key || advice.message.contains(key); };

@@ -26,7 +26,8 @@ class Security;
 
 namespace squall::broker {
 
-struct SaslSettings;  // sasl_settings.h
+struct SaslSettings;   // sasl_settings.h
+struct StoreSettings;  // broker/tiered/store/store_settings.h
 
 using ConfigValues = std::map<std::string, std::string, std::less<>>;
 using ConnectionOverrides = std::map<std::string, std::size_t, std::less<>>;
@@ -101,6 +102,9 @@ class BrokerConfig {
   bool create_empty_indexes = false;
   std::int64_t default_log_reserve_bytes = 0;  // if squall.log.reserve.bytes is unset; the program that runs the node chooses
   std::shared_ptr<const SaslSettings> sasl;    // null if the node uses no SASL
+  // remote.log.storage.system.enable. The store is null without it, and on a node without the broker role.
+  bool tiered_storage = false;
+  std::shared_ptr<const StoreSettings> object_store;
   // Have no key. The node sets them for its outgoing connections: to `inter_broker_listener` and to
   // `controller_listener_name`. Null means plaintext.
   std::shared_ptr<client::Security> inter_broker_security;

@@ -5,6 +5,7 @@
 
 #include "broker/config/sasl_settings.h"
 #include "broker/config/security_keys.h"
+#include "broker/config/tiered_settings.h"
 
 namespace squall::broker {
 namespace {
@@ -357,7 +358,6 @@ constexpr ConfigKey broker_table[] = {
     number("squall.shutdown.grace.ms", int64, "5000", 0, long_max, "How long a shutdown waits for requests in flight, in ms."),
 };
 
-constexpr std::string_view tiered_storage_doc = "Accepted; no effect. Tiered storage is not supported.";
 constexpr std::string_view decompression_doc = "Accepted; no effect. A batch may decompress to at most 64 MiB.";
 constexpr std::string_view dead_letter_doc = "Accepted; no effect. Share groups are not supported.";
 
@@ -389,8 +389,12 @@ constexpr TopicConfigKey topic_table[] = {
     {number("index.interval.bytes", int32, "4096", 0, int_max, "Bytes of records between two index entries."),
      {{{"log.index.interval.bytes"}}}},
     {words("leader.replication.throttled.replicas", list, "", "", "Replicas whose replication is throttled as leaders."), {}},
-    {number("local.retention.bytes", int64, "-2", -2, long_max, tiered_storage_doc), {}},
-    {number("local.retention.ms", int64, "-2", -2, long_max, tiered_storage_doc), {}},
+    {number("local.retention.bytes", int64, "-2", -2, long_max,
+            "Bytes of a tiered partition that stay on local disk; -2: `retention.bytes`."),
+     {{{"log.local.retention.bytes"}}}},
+    {number("local.retention.ms", int64, "-2", -2, long_max,
+            "How long uploaded segments stay on local disk, in ms; -2: `retention.ms`."),
+     {{{"log.local.retention.ms"}}}},
     {number("max.compaction.lag.ms", int64, long_max_text, 1, long_max, "Maximum age of an uncompacted record, in ms."),
      {{{"log.cleaner.max.compaction.lag.ms"}}}},
     {number("max.decompressed.message.bytes", int32, "2147483639", 1, int_max - 8, decompression_doc), {}},
@@ -412,11 +416,18 @@ constexpr TopicConfigKey topic_table[] = {
     {number("min.insync.replicas", int32, "1", 1, int_max, "Minimum in-sync replicas for a write with acks=all."),
      {{{"min.insync.replicas"}}}},
     {flag("preallocate", "false", "Whether disk space for a new segment is preallocated."), {{{"log.preallocate"}}}},
-    {number("remote.copy.lag.bytes", int64, "-1", -1, long_max, tiered_storage_doc), {}},
-    {number("remote.copy.lag.ms", int64, "0", -1, long_max, tiered_storage_doc), {}},
-    {flag("remote.log.copy.disable", "false", tiered_storage_doc), {}},
-    {flag("remote.log.delete.on.disable", "false", tiered_storage_doc), {}},
-    {flag("remote.storage.enable", "false", "Must be false, which has no effect. Tiered storage is not supported."), {}},
+    {number(
+         "remote.copy.lag.bytes", int64, "-1", -1, long_max,
+         "A segment is uploaded once this many bytes follow it, or `remote.copy.lag.ms` is met; -1: the local retention size."),
+     {{{"log.remote.copy.lag.bytes"}}}},
+    {number("remote.copy.lag.ms", int64, "0", -1, long_max,
+            "A segment is uploaded at this age in ms, or once `remote.copy.lag.bytes` is met; -1: the local retention time."),
+     {{{"log.remote.copy.lag.ms"}}}},
+    {flag("remote.log.copy.disable", "false", "Stops uploads. Remote segments stay readable until they expire (KIP-950)."), {}},
+    {flag("remote.log.delete.on.disable", "false",
+          "Must be true to disable `remote.storage.enable`, which deletes the remote segments (KIP-950)."),
+     {}},
+    {flag("remote.storage.enable", "false", "Whether closed segments are uploaded to remote storage (KIP-405)."), {}},
     {number("retention.bytes", int64, "-1", no_minimum, long_max, "Bytes retained per partition; -1: no limit."),
      {{{"log.retention.bytes"}}}},
     {number("retention.ms", int64, "604800000", -1, long_max, "Retention time, in ms; -1: no limit."),
@@ -455,6 +466,15 @@ constexpr std::string_view other_dynamic_keys[] = {"max.connection.creation.rate
                                                    "num.io.threads",
                                                    "num.network.threads",
                                                    "producer.id.expiration.ms",
+                                                   "follower.fetch.last.tiered.offset.enable",
+                                                   "remote.fetch.max.wait.ms",
+                                                   "remote.list.offsets.request.timeout.ms",
+                                                   "remote.log.index.file.cache.total.size.bytes",
+                                                   "remote.log.manager.copier.thread.pool.size",
+                                                   "remote.log.manager.copy.max.bytes.per.second",
+                                                   "remote.log.manager.expiration.thread.pool.size",
+                                                   "remote.log.manager.fetch.max.bytes.per.second",
+                                                   "remote.log.reader.threads",
                                                    "transaction.partition.verification.enable"};
 
 constexpr TopicConfigKey group_table[] = {
@@ -485,7 +505,8 @@ std::vector<ConfigKey> collect_dynamic_keys() {
 std::span<const ConfigKey> broker_config_keys() {
   static const std::vector<ConfigKey> keys = [] {
     std::vector<ConfigKey> all{std::begin(broker_table), std::end(broker_table)};
-    for (const auto table : {tls_config_keys(), sasl_config_keys()}) all.insert(all.end(), table.begin(), table.end());
+    for (const auto table : {tls_config_keys(), sasl_config_keys(), tiered_config_keys()})
+      all.insert(all.end(), table.begin(), table.end());
     return all;
   }();
   return keys;
@@ -519,7 +540,7 @@ bool is_unsupported_topic_key(std::string_view name) {
 const ConfigKey* find_broker_config_key(std::string_view name) {
   const std::span<const ConfigKey> keys = broker_config_keys();
   const auto found = std::ranges::find(keys, key_after_listener_prefix(name).value_or(name), &ConfigKey::name);
-  return found == keys.end() ? nullptr : &*found;
+  return found == keys.end() ? find_store_key(name) : &*found;
 }
 
 const TopicConfigKey* find_topic_config_key(std::string_view name) {

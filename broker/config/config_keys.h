@@ -62,7 +62,8 @@ struct TopicConfigKey {
 // The dynamic settings of one group.
 [[nodiscard]] std::span<const TopicConfigKey> group_config_keys();
 [[nodiscard]] const TopicConfigKey* find_group_config_key(std::string_view name);
-// A topic key of a feature that Squall lacks. CreateTopics responses list it only if it is set.
+// A topic key of tiered storage, or of a feature that Squall lacks. Unless that is enabled, CreateTopics responses list the key
+// only if it is set.
 [[nodiscard]] bool is_unsupported_topic_key(std::string_view name);
 // A per-listener key, `listener.name.NAME.KEY`, has the row of KEY.
 [[nodiscard]] const ConfigKey* find_broker_config_key(std::string_view name);

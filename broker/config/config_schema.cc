@@ -6,6 +6,7 @@
 #include "broker/config/link_settings.h"
 #include "broker/config/security_keys.h"
 #include "broker/config/stored_settings.h"
+#include "broker/config/tiered_settings.h"
 #include "broker/config/topic_config.h"
 #include "broker/config/unsupported_keys.h"
 #include "raft/controller/configs.h"
@@ -104,6 +105,12 @@ std::optional<std::string> BrokerConfigSchema::check_together(ConfigResource res
   return std::nullopt;
 }
 
+std::optional<std::string> BrokerConfigSchema::check_topic_change(std::string_view topic, const ConfigValues& before,
+                                                                  const ConfigValues& after,
+                                                                  const raft::MetadataImage& image) const {
+  return check_tiered_topic(topic, before, after, image.config_of(ConfigResource::broker, ""), config_);
+}
+
 std::optional<std::string> BrokerConfigSchema::effective(ConfigResource resource, std::string_view key, const ConfigValues& own,
                                                          const ConfigValues& cluster) const {
   if (!knows(resource, key)) return std::nullopt;
@@ -118,7 +125,9 @@ std::vector<protocol::CreateTopicsResponse::CreatableTopicConfigs> BrokerConfigS
   const ConfigValues& node = node_settings(image, config_);
   std::vector<protocol::CreateTopicsResponse::CreatableTopicConfigs> configs;
   for (const TopicConfigKey& row : topic_config_keys()) {
-    if (is_unsupported_topic_key(row.key.name) && !own.contains(row.key.name)) continue;
+    const bool is_enabled =
+        config_.tiered_storage && (row.key.name.starts_with("remote.") || row.key.name.starts_with("local."));
+    if (is_unsupported_topic_key(row.key.name) && !is_enabled && !own.contains(row.key.name)) continue;
     const EffectiveValue value = effective_value(row, own, config_, cluster, node);
     auto& config = configs.emplace_back();
     config.name = row.key.name;

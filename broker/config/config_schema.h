@@ -20,6 +20,9 @@ class BrokerConfigSchema final : public raft::ConfigSchema {
                                                  std::string_view value) const override;
   [[nodiscard]] std::optional<std::string> check_together(raft::ConfigResource resource, std::string_view key,
                                                           const ConfigValues& values) const override;
+  [[nodiscard]] std::optional<std::string> check_topic_change(std::string_view topic, const ConfigValues& before,
+                                                              const ConfigValues& after,
+                                                              const raft::MetadataImage& image) const override;
   [[nodiscard]] std::optional<std::string> effective(raft::ConfigResource resource, std::string_view key,
                                                      const ConfigValues& own, const ConfigValues& cluster) const override;
   [[nodiscard]] std::vector<protocol::CreateTopicsResponse::CreatableTopicConfigs> describe_topic(

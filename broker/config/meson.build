@@ -20,6 +20,8 @@ broker_sources += files(
   'security_keys.cc',
   'stored_settings.cc',
   'throttled_replicas.cc',
+  'tiered_keys.cc',
+  'tiered_settings.cc',
   'topic_config.cc',
   'unsupported_keys.cc',
 )

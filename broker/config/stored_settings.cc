@@ -10,7 +10,7 @@
 #include "broker/config/config_keys.h"
 #include "broker/config/listener_list.h"
 #include "broker/config/security_keys.h"
-#include "broker/config/topic_config.h"
+#include "broker/config/tiered_settings.h"
 #include "broker/config/unsupported_keys.h"
 #include "protocol/cluster_link.h"
 
@@ -139,12 +139,11 @@ std::optional<std::string> unsafe_stored_setting(const raft::MetadataImage& imag
   if (auto unsafe = unsafe_stored_tls(stored, config)) return unsafe;
   if (auto unsafe = unsafe_stored_sasl(stored, config)) return unsafe;
   for (const auto& [resource, values] : image.configs) {
-    if (resource.first != ConfigResource::topic) continue;
-    const auto tiered = values->find("remote.storage.enable");
-    if (tiered == values->end() || !parse_boolean(tiered->second).value_or(false)) continue;
+    if (config.tiered_storage || resource.first != ConfigResource::topic || !has_remote_storage(*values)) continue;
     return fmt::format(
-        "topic '{}' has remote.storage.enable=true, but tiered storage is not supported and its remote records would be "
-        "unreadable; delete the topic or disable its tiered storage with Apache Kafka first",
+        "topic '{}' has remote.storage.enable=true, but tiered storage is disabled and its remote records would be "
+        "unreadable; set remote.log.storage.system.enable=true, or if Apache Kafka uploaded them, disable the topic's tiered "
+        "storage with Kafka first",
         quote(resource.second));
   }
   return std::nullopt;
@@ -154,7 +153,7 @@ std::optional<std::string> stored_setting_warning(ConfigResource resource, std::
   if (resource == ConfigResource::topic) {
     if (key.starts_with(protocol::mirror_key_prefix)) return std::nullopt;
     if (find_topic_config_key(key) == nullptr) return "unknown key";
-    return key == "remote.storage.enable" ? check_topic_config(key, value) : std::nullopt;
+    return std::nullopt;
   }
   if (const ConfigKey* const row = find_dynamic_broker_config_key(key)) return check_value(*row, value);
   if (find_broker_config_key(key) != nullptr) return "only the value in server.properties applies";

@@ -2,17 +2,25 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/config/config.h"
 #include "broker/config/config_keys.h"
+#include "broker/config/properties.h"
 
 namespace squall::broker {
 
 inline constexpr std::string_view remote_metadata_topic = "__remote_log_metadata";
+inline constexpr std::string_view tiered_storage_key = "remote.log.storage.system.enable";
+inline constexpr std::string_view default_store_prefix = "rsm.config.";
+inline constexpr std::string_view default_metadata_prefix = "rlmm.config.";
+inline constexpr std::string_view topic_based_manager_class =
+    "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager";
 
 struct RemoteQuota {
   std::int64_t bytes_per_second = INT64_MAX;  // INT64_MAX: unlimited
@@ -44,5 +52,44 @@ struct TieredSettings {
 // `node` and `cluster` are the dynamic settings of this broker and of all brokers.
 [[nodiscard]] TieredSettings resolve_tiered_settings(const BrokerConfig& config, const ConfigValues& node = {},
                                                      const ConfigValues& cluster = {});
+
+// ---- server.properties ----
+
+[[nodiscard]] std::span<const ConfigKey> tiered_config_keys();
+// The row that all settings of the object store share, if `name` is one of them.
+[[nodiscard]] const ConfigKey* find_store_key(std::string_view name);
+// Without tiered storage, removes and returns its settings. Their values are then not checked, so they cannot stop a start.
+[[nodiscard]] std::vector<Property> remove_unused_tiered_keys(std::map<std::string, Property, std::less<>>& properties);
+
+// The prefixes that a configuration has chosen in place of `rsm.config.` and `rlmm.config.`.
+class TieredPrefixes {
+ public:
+  TieredPrefixes() = default;
+  TieredPrefixes(std::span<const Property> lines, const ConfigSource& source);
+  // `key` with the default prefix in place of a chosen one.
+  [[nodiscard]] std::string standard_key(const std::string& key) const;
+
+ private:
+  std::string store_;
+  std::string metadata_;
+};
+
+struct TieredSettingsError {
+  std::string key;  // empty if the message names it
+  std::string message;
+};
+// Sets `config.tiered_storage` and `config.object_store`. The roles and directories are resolved already.
+[[nodiscard]] std::optional<TieredSettingsError> resolve_tiered_storage(BrokerConfig& config, const ConfigSource& source);
+// The directory store of a single-node cluster that names no store.
+[[nodiscard]] std::string default_store_root(const BrokerConfig& config);
+
+// ---- topics ----
+
+// Whether a topic's own settings have remote.storage.enable=true.
+[[nodiscard]] bool has_remote_storage(const ConfigValues& topic);
+// Why a topic's own settings may not change from `before` to `after`. `cluster` has the dynamic defaults of all brokers.
+[[nodiscard]] std::optional<std::string> check_tiered_topic(std::string_view topic, const ConfigValues& before,
+                                                            const ConfigValues& after, const ConfigValues& cluster,
+                                                            const BrokerConfig& config);
 
 }  // namespace squall::broker

@@ -89,6 +89,22 @@ log::LogConfig resolve_log_config(const Resolver& from) {
   return log;
 }
 
+// A broker default can make a tiered topic compacted. As in Kafka, its uploads then stop.
+void resolve_tiering(const Resolver& from, log::LogConfig& log) {
+  log.may_be_tiered = true;
+  log.remote_storage = from.boolean("remote.storage.enable") && !log.cleanup_compact;
+  if (!log.remote_storage) return;
+  log.remote_copy_disabled = from.boolean("remote.log.copy.disable");
+  const auto inherited = [&](std::string_view key, std::int64_t placeholder, std::int64_t fallback) {
+    const std::int64_t value = from.integer(key);
+    return value == placeholder ? fallback : value;
+  };
+  log.local_retention_ms = inherited("local.retention.ms", -2, log.retention_ms);
+  log.local_retention_bytes = inherited("local.retention.bytes", -2, log.retention_bytes);
+  log.remote_copy_lag_ms = inherited("remote.copy.lag.ms", -1, log.local_retention_ms);
+  log.remote_copy_lag_bytes = inherited("remote.copy.lag.bytes", -1, log.local_retention_bytes);
+}
+
 }  // namespace
 
 EffectiveValue effective_value(const TopicConfigKey& row, const ConfigValues& overrides, const BrokerConfig& broker,
@@ -135,6 +151,7 @@ TopicConfig resolve_topic_config(const ConfigValues& overrides, const BrokerConf
   config.throttled_followers = throttled("follower.replication.throttled.replicas");
   config.mirror = resolve_mirror_config(overrides);
   config.log = resolve_log_config(from);
+  if (broker.tiered_storage) resolve_tiering(from, config.log);
   config.log.create_empty_indexes = broker.create_empty_indexes;
   return config;
 }
@@ -144,9 +161,6 @@ std::optional<std::string> check_topic_config(std::string_view name, std::string
   if (row == nullptr) return fmt::format("Unknown topic config name: {}", quote(name));
   if (const auto wrong = check_value(row->key, value)) {
     return fmt::format("Invalid value {} for configuration {}: {}", quote(value), quote(name), *wrong);
-  }
-  if (name == "remote.storage.enable" && parse_boolean(value).value_or(false)) {
-    return "Invalid value true for configuration remote.storage.enable: tiered storage is not supported";
   }
   if (name.ends_with(".replication.throttled.replicas") && !ThrottledReplicas::parse(value)) {
     return fmt::format(

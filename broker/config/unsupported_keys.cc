@@ -65,20 +65,10 @@ constexpr std::string_view streams_groups_key_names[] = {
     "group.streams.task.offset.interval.ms", "group.streams.topology.description.plugin.class",
 };
 constexpr std::string_view tiered_storage_key_names[] = {
-    "follower.fetch.last.tiered.offset.enable", "log.local.retention.bytes", "log.local.retention.ms",
-    "log.remote.copy.lag.bytes", "log.remote.copy.lag.ms", "remote.fetch.max.wait.ms", "remote.list.offsets.request.timeout.ms",
-    "remote.log.index.file.cache.total.size.bytes", "remote.log.index.file.cache.ttl.ms",
-    "remote.log.manager.copier.thread.pool.size", "remote.log.manager.copy.max.bytes.per.second",
-    "remote.log.manager.copy.quota.window.num", "remote.log.manager.copy.quota.window.size.seconds",
-    "remote.log.manager.expiration.thread.pool.size", "remote.log.manager.fetch.max.bytes.per.second",
-    "remote.log.manager.fetch.quota.window.num", "remote.log.manager.fetch.quota.window.size.seconds",
-    "remote.log.manager.follower.thread.pool.size", "remote.log.manager.task.interval.ms",
-    "remote.log.manager.task.retry.backoff.max.ms", "remote.log.manager.task.retry.backoff.ms",
+    "remote.log.index.file.cache.ttl.ms", "remote.log.manager.follower.thread.pool.size",
     "remote.log.manager.task.retry.jitter", "remote.log.manager.thread.pool.size",
-    "remote.log.metadata.custom.metadata.max.bytes", "remote.log.metadata.manager.class.name",
-    "remote.log.metadata.manager.class.path", "remote.log.metadata.manager.impl.prefix",
-    "remote.log.metadata.manager.listener.name", "remote.log.reader.max.pending.tasks", "remote.log.reader.threads",
-    "remote.log.storage.manager.class.name", "remote.log.storage.manager.class.path", "remote.log.storage.manager.impl.prefix",
+    "remote.log.metadata.custom.metadata.max.bytes", "remote.log.metadata.manager.class.path",
+    "remote.log.metadata.manager.listener.name", "remote.log.storage.manager.class.path",
 };
 constexpr std::string_view quota_plugin_key_names[] = {
     "client.quota.callback.class",
@@ -121,7 +111,7 @@ constexpr std::string_view removed_key_names[] = {
 };
 // clang-format on
 
-constexpr std::string_view no_tiered_storage = "tiered storage is not supported";
+constexpr std::string_view built_in_tiering = "tiered storage is built in, and uses the inter-broker listener";
 constexpr std::string_view removed_in_kafka_4 = "Kafka 4 no longer has this key";
 
 constexpr IgnoredKeys ignored_key_table[] = {
@@ -133,7 +123,7 @@ constexpr IgnoredKeys ignored_key_table[] = {
     {"two-phase commit is not supported", two_phase_commit_key_names},
     {"share groups are not supported", share_groups_key_names},
     {"the streams group protocol is not supported", streams_groups_key_names},
-    {no_tiered_storage, tiered_storage_key_names},
+    {built_in_tiering, tiered_storage_key_names},
     {"it needs a Java plug-in; the quotas in the cluster's metadata apply instead", quota_plugin_key_names},
     {"metrics are served at squall.metrics.port", java_metrics_key_names},
     {"the uniform and range assignors are always available, and uniform is the default", assignors_key_names},
@@ -146,8 +136,7 @@ constexpr IgnoredKeys ignored_key_table[] = {
 
 constexpr auto ignored_key_prefixes = std::to_array<std::pair<std::string_view, std::string_view>>({
     {"listener.name.", "only TLS and SASL settings can be per-listener settings"},
-    {"rlmm.config.", no_tiered_storage},
-    {"rsm.config.", no_tiered_storage},
+    {"rlmm.config.", built_in_tiering},
     {"zookeeper.ssl.", "TLS to ZooKeeper is not supported"},
     {"password.encoder.", removed_in_kafka_4},
 });
@@ -155,8 +144,6 @@ constexpr auto ignored_key_prefixes = std::to_array<std::pair<std::string_view, 
 constexpr RejectedKey rejected_key_table[] = {
     {"alter.config.policy.class.name", "", "Java plug-ins are not supported, so any client could change any setting"},
     {"create.topic.policy.class.name", "", "Java plug-ins are not supported, so any client could create any topic"},
-    {"remote.log.storage.system.enable", "false",
-     "tiered storage is not supported, so records in remote storage would be unreadable and no more would be copied there"},
     {"zookeeper.set.acl", "false", "ZooKeeper ACLs are not supported, so any ZooKeeper client could change the metadata"},
     {"zookeeper.ssl.client.enable", "false", "TLS to ZooKeeper is not supported, so the connection would be unencrypted"},
 };

@@ -31,10 +31,17 @@ class BrokerChannel {
   template <class Request>
   [[nodiscard]] client::Result<typename Request::Response> call(NodeId broker, const Request& request, Instant deadline,
                                                                 std::int16_t version_max = INT16_MAX) {
+    client::ResponseBody body;
+    return call(broker, request, body, deadline, version_max);
+  }
+  // The same for a response with records, which point into `body`.
+  template <class Request>
+  [[nodiscard]] client::Result<typename Request::Response> call(NodeId broker, const Request& request,
+                                                                client::ResponseBody& body, Instant deadline,
+                                                                std::int16_t version_max = INT16_MAX) {
     Lease lease{*this, broker};
     const auto connection = lease.connect(deadline);
     if (!connection) return std::unexpected(connection.error());
-    client::ResponseBody body;
     auto response = (*connection)->call(request, body, deadline, version_max);
     if (response) lease.keep_connection();
     return response;

@@ -356,6 +356,35 @@ constexpr MetricFamily transaction_families[] = {
      "kafka.server:type=AddPartitionsToTxnManager,name=VerificationTimeMs"},
 };
 
+constexpr MetricFamily tiered_upload_families[] = {
+    {"squall_partition_remote_copy_lag_bytes", gauge_type, "topic, partition",
+     "Bytes of closed segments that are due for upload and not yet recorded. Only the leader of a tiered partition exports it.",
+     "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyLagBytes"},
+    {"squall_partition_remote_copy_lag_segments", gauge_type, "topic, partition", "The number of those segments.",
+     "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyLagSegments"},
+    {"squall_partition_remote_size_bytes", gauge_type, "topic, partition", "Size of the partition's remote segments.",
+     "kafka.server:type=BrokerTopicMetrics,name=RemoteLogSizeBytes"},
+    {"squall_partition_remote_segments", gauge_type, "topic, partition", "The number of those segments.",
+     "kafka.server:type=BrokerTopicMetrics,name=RemoteLogMetadataCount"},
+    {"squall_partition_remote_delete_lag_segments", gauge_type, "topic, partition",
+     "Remote segments whose deletion has started and not finished.",
+     "kafka.server:type=BrokerTopicMetrics,name=RemoteDeleteLagSegments"},
+    {"squall_partition_local_log_start_offset", gauge_type, "topic, partition", "The first offset on the leader's disk."},
+    {"squall_broker_remote_copy_bytes_total", counter_type, "", "Bytes of the segments that were uploaded and recorded.",
+     "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyBytesPerSec"},
+    {"squall_broker_remote_copy_segments_total", counter_type, "", "The number of those segments.",
+     "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyRequestsPerSec"},
+    {"squall_broker_remote_copy_errors_total", counter_type, "", "Failed attempts to upload.",
+     "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyErrorsPerSec"},
+    {"squall_broker_remote_copy_throttled_total", counter_type, "", "Steps of uploads that the copy quota delayed.",
+     "kafka.server:type=RemoteLogManager remote-copy-throttle-time-avg"},
+    {"squall_broker_remote_delete_segments_total", counter_type, "", "Remote segments deleted, including aborted uploads.",
+     "kafka.server:type=BrokerTopicMetrics,name=RemoteDeleteRequestsPerSec"},
+    {"squall_broker_remote_delete_errors_total", counter_type, "", "Failed attempts to expire, delete or list remote segments.",
+     "kafka.server:type=BrokerTopicMetrics,name=RemoteDeleteErrorsPerSec"},
+    {"squall_broker_remote_orphans_deleted_total", counter_type, "", "Objects deleted because they belonged to no segment."},
+};
+
 constexpr MetricFamily maintenance_families[] = {
     {"squall_broker_cleaner_passes_total", counter_type, "", "Compaction passes completed."},
     {"squall_broker_cleaner_failures_total", counter_type, "", "Compaction passes that failed."},
@@ -410,6 +439,7 @@ constexpr MetricSection metric_sections[] = {
     {"Transactions", MetricScope::brokers, transaction_families},
     {"Cluster links", MetricScope::brokers, link_families},
     {"Log maintenance", MetricScope::brokers, maintenance_families},
+    {"Tiered storage: uploads", MetricScope::brokers, tiered_upload_families},
     {"ZooKeeper server", MetricScope::zookeeper_servers, zookeeper_families},
 };
 

@@ -171,7 +171,7 @@ bool Scrubber::repair(log::Log& log, const log::ScrubFinding& finding) {
 bool Scrubber::has_intact_range(NodeId peer, const log::Log& log, const log::SegmentFlaw& flaw) {
   const std::shared_ptr<client::Connection> connection = connect(peer);
   if (connection == nullptr) return false;
-  for (Offset next = std::max(flaw.from, log.log_start_offset()); next < flaw.to;) {
+  for (Offset next = std::max(flaw.from, log.local_log_start_offset()); next < flaw.to;) {
     const auto records = fetch_from_peer(*connection, log, next, copy_piece_bytes);
     if (!records) return false;
     const Offset before = next;
@@ -218,7 +218,7 @@ std::optional<ByteBuffer> Scrubber::fetch_copy(client::Connection& peer, const l
   Offset next = flaw.from;
   while (copy.size() < wanted) {
     // The peer serves no offset below the log start, but the whole batch that contains it.
-    const auto records = fetch_from_peer(peer, log, std::max(next, log.log_start_offset()), wanted - copy.size());
+    const auto records = fetch_from_peer(peer, log, std::max(next, log.local_log_start_offset()), wanted - copy.size());
     if (!records) return std::nullopt;
     protocol::BatchCursor cursor{*records};
     protocol::RecordBatchView batch;

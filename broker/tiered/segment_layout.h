@@ -76,6 +76,6 @@ struct SegmentEndState {
 [[nodiscard]] std::expected<SegmentIndex, std::string_view> decode_segment_index(ByteView bytes, const RemoteSegment& segment);
 [[nodiscard]] ByteBuffer encode_segment_end_state(Uuid segment, const SegmentEndState& state);
 [[nodiscard]] std::expected<SegmentEndState, std::string_view> decode_segment_end_state(ByteView bytes,
-                                                                                       const RemoteSegment& segment);
+                                                                                        const RemoteSegment& segment);
 
 }  // namespace squall::broker

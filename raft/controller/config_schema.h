@@ -34,6 +34,13 @@ class ConfigSchema {
                                                                   const ConfigValues& /*values*/) const {
     return std::nullopt;
   }
+  // Why a topic's own settings may not change from `before`, which is empty for a new topic, to `after`.
+  [[nodiscard]] virtual std::optional<std::string> check_topic_change(std::string_view /*topic*/,
+                                                                      const ConfigValues& /*before*/,
+                                                                      const ConfigValues& /*after*/,
+                                                                      const MetadataImage& /*image*/) const {
+    return std::nullopt;
+  }
   // What holds for `key` of a resource that has `own` set, if the cluster's dynamic configuration is `cluster`.
   [[nodiscard]] virtual std::optional<std::string> effective(ConfigResource resource, std::string_view key,
                                                              const ConfigValues& own, const ConfigValues& cluster) const = 0;

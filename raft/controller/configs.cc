@@ -221,6 +221,10 @@ Verdict check_result(const Target& target, const Records& records) {
       return Refusal{ErrorCode::invalid_config, *wrong};
     }
   }
+  if (target.resource != ConfigResource::topic || changed.empty()) return std::nullopt;
+  if (auto wrong = target.context.schema.check_topic_change(target.name, target.set, values, target.context.image)) {
+    return Refusal{ErrorCode::invalid_config, *wrong};
+  }
   return std::nullopt;
 }
 

@@ -139,6 +139,9 @@ Verdict create_one(const DecisionContext& context, const protocol::CreateTopicsR
   if (layout.refusal) return layout.refusal;
   ConfigValues configs;
   if (auto wrong = check_configs(context.schema, topic, configs)) return wrong;
+  if (auto wrong = context.schema.check_topic_change(topic.name, {}, configs, context.image)) {
+    return Refusal{ErrorCode::invalid_config, *wrong};
+  }
   if (records.size() + layout.assignments.size() + configs.size() + 1 > records_per_operation_max) {
     return Refusal{ErrorCode::policy_violation, "Excessively large number of partitions per request."};
   }

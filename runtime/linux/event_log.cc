@@ -100,6 +100,7 @@ EventLevel level_of(EventName name) {
     case EventName::log_uncleanable:
     case EventName::log_damaged:
     case EventName::log_move_failed:
+    case EventName::remote_storage_failed:
     case EventName::tls_reload_failed:
     case EventName::tls_handshake_failed:
     case EventName::request_rejected:

@@ -58,9 +58,8 @@ TEST_F(ConfigSources, EveryKeyHasOneClass) {
 }
 
 TEST_F(ConfigSources, KeysThatAskForAProtectionStopTheStart) {
-  for (const std::string line :
-       {"create.topic.policy.class.name=a.B", "alter.config.policy.class.name=a.B", "remote.log.storage.system.enable=true",
-        "zookeeper.set.acl=TRUE", "zookeeper.ssl.client.enable=true"}) {
+  for (const std::string line : {"create.topic.policy.class.name=a.B", "alter.config.policy.class.name=a.B",
+                                 "zookeeper.set.acl=TRUE", "zookeeper.ssl.client.enable=true"}) {
     EXPECT_THAT(messages(line), testing::AllOf(testing::StartsWith("error: f:1: " + line.substr(0, line.find('='))),
                                                testing::HasSubstr("not supported")));
   }

@@ -5,6 +5,7 @@ targets = {
   'record_batch': [protocol],
   'properties': [broker],
   'decode_request': [protocol_all],
+  'remote_segment': [broker],
   'sasl': [broker],
   'scenario': [harness],
   'recovery': [log, sim],
@@ -14,6 +15,7 @@ targets = {
 # About ten seconds each.
 fuzz_runs = {'tls_settings': 5000, 'record_batch': 600000, 'properties': 1000, 'decode_request': 300000, 'scenario': 60000, 'recovery': 35000, 'zookeeper_frame': 600000}
 fuzz_runs += {'acl_identity': 100000}
+fuzz_runs += {'remote_segment': 100000}
 fuzz_runs += {'sasl': 30000}
 foreach name, libraries : targets
   corpus = meson.current_source_dir() / 'corpus' / name

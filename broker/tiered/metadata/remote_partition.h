@@ -64,6 +64,8 @@ class RemotePartition {
   // ---- all segments that are not yet deleted ----
   [[nodiscard]] RemoteSegmentRef segment(Uuid id) const;  // null if there is none
   [[nodiscard]] const std::map<Uuid, RemoteSegmentRef>& segments() const { return segments_; }
+  // The topic existed at this offset of the cluster's metadata log. So it was deleted if a later image lacks it.
+  [[nodiscard]] Offset metadata_offset() const { return metadata_offset_; }
   [[nodiscard]] bool is_deleting() const { return is_deleting_; }  // also once that has finished
   [[nodiscard]] std::optional<std::int64_t> deleted_at_ms() const { return deleted_at_ms_; }
 
@@ -76,6 +78,7 @@ class RemotePartition {
   std::map<std::pair<Offset, Uuid>, RemoteSegmentRef> finished_;  // by end offset
   std::int64_t offsets_per_segment_max_ = 0;                      // bounds a search in `finished_`
   Offset deleted_end_{0};
+  Offset metadata_offset_{INT64_MAX};
   bool is_deleting_ = false;
   std::optional<std::int64_t> deleted_at_ms_;
 };

@@ -38,4 +38,7 @@ struct RemoteSegment {
   bool operator==(const RemoteSegment&) const = default;
 };
 
+// Whether there are epochs, they and their start offsets rise, and all begin below `end`.
+[[nodiscard]] bool are_valid_epochs(const std::vector<log::EpochStart>& epochs, Offset end);
+
 }  // namespace squall::broker

@@ -1,0 +1,143 @@
+// The reading side of RemoteMetadataTopic.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/reached.h"
+#include "broker/config/tiered_settings.h"
+#include "broker/tiered/metadata/metadata_topic.h"
+#include "log/validation.h"
+#include "runtime/deadline.h"
+#include "runtime/task.h"
+
+namespace squall::broker {
+namespace {
+
+constexpr Duration remote_metadata_poll = std::chrono::milliseconds{500};
+constexpr Duration remote_metadata_backoff = std::chrono::milliseconds{100};
+constexpr std::int32_t remote_metadata_fetch_bytes = 1 << 20;
+
+}  // namespace
+
+MetadataImage::Topic RemoteMetadataTopic::current_topic() {
+  MetadataImage::Topic topic = control_.image()->find(remote_metadata_topic);
+  const Uuid id = topic == nullptr ? Uuid{} : topic->id;
+  if (id == topic_id_) return topic;
+  if (!topic_id_.is_zero()) report(0, "the topic was deleted, so the records that are only in remote storage are unreadable");
+  topic_id_ = id;
+  shards_.assign(topic == nullptr ? 0 : topic->partitions.size(), Shard{});
+  return topic;
+}
+
+void RemoteMetadataTopic::run() {
+  std::map<NodeId, runtime::Task<void>> fetchers;
+  while (!stopped_) {
+    const std::uint64_t seen = changes_.count();
+    std::erase_if(fetchers, [](const auto& fetcher) { return fetcher.second.done(); });
+    (void)current_topic();
+    for (std::size_t shard = 0; shard < shards_.size(); ++shard) {
+      const NodeId leader = leader_of(static_cast<std::int32_t>(shard));
+      if (leader == no_node || fetchers.contains(leader)) continue;
+      fetchers[leader] = runtime::start_task(world_, "remote-metadata-fetcher", [this, leader] { fetch_from(leader); });
+    }
+    // An image is announced before it is published, so look again soon.
+    if (changes_.wait_for_more(seen, runtime::deadline_in(world_, std::chrono::seconds{1})) && !stopped_) {
+      runtime::sleep_for(world_, std::chrono::milliseconds{10});
+    }
+  }
+}
+
+// Ends when `broker` leads no partition of the topic.
+void RemoteMetadataTopic::fetch_from(NodeId broker) {
+  client::ResponseBody body;
+  while (!stopped_) {
+    const MetadataImage::Topic topic = current_topic();
+    protocol::FetchRequest request;
+    request.min_bytes = 1;
+    request.max_bytes = remote_metadata_fetch_bytes;
+    request.max_wait_ms = static_cast<std::int32_t>(to_ms(remote_metadata_poll));
+    auto& wanted = request.topics.emplace_back();
+    wanted.topic = remote_metadata_topic;
+    wanted.topic_id = topic_id_;
+    for (std::size_t shard = 0; shard < shards_.size(); ++shard) {
+      if (topic->partitions[shard].leader != broker) continue;
+      auto& partition = wanted.partitions.emplace_back();
+      partition.partition = static_cast<std::int32_t>(shard);
+      partition.current_leader_epoch = topic->partitions[shard].leader_epoch.value();
+      partition.fetch_offset = shards_[shard].position.value();
+      partition.partition_max_bytes = remote_metadata_fetch_bytes;
+      if (!shards_[shard].is_loaded) request.max_wait_ms = 0;
+    }
+    if (wanted.partitions.empty()) return changes_.tell();
+    const auto response = fetch_channel_.call(broker, request, body, runtime::deadline_in(world_, std::chrono::seconds{5}));
+    bool succeeded = response && response->responses.size() == 1 && wanted.topic_id == topic_id_;
+    const std::size_t results = succeeded ? response->responses[0].partitions.size() : 0;
+    for (std::size_t i = 0; i < results; ++i) {
+      const auto& data = response->responses[0].partitions[i];
+      const auto asked =
+          std::ranges::find(wanted.partitions, data.partition_index, [](const auto& one) { return one.partition; });
+      if (asked == wanted.partitions.end() || !apply(Offset{asked->fetch_offset}, data)) succeeded = false;
+    }
+    progress_.tell();
+    if (!succeeded && !stopped_) runtime::sleep_for(world_, remote_metadata_backoff);
+  }
+}
+
+bool RemoteMetadataTopic::apply(Offset fetch_offset, const protocol::FetchResponse::PartitionData& data) {
+  using protocol::ErrorCode;
+  const std::int32_t index = data.partition_index;
+  Shard& shard = shards_[static_cast<std::size_t>(index)];
+  if (shard.position != fetch_offset) return true;  // the fetcher of another leader was faster
+  const ErrorCode error = protocol::error_from_wire(data.error_code);
+  if (error == ErrorCode::offset_out_of_range) {
+    if (Offset{data.log_start_offset} <= shard.position && shard.position > Offset{0}) {
+      reached<"tiered: the metadata topic has lost records">();
+      report(index, "it has lost committed records, so some remote segments may be unreadable");
+      shard = {};
+    }
+    shard.position = std::max(Offset{data.log_start_offset}, Offset{0});
+  }
+  if (error == ErrorCode::topic_authorization_failed) report(index, "the inter-broker principal may not read it; add an ACL");
+  if (error != ErrorCode::none) return false;
+  protocol::BatchCursor cursor{data.records.bytes};
+  for (protocol::RecordBatchView batch; cursor.next(batch);) {
+    if (!replay(index, batch)) return false;
+  }
+  if (shard.is_loaded || shard.position < Offset{data.high_watermark}) return true;
+  shard.is_loaded = true;
+  for (const auto& [id, partition] : shard.partitions) on_change_(id);
+  return true;
+}
+
+bool RemoteMetadataTopic::replay(std::int32_t index, const protocol::RecordBatchView& batch) {
+  Shard& shard = shards_[static_cast<std::size_t>(index)];
+  // Skipping a corrupt batch would make its segments look like orphans.
+  if (!batch.validate() || batch.base_offset() > shard.position || batch.next_offset() <= shard.position) {
+    report(index,
+           fmt::format("the batch at offset {} is corrupt; wait for the scrubber, or elect another leader", shard.position));
+    return false;
+  }
+  protocol::Compressor compressor;
+  ByteBuffer scratch;
+  auto reader = protocol::RecordReader::open(batch, compressor, scratch, log::decompressed_bytes_max);
+  for (protocol::RecordView view; reader && !batch.is_control() && reader->next(view);) {
+    if (view.offset < shard.position) continue;
+    const auto record = decode_remote_record(view.value.value_or(ByteView{}));
+    if (!record) {
+      report(index, fmt::format("the record at offset {} is skipped: {}", view.offset, record.error()));
+      continue;
+    }
+    if (!std::holds_alternative<RemoteSegment>(record->change) && !shard.partitions.contains(record->partition)) continue;
+    replay_remote_record(*record, shard.partitions[record->partition]);
+    if (shard.is_loaded) on_change_(record->partition);
+  }
+  shard.position = std::max(shard.position, batch.next_offset());
+  return true;
+}
+
+void RemoteMetadataTopic::report(std::int32_t shard, std::string_view reason) {
+  failures_.report("read-metadata", fmt::format("{}-{}", remote_metadata_topic, shard), reason);
+}
+
+}  // namespace squall::broker

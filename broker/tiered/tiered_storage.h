@@ -1,0 +1,59 @@
+// Tiered storage of one broker (docs/reference/tiered-storage.md): the object store, the segment metadata, and the background
+// tasks that upload and delete segments. It exists only if remote.log.storage.system.enable is true.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "broker/node/node_status.h"
+#include "broker/tiered/upload/remote_cleaner.h"
+#include "broker/tiered/upload/uploader.h"
+#include "runtime/gate.h"
+
+namespace squall::broker {
+
+class TieredStorage {
+ public:
+  // Does no I/O. The references outlive it; `cluster_id` is set by the time of `start`.
+  TieredStorage(runtime::World& world, const BrokerConfig& config, const NodeStatus& status, const std::string& cluster_id,
+                ControlPlane& control, const LocalPartitions& partitions);
+  TieredStorage(const TieredStorage&) = delete;
+  TieredStorage& operator=(const TieredStorage&) = delete;
+
+  // Once the partitions are loaded.
+  void start();
+  // May wait. Cancels uploads and deletions; the next leader completes or undoes them.
+  void stop();
+  // Takes the dynamic settings. Never waits.
+  void configure(const MetadataImage& image);
+  // The partitions have new roles or settings. Never waits.
+  void follow();
+
+  [[nodiscard]] ObjectStore& store() { return *store_; }
+  [[nodiscard]] RemoteMetadata& metadata() { return metadata_; }
+  // The same object at all times.
+  [[nodiscard]] const TieredSettings& settings() const { return settings_; }
+
+ private:
+  void watch_partitions();
+  void enqueue_partitions();
+  void update_copied_end(log::Log& log) const;
+  void collect(runtime::MetricPage& page) const;
+
+  runtime::World& world_;
+  const NodeStatus& status_;
+  TieredSettings settings_;
+  std::unique_ptr<ObjectStore> store_;
+  RemoteFailureLog failures_;
+  RemoteMetadataTopic metadata_;
+  TieredContext context_;
+  SegmentUploader uploader_;
+  RemoteCleaner cleaner_;
+  PartitionTaskQueue uploads_;
+  PartitionTaskQueue cleanups_;
+  runtime::News changes_;
+  runtime::Gate fibers_;
+  std::shared_ptr<const runtime::Metrics::Collector> collector_;
+};
+
+}  // namespace squall::broker

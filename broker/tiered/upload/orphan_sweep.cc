@@ -1,0 +1,112 @@
+// The parts of RemoteCleaner that list the store. A write that has timed out can take effect after its segment was deleted,
+// and a crash leaves the parts of a multipart upload. Listings never leave the prefix of one partition of this cluster.
+#include <algorithm>
+#include <array>
+
+#include "base/reached.h"
+#include "broker/tiered/segment_layout.h"
+#include "broker/tiered/upload/remote_cleaner.h"
+#include "runtime/deadline.h"
+
+namespace squall::broker {
+namespace {
+
+// For so long after a topic's deletion, its prefixes are still swept.
+constexpr std::chrono::hours late_write_window{24};
+
+// Calls `visit` with the keys of each page that name a segment for which `is_wanted` is true. Other objects are not Squall's.
+template <class Wanted, class Visit>
+std::expected<void, std::string> for_each_object_page(ObjectStore& store, const std::string& prefix, Wanted is_wanted,
+                                                      Visit visit) {
+  for (std::string next;;) {
+    auto page = store.list(prefix, next);
+    if (!page) return std::unexpected(std::move(page.error().message));
+    std::vector<std::string> keys;
+    for (ObjectInfo& object : page->objects) {
+      if (object.key.starts_with(prefix) && is_wanted(std::string_view{object.key}.substr(prefix.size()))) {
+        keys.push_back(std::move(object.key));
+      }
+    }
+    if (auto visited = keys.empty() ? std::expected<void, std::string>{} : visit(keys); !visited) return visited;
+    if (page->next.empty()) return {};
+    next = std::move(page->next);
+  }
+}
+
+}  // namespace
+
+// The first sweeps are spread over the interval.
+bool RemoteCleaner::is_sweep_due(const RemotePartitionId& id) {
+  const Instant now = context_.world.now();
+  const auto [at, is_new] = sweeps_due_.try_emplace(id);
+  if (is_new) at->second = runtime::later(now, sweep_jitter_.between(Duration{}, context_.settings.orphan_interval));
+  return at->second <= now;
+}
+
+RemoteCleaner::Step RemoteCleaner::sweep(const RemotePartitionId& id, const Leadership& leader) {
+  const std::string prefix = partition_prefix(context_.cluster_id, id);
+  const auto is_orphan = [&](std::string_view name) {
+    const RemotePartition* const remote = state(id, leader);
+    const auto object = parse_object_name(name);
+    return remote != nullptr && object && remote->segment(object->segment) == nullptr;
+  };
+  const auto remove_orphans = [&](std::vector<std::string>& keys) -> Step {
+    if (auto current = context_.metadata.catch_up(id); !current) return current;
+    std::erase_if(keys, [&](std::string_view key) { return !is_orphan(key.substr(prefix.size())); });
+    if (!keys.empty()) reached<"tiered: the sweep finds an orphan">();
+    deleted_orphans_.add(keys.size());
+    return remove_objects(id, keys, "orphan");
+  };
+  if (auto swept = for_each_object_page(context_.store, prefix, is_orphan, remove_orphans); !swept) return swept;
+  // A slow upload may be older than the interval. The parts of a running one stay, and so do all others until a later sweep.
+  const WallTime started_before =
+      context_.world.wall_now() - std::chrono::duration_cast<std::chrono::milliseconds>(context_.settings.orphan_interval);
+  if (!context_.uploads.contains(id)) {
+    if (!confirm(leader)) return {};
+    const auto aborted = context_.store.abort_uploads(prefix, started_before);
+    if (!aborted) return std::unexpected(aborted.error().message);
+  }
+  sweeps_due_[id] = runtime::deadline_in(context_.world, context_.settings.orphan_interval);
+  return {};
+}
+
+bool RemoteCleaner::needs_removal(const RemotePartitionId& id, const RemotePartition& remote) const {
+  const MetadataImage& image = *context_.control.image();
+  if (image.find(id.topic_id) != nullptr || image.end_offset < remote.metadata_offset()) return false;
+  const auto deleted_ms = remote.deleted_at_ms();
+  return !deleted_ms ||
+         *deleted_ms > to_ms(context_.world.wall_now()) - to_ms(late_write_window + context_.settings.orphan_interval);
+}
+
+RemoteCleaner::Step RemoteCleaner::remove_partition(const RemotePartitionId& id) {
+  const auto record = [&](RemotePartitionDeletion state) {
+    return context_.metadata.publish(id, std::array<RemoteChange, 1>{state});
+  };
+  const RemotePartition& remote = *context_.metadata.find(id);
+  const bool was_removed = remote.deleted_at_ms().has_value();
+  if (was_removed && !is_sweep_due(id)) return {};
+  if (auto started = remote.is_deleting() ? Step{} : record(RemotePartitionDeletion::started); !started) return started;
+  reached<"tiered: the objects of a deleted topic are removed">();
+  const std::string prefix = partition_prefix(context_.cluster_id, id);
+  const auto is_segment = [](std::string_view name) { return parse_object_name(name).has_value(); };
+  const auto remove = [&](const std::vector<std::string>& keys) { return remove_objects(id, keys, "topic-deleted"); };
+  if (auto removed = for_each_object_page(context_.store, prefix, is_segment, remove); !removed) return removed;
+  const auto aborted = context_.store.abort_uploads(prefix, context_.world.wall_now() + late_write_window);
+  if (!aborted) return std::unexpected(aborted.error().message);
+  sweeps_due_[id] = runtime::deadline_in(context_.world, context_.settings.orphan_interval);
+  return was_removed ? Step{} : record(RemotePartitionDeletion::finished);
+}
+
+RemoteCleaner::Step RemoteCleaner::remove_objects(const RemotePartitionId& id, const std::vector<std::string>& keys,
+                                                  std::string_view reason) {
+  if (keys.empty()) return {};
+  for (const std::string& key : keys) {
+    if (auto removed = context_.store.remove(key); !removed) return std::unexpected(std::move(removed.error().message));
+  }
+  const std::string partition = partition_name(id);
+  context_.world.emit(runtime::EventName::remote_objects_deleted,
+                      {{"partition", partition}, {"objects", static_cast<std::int64_t>(keys.size())}, {"reason", reason}});
+  return {};
+}
+
+}  // namespace squall::broker

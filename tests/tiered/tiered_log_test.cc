@@ -1,0 +1,165 @@
+// The log start offset and the local log start offset of a tiered log, across restarts and power cuts.
+#include <gtest/gtest.h>
+
+#include "log/damage.h"
+#include "log/producer_snapshot.h"
+#include "log/tiering.h"
+#include "runtime/deadline.h"
+#include "tests/log/log_fixture.h"
+
+namespace squall::log {
+namespace {
+
+class TieredLog : public LogFixture {
+ protected:
+  TieredLog() {
+    config_.segment_bytes = 200;  // two batches
+    config_.retention_ms = -1;
+    config_.file_delete_delay_ms = 0;
+    config_.remote_storage = config_.may_be_tiered = true;
+    config_.local_retention_bytes = 1;
+  }
+
+  // Offsets 0 to 9, in epoch 0 up to offset 2 and then in epoch 1. A producer writes offset 0.
+  void fill(Log& log) {
+    for (int i = 0; i < 10; ++i) {
+      const BatchSpec spec{.producer = i == 0 ? ProducerId{5} : no_producer, .sequence = 0};
+      if (!append(log, spec, AppendOrigin::client, i < 3 ? 0 : 1)) return;
+    }
+    log.update_high_watermark(log.log_end_offset());
+    (void)log.flush();
+    runtime::sleep_for(*world_, std::chrono::seconds{1});
+  }
+  static bool delete_below(Log& log, std::int64_t copied_end) {
+    log.set_copied_end(Offset{copied_end});
+    return log.delete_old_segments().has_value();
+  }
+  static std::pair<std::int64_t, std::int64_t> starts(const Log& log) {
+    return {log.log_start_offset().value(), log.local_log_start_offset().value()};
+  }
+  static std::pair<std::int64_t, std::int64_t> pair_of(std::int64_t start, std::int64_t local) { return {start, local}; }
+  void remove_file(std::string_view name) {
+    world_ = std::make_unique<tests::MemoryWorld>(disk_, 1);
+    ASSERT_TRUE(world_->run([&] { EXPECT_TRUE(world_->remove(path(name))); }));
+  }
+
+  // Cuts the power after each disk call of `change`, and then runs `check`.
+  void cut_everywhere(const std::function<void(Log&)>& change, const std::function<void(Log&, bool ended)>& check) {
+    for (std::uint64_t cut = 1, ended = 0; ended == 0; ++cut) {
+      disk_ = {};
+      with_log([&](Log& log) { fill(log); });
+      const auto work = [&](LogManager& manager) { change(*manager.find(orders)); };
+      ended = boot(work, End::crash, cut, [&](tests::MemoryWorld& world) { world.cut_after = cut; }) ? 1 : 0;
+      Random fates{cut};
+      disk_.cut_power(fates);
+      with_log([&](Log& log) {
+        SCOPED_TRACE(cut);
+        EXPECT_FALSE(damage_of(log));
+        check(log, ended != 0);
+      });
+    }
+  }
+};
+
+TEST_F(TieredLog, LocalRetentionDeletesOnlyCopiedSegmentsAndKeepsTheLogStart) {
+  with_log([&](Log& log) {
+    fill(log);
+    EXPECT_EQ(log.delete_old_segments(), 0U);
+    ASSERT_TRUE(delete_below(log, 5));
+    EXPECT_EQ(starts(log), pair_of(0, 4));
+    EXPECT_FALSE(log.read(Offset{3}, {.max_bytes = 1000, .upper_bound = Offset{10}}));
+  });
+  with_log([&](Log& log) {
+    EXPECT_EQ(starts(log), pair_of(0, 4));
+    EXPECT_EQ(log.epoch_at(Offset{1}), LeaderEpoch{0});
+    EXPECT_EQ(log.delete_old_segments(), 0U) << "nothing is known to be copied after a restart";
+    ASSERT_TRUE(log.delete_records_before(Offset{3}));
+    EXPECT_EQ(starts(log), pair_of(3, 4));
+  });
+  with_log([&](Log& log) {
+    EXPECT_EQ(starts(log), pair_of(3, 4));
+    ASSERT_TRUE(log.delete_records_before(Offset{5}));
+  });
+  with_log([&](Log& log) { EXPECT_EQ(starts(log), pair_of(5, 5)); });
+}
+
+TEST_F(TieredLog, ExpiredActiveSegmentIsRolledAndNotDeleted) {
+  config_.local_retention_bytes = 0;
+  with_log([&](Log& log) {
+    fill(log);
+    ASSERT_TRUE(delete_below(log, 8));
+    EXPECT_EQ(starts(log), pair_of(0, 8));
+    EXPECT_EQ(closed_segments_after(log, Offset{8}).segments, 1U);
+  });
+}
+
+TEST_F(TieredLog, LostEpochCheckpointIsRestoredForRemoteRecords) {
+  with_log([&](Log& log) {
+    fill(log);
+    ASSERT_TRUE(delete_below(log, 6));
+  });
+  remove_file("leader-epoch-checkpoint");
+  with_log([&](Log& log) {
+    EXPECT_EQ(log.epoch_at(Offset{2}), LeaderEpoch{0});
+    EXPECT_EQ(log.end_offset_for_epoch(LeaderEpoch{0}).end_offset, Offset{3});
+  });
+}
+
+TEST_F(TieredLog, LostRemoteCheckpointIsRestoredFromTheEpochs) {
+  with_log([&](Log& log) {
+    fill(log);
+    ASSERT_TRUE(delete_below(log, 6));
+    ASSERT_TRUE(log.delete_records_before(Offset{1}));
+  });
+  remove_file(remote_checkpoint_name);
+  with_log([&](Log& log) { EXPECT_EQ(starts(log), pair_of(1, 6)); });
+}
+
+TEST_F(TieredLog, MissingProducerSnapshotIsRebuilt) {
+  with_log([&](Log& log) { fill(log); });
+  remove_file("00000000000000000002.snapshot");
+  remove_file("00000000000000000004.snapshot");
+  with_log([&](Log& log) {
+    const auto producers = decode_producer_snapshot(producer_snapshot_at(log, Offset{4}).value());
+    ASSERT_EQ(producers.value().size(), 1U);
+    EXPECT_EQ(producers->front().producer_id, ProducerId{5});
+  });
+}
+
+TEST_F(TieredLog, TruncationBelowTheLocalStartEmptiesTheLogAtItsStart) {
+  with_log([&](Log& log) {
+    fill(log);
+    ASSERT_TRUE(delete_below(log, 6));
+    EXPECT_EQ(log.truncate_to(Offset{5}), Offset{0});
+    EXPECT_EQ(starts(log), pair_of(0, 0));
+    EXPECT_EQ(log.copied_end(), Offset{0});
+  });
+}
+
+TEST_F(TieredLog, PowerCutInLocalRetentionKeepsTheLogStartEpochsAndProducers) {
+  cut_everywhere([](Log& log) { (void)delete_below(log, 6); },
+                 [](Log& log, bool ended) {
+                   EXPECT_TRUE(starts(log) == pair_of(0, 6) || (!ended && starts(log) == pair_of(0, 0)));
+                   EXPECT_EQ(log.epoch_at(Offset{0}), LeaderEpoch{0});
+                   EXPECT_NE(log.producers().find(ProducerId{5}), nullptr);
+                   EXPECT_EQ(log.log_end_offset(), Offset{10});
+                 });
+}
+
+TEST_F(TieredLog, PowerCutInARestartNeverLeavesTheNewStartWithoutItsHistory) {
+  const auto restart = [](Log& log) {
+    const std::vector<EpochStart> epochs{{.epoch = LeaderEpoch{0}, .start = Offset{0}},
+                                         {.epoch = LeaderEpoch{1}, .start = Offset{3}}};
+    (void)log.restart_after_remote(Offset{2}, Offset{50}, epochs, encode_producer_snapshot(log.producers().producers()));
+  };
+  cut_everywhere(restart, [](Log& log, bool ended) {
+    if (!ended && log.log_end_offset() <= Offset{10}) return;
+    EXPECT_EQ(starts(log), pair_of(2, 50));
+    EXPECT_EQ(log.epoch_at(Offset{2}), LeaderEpoch{0});
+    EXPECT_EQ(log.epoch_at(Offset{49}), LeaderEpoch{1});
+    EXPECT_NE(log.producers().find(ProducerId{5}), nullptr);
+  });
+}
+
+}  // namespace
+}  // namespace squall::log

@@ -1,0 +1,266 @@
+// The pure parts of the write side: segment metadata, its records, the objects' formats, the scanner, policies and settings.
+#include <gtest/gtest.h>
+
+#include "base/crc32c.h"
+#include "broker/config/tiered_settings.h"
+#include "broker/tiered/metadata/metadata_records.h"
+#include "broker/tiered/upload/remote_policy.h"
+#include "broker/tiered/upload/segment_scanner.h"
+#include "log/producer_snapshot.h"
+#include "tests/log/log_fixture.h"
+
+namespace squall::broker {
+namespace {
+
+using enum RemoteSegmentState;
+
+log::EpochStart epoch_from(std::int32_t epoch, std::int64_t start) {
+  return {.epoch = LeaderEpoch{epoch}, .start = Offset{start}};
+}
+Uuid numbered(std::uint64_t number) { return {.most_significant = 7, .least_significant = number}; }
+RemotePartitionId orders_partition() { return {.topic_id = numbered(99), .partition = 3, .topic = ".orders"}; }
+
+RemoteSegment segment_of(std::uint64_t id, std::int64_t start, std::int64_t end, std::vector<log::EpochStart> epochs) {
+  return {.id = numbered(id),
+          .start_offset = Offset{start},
+          .end_offset = Offset{end},
+          .max_timestamp_ms = end,
+          .size_bytes = static_cast<std::uint64_t>(end - start) * 10,
+          .epochs = std::move(epochs),
+          .leader_epoch = LeaderEpoch{1}};
+}
+
+void add_copy(RemotePartition& partition, const RemoteSegment& segment) {
+  partition.add(segment);
+  partition.update(segment.id, copy_finished);
+}
+
+Lineage one_epoch() { return {.epochs = {epoch_from(1, 0)}, .end = Offset{1000}}; }
+
+TEST(RemotePartition, OnlyFinishedCopiesCount) {
+  RemotePartition partition;
+  partition.add(segment_of(1, 0, 100, {epoch_from(1, 0)}));
+  EXPECT_FALSE(partition.find(Offset{5}, one_epoch()));
+  EXPECT_EQ(partition.copied_end(Offset{0}, one_epoch()), Offset{0});
+  partition.update(numbered(1), copy_finished);
+  EXPECT_EQ(partition.copied_end(Offset{0}, one_epoch()), Offset{100});
+  partition.update(numbered(1), delete_started);
+  EXPECT_FALSE(partition.find(Offset{5}, one_epoch()));
+  EXPECT_EQ(partition.deleted_end(), Offset{100});
+}
+
+TEST(RemotePartition, FirstOfAbortAndFinishWins) {
+  RemotePartition partition;
+  add_copy(partition, segment_of(1, 0, 100, {epoch_from(1, 0)}));
+  partition.abort(numbered(1));
+  EXPECT_EQ(partition.segment(numbered(1))->state, copy_finished);
+  partition.add(segment_of(2, 100, 200, {epoch_from(1, 100)}));
+  partition.abort(numbered(2));
+  partition.update(numbered(2), copy_finished);
+  EXPECT_EQ(partition.segment(numbered(2))->state, delete_started);
+  EXPECT_EQ(partition.deleted_end(), Offset{0});
+}
+
+TEST(RemotePartition, DeletedTopicAcceptsNoCopy) {
+  RemotePartition partition;
+  partition.add(segment_of(1, 0, 100, {epoch_from(1, 0)}));
+  partition.start_deletion();
+  partition.update(numbered(1), copy_finished);
+  partition.add(segment_of(2, 100, 200, {epoch_from(1, 100)}));
+  EXPECT_EQ(partition.segment(numbered(1))->state, copy_started);
+  EXPECT_EQ(partition.segment(numbered(2)), nullptr);
+}
+
+TEST(RemotePartition, OverlapsAreJoinedAndGapsEndTheChain) {
+  RemotePartition partition;
+  add_copy(partition, segment_of(1, 0, 100, {epoch_from(1, 0)}));
+  add_copy(partition, segment_of(2, 80, 180, {epoch_from(1, 80)}));
+  add_copy(partition, segment_of(3, 500, 600, {epoch_from(1, 500)}));
+  EXPECT_EQ(partition.copied_end(Offset{10}, one_epoch()), Offset{180});
+  const auto spans = partition.spans(Offset{10}, Offset{900}, one_epoch());
+  ASSERT_EQ(spans.size(), 3U);
+  EXPECT_EQ(spans[1].from, Offset{100});
+  EXPECT_EQ(first_gap(spans, Offset{10}, Offset{900}), (OffsetGap{.from = Offset{180}, .to = Offset{500}}));
+  EXPECT_EQ(first_gap(spans, Offset{10}, Offset{150}), std::nullopt);
+}
+
+TEST(RemotePartition, DivergedSegmentIsReadUpToTheDivergenceAndFreesNoLocalData) {
+  RemotePartition partition;
+  const RemoteSegment old = segment_of(1, 100, 200, {epoch_from(1, 100), epoch_from(2, 170)});
+  add_copy(partition, old);
+  const Lineage unclean{.epochs = {epoch_from(1, 0), epoch_from(3, 150)}, .end = Offset{400}};
+  EXPECT_EQ(partition.find(Offset{120}, unclean).value_or(RemoteSpan{}).to, Offset{150});
+  EXPECT_FALSE(partition.find(Offset{150}, unclean));
+  EXPECT_EQ(partition.copied_end(Offset{100}, unclean), Offset{100});
+  EXPECT_FALSE(is_obsolete(old, Offset{0}, unclean));
+  EXPECT_TRUE(is_obsolete(old, Offset{160}, {.epochs = {epoch_from(3, 160)}, .end = Offset{400}}));
+  EXPECT_FALSE(is_obsolete(old, Offset{100}, {.epochs = {epoch_from(3, 300)}, .end = Offset{400}})) << "epochs were lost";
+  const Lineage lagging{.epochs = {epoch_from(1, 0), epoch_from(2, 170)}, .end = Offset{199}};
+  EXPECT_EQ(partition.copied_end(Offset{100}, lagging), Offset{100});
+}
+
+TEST(RemoteRecords, RoundTripAndEveryTruncationIsRejected) {
+  RemoteSegment segment = segment_of(1, 100, 200, {epoch_from(1, 100), epoch_from(2, 170)});
+  segment.broker = NodeId{2};
+  segment.created_ms = 5;
+  segment.metadata_offset = Offset{77};
+  for (const auto& change : std::vector<decltype(RemoteMetadataRecord::change)>{
+           segment, RemoteSegmentUpdate{.segment = segment.id},
+           RemoteSegmentUpdate{.segment = segment.id, .state = delete_started, .is_abort = true},
+           RemotePartitionDeletion::finished}) {
+    const RemoteMetadataRecord record{.partition = orders_partition(), .broker = NodeId{2}, .time_ms = 5, .change = change};
+    const ByteBuffer bytes = encode_remote_record(record);
+    EXPECT_TRUE(decode_remote_record(bytes) == record);
+    for (std::size_t size = 0; size < bytes.size(); ++size) EXPECT_FALSE(decode_remote_record(ByteView{bytes}.first(size)));
+  }
+}
+
+TEST(SegmentLayout, KeysNameTheirSegment) {
+  const RemoteSegment segment = segment_of(1, 100, 200, {epoch_from(1, 100)});
+  const std::string prefix = partition_prefix("a/.b", orders_partition());
+  EXPECT_EQ(prefix, "a=2f=2eb/topic=.orders/" + numbered(99).to_string() + "-3/");
+  for (const SegmentObject object : segment_objects) {
+    const std::string name = object_key("a/.b", orders_partition(), segment, object).substr(prefix.size());
+    EXPECT_EQ(parse_object_name(name).value_or(ObjectName{}).segment, segment.id);
+    EXPECT_FALSE(parse_object_name(name + ".bak"));
+  }
+  EXPECT_FALSE(parse_object_name("notes.log"));
+}
+
+// Ten batches of two records from offset 100 on.
+ByteBuffer segment_bytes() {
+  ByteBuffer bytes;
+  for (std::int64_t i = 0; i < 10; ++i) {
+    const ByteBuffer batch = log::make_batch(
+        {.records = 2, .timestamp_ms = 50 - i, .base_offset = Offset{100 + (2 * i)}, .leader_epoch = LeaderEpoch{1}});
+    bytes.insert(bytes.end(), batch.begin(), batch.end());
+  }
+  return bytes;
+}
+
+RemoteSegment described(const ByteBuffer& bytes) {
+  RemoteSegment segment = segment_of(1, 100, 120, {epoch_from(1, 100)});
+  segment.size_bytes = bytes.size();
+  return segment;
+}
+
+std::expected<std::vector<SegmentBlock>, std::string> scan(const ByteBuffer& bytes, std::size_t step) {
+  SegmentScanner scanner{described(bytes), 250, false};
+  for (std::size_t at = 0; at < bytes.size(); at += step) {
+    const auto added = scanner.add(ByteView{bytes}.subspan(at, std::min(step, bytes.size() - at)));
+    if (!added) return std::unexpected(added.error());
+  }
+  return scanner.finish({});
+}
+
+TEST(SegmentScanner, BlocksDoNotDependOnTheSteps) {
+  const ByteBuffer bytes = segment_bytes();
+  const auto blocks = scan(bytes, bytes.size());
+  ASSERT_TRUE(blocks) << blocks.error();
+  ASSERT_EQ(blocks->size(), 4U);
+  EXPECT_EQ((*blocks)[1].base_offset, Offset{106});
+  EXPECT_EQ((*blocks)[1].max_timestamp_ms, 47);
+  for (const SegmentBlock& block : *blocks) EXPECT_EQ(block.crc, crc32c(ByteView{bytes}.subspan(block.position, block.bytes)));
+  for (const std::size_t step : {1U, 60U, 61U, 100U}) EXPECT_TRUE(scan(bytes, step) == *blocks) << step;
+}
+
+TEST(SegmentScanner, FindsEveryFlippedByteAndALostEnd) {
+  const ByteBuffer intact = segment_bytes();
+  for (std::size_t at = 0; at < intact.size(); ++at) {
+    ByteBuffer bytes = intact;
+    bytes[at] ^= 1U;
+    EXPECT_FALSE(scan(bytes, 300)) << at;
+  }
+  ByteBuffer shorter = intact;
+  shorter.resize(intact.size() / 10 * 9);
+  EXPECT_FALSE(scan(shorter, 300));
+}
+
+TEST(SegmentLayout, SmallObjectsRoundTripAndDetectCorruption) {
+  const ByteBuffer data = segment_bytes();
+  const RemoteSegment segment = described(data);
+  const SegmentIndex index{.blocks = scan(data, 300).value(),
+                           .aborted = {{.producer_id = ProducerId{4},
+                                        .first_offset = Offset{90},
+                                        .last_offset = Offset{110},
+                                        .last_stable_offset = Offset{111}}},
+                           .first_open_offset = Offset{118}};
+  ByteBuffer bytes = encode_segment_index(segment.id, index);
+  EXPECT_TRUE(decode_segment_index(bytes, segment) == index);
+  EXPECT_FALSE(decode_segment_index(encode_segment_index(numbered(2), index), segment));
+  bytes[30] ^= 1U;
+  EXPECT_FALSE(decode_segment_index(bytes, segment));
+  const SegmentEndState state{.epochs = {epoch_from(0, 0), epoch_from(1, 90)},
+                              .producer_snapshot = log::encode_producer_snapshot({})};
+  EXPECT_TRUE(decode_segment_end_state(encode_segment_end_state(segment.id, state), segment) == state);
+  EXPECT_FALSE(decode_segment_index(encode_segment_end_state(segment.id, state), segment));
+}
+
+TEST(RemotePolicy, RetentionCountsBothTiersAndOverlapsOnce) {
+  RemotePartition partition;
+  add_copy(partition, segment_of(1, 0, 100, {epoch_from(1, 0)}));
+  add_copy(partition, segment_of(2, 50, 200, {epoch_from(1, 50)}));
+  const auto spans = partition.spans(Offset{0}, Offset{200}, one_epoch());
+  const auto start = [&](std::int64_t bytes, std::int64_t ms, bool deletes = true) {
+    return retained_start(spans, 500, {.cleanup_delete = deletes, .retention_ms = ms, .retention_bytes = bytes}, 1000);
+  };
+  EXPECT_EQ(start(-1, -1), std::nullopt);
+  EXPECT_EQ(start(1501, -1), std::nullopt);
+  EXPECT_EQ(start(1500, -1), Offset{100});
+  EXPECT_EQ(start(-1, 900), std::nullopt);
+  EXPECT_EQ(start(-1, 899), Offset{100});
+  EXPECT_EQ(start(-1, 0), Offset{200});
+  EXPECT_EQ(start(0, 0, false), std::nullopt);
+}
+
+TEST(RemotePolicy, EitherCopyLagMakesAnUploadDue) {
+  const log::LogConfig lags{.remote_copy_lag_ms = 100, .remote_copy_lag_bytes = 1000};
+  EXPECT_FALSE(is_upload_due(lags, 99, 999));
+  EXPECT_TRUE(is_upload_due(lags, 100, 0));
+  EXPECT_TRUE(is_upload_due(lags, 0, 1000));
+  EXPECT_TRUE(is_upload_due({}, 0, 0));
+}
+
+std::string start_error(ConfigValues values) {
+  values.emplace(tiered_storage_key, "true");
+  const auto parsed = broker_config_from(values);
+  return parsed ? "" : parsed.error();
+}
+
+TEST(TieredSettings, ConfigurationsThatCannotWorkStopTheStart) {
+  EXPECT_EQ(start_error({}), "");
+  EXPECT_TRUE(
+      start_error({{"remote.log.storage.manager.class.name", "io.a.B"}}).contains("set rsm.config.storage.s3.bucket.name"));
+  EXPECT_TRUE(start_error({{"zookeeper.connect", "z:2181"}}).contains("needs KRaft mode"));
+  EXPECT_TRUE(start_error({{"log.dirs", "/d"}, {"rsm.config.storage.root", "/d/x"}}).contains("inside the log directory"));
+  EXPECT_TRUE(start_error({{"process.roles", "broker"}, {"controller.quorum.voters", "9@c:9093"}}).contains("shared store"));
+  EXPECT_TRUE(
+      start_error({{"remote.log.storage.manager.impl.prefix", "my."}, {"my.storage.rot", "/x"}}).contains("my.storage.rot"));
+  EXPECT_EQ(
+      start_error({{std::string{tiered_storage_key}, "false"}, {"log.local.retention.ms", "x"}, {"rsm.config.a", "${b:c}"}}),
+      "");
+}
+
+TEST(TieredSettings, TopicSettingsFollowKafkasRules) {
+  const BrokerConfig config = broker_config_from({{std::string{tiered_storage_key}, "true"}}).value().config;
+  const ConfigValues enabled{{"remote.storage.enable", "true"}};
+  const auto accepts = [&](ConfigValues after, const ConfigValues& cluster = {}) {
+    after.emplace("remote.storage.enable", "true");
+    return !check_tiered_topic("t", enabled, after, cluster, config);
+  };
+  EXPECT_TRUE(accepts({{"local.retention.ms", "5"}, {"retention.ms", "5"}, {"local.retention.bytes", "9"}}));
+  EXPECT_FALSE(accepts({{"local.retention.ms", "6"}, {"retention.ms", "5"}}));
+  EXPECT_FALSE(accepts({{"local.retention.bytes", "-1"}, {"retention.bytes", "5"}}));
+  EXPECT_FALSE(accepts({{"cleanup.policy", "delete,compact"}}));
+  EXPECT_FALSE(accepts({}, {{"log.cleanup.policy", "compact"}}));
+  EXPECT_FALSE(accepts({{"local.retention.ms", "5"}, {"remote.copy.lag.ms", "6"}}));
+  EXPECT_FALSE(accepts({{"local.retention.ms", "5"}, {"remote.log.copy.disable", "true"}}));
+  EXPECT_TRUE(accepts({{"remote.log.copy.disable", "true"}}));
+  EXPECT_FALSE(accepts({{"remote.storage.enable", "false"}}));
+  EXPECT_TRUE(accepts({{"remote.storage.enable", "false"}, {"remote.log.delete.on.disable", "true"}}));
+  EXPECT_TRUE(check_tiered_topic(remote_metadata_topic, {}, enabled, {}, config));
+  EXPECT_TRUE(check_tiered_topic("t", {}, enabled, {}, broker_config_from({}).value().config));
+}
+
+}  // namespace
+}  // namespace squall::broker

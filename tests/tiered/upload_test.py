@@ -1,0 +1,174 @@
+#!/usr/bin/python3
+"""Uploads, retention and deletion on a real broker with the directory store."""
+
+import contextlib
+import pathlib
+import sys
+import tempfile
+import time
+import unittest
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
+
+from cluster_harness import Cluster, until
+from wire_batches import batch, record
+from wire_codec import Client, squall_messages
+
+INVALID_CONFIG = 40
+TOPIC, BROKER = 2, 4
+LATEST, EARLIEST, EARLIEST_LOCAL = -1, -2, -4
+MESSAGES = squall_messages()
+BATCHES_PER_SEGMENT = 6
+TOPIC_SETTINGS = {"remote.storage.enable": "true", "segment.bytes": "2000", "local.retention.bytes": "1", "retention.ms": "-1",
+                  "file.delete.delay.ms": "0"}
+SETTINGS = {
+    "remote.log.storage.system.enable": "true", "remote.log.manager.task.interval.ms": 50, "log.retention.check.interval.ms": 50,
+    "remote.log.manager.task.retry.backoff.ms": 20, "remote.log.manager.task.retry.backoff.max.ms": 100,
+    "squall.remote.orphan.check.interval.ms": 200, "rlmm.config.remote.log.metadata.topic.num.partitions": 2,
+    "min.insync.replicas": 1, "broker.session.timeout.ms": 6000,
+}
+
+
+class Uploads(unittest.TestCase):
+    def setUp(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="squall-test-")))
+        self.store = folder / "mount" / "store"
+        self.store.mkdir(parents=True)
+        self.cluster = Cluster(folder, combined=1, **SETTINGS, **{"rsm.config.storage.root": self.store})
+        self.addCleanup(self.cluster.kill)
+        self.node = self.cluster.start(60).node(1)
+        self.local = self.node.data / "orders-0"
+        self.connect()
+
+    def connect(self):
+        self.client = self.enterContext(contextlib.closing(Client(self.node.broker_port, MESSAGES)))
+
+    def restart(self):
+        self.node.start()
+        self.cluster.wait_whole(60)
+        self.connect()
+
+    def wait_for(self, condition):
+        self.assertTrue(until(condition, 60, 0.02), self.cluster.last_words(3000))
+
+    def create(self, **settings):
+        configs = [{"name": name, "value": value} for name, value in {**TOPIC_SETTINGS, **settings}.items()]
+        wanted = {"name": "orders", "num_partitions": 1, "replication_factor": 1, "configs": configs}
+        (created,) = self.client.call("CreateTopics", 7, topics=[wanted], timeout_ms=30_000)["topics"]
+        self.assertEqual(created["error_code"], 0, created)
+        self.wait_for(lambda: self.offset(LATEST) == 0)
+
+    def alter(self, settings, resource=(TOPIC, "orders")):
+        configs = [{"name": name, "config_operation": 0, "value": str(value)} for name, value in settings.items()]
+        resources = [{"resource_type": resource[0], "resource_name": resource[1], "configs": configs}]
+        return self.client.call("IncrementalAlterConfigs", 1, resources=resources)["responses"][0]["error_code"]
+
+    def produce(self, segments):
+        """Appends that many full segments and one more batch. Returns the bytes of the batches after their leader epoch."""
+        sent = [batch([record(0, b"%03d" % number + b"." * 220)]) for number in range(segments * BATCHES_PER_SEGMENT + 1)]
+        for records in sent:
+            data = [{"name": "orders", "partition_data": [{"index": 0, "records": records}]}]
+            response = self.client.call("Produce", 9, transactional_id=None, acks=-1, timeout_ms=30_000, topic_data=data)
+            self.assertEqual(response["responses"][0]["partition_responses"][0]["error_code"], 0)
+        return [records[16:] for records in sent]
+
+    def offset(self, which):
+        topics = [{"name": "orders", "partitions": [{"partition_index": 0, "timestamp": which}]}]
+        return self.client.call("ListOffsets", 8, replica_id=-1, topics=topics)["topics"][0]["partitions"][0]["offset"]
+
+    def objects(self, pattern="*.*"):
+        try:
+            return sorted(path for path in self.store.glob(f"*/topic=orders/*/{pattern}") if not path.name.startswith("."))
+        except FileNotFoundError:  # the broker removes empty directories
+            return self.objects(pattern)
+
+    def remote_starts(self):
+        return [int(path.name[:20]) for path in self.objects("*.log")]
+
+    def test_segments_are_copied_survive_a_crash_and_expire(self):
+        self.create()
+        sent = self.produce(4)
+        self.wait_for(lambda: self.offset(EARLIEST_LOCAL) == 24)
+        self.assertEqual((self.remote_starts(), len(self.objects()), self.offset(EARLIEST)), ([0, 6, 12, 18], 12, 0))
+        stored, size = b"".join(path.read_bytes() for path in self.objects("*.log")), 16 + len(sent[0])
+        self.assertEqual([stored[at + 16:at + size] for at in range(0, len(stored), size)], sent[:24])
+
+        self.node.kill()
+        self.restart()
+        self.assertEqual((self.offset(EARLIEST), self.offset(EARLIEST_LOCAL)), (0, 24))
+        topics = [{"name": "orders", "partitions": [{"partition_index": 0, "offset": 8}]}]
+        self.client.call("DeleteRecords", 2, topics=topics, timeout_ms=30_000)
+        self.wait_for(lambda: self.remote_starts() == [6, 12, 18])
+        self.assertEqual(self.offset(EARLIEST), 8)
+        self.assertEqual(self.alter({"retention.bytes": 5 * size}), 0)
+        self.wait_for(lambda: self.remote_starts() == [18])
+        self.assertEqual(self.offset(EARLIEST), 18)
+        self.assertEqual(self.alter({"retention.ms": 1}), 0)  # the idle active segment rolls, is uploaded, and expires
+        self.wait_for(lambda: self.offset(EARLIEST) == 25 and not self.objects())
+        self.assertEqual(self.node.stop(), 0)
+
+    def test_disabling_keeps_or_deletes_the_remote_segments(self):
+        self.create()
+        self.produce(2)
+        self.wait_for(lambda: self.offset(EARLIEST_LOCAL) == 12)
+        self.assertEqual(self.alter({"remote.storage.enable": "false"}), INVALID_CONFIG)
+        self.assertEqual(self.alter({"remote.log.copy.disable": "true"}), INVALID_CONFIG)
+        self.assertEqual(self.alter({"remote.log.copy.disable": "true", "local.retention.bytes": -2}), 0)
+        self.produce(2)
+        time.sleep(0.3)  # several task intervals, in which nothing may happen
+        self.assertEqual((self.remote_starts(), self.offset(EARLIEST), self.offset(EARLIEST_LOCAL)), ([0, 6], 0, 12))
+        self.assertEqual(self.alter({"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"}), 0)
+        self.wait_for(lambda: not self.objects())
+        self.assertEqual((self.offset(EARLIEST), self.offset(LATEST)), (12, 26))
+
+    def test_orphans_and_deleted_topics_are_removed_and_foreign_objects_stay(self):
+        self.create()
+        self.produce(1)
+        self.wait_for(lambda: self.offset(EARLIEST_LOCAL) == 6)
+        own = self.objects()
+        orphan = own[0].with_name("00000000000000000006-0-" + "Q" * 22 + ".log")
+        foreign = [own[0].with_name("notes"), self.store / "other-cluster" / orphan.relative_to(self.store / self.cluster.cluster_id)]
+        for path in [*foreign, orphan]:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(b"x")
+        self.wait_for(lambda: not orphan.exists())
+        self.assertTrue(all(path.exists() for path in own))
+        self.client.call("DeleteTopics", 5, topic_names=["orders"], timeout_ms=30_000)
+        self.wait_for(lambda: not any(path.exists() for path in own))
+        orphan.write_bytes(b"a write that took effect late")
+        self.wait_for(lambda: not orphan.exists())
+        self.assertTrue(all(path.exists() for path in foreign))
+
+    def test_nothing_local_is_deleted_while_the_store_or_the_segment_is_bad(self):
+        self.store.parent.rename(self.store.parent.with_name("unmounted"))
+        self.create()
+        self.produce(2)
+        self.wait_for(lambda: "event=remote-storage-failed" in self.node.output())
+        self.assertIn("rsm.config.storage.root", self.node.output())
+        self.assertEqual(self.offset(EARLIEST_LOCAL), 0)
+        self.assertEqual(self.node.stop(), 0)
+
+        segment = self.local / "00000000000000000006.log"
+        intact = segment.read_bytes()
+        segment.write_bytes(intact[:-9] + b"!" + intact[-8:])
+        self.store.parent.with_name("unmounted").rename(self.store.parent)
+        self.restart()
+        self.wait_for(lambda: "a wrong CRC at offset 11" in self.node.output() and self.offset(EARLIEST_LOCAL) == 6)
+        self.wait_for(lambda: self.remote_starts() == [0])
+        with segment.open("r+b") as file:
+            file.write(intact)
+        self.wait_for(lambda: self.offset(EARLIEST_LOCAL) == 12)
+
+    def test_the_copy_quota_delays_uploads_until_it_is_raised(self):
+        self.assertEqual(self.alter({"remote.log.manager.copy.max.bytes.per.second": 1}, (BROKER, "")), 0)
+        self.create()
+        self.produce(1)
+        self.wait_for(lambda: "event=remote-copy-started" in self.node.output())
+        time.sleep(0.3)
+        self.assertEqual((self.remote_starts(), self.offset(EARLIEST_LOCAL)), ([], 0))
+        self.assertEqual(self.alter({"remote.log.manager.copy.max.bytes.per.second": 1 << 20}, (BROKER, "")), 0)
+        self.wait_for(lambda: self.offset(EARLIEST_LOCAL) == 6)
+
+
+if __name__ == "__main__":
+    unittest.main()

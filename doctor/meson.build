@@ -14,6 +14,7 @@ doctor_files = files(
   'diagnosis/node_signals.cc',
   'diagnosis/partition_counts.cc',
   'diagnosis/ranking.cc',
+  'diagnosis/remote_copy_rules.cc',
   'diagnosis/replica_rules.cc',
   'diagnosis/timeline.cc',
   'diagnosis/traffic.cc',

@@ -114,6 +114,13 @@ std::string_view needs_transactions(const ClusterView& view) {
                     "no last stable offsets");
 }
 
+// A cluster that does not use the feature has no such series.
+std::string_view needs_nothing(const ClusterView& /*view*/) { return ""; }
+
+std::string_view needs_upload_lag(const ClusterView& view) {
+  return view.cluster.software == "kafka" ? "no upload lag by partition" : "";
+}
+
 using enum Component;
 constexpr std::array cause_table{
     Cause{"reassignment-starvation", find_starving_reassignments, Origin::overload, replication, true,
@@ -137,6 +144,8 @@ constexpr std::array cause_table{
     Cause{"hot-key", find_hot_keys, Origin::client, producers, true, needs_offsets},
     Cause{"slow-partition", find_slow_partitions, Origin::lag, consumers, true, needs_commits},
     Cause{"slow-consumer", find_slow_consumers, Origin::lag, consumers, true, needs_commits},
+    Cause{"upload-lag", find_upload_lag, Origin::lag, replication, true, needs_upload_lag},
+    Cause{"link-lag", find_link_lag, Origin::lag, replication, false, needs_nothing},
     Cause{"disk-full", find_full_disks, Origin::setting, brokers, false, needs_disk_space},
     Cause{"leader-skew", find_leader_skew, Origin::setting, layout, false, needs_topics},
     Cause{"over-partitioning", find_over_partitioning, Origin::setting, layout, true, needs_offsets},

@@ -40,6 +40,7 @@ bool can_explain(const Suspect& root, const Suspect& other) {
     return name == "network-saturation" || name == "hanging-transaction";
   }
   if (root.cause->name == "write-outage") return name == "retry-storm";
+  if (root.cause->name == "upload-lag") return name == "disk-full";
   switch (origin_of(other)) {
     case Origin::overload: return false;
     case Origin::node:
@@ -79,6 +80,13 @@ void promote_unusable_disks(std::vector<Suspect>& suspects) {
   }
 }
 
+// Local data is deleted only after its upload.
+void promote_upload_lag(std::vector<Suspect>& suspects) {
+  const auto name_of = [](const Suspect& one) { return one.cause->name; };
+  const auto lag = std::ranges::find(suspects, "upload-lag", name_of);
+  if (lag != suspects.end()) std::rotate(std::ranges::find(suspects.begin(), lag, "disk-full", name_of), lag, lag + 1);
+}
+
 // The last few samples of a node that is down say little, unless its clients suffered then.
 void drop_slowness_of_down_nodes(std::vector<Suspect>& suspects) {
   std::set<const NodeView*> down;
@@ -105,6 +113,7 @@ std::vector<Finding> rank_findings(const ClusterView& view, std::vector<Suspect>
   promote_hot_keys(suspects);
   promote_controller_flapping(suspects);
   promote_unusable_disks(suspects);
+  promote_upload_lag(suspects);
   // Each family starts with a root cause.
   std::vector<std::vector<Suspect*>> families;
   for (Suspect& one : suspects) {

@@ -45,6 +45,9 @@ using Candidates = std::vector<Candidate>;
 [[nodiscard]] Candidates find_retry_storms(const ClusterView& view);
 [[nodiscard]] Candidates find_write_outage(const ClusterView& view);
 [[nodiscard]] Candidates find_hanging_transactions(const ClusterView& view);
+// remote_copy_rules.cc
+[[nodiscard]] Candidates find_upload_lag(const ClusterView& view);
+[[nodiscard]] Candidates find_link_lag(const ClusterView& view);
 // layout_rules.cc
 [[nodiscard]] Candidates find_leader_skew(const ClusterView& view);
 [[nodiscard]] Candidates find_over_partitioning(const ClusterView& view);

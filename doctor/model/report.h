@@ -23,7 +23,7 @@ struct Evidence {
 
 struct Finding {
   std::string cause{};    // a name from docs/reference/doctor.md, such as slow-disk
-  std::string subject{};  // cluster, broker:ID, topic:NAME, partition:TOPIC/INDEX, group:NAME or client:ID
+  std::string subject{};  // cluster, broker:ID, topic:NAME, partition:TOPIC/INDEX, group:NAME, client:ID or link:NAME
   Severity severity = Severity::warning;
   std::string summary{};  // one sentence
   std::vector<Evidence> evidence{};

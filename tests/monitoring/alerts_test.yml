@@ -235,3 +235,29 @@ tests:
       - {series: 'squall_partition_open_transaction_age_seconds{topic="b"}', values: 880+15x1}
     promql_expr_test:
       - {expr: *firing, eval_time: 15s, exp_samples: [{labels: '{alertname="SquallHangingTransaction",topic="a"}', value: 1}]}
+
+  # Errors that have ended, or that leave nothing to upload, are ignored.
+  - interval: 15s
+    input_series:
+      - {series: 'squall_broker_remote_copy_errors_total{instance="a"}', values: 0+1x48}
+      - {series: 'squall_partition_remote_copy_lag_bytes{instance="a"}', values: 100x48}
+      - {series: 'squall_broker_remote_copy_errors_total{instance="b"}', values: 0+1x8 8x40}
+      - {series: 'squall_partition_remote_copy_lag_bytes{instance="b"}', values: 100x48}
+      - {series: 'squall_broker_remote_copy_errors_total{instance="c"}', values: 0+1x48}
+      - {series: 'squall_partition_remote_copy_lag_bytes{instance="c"}', values: 0x48}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="SquallUploadsFailing",instance="a"}', value: 1}]}
+
+  - interval: 15s
+    input_series:
+      - {series: 'squall_mirror_partition_last_fetch_age_seconds{link="a"}', values: 0+15x10}
+      - {series: 'squall_mirror_partition_last_fetch_age_seconds{link="b"}', values: 0x5 15+15x4}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 150s, exp_samples: [{labels: '{alertname="SquallMirrorStalled",link="a"}', value: 1}]}
+
+  - interval: 15s
+    input_series:
+      - {series: 'squall_mirror_topic_state{link="a",topic="t",state="failed"}', values: 1x1}
+      - {series: 'squall_mirror_topic_state{link="b",topic="t",state="paused"}', values: 1x1}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 15s, exp_samples: [{labels: '{alertname="SquallMirrorFailed",link="a",topic="t"}', value: 1}]}

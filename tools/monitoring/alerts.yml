@@ -136,6 +136,29 @@ groups:
           summary: "{{ $labels.instance }} cannot compact {{ $value }} partitions."
           description: They grow without limit. The broker's log has the reason.
 
+  - name: squall-remote-copies
+    rules:
+      - alert: SquallUploadsFailing
+        expr: increase(squall_broker_remote_copy_errors_total[5m]) > 0 and on (instance) sum by (instance) (squall_partition_remote_copy_lag_bytes) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot upload segments to object storage."
+          description: Its disks fill until it can. The broker's log has the store's error.
+      - alert: SquallMirrorStalled
+        expr: max by (link) (squall_mirror_partition_last_fetch_age_seconds) > 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Link {{ $labels.link }} has not reached its source for {{ $value | humanizeDuration }}."
+          description: A failover would lose the records since then. Run squall link list for the error.
+      - alert: SquallMirrorFailed
+        expr: max by (link, topic) (squall_mirror_topic_state{state="failed"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Link {{ $labels.link }} has stopped mirroring {{ $labels.topic }}."
+          description: Run squall link list for the reason.
+
   - name: squall-performance
     rules:
       - alert: SquallProduceSlow

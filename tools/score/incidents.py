@@ -1,4 +1,4 @@
-"""Adds an incident to a scenario: one function for each cause that the doctor knows.
+"""Adds an incident to a scenario: one function for each cause that is scored.
 
 Each function returns a judge. Given the report of the run, the judge returns the subjects that a diagnosis may name, or none if
 the incident had no effect.

@@ -1,0 +1,149 @@
+// Causes in the copies outside the cluster: uploads to object storage, and mirrors of another cluster.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <set>
+
+#include "doctor/diagnosis/rules.h"
+#include "doctor/model/units.h"
+
+namespace squall::doctor {
+namespace {
+
+constexpr const char* upload_lag_metric = "squall_partition_remote_copy_lag_bytes";
+constexpr const char* upload_errors_metric = "squall_broker_remote_copy_errors_total";
+constexpr const char* mirror_lag_metric = "squall_mirror_partition_lag";
+constexpr const char* mirror_age_metric = "squall_mirror_partition_last_fetch_age_seconds";
+constexpr const char* mirror_state_metric = "squall_mirror_topic_state";
+
+// Three times the default remote.log.manager.task.interval.ms.
+constexpr double upload_pause_seconds_max = 90;
+constexpr double mirror_silence_seconds_max = 30;
+constexpr double mirror_silence_seconds_critical = 300;
+constexpr double mirror_lag_seconds_max = 15;
+
+// Whether the lag has lasted for `seconds` without ever falling.
+bool has_only_grown(const Timeline& time, const Signal& lag, double seconds) {
+  const Points points = time.last(seconds);
+  return time.window().seconds() >= seconds && lag.min(points) > 0 && lag.changes().min(points) >= 0;
+}
+
+std::optional<Finding> stopped_mirrors(const ClusterView& view, std::string_view link) {
+  std::set<std::string_view> topics;
+  for (const Series* one : view.metrics.select(mirror_state_metric, {{"link", link}, {"state", "failed"}})) {
+    if (view.time.level(*one).latest() == 1) topics.insert(one->label("topic"));
+  }
+  if (topics.empty()) return std::nullopt;
+  const auto count = static_cast<double>(topics.size());
+  return Finding{.severity = Severity::critical,
+                 .summary = fmt::format("Link {} has stopped mirroring {}.", link, *topics.begin()),
+                 .evidence = {{.text = fmt::format("Mirror topics in the state failed: {}.", number_text(count)),
+                               .metric = mirror_state_metric,
+                               .value = count}},
+                 .remedy =
+                     "`squall link list` gives the reason. After a truncation or a re-creation at the source, fail the "
+                     "topic over to keep its records, or delete it so that it is mirrored again."};
+}
+
+std::optional<Finding> silent_source(const ClusterView& view, std::string_view link) {
+  const Signal ages = view.time.max(view.metrics.select(mirror_age_metric, {{"link", link}}));
+  const double age = ages.latest();
+  if (!(age >= mirror_silence_seconds_max)) return std::nullopt;
+  const Window window = view.time.window();
+  return Finding{.severity = age >= mirror_silence_seconds_critical ? Severity::critical : Severity::warning,
+                 .summary = fmt::format("Link {} cannot fetch from its source.", link),
+                 .evidence = {{.text = fmt::format("A partition's last successful fetch was {} ago.", duration_text(age)),
+                               .metric = mirror_age_metric,
+                               .value = age}},
+                 .remedy =
+                     "`squall link list` gives the error. Check the source, the network between the clusters and the "
+                     "link's credentials. If the source is lost, fail over.",
+                 .since_ms = age < window.seconds() ? std::optional{window.to_ms - std::llround(age * 1000)} : std::nullopt};
+}
+
+// A backlog that drains, such as that of a new link, is no finding.
+std::optional<Finding> lagging_mirrors(const ClusterView& view, std::string_view link) {
+  const Timeline& time = view.time;
+  Signal lag = time.blank();
+  Signal copied = time.blank();
+  for (const auto& [key, series] : by_partition(view.metrics.select(mirror_lag_metric, {{"link", link}}))) {
+    lag.add(time.max(series));
+    if (const auto partition = view.partitions.find(key); partition != view.partitions.end()) {
+      copied.add(partition->second.records_per_second);
+    }
+  }
+  const double rate = copied.mean(time.recent());
+  const double limit = std::max(rate * mirror_lag_seconds_max, 1.0);
+  if (!is_known(rate) || !(lag.min(time.recent()) >= limit) || lag.changes().sum(time.recent()) < 0) return std::nullopt;
+  return Finding{.severity = Severity::warning,
+                 .summary = fmt::format("Link {} falls behind its source. A failover would lose the difference.", link),
+                 .evidence = {{.text = fmt::format("It is {} records behind, and copies {} per second.",
+                                                   number_text(or_zero(lag.latest())), number_text(rate)),
+                               .metric = mirror_lag_metric,
+                               .value = or_zero(lag.latest())}},
+                 .remedy =
+                     "Check the bandwidth between the clusters, and the link's fetch quota at the source. With a long "
+                     "round trip, raise the link's num.fetchers and max.partition.fetch.bytes.",
+                 .since_ms = time.onset(lag, limit)};
+}
+
+}  // namespace
+
+Candidates find_upload_lag(const ClusterView& view) {
+  Candidates found;
+  const Timeline& time = view.time;
+  const double errors = or_zero(time.growth(view.metrics.select(upload_errors_metric)).sum(time.recent()));
+  for (const auto& [topic, all] : by_label(view.metrics.select(upload_lag_metric), "topic")) {
+    Signal lag = time.blank();
+    bool is_stuck = false;
+    for (const auto& [key, series] : by_partition(all)) {
+      const Signal one = time.max(series);
+      is_stuck = is_stuck || has_only_grown(time, one, errors > 0 ? time.seconds(time.recent()) : upload_pause_seconds_max);
+      lag.add(one);
+    }
+    // Segments wait for the next run of the upload task, so some lag is normal.
+    const bool has_doubled = time.seconds(time.recent()) >= upload_pause_seconds_max &&
+                             lag.min(time.recent()) > 2 * lag.max(time.earlier()) && lag.changes().sum(time.recent()) > 0;
+    const double bytes = lag.latest();
+    if (!(bytes > 0) || (!is_stuck && !has_doubled)) continue;
+    Finding finding{
+        .subject = fmt::format("topic:{}", topic),
+        .severity = Severity::warning,
+        .summary = fmt::format("Uploads of {} to object storage {}, so its local data cannot be deleted.", topic,
+                               is_stuck ? "have stopped" : "fall behind"),
+        .evidence = {{.text = fmt::format("{} of closed segments wait for their upload.", bytes_text(bytes)),
+                      .metric = upload_lag_metric,
+                      .value = bytes}},
+        .remedy = errors > 0 ? "The leader's log has the store's error. Check the endpoint, the bucket and the credentials."
+                             : "Check remote.log.manager.copy.max.bytes.per.second, the bandwidth to the store, and that "
+                               "__remote_log_metadata is writable.",
+        .since_ms = time.onset(lag, or_zero(lag.median(time.earlier())) + 1)};
+    if (errors > 0) {
+      finding.evidence.push_back({.text = fmt::format("{} uploads have failed recently.", number_text(errors)),
+                                  .metric = upload_errors_metric,
+                                  .value = errors});
+    }
+    found.push_back({.finding = std::move(finding), .strength = bytes});
+  }
+  return found;
+}
+
+Candidates find_link_lag(const ClusterView& view) {
+  std::set<std::string_view> links;
+  for (const char* metric : {mirror_state_metric, mirror_age_metric, mirror_lag_metric}) {
+    for (const Series* one : view.metrics.select(metric)) links.insert(one->label("link"));
+  }
+  Candidates found;
+  for (const std::string_view link : links) {
+    std::optional<Finding> finding = stopped_mirrors(view, link);
+    if (!finding) finding = silent_source(view, link);
+    if (!finding && view.time.all().size() >= 3) finding = lagging_mirrors(view, link);
+    if (!finding) continue;
+    finding->subject = fmt::format("link:{}", link);
+    const double strength = finding->severity == Severity::critical ? 1 : 0;
+    found.push_back({.finding = std::move(*finding), .strength = strength});
+  }
+  return found;
+}
+
+}  // namespace squall::doctor

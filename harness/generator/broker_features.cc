@@ -41,6 +41,7 @@ constexpr auto broker_settings = std::to_array<Setting>({
     {"log.retention.check.interval.ms", 80, Range::timer, 50, 400},
     {"log.segment.delete.delay.ms", 80, Range::timer, 0, 400},
     {"squall.log.scrub.interval.ms", 40, Range::timer, 50, 400},
+    {"num.io.threads", 20, Range::number, 1, 4},
     {"squall.log.scrub.bytes.per.second", 20, Range::number, 4096, 1 << 20},
     {"producer.id.expiration.check.interval.ms", 20, Range::timer, 100, 800},
     {"unclean.leader.election.interval.ms", 100, Range::timer, 100, 800},

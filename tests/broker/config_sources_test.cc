@@ -1,4 +1,5 @@
 // Reading server.properties as Apache Kafka does: its keys, spellings, config providers and environment variables.
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -200,7 +201,7 @@ TEST_F(ConfigSources, SecuredNodeRejectsMisspeltProtectiveKey) {
                                                  {"listener.name.CLIENT.ssl.client.auth", per_listener},
                                                  {"listeners.name.client.ssl.client.auth", per_listener}}) {
     EXPECT_EQ(messages(wrong + "=required\n" + tls_node),
-              "error: f:1: " + wrong + ": unknown key, so this protection would be off; did you mean '" + right + "'?");
+              fmt::format("error: f:1: {}: unknown key, so this protection would be off; did you mean '{}'?", wrong, right));
     EXPECT_TRUE(read(wrong + "=required\n")) << wrong;
   }
   EXPECT_FALSE(read("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nssl.client.auht=required"));

@@ -96,7 +96,12 @@ TEST(Generator, SamplesEveryNumericSetting) {
       // The simulator has no identity provider.
       "sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms", "sasl.oauthbearer.jwks.endpoint.refresh.ms",
       "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
-      "sasl.oauthbearer.clock.skew.seconds",
+      "sasl.oauthbearer.clock.skew.seconds", "sasl.oauthbearer.allow.unverified.audience",
+      "sasl.oauthbearer.allow.unverified.issuer",
+      // It would grant what nothing_without_grant expects to be denied.
+      "allow.everyone.if.no.acl.found",
+      // Copies to sockets cost no simulated time.
+      "num.network.threads",
       // Without the cleaner, a run would test less.
       "log.cleaner.enable",
       // Preallocation reserves nothing on a simulated disk.

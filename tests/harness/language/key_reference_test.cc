@@ -43,6 +43,7 @@ TableExample table_example(std::string_view name) {
       {"fault", {"fault[1]", "[[fault]]\nat = '1s'\ncrash = {}\n"}},
       {"swarm", {"swarm", "[swarm]\ncount = 1\nbetween = '1s'\nfaults = ['crash']\n"}},
       {"migration", {"migration", "[cluster]\nensemble = 3\nbrokers = 3\ncontrollers = 3\n[migration]\n"}},
+      {"security", {"security", "[cluster]\nbrokers = 3\ncontrollers = 3\n[security]\n"}},
       {"impact bounds", {"expect", "[expect]\n"}},
       {"recovery bounds", {"expect", "[expect]\n"}},
       {"minimum activity", {"expect", "[expect]\n"}},
@@ -133,6 +134,7 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
       {"cluster.hardware", {"", fmt::format("'{}'", hardware_profile_names().back())}},
       {"cluster.costs", {"", "{ replica_role = '70us' }"}},
       {"topic.config", {"", "{ 'segment.bytes' = 70000 }"}},
+      {"workload.quota", {"user = 'a'\n", "{ producer_byte_rate = 70000 }"}},
       {"producer.record_size", {"", "70"}},
       {"transactional producer.record_size", {"", "70"}},
       {"producer.rate_changes", {"rate = '1/s'\n", "[{ at = '1s', to = '7/s' }]"}},
@@ -153,6 +155,7 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
       "swarm.between",      "workload.table"};
   // For the keys that need more servers or clients than their table's example has.
   const std::string cluster = "[cluster]\nensemble = 3\nbrokers = 3\ncontrollers = 3\nracks = 2\n[migration]\n";
+  const std::string secured = "[cluster]\nbrokers = 3\ncontrollers = 3\n[security]\n";
   const std::string clients =
       "[[topic]]\nname = 'u'\n[[workload]]\nproduce = 'u'\n[[workload]]\nconsume = 'u'\n"
       "[[topic]]\nname = 'v'\n[[workload]]\ntransactions = 'v'\n";
@@ -169,7 +172,7 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
         }
         return parse_scenario(base + after, "x.toml", "x") && some_value_is_printed(base + after, candidates);
       };
-      EXPECT_TRUE(is_printed_with("") || is_printed_with(cluster) || is_printed_with(clients))
+      EXPECT_TRUE(is_printed_with("") || is_printed_with(cluster) || is_printed_with(clients) || is_printed_with(secured))
           << name << ": print it in print.cc, or give this test a valid sample for it";
     }
   }

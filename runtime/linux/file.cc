@@ -1,6 +1,7 @@
 #include "runtime/linux/file.h"
 
 #include <fcntl.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -41,6 +42,19 @@ int open_flags(OpenMode mode) {
     case OpenMode::create_new: return O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC;
   }
   return O_RDONLY | O_CLOEXEC;
+}
+
+// Waits until the range is in the page cache. After a failure, a plain read finds the error.
+bool load_without_copy(int fd, std::uint64_t at, std::uint64_t length) {
+  static const UniqueFd sink{::open("/dev/null", O_WRONLY | O_CLOEXEC)};
+  auto offset = static_cast<off_t>(at);
+  const auto end = static_cast<off_t>(at + length);
+  while (offset < end) {
+    const ssize_t count =
+        uninterrupted([&] { return ::sendfile(sink.get(), fd, &offset, static_cast<std::size_t>(end - offset)); });
+    if (count <= 0) return count == 0;
+  }
+  return true;
 }
 
 }  // namespace
@@ -148,16 +162,15 @@ bool LinuxFile::byte_cached(std::uint64_t at) const {
 }
 
 // A page whose read is still under way counts as cached for cachestat, but a read of it would wait: reading ahead fills in
-// order, so the last byte tells.
+// order, so the last byte tells. It is probed last: a miss starts a one-page read, which ends the kernel's sequential read-ahead.
 bool LinuxFile::cached(std::uint64_t at, std::uint64_t length) const {
   const std::uint64_t end = at + length;
-  if (!byte_cached(end - 1)) return false;
-  if (length == 1) return true;
+  if (length == 1) return byte_cached(at);
   CacheRange range{.offset = at, .length = length};
   CacheState state{};
   if (cachestat_sees_ && syscall(cachestat_number, fd(), &range, &state, 0) == 0)
-    return state.cached_pages >= (end - 1) / page_bytes - at / page_bytes + 1;
-  return probes_cached(at, end);
+    return state.cached_pages >= (end - 1) / page_bytes - at / page_bytes + 1 && byte_cached(end - 1);
+  return probes_cached(at, end) && byte_cached(end - 1);
 }
 
 // Samples one byte in each stretch that is read ahead in one go.
@@ -177,7 +190,7 @@ Result<void> LinuxFile::warm(std::uint64_t at, std::uint64_t length) {
   const bool is_cold = byte_cached(at) || (errno != EOPNOTSUPP && errno != ENOSYS);
   if (is_cold) core_.metrics.count_cold_read(disk_, core_.scheduler.current(), length);
   const auto read = [&]() -> Result<void> {
-    (void)readahead(fd(), static_cast<off_t>(at), length);
+    if (load_without_copy(fd(), at, length)) return {};
     std::vector<char> buffer(std::min(length, readahead_bytes));
     for (std::uint64_t done = 0; done < length;) {  // reading is what waits until the pages have arrived
       const auto offset = static_cast<off_t>(at + done);

@@ -25,7 +25,7 @@ from brokers.measure import measure, measure_bare_loops
 from brokers.workloads import create_workload
 from kafka_comparison import BUILD, LATEST, PROGRAM
 
-OTHER_LOADS = {"bare": "recv + pwrite and sendfile loops without a broker", "acls": "the load 'single' on one node, with and without 10,000 ACLs"}
+OTHER_LOADS = {"bare": "recv + pwrite and sendfile loops without a broker", "acls": "--acl-load on one node, with and without 10,000 ACLs"}
 FAILURES = (BenchmarkError, AssertionError, OSError, subprocess.SubprocessError)
 
 
@@ -49,6 +49,7 @@ def parse_arguments():
     add("--nodes", nargs="+", type=positive(int), default=[1, 3], metavar="N", help="cluster sizes; every node has every partition (1 3)")
     add("--loads", nargs="+", choices=summaries, default=list(summaries), metavar="LOAD", help="loads to run (all)")
     add("--skip", nargs="+", choices=summaries, default=[], metavar="LOAD", help="loads to leave out")
+    add("--acl-load", default="single", choices=["single", "single-5", "produce"], help="the load of 'acls' (single)")
     add("--seconds", type=positive(float), default=2, metavar="S", help="measured time of each load (2)")
     add("--round-seconds", type=positive(float), default=0.7, metavar="S", help="maximum time of a round (0.7)")
     add("--round-megabytes", type=positive(int), default=1500, metavar="N", help="maximum data that a round writes, with all replicas (1500)")

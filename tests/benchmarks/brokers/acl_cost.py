@@ -47,12 +47,13 @@ def median_with_interval(values):
 
 
 def measure_acl_cost(directory, program, properties, options):
-    """Ratios of a node with ACLs to a node without an authorizer, under the load with the most requests per second."""
+    """Ratios of a node with ACLs to a node without an authorizer. The default load has the most requests per second."""
+    load = LOADS[options.acl_load]
     short_rounds = argparse.Namespace(**vars(options) | {"round_seconds": options.round_seconds / 10})
     with (Cluster(directory / "open", 1, program, properties=properties) as plain,
           Cluster(directory / "secured", 1, program, properties=properties | AUTHORIZER) as secured):
         create_acls(secured)
-        with Produce(plain, LOADS["single"], short_rounds) as without, Produce(secured, LOADS["single"], short_rounds) as with_acls:
+        with Produce(plain, load, short_rounds) as without, Produce(secured, load, short_rounds) as with_acls:
             for workload in (without, with_acls):
                 warm_up(workload, options.first_warm_up)
             pairs = []

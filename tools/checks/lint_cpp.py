@@ -33,7 +33,10 @@ def clang_tidy(root: Path, build: Path, paths: list[Path]) -> str:
     is_c = paths[0].suffix == ".c"
     selected = "(^|/)(" + "|".join(re.escape(str(path)) for path in paths) + ")$"
     with tempfile.NamedTemporaryFile("w", suffix=".c" if is_c else ".cc") as unit:
-        unit.writelines(f'#include "{path}"  // NOLINT(bugprone-suspicious-include)\n' for path in paths)
+        for index, path in enumerate(paths):
+            # Every fuzz target defines this function. A clash would cost a second pass over the whole unit.
+            unit.write(f"#undef LLVMFuzzerTestOneInput\n#define LLVMFuzzerTestOneInput fuzz_target_{index}\n")
+            unit.write(f'#include "{path}"  // NOLINT(bugprone-suspicious-include)\n')
         unit.flush()
         run = subprocess.run(
             ["clang-tidy-19", "--quiet", f"--config-file={root / '.clang-tidy'}", f"--header-filter={selected}", unit.name,

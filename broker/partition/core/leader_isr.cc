@@ -21,10 +21,17 @@ bool LeaderState::may_join(const ReplicaProgress& replica) const {
 }
 
 void LeaderState::maybe_expand(Instant now, const ReplicaProgress& replica, LeaderEffects& effects) {
-  if (pending_ || now < expand_not_before_ || contains(in_sync_, replica.id()) || !may_join(replica)) return;
+  const bool awaits_retry = retry_at_ && contains(joining_, replica.id());
+  if ((pending_ && !awaits_retry) || now < expand_not_before_ || contains(in_sync_, replica.id()) || !may_join(replica)) return;
   // At the high watermark it has all that is committed under this leader; at the start of the epoch, all that earlier leaders
   // may have committed beyond the high watermark that we had heard of.
   if (replica.log_end() < high_watermark_ || replica.log_end() < epoch_start_) return;
+  if (awaits_retry) {
+    // It has qualified again, so the retry may carry the current broker epochs. After a restart or a migration, the controller
+    // would reject the old ones until `unsure_until`.
+    for (IsrMember& member : pending_->in_sync) member.broker_epoch = broker_epoch_of(member.id);
+    return;
+  }
   std::vector<NodeId> in_sync = in_sync_;
   in_sync.push_back(replica.id());
   propose(in_sync, {replica.id()}, effects);

@@ -248,6 +248,18 @@ TEST_F(LeaderIsr, AnAskThatIsSentAgainNamesTheLifeThatWasJudged) {
   EXPECT_EQ(again.ask->in_sync[1], (IsrMember{NodeId{2}, BrokerEpoch{12}})) << "which the controller refuses";
 }
 
+TEST_F(LeaderIsr, ARetryCarriesTheNewBrokerEpochOfAReplicaThatHasCaughtUpAgain) {
+  lead_alone();
+  const AskTag tag = ask_to_add(2);
+  (void)refuse(tag, ErrorCode::request_timed_out, 100);
+  brokers[1].epoch = BrokerEpoch{20};
+  (void)know_brokers(110);
+  EXPECT_FALSE(fetch(2, leader().high_watermark().value(), 120, 20).ask) << "one request is in flight at a time";
+  const LeaderEffects again = leader().step(at_ms(150), Tick{});
+  ASSERT_TRUE(again.ask);
+  EXPECT_EQ(again.ask->in_sync[1], (IsrMember{NodeId{2}, BrokerEpoch{20}}));
+}
+
 // KAFKA-12686
 TEST_F(LeaderIsr, AnAnswerThatComesAfterNewerMetadataIsIgnored) {
   lead_alone();

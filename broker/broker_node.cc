@@ -171,6 +171,7 @@ void BrokerNode::stop() {
   broker_server_->begin_stop();
   links_.stop();
   if (tiered_ != nullptr) tiered_->stop();
+  mirrors_.stop();
   verifier_.stop();
   groups_.stop();  // responds to members that wait for others
   transactions_.stop();
@@ -223,6 +224,7 @@ void BrokerNode::scrub_and_repair() {
   replication_.repair_leaders(partitions_.table(), [this](const log::TopicPartition& name) {
     const std::lock_guard turn{metadata_turn_};
     partitions_.table().reopen(name);
+    mirrors_.follow(applied_.image(), partitions_.table());
     groups_.follow(applied_.image(), partitions_.table());
     transactions_.follow(applied_.image(), partitions_.table());
   });
@@ -259,6 +261,7 @@ void BrokerNode::load_partitions(UnassignedLogs unassigned) {
                         [this](const log::Log& log, const log::Damage& flaw) { replace_replica(log, flaw); }));
   groups_.follow(applied_.image(), partitions_.table());
   transactions_.follow(applied_.image(), partitions_.table());
+  mirrors_.follow(applied_.image(), partitions_.table());
   verifier_.follow();
 }
 
@@ -275,6 +278,7 @@ void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
   groups_.topics_changed(*before, *image, change);
   transactions_.follow(*image, partitions_.table());
   links_.follow(*image);
+  mirrors_.follow(*image, change, partitions_.table());
   verifier_.follow();
   if (tiered_ != nullptr) tiered_->follow();
 }

@@ -14,6 +14,7 @@
 #include "broker/groups/group_service.h"
 #include "broker/handlers/controller/controller_handlers.h"
 #include "broker/link/link_service.h"
+#include "broker/link/mirror/mirror_service.h"
 #include "broker/metrics/broker_metrics.h"
 #include "broker/monitoring/node_monitor.h"
 #include "broker/network/server.h"
@@ -119,6 +120,7 @@ class BrokerNode final : private ControlPlaneHost {
   TransactionVerifier verifier_;
   LinkService links_{world_, config_, status_, *control_, member_};
   std::unique_ptr<TieredStorage> tiered_;  // null without tiered storage
+  MirrorService mirrors_{world_, member_};
 
   ClientQuotas quotas_{world_, config_};
   ConnectionLimiter connection_limiter_{world_, config_};

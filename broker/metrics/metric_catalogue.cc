@@ -252,6 +252,15 @@ constexpr MetricFamily partition_families[] = {
      "kafka.server:type=ReplicaManager,name=PartitionsWithLateTransactionsCount"},
 };
 
+constexpr MetricFamily mirror_families[] = {
+    {"squall_mirror_partition_lag", gauge_type, "link, topic, partition",
+     "Offsets between the source's high watermark at the last fetch and the mirror's. Exported by the leader while it mirrors."},
+    {"squall_mirror_partition_last_fetch_age_seconds", gauge_type, "link, topic, partition",
+     "Time since the last successful fetch from the source. While it grows, the lag is out of date."},
+    {"squall_mirror_bytes_total", counter_type, "link", "Record bytes copied from the source."},
+    {"squall_mirror_fetch_errors_total", counter_type, "link", "Failed attempts to copy from the source. The event mirror-fetch-failed has the reason."},
+};
+
 constexpr MetricFamily quota_families[] = {
     {"squall_quota_throttled_requests_total", counter_type, "quota", "Responses that told a client to wait, by quota key."},
     {"squall_quota_throttle_seconds_total", counter_type, "quota", "The time that they told it to wait.",
@@ -438,6 +447,7 @@ constexpr MetricSection metric_sections[] = {
     {"Consumer groups", MetricScope::brokers, group_families},
     {"Transactions", MetricScope::brokers, transaction_families},
     {"Cluster links", MetricScope::brokers, link_families},
+    {"Mirror partitions", MetricScope::brokers, mirror_families},
     {"Log maintenance", MetricScope::brokers, maintenance_families},
     {"Tiered storage: uploads", MetricScope::brokers, tiered_upload_families},
     {"ZooKeeper server", MetricScope::zookeeper_servers, zookeeper_families},

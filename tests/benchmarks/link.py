@@ -18,7 +18,7 @@ import time
 
 from kafka_comparison import KAFKA_OPTIONS, Server, argument_parser, check_goals, receive, wait_for
 from link_support import LINK, Links, Requests
-from mirror_maker import mirror_maker
+from mirror_maker import VERSION, mirror_maker
 from wire_batches import batch, record
 from wire_codec import squall_messages
 
@@ -96,7 +96,7 @@ def main():
             print(f"link {link[-1][0]:.0f} MiB/s, MirrorMaker {maker[-1][0]:.0f} MiB/s", file=sys.stderr)
 
     ours, theirs = ([statistics.median(column) for column in zip(*rounds[arguments.warm_up:], strict=True)] for rounds in (link, maker))
-    print("| Figure | Cluster link | MirrorMaker 2 | Ratio |\n| --- | --- | --- | --- |")
+    print(f"| Figure | Cluster link | MirrorMaker 2 ({VERSION}) | Ratio |\n| --- | --- | --- | --- |")
     for figure, one, other in zip(("MiB/s", "CPU seconds per GiB, with both nodes"), ours, theirs, strict=True):
         print(f"| {figure} | {one:.1f} | {other:.1f} | {one / other:.2f} |")
     return check_goals({"the link has at least twice the throughput of MirrorMaker 2": ours[0] >= 2 * theirs[0]})

@@ -36,5 +36,5 @@ POM
 fetch 4.4.0 org.apache.kafka 4.4.0 kafka_2.13 kafka-tools
 fetch 3.9.1 org.apache.kafka 3.9.1 kafka_2.13 kafka-tools
 fetch streams-4.4.0 org.apache.kafka 4.4.0 kafka-streams
-fetch mirror-4.4.0 org.apache.kafka 4.4.0 connect-mirror connect-runtime
+fetch mirror-3.9.1 org.apache.kafka 3.9.1 connect-mirror connect-runtime
 fetch jmx-exporter io.prometheus.jmx 1.0.1 jmx_prometheus_javaagent

@@ -1,8 +1,9 @@
 """Runs MirrorMaker 2 in its dedicated mode."""
 
-from apache_kafka import LATEST, QUICK_START, java_command
+from apache_kafka import QUICK_START, java_command
 from applications import Application
 
+VERSION = "3.9.1"
 INTERNAL_TOPICS = ("checkpoints.topic", "heartbeats.topic", "offset-syncs.topic", "offset.storage", "status.storage", "config.storage")
 
 
@@ -15,7 +16,7 @@ def mirror_maker(directory, source, destination, topic, more=None, options=QUICK
         **(more or {})}
     path = directory / "mirror-maker.properties"
     path.write_text("".join(f"{key}={value}\n" for key, value in properties.items()))
-    command = java_command("org.apache.kafka.connect.mirror.MirrorMaker", path, "--clusters", "west", version=f"mirror-{LATEST}", options=options)
+    command = java_command("org.apache.kafka.connect.mirror.MirrorMaker", path, "--clusters", "west", version=f"mirror-{VERSION}", options=options)
     application = Application(command, directory / "mirror-maker.log")
     application.keep_running()
     return application

@@ -2,11 +2,15 @@
 
 #include <curl/curl.h>
 #include <dlfcn.h>
+#include <pthread.h>
+#include <signal.h>
 
 #include <algorithm>
-#include <array>
+#include <atomic>
+#include <cstring>
 #include <optional>
 #include <string_view>
+#include <system_error>
 #include <type_traits>
 #include <utility>
 
@@ -14,6 +18,9 @@
 
 namespace squall::runtime {
 namespace {
+
+constexpr long transfer_buffer_bytes = 256L << 10;
+constexpr long idle_connections_max = 32;
 
 struct CurlLibrary {
   CurlLibrary() {
@@ -35,6 +42,9 @@ struct CurlLibrary {
     find(slist_free_all, "curl_slist_free_all");
     find(multi_init, "curl_multi_init");
     find(multi_add_handle, "curl_multi_add_handle");
+    find(multi_setopt, "curl_multi_setopt");
+    find(multi_poll, "curl_multi_poll");
+    find(multi_wakeup, "curl_multi_wakeup");
     find(multi_perform, "curl_multi_perform");
     find(multi_info_read, "curl_multi_info_read");
     find(multi_remove_handle, "curl_multi_remove_handle");
@@ -52,6 +62,9 @@ struct CurlLibrary {
   decltype(&curl_slist_free_all) slist_free_all = nullptr;
   decltype(&curl_multi_init) multi_init = nullptr;
   decltype(&curl_multi_add_handle) multi_add_handle = nullptr;
+  decltype(&curl_multi_setopt) multi_setopt = nullptr;
+  decltype(&curl_multi_poll) multi_poll = nullptr;
+  decltype(&curl_multi_wakeup) multi_wakeup = nullptr;
   decltype(&curl_multi_perform) multi_perform = nullptr;
   decltype(&curl_multi_info_read) multi_info_read = nullptr;
   decltype(&curl_multi_remove_handle) multi_remove_handle = nullptr;
@@ -66,13 +79,16 @@ const CurlLibrary& curl_library() {
 // One thread at a time may use it.
 class CurlTransfer {
  public:
-  CurlTransfer(const CurlLibrary& curl, const HttpRequest& request)
-      : curl_{curl}, request_{request}, easy_{curl.easy_init()}, multi_{curl.multi_init()} {
-    is_ready_ = easy_ != nullptr && multi_ != nullptr;
+  CurlTransfer(const CurlLibrary& curl, CURLM* multi, const HttpRequest& request)
+      : curl_{curl}, request_{request}, easy_{curl.easy_init()}, multi_{multi}, is_ready_{easy_ != nullptr} {
     set(CURLOPT_URL, request.url.c_str());
     set(CURLOPT_PROTOCOLS_STR, "http,https");
     set(CURLOPT_PROXY, "");
     set(CURLOPT_NOSIGNAL, 1L);
+    set(CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));  // parallel transfers get a connection each
+    set(CURLOPT_TCP_KEEPALIVE, 1L);
+    if (request.response_buffer.size() > transfer_buffer_bytes) set(CURLOPT_BUFFERSIZE, transfer_buffer_bytes);
+    if (request.body.size() > transfer_buffer_bytes) set(CURLOPT_UPLOAD_BUFFERSIZE, transfer_buffer_bytes);
     set(CURLOPT_QUICK_EXIT, 1L);  // cleanup must not wait for a name lookup
     set(CURLOPT_CONNECTTIMEOUT_MS, to_ms(request.connect_timeout));
     set(CURLOPT_TIMEOUT_MS, to_ms(request.timeout));
@@ -97,7 +113,6 @@ class CurlTransfer {
   ~CurlTransfer() {
     if (is_ready_) (void)curl_.multi_remove_handle(multi_, easy_);
     curl_.easy_cleanup(easy_);
-    (void)curl_.multi_cleanup(multi_);
     curl_.slist_free_all(headers_);
   }
   CurlTransfer(const CurlTransfer&) = delete;
@@ -105,17 +120,13 @@ class CurlTransfer {
   CurlTransfer(CurlTransfer&&) = delete;
   CurlTransfer& operator=(CurlTransfer&&) = delete;
 
-  // Does what is possible without waiting for the network. Returns the result once the transfer has ended.
-  std::optional<std::expected<HttpResponse, std::string>> step() {
-    int count = 0;
-    if (!is_ready_ || curl_.multi_perform(multi_, &count) != CURLM_OK) return std::unexpected("libcurl rejected the request");
-    const CURLMsg* const message = curl_.multi_info_read(multi_, &count);
-    if (message == nullptr) return std::nullopt;
+  [[nodiscard]] bool is_ready() const { return is_ready_; }
+  [[nodiscard]] const CURL* handle() const { return easy_; }
+
+  std::expected<HttpResponse, std::string> take_result(CURLcode code) {
     if (received_bytes_ > request_.response_bytes_max) return std::unexpected("the response is too large");
-    if (message->data.result != CURLE_OK) return std::unexpected(curl_.easy_strerror(message->data.result));
-    long status = 0;
-    (void)curl_.easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &status);
-    response_.status = static_cast<std::int32_t>(status);
+    if (code != CURLE_OK) return std::unexpected(curl_.easy_strerror(code));
+    response_.status = status();
     return std::move(response_);
   }
 
@@ -144,6 +155,24 @@ class CurlTransfer {
     set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
   }
 
+  [[nodiscard]] std::int32_t status() const {
+    long code = 0;
+    (void)curl_.easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &code);
+    return static_cast<std::int32_t>(code);
+  }
+
+  void append_body(const char* data, std::size_t bytes) {
+    const MutableBytes buffer = request_.response_buffer;
+    std::size_t& placed = response_.body_bytes_in_place;
+    if (bytes > 0 && response_.body.empty() && bytes <= buffer.size() - placed && status() / 100 == 2) {
+      std::memcpy(buffer.data() + placed, data, bytes);
+      placed += bytes;
+      return;
+    }
+    if (placed > 0) response_.body = as_text(buffer.first(std::exchange(placed, 0)));
+    response_.body.append(data, bytes);
+  }
+
   bool has_room_for(std::size_t bytes) {
     received_bytes_ += bytes;
     return received_bytes_ <= request_.response_bytes_max;
@@ -152,7 +181,7 @@ class CurlTransfer {
   static std::size_t on_body(const char* data, std::size_t /*one*/, std::size_t bytes, void* context) {
     auto& transfer = *static_cast<CurlTransfer*>(context);
     if (!transfer.has_room_for(bytes)) return 0;
-    transfer.response_.body.append(data, bytes);
+    transfer.append_body(data, bytes);
     return bytes;
   }
 
@@ -173,22 +202,111 @@ class CurlTransfer {
   CURL* easy_;
   CURLM* multi_;
   curl_slist* headers_ = nullptr;
-  bool is_ready_ = false;
+  bool is_ready_;
   std::size_t received_bytes_ = 0;
   HttpResponse response_;
 };
 
 }  // namespace
 
-std::expected<HttpResponse, std::string> perform_http(World& world, Offload& pool, const HttpRequest& request) {
-  constexpr Duration pause_max = std::chrono::milliseconds{10};
-  if (!pool.run([] { return curl_library().is_loaded; })) {
+// On the stack of the calling fiber. The HTTP thread may use it until it delivers `task`.
+struct HttpClient::Call {
+  const HttpRequest& request;
+  PoolTask task{};
+  std::atomic<bool> is_cancelled = false;
+  std::expected<HttpResponse, std::string> result = std::unexpected("libcurl rejected the request");
+  std::optional<CurlTransfer> transfer{};
+};
+
+HttpClient::~HttpClient() {
+  if (thread_.joinable()) {
+    {
+      const std::lock_guard guard{lock_};
+      is_stopping_ = true;
+    }
+    (void)curl_library().multi_wakeup(multi_);
+    thread_.join();
+  }
+  if (multi_ != nullptr) (void)curl_library().multi_cleanup(multi_);
+}
+
+std::expected<void, std::string> HttpClient::start_thread() {
+  if (!core_.offload.run([] { return curl_library().is_loaded; })) {
     return std::unexpected("libcurl.so.4 cannot be loaded; install the package libcurl4");
   }
-  CurlTransfer transfer{curl_library(), request};
-  for (Duration pause = std::chrono::microseconds{500};; pause = std::min(pause * 2, pause_max)) {
-    if (auto result = pool.run([&] { return transfer.step(); })) return *std::move(result);
-    world.sleep_until(world.now() + pause);
+  if (thread_.joinable()) return {};  // another fiber was faster
+  if (multi_ == nullptr) multi_ = curl_library().multi_init();
+  if (multi_ == nullptr) return std::unexpected("libcurl cannot start; check the limit of open files (ulimit -n)");
+  (void)curl_library().multi_setopt(multi_, CURLMOPT_MAXCONNECTS, idle_connections_max);
+  // Signals are for the main thread.
+  sigset_t all;
+  sigset_t before;
+  sigfillset(&all);
+  pthread_sigmask(SIG_SETMASK, &all, &before);
+  try {
+    thread_ = std::thread{[this] { run_transfers(); }};
+  } catch (const std::system_error&) {  // reported below
+  }
+  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  if (!thread_.joinable()) return std::unexpected("cannot start a thread; check ulimit -u and the cgroup's pids.max");
+  return {};
+}
+
+std::expected<HttpResponse, std::string> HttpClient::perform(const HttpRequest& request) {
+  if (!thread_.joinable()) {
+    if (auto started = start_thread(); !started) return std::unexpected(std::move(started.error()));
+  }
+  const DescriptorBudget::Claim socket{core_.descriptors};
+  Call call{.request = request};
+  call.task.waiter = core_.scheduler.current();
+  {
+    const std::lock_guard guard{lock_};
+    submitted_.push_back(&call);
+  }
+  (void)curl_library().multi_wakeup(multi_);
+  while (!call.task.done) {
+    try {
+      core_.scheduler.park();
+    } catch (const FiberCancelled&) {
+      call.is_cancelled = true;
+      (void)curl_library().multi_wakeup(multi_);
+    }
+  }
+  if (call.is_cancelled) throw FiberCancelled{};
+  return std::move(call.result);
+}
+
+void HttpClient::run_transfers() {
+  constexpr int poll_ms_max = 60'000;  // libcurl shortens it to its next timeout
+  pthread_setname_np(pthread_self(), "sq-http");
+  const CurlLibrary& curl = curl_library();
+  std::vector<Call*> active;
+  const auto finish = [&](Call* call) {
+    call->transfer.reset();
+    std::erase(active, call);
+    core_.threads.mailbox().deliver(call->task);
+  };
+  while (true) {
+    {
+      const std::lock_guard guard{lock_};
+      if (is_stopping_) return;  // no fiber is left, so no call is active
+      active.insert(active.end(), submitted_.begin(), submitted_.end());
+      submitted_.clear();
+    }
+    for (Call* call : std::vector{active}) {
+      if (!call->transfer) call->transfer.emplace(curl, multi_, call->request);
+      if (call->is_cancelled || !call->transfer->is_ready()) finish(call);
+    }
+    int count = 0;
+    if (curl.multi_perform(multi_, &count) != CURLM_OK) {
+      while (!active.empty()) finish(active.back());
+    }
+    while (const CURLMsg* const message = curl.multi_info_read(multi_, &count)) {
+      Call* const call = *std::ranges::find(active, message->easy_handle, [](Call* one) { return one->transfer->handle(); });
+      call->result = call->transfer->take_result(message->data.result);
+      finish(call);
+    }
+    (void)curl.multi_poll(multi_, nullptr, 0, poll_ms_max, nullptr);
   }
 }
 

@@ -153,7 +153,8 @@ void LinuxWorld::run_job(Job& job, Duration estimate) {
 }
 
 std::expected<HttpResponse, std::string> LinuxWorld::http(const HttpRequest& request) {
-  return perform_http(*this, core_.threads.disk_of("/").blocking, request);
+  if (http_ == nullptr) http_ = std::make_unique<HttpClient>(core_);
+  return http_->perform(request);
 }
 
 void LinuxWorld::emit(EventName name, EventFields fields) {

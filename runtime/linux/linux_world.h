@@ -18,6 +18,8 @@
 
 namespace squall::runtime {
 
+class HttpClient;  // http_client.h
+
 struct LinuxOptions {
   std::optional<std::uint64_t> seed;  // of the random streams; otherwise from the kernel's entropy
   bool handle_signals = false;        // SIGTERM, SIGINT and SIGHUP ask for a stop
@@ -90,6 +92,7 @@ class LinuxWorld : public World {
   Instant stop_requested_at_;
   FiberId main_;
   std::unique_ptr<StopSignals> signals_;
+  std::unique_ptr<HttpClient> http_;
 };
 
 }  // namespace squall::runtime

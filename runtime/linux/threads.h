@@ -62,6 +62,7 @@ class Threads {
 
   [[nodiscard]] Offload& network() { return network_; }
   [[nodiscard]] Offload& jobs() { return jobs_; }
+  [[nodiscard]] Mailbox& mailbox() { return mailbox_; }
   // The reference is valid as long as this object.
   [[nodiscard]] DiskQueue& disk_of(std::string_view path);
 

@@ -8,6 +8,7 @@ subdir('link/mirror/core')
 
 # The subsystems, lowest first. ../layers.toml lists what each may include.
 broker_sources = []
+subdir('tiered/store')
 subdir('config')
 subdir('node')
 subdir('metrics')
@@ -37,6 +38,6 @@ broker_sources += files('api_tables.cc', 'broker.cc', 'broker_node.cc')
 
 broker_lib = static_library('squall_broker', broker_sources,
   implicit_include_directories: false, include_directories: root,
-  dependencies: [base, runtime, protocol, log, client, raft, raft_shell, zookeeper, groups, transactions, migration, mirror_core, replication, boost_program_options, openssl, re2])
+  dependencies: [base, runtime, protocol, log, client, raft, raft_shell, zookeeper, groups, transactions, migration, mirror_core, replication, boost_program_options, openssl, re2, expat])
 broker = declare_dependency(link_with: broker_lib, include_directories: root,
   dependencies: [base, runtime, protocol, log, client, raft, raft_shell, zookeeper, groups, transactions, migration, mirror_core, replication, boost_program_options, re2])

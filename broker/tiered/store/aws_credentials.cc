@@ -1,0 +1,65 @@
+#include "broker/tiered/store/aws_credentials.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/config_text.h"
+#include "base/quote.h"
+#include "broker/tiered/store/store_io.h"
+#include "runtime/world.h"
+
+namespace squall::broker {
+
+std::expected<AwsCredentials, std::string> parse_aws_credentials(std::string_view text, std::string_view profile) {
+  AwsCredentials credentials;
+  bool has_profile = false;
+  bool is_in_profile = false;
+  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  while (!text.empty()) {
+    const std::size_t end = std::min(text.find('\n'), text.size());
+    const std::string_view line = config_text::trim(text.substr(0, end));
+    text.remove_prefix(std::min(end + 1, text.size()));
+    if (line.starts_with('[')) {
+      is_in_profile = line.contains(']') && config_text::trim(line.substr(1, line.find(']') - 1)) == profile;
+      has_profile = has_profile || is_in_profile;
+      continue;
+    }
+    const std::size_t equals = line.find('=');
+    if (!is_in_profile || equals == std::string_view::npos) continue;
+    std::string name{config_text::trim(line.substr(0, equals))};
+    for (char& letter : name) letter = letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
+    // No credential contains white space, so a comment may follow it.
+    std::string_view value = config_text::trim(line.substr(equals + 1));
+    value = value.substr(0, value.find_first_of(" \t\r"));
+    if (name == "aws_access_key_id") credentials.access_key_id = value;
+    if (name == "aws_secret_access_key") credentials.secret_access_key = value;
+    if (name == "aws_session_token") credentials.session_token = value;
+  }
+  if (!has_profile) return std::unexpected(fmt::format("it has no profile '{}'", quote(profile)));
+  if (credentials.access_key_id.empty() || credentials.secret_access_key.empty()) {
+    return std::unexpected(fmt::format("profile '{}' needs aws_access_key_id and aws_secret_access_key", quote(profile)));
+  }
+  return credentials;
+}
+
+StoreResult<AwsCredentials> AwsCredentialsProvider::get() {
+  const S3Settings& s3 = settings_.s3;
+  if (!s3.credentials.access_key_id.empty()) return s3.credentials;
+  if (cached_ && world_.now() < expires_at_) return *cached_;
+  std::string problem = "no credentials";
+  if (!s3.credentials_file.empty()) {
+    const auto text = read_store_setting_file(world_, s3.credentials_file);
+    const auto parsed = text ? parse_aws_credentials(*text, s3.profile) : std::unexpected(text.error());
+    if (parsed) cached_ = *parsed;
+    if (!parsed) problem = fmt::format("no credentials in {}: {}", s3.credentials_file, parsed.error());
+  }
+  expires_at_ = world_.now() + std::chrono::minutes{1};
+  if (cached_) return *cached_;
+  return std::unexpected(StoreError{
+      .kind = StoreErrorKind::denied,
+      .message = fmt::format("{}; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or {}storage.aws.credentials.file", problem,
+                             settings_.property_prefix)});
+}
+
+}  // namespace squall::broker

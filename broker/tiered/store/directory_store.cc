@@ -1,0 +1,235 @@
+#include "broker/tiered/store/directory_store.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "broker/tiered/store/store_io.h"
+#include "runtime/world.h"
+
+namespace squall::broker {
+namespace {
+
+constexpr std::size_t directory_page_keys = 1000;
+constexpr std::string_view partial_upload_suffix = ".partial";
+
+std::string store_parent_path(const std::string& path) { return path.substr(0, std::max<std::size_t>(path.rfind('/'), 1)); }
+
+}  // namespace
+
+DirectoryStore::DirectoryStore(runtime::World& world, const StoreSettings& settings)
+    : world_{world},
+      root_{settings.root},
+      base_{settings.root + "/" + settings.key_prefix},
+      root_property_{settings.property_prefix + "storage.root"} {}
+
+StoreError DirectoryStore::missing_root_error() const {
+  return {.kind = StoreErrorKind::no_bucket,
+          .message = fmt::format("the directory {} does not exist; mount or create it, or correct {}", root_, root_property_)};
+}
+
+StoreError DirectoryStore::error_of(runtime::IoError error, StoreErrorKind otherwise) const {
+  const bool is_denied = error == runtime::IoError::access_denied || error == runtime::IoError::read_only;
+  return {.kind = is_denied ? StoreErrorKind::denied : otherwise,
+          .message = fmt::format("{}; check the directory of {}", runtime::to_string(error), root_property_)};
+}
+
+// Before the first upload there is no root, which is the same as an empty one.
+StoreResult<void> DirectoryStore::check_parent_of_root() {
+  const auto entries = world_.list(store_parent_path(root_));
+  if (!entries && entries.error() == runtime::IoError::not_found) return std::unexpected(missing_root_error());
+  return {};
+}
+
+runtime::Result<std::unique_ptr<runtime::File>> DirectoryStore::create_with_parents(const std::string& path) {
+  // A concurrent deletion may remove a directory while it is still empty.
+  for (int attempts_left = 8;; --attempts_left) {
+    auto file = world_.open(path, runtime::OpenMode::create_new);
+    if (file || file.error() != runtime::IoError::not_found || attempts_left == 0) return file;
+    for (std::size_t end = root_.size(); end != std::string::npos; end = path.find('/', end + 1)) {
+      const auto created = world_.create_dir(path.substr(0, end));
+      if (created || created.error() == runtime::IoError::already_exists) continue;
+      if (end == root_.size() || created.error() != runtime::IoError::not_found) return std::unexpected(created.error());
+    }
+  }
+}
+
+StoreResult<void> DirectoryStore::write_and_sync(runtime::File& file, std::uint64_t size, const ObjectSource& source) {
+  ByteBuffer buffer(std::min<std::uint64_t>(size, source_chunk_bytes));
+  for (std::uint64_t at = 0; at < size; at += buffer.size()) {
+    const MutableBytes chunk = MutableBytes{buffer}.first(std::min<std::uint64_t>(buffer.size(), size - at));
+    if (auto filled = read_source_chunk(world_, source, chunk, at); !filled) return filled;
+    const auto written = runtime::pwrite_all(file, chunk, at);
+    if (!written) return std::unexpected(error_of(written.error(), StoreErrorKind::unavailable));
+  }
+  if (const auto synced = file.sync(); !synced) return std::unexpected(error_of(synced.error(), StoreErrorKind::unavailable));
+  return {};
+}
+
+runtime::Result<void> DirectoryStore::publish(const std::string& temporary, const std::string& path) {
+  if (auto renamed = world_.rename(temporary, path); !renamed) return renamed;
+  // Another broker may have created a directory without syncing its parent yet.
+  for (std::string entry = path; entry.size() >= root_.size(); entry = store_parent_path(entry)) {
+    auto synced = world_.sync_dir(store_parent_path(entry));
+    // An administrator may have created the root in a directory that the broker cannot read.
+    if (!synced && (entry != root_ || synced.error() != runtime::IoError::access_denied)) return synced;
+  }
+  return {};
+}
+
+StoreResult<void> DirectoryStore::upload(const std::string& key, std::uint64_t size, const ObjectSource& source) {
+  const std::string path = base_ + key;
+  if (!is_valid_object_key(key)) return store_failure("upload", path, invalid_key_error());
+  std::array<std::uint8_t, 8> random{};
+  world_.fill_secure_random(random);
+  const std::string temporary = fmt::format("{}/.{}.{:016x}{}", store_parent_path(path), path.substr(path.rfind('/') + 1),
+                                            load_be<std::uint64_t>(random.data()), partial_upload_suffix);
+  auto file = create_with_parents(temporary);
+  if (!file && file.error() == runtime::IoError::not_found) return store_failure("upload", path, missing_root_error());
+  if (!file) return store_failure("upload", path, error_of(file.error(), StoreErrorKind::unavailable));
+  auto stored = write_and_sync(**file, size, source);
+  file->reset();
+  if (stored) {
+    const auto published = publish(temporary, path);
+    if (published) return {};
+    stored = std::unexpected(error_of(published.error(), StoreErrorKind::unknown_outcome));
+  }
+  (void)remove_with_empty_parents(temporary);
+  return store_failure("upload", path, std::move(stored.error()));
+}
+
+StoreResult<std::unique_ptr<runtime::File>> DirectoryStore::open_object(const std::string& key) {
+  if (!is_valid_object_key(key)) return std::unexpected(invalid_key_error());
+  auto file = world_.open(base_ + key, runtime::OpenMode::read);
+  if (file) return *std::move(file);
+  if (file.error() != runtime::IoError::not_found) return std::unexpected(error_of(file.error(), StoreErrorKind::unavailable));
+  const auto root = world_.list(root_);
+  if (!root && root.error() == runtime::IoError::not_found) return std::unexpected(missing_root_error());
+  return std::unexpected(
+      StoreError{.kind = StoreErrorKind::not_found,
+                 .message = fmt::format("the object is missing; all brokers must share the directory of {}", root_property_)});
+}
+
+StoreResult<void> DirectoryStore::read(const std::string& key, std::uint64_t at, MutableBytes into) {
+  if (into.empty()) return {};
+  auto file = open_object(key);
+  if (!file) return store_failure("read", base_ + key, std::move(file.error()));
+  const auto count = runtime::pread_full(**file, into, at);
+  if (!count) return store_failure("read", base_ + key, error_of(count.error(), StoreErrorKind::unavailable));
+  if (*count < into.size()) return store_failure("read", base_ + key, short_object_error(at + into.size()));
+  return {};
+}
+
+StoreResult<ByteBuffer> DirectoryStore::get(const std::string& key, std::size_t bytes_max) {
+  auto file = open_object(key);
+  if (!file) return store_failure("read", base_ + key, std::move(file.error()));
+  const auto size = (*file)->size();
+  if (!size) return store_failure("read", base_ + key, error_of(size.error(), StoreErrorKind::unavailable));
+  if (*size > bytes_max) return store_failure("read", base_ + key, large_object_error(bytes_max));
+  ByteBuffer bytes(*size);
+  const auto count = runtime::pread_full(**file, bytes, 0);
+  if (!count) return store_failure("read", base_ + key, error_of(count.error(), StoreErrorKind::unavailable));
+  if (*count < bytes.size()) return store_failure("read", base_ + key, short_object_error(bytes.size()));
+  return bytes;
+}
+
+// Returns whether the file existed.
+runtime::Result<bool> DirectoryStore::remove_with_empty_parents(const std::string& path) {
+  const auto is_gone = [](const runtime::Result<void>& result) {
+    return result || result.error() == runtime::IoError::not_found;
+  };
+  const auto removed = world_.remove(path);
+  if (!is_gone(removed)) return std::unexpected(removed.error());
+  // Also if the file was gone: an earlier attempt may have failed before this sync.
+  if (const auto synced = world_.sync_dir(store_parent_path(path)); !is_gone(synced)) return std::unexpected(synced.error());
+  std::string directory = store_parent_path(path);
+  while (directory.size() > root_.size() && world_.remove(directory)) directory = store_parent_path(directory);
+  return removed.has_value();
+}
+
+StoreResult<void> DirectoryStore::remove(const std::string& key) {
+  const std::string path = base_ + key;
+  if (!is_valid_object_key(key)) return store_failure("delete", path, invalid_key_error());
+  const auto existed = remove_with_empty_parents(path);
+  if (!existed) return store_failure("delete", path, error_of(existed.error(), StoreErrorKind::unknown_outcome));
+  if (*existed) return {};
+  if (auto checked = check_parent_of_root(); !checked) return store_failure("delete", path, std::move(checked.error()));
+  return {};
+}
+
+runtime::Result<ObjectInfo> DirectoryStore::describe(const std::string& key) {
+  const auto file = world_.open(base_ + key, runtime::OpenMode::read);
+  if (!file) return std::unexpected(file.error());
+  const auto size = (*file)->size();
+  if (!size) return std::unexpected(size.error());
+  const auto modified_at = (*file)->modified_at();
+  if (!modified_at) return std::unexpected(modified_at.error());
+  return ObjectInfo{.key = key, .size = *size, .modified_at = *modified_at};
+}
+
+// Visits files in the byte order of their keys. Skips directories whose keys cannot start with `prefix` or follow `after`, and
+// anything that is deleted meanwhile.
+runtime::Result<bool> DirectoryStore::walk(const std::string& directory, const std::string& prefix, const std::string& after,
+                                           const Visitor& visit) {
+  std::string path = base_ + directory;
+  path.pop_back();
+  const auto entries = world_.list(path);
+  if (!entries && entries.error() == runtime::IoError::not_found) return true;
+  if (!entries) return std::unexpected(entries.error());
+  std::vector<std::string> names;
+  for (const runtime::DirectoryEntry& entry : *entries) names.push_back(entry.is_directory ? entry.name + "/" : entry.name);
+  std::ranges::sort(names);
+  for (const std::string& name : names) {
+    const std::string key = directory + name;
+    const bool is_directory = name.ends_with('/');
+    if (is_directory) {
+      const bool can_match = key.starts_with(prefix) || prefix.starts_with(key);
+      // A file system's root has a `lost+found` that only its administrator can read.
+      if (!can_match || (key < after && !after.starts_with(key)) || name.starts_with('.') || name == "lost+found/") continue;
+    }
+    const auto continues = is_directory ? walk(key, prefix, after, visit) : visit(directory, name);
+    if (continues ? !*continues : continues.error() != runtime::IoError::not_found) return continues;
+  }
+  return true;
+}
+
+StoreResult<ObjectPage> DirectoryStore::list(const std::string& prefix, const std::string& page) {
+  if (auto checked = check_parent_of_root(); !checked) return store_failure("list", base_ + prefix, std::move(checked.error()));
+  ObjectPage listed;
+  const auto finished =
+      walk("", prefix, page, [&](const std::string& directory, const std::string& name) -> runtime::Result<bool> {
+        const std::string key = directory + name;
+        if (name.starts_with('.') || !key.starts_with(prefix) || key <= page) return true;
+        auto object = describe(key);
+        if (!object) return std::unexpected(object.error());
+        listed.objects.push_back(*std::move(object));
+        return listed.objects.size() < directory_page_keys;
+      });
+  if (!finished) return store_failure("list", base_ + prefix, error_of(finished.error(), StoreErrorKind::unavailable));
+  if (!*finished) listed.next = listed.objects.back().key;
+  return listed;
+}
+
+StoreResult<std::size_t> DirectoryStore::abort_uploads(const std::string& prefix, WallTime started_before) {
+  std::size_t aborted = 0;
+  const auto finished =
+      walk("", prefix, "", [&](const std::string& directory, const std::string& name) -> runtime::Result<bool> {
+        const bool is_partial = name.starts_with('.') && name.ends_with(partial_upload_suffix);
+        if (!is_partial || !(directory + name.substr(1)).starts_with(prefix)) return true;
+        // A file has no start time. Its last write is later, which errs on the side of keeping it.
+        const auto object = describe(directory + name);
+        if (!object) return std::unexpected(object.error());
+        if (object->modified_at >= started_before) return true;
+        if (const auto removed = remove_with_empty_parents(base_ + object->key); !removed)
+          return std::unexpected(removed.error());
+        ++aborted;
+        return true;
+      });
+  if (!finished) return store_failure("clean up", base_ + prefix, error_of(finished.error(), StoreErrorKind::unavailable));
+  return aborted;
+}
+
+}  // namespace squall::broker

@@ -1,0 +1,144 @@
+#include "broker/tiered/store/s3_client.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/reached.h"
+#include "broker/tiered/store/store_io.h"
+#include "runtime/job.h"
+#include "runtime/world.h"
+
+namespace squall::broker {
+namespace {
+
+constexpr Duration s3_backoff_max = std::chrono::seconds{20};
+// A page of 1000 keys of 1024 bytes fits. For object data it is the room for headers and error documents.
+constexpr std::size_t s3_document_bytes_max = std::size_t{4} << 20;
+
+std::optional<S3Element> parse_s3_body(runtime::World& world, std::string_view body) {
+  if (body.empty()) return std::nullopt;
+  const Duration estimate{static_cast<std::int64_t>(body.size()) * 20};
+  return runtime::compute(world, estimate, [&](runtime::JobCosts& /*costs*/) { return parse_s3_xml(body); });
+}
+
+// A server may repeat parts of the request in its error.
+std::string_view without_aws_secrets(std::string_view text, const AwsCredentials& credentials) {
+  const auto has = [&](const std::string& secret) { return !secret.empty() && text.contains(secret); };
+  return has(credentials.secret_access_key) || has(credentials.session_token) ? "[hidden]" : text;
+}
+
+}  // namespace
+
+std::string_view S3Response::header(std::string_view name) const {
+  const auto found = std::ranges::find(http.headers, name, &runtime::HttpHeaders::value_type::first);
+  return found == http.headers.end() ? std::string_view{} : found->second;
+}
+
+S3Client::S3Client(runtime::World& world, StoreSettings settings)
+    : world_{world}, settings_{std::move(settings)}, credentials_{world, settings_}, random_{world.fork_random("s3-retry")} {}
+
+StoreResult<S3Response> S3Client::send(S3Request& request) {
+  if (auto loaded = load_certificates(); !loaded) return std::unexpected(std::move(loaded.error()));
+  const std::uint32_t attempts_max = request.retries ? settings_.s3.attempts_max : 1;
+  Duration backoff = std::min(settings_.s3.retry_backoff, s3_backoff_max);
+  for (std::uint32_t attempts = 1;; ++attempts) {
+    auto credentials = credentials_.get();
+    if (!credentials) return std::unexpected(std::move(credentials.error()));
+    auto response = attempt(request, *credentials);
+    if (response) return *std::move(response);
+    StoreError& error = response.error().error;
+    bool can_succeed = response.error().is_transient;
+    if (error.kind == StoreErrorKind::denied) {
+      credentials_.invalidate();
+      const auto renewed = credentials_.get();
+      can_succeed = renewed && *renewed != *credentials;
+    }
+    if (!can_succeed || attempts >= attempts_max) {
+      if (error.kind == StoreErrorKind::unavailable && request.method != "GET") error.kind = StoreErrorKind::unknown_outcome;
+      if (attempts > 1) error.message += fmt::format(" ({} attempts)", attempts);
+      return std::unexpected(std::move(error));
+    }
+    reached<"object store: an S3 request is retried">();
+    const Duration pause = random_.between(backoff / 2, backoff);
+    world_.sleep_until(world_.now() + pause);
+    backoff = std::min(backoff * 2, s3_backoff_max);
+  }
+}
+
+std::expected<S3Response, S3Failure> S3Client::attempt(S3Request& request, const AwsCredentials& credentials) {
+  const auto transient = [](std::string message) {
+    return std::unexpected(
+        S3Failure{.error = {.kind = StoreErrorKind::unavailable, .message = std::move(message)}, .is_transient = true});
+  };
+  runtime::HttpRequest http = signed_request(request, credentials);
+  http.body = std::move(request.body);
+  auto received = world_.http(http);
+  request.body = std::move(http.body);
+  if (!received) {
+    const bool is_about_trust = received.error().contains("certificate") || received.error().contains("CA cert");
+    return transient(fmt::format("no response from {}: {}; check {}storage.s3.{}", settings_.s3.endpoint, received.error(),
+                                 settings_.property_prefix, is_about_trust ? "ca.file" : "endpoint.url and the network"));
+  }
+  S3Response response{.http = *std::move(received)};
+  const bool is_2xx = response.http.status / 100 == 2;
+  if (is_2xx && request.object_bytes_max > 0) return response;
+  response.result = parse_s3_body(world_, response.http.body).value_or(S3Element{});
+  if (!is_2xx || response.result.name == "Error") {
+    return std::unexpected(classify_s3_error({.status = response.http.status,
+                                              .code = without_aws_secrets(response.result.value("Code"), credentials),
+                                              .message = without_aws_secrets(response.result.value("Message"), credentials),
+                                              .bucket_region = response.header("x-amz-bucket-region")},
+                                             settings_));
+  }
+  // Local data is deleted after an upload, so another kind of server must not pass for S3 by answering 200.
+  const bool lacks_etag = request.method == "PUT" && response.header("etag").empty();
+  if (lacks_etag || (!request.result_element.empty() && response.result.name != request.result_element)) {
+    return transient(fmt::format("the response has no {}; check that {}storage.s3.endpoint.url is an S3 endpoint",
+                                 lacks_etag ? "ETag" : request.result_element, settings_.property_prefix));
+  }
+  return response;
+}
+
+runtime::HttpRequest S3Client::signed_request(const S3Request& request, const AwsCredentials& credentials) const {
+  const S3Settings& s3 = settings_.s3;
+  const std::size_t host_at = s3.endpoint.find("://") + 3;
+  const std::string host = (s3.path_style ? "" : s3.bucket + ".") + s3.endpoint.substr(host_at);
+  std::string path = s3.path_style ? "/" + s3.bucket : "";
+  if (!request.key.empty() || path.empty()) path += "/" + request.key;
+  SigV4Request to_sign{.method = request.method,
+                       .path = s3_encoded_path(path),
+                       .query = s3_encoded_query(request.query),
+                       .headers = request.headers};
+  to_sign.headers["host"] = host;
+  if (!to_sign.headers.contains("x-amz-content-sha256"))
+    to_sign.headers["x-amz-content-sha256"] = s3_payload_hash(request.body);
+  sign_s3_request(to_sign, credentials, s3.region, world_.wall_now());
+  return {.method = request.method,
+          .url = fmt::format("{}{}{}{}{}", s3.endpoint.substr(0, host_at), host, to_sign.path, to_sign.query.empty() ? "" : "?",
+                             to_sign.query),
+          .headers = {to_sign.headers.begin(), to_sign.headers.end()},
+          .connect_timeout = s3.connect_timeout,
+          .timeout = s3.attempt_timeout,
+          .response_bytes_max = request.object_bytes_max + s3_document_bytes_max,
+          .trusted_certificates = certificates_,
+          .response_buffer = request.response_buffer};
+}
+
+// Like the credentials, the file is read once a minute, and a failure keeps its earlier content.
+StoreResult<void> S3Client::load_certificates() {
+  const std::string& path = settings_.s3.ca_file;
+  if (path.empty() || !settings_.s3.endpoint.starts_with("https:")) return {};
+  if (!certificates_.empty() && world_.now() < certificates_expire_at_) return {};
+  const auto text = read_store_setting_file(world_, path);
+  if (text && text->contains("-----BEGIN ")) certificates_ = *text;
+  certificates_expire_at_ = world_.now() + std::chrono::minutes{1};
+  if (!certificates_.empty()) return {};
+  return std::unexpected(
+      StoreError{.kind = StoreErrorKind::rejected,
+                 .message = fmt::format("cannot use the CA file {}: {}; correct {}storage.s3.ca.file or AWS_CA_BUNDLE", path,
+                                        text ? "it has no PEM certificate" : text.error(), settings_.property_prefix)});
+}
+
+}  // namespace squall::broker

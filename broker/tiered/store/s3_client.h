@@ -1,0 +1,66 @@
+// Sends one S3 request: addresses and signs it, and retries transient failures with exponential back-off and jitter.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/random.h"
+#include "broker/tiered/store/aws_credentials.h"
+#include "broker/tiered/store/object_store.h"
+#include "broker/tiered/store/s3_errors.h"
+#include "broker/tiered/store/s3_xml.h"
+#include "broker/tiered/store/sigv4.h"
+#include "broker/tiered/store/store_settings.h"
+#include "runtime/http.h"
+
+namespace squall::broker {
+
+// Every request must be safe to repeat.
+struct S3Request {
+  std::string method = "GET";
+  std::string key{};  // with the key prefix; empty for a request on the bucket
+  S3Fields query{};
+  S3Fields headers{};  // without x-amz-content-sha256, the body is hashed
+  std::string body{};
+  std::string_view result_element{};  // the root element of a successful response, if that is an XML document
+  std::size_t object_bytes_max = 0;   // if the response is object data
+  MutableBytes response_buffer{};     // see `HttpRequest`
+  bool retries = true;
+};
+
+struct S3Response {
+  runtime::HttpResponse http{};
+  S3Element result{};
+
+  // Empty if the header is absent.
+  [[nodiscard]] std::string_view header(std::string_view name) const;
+};
+
+class S3Client {
+ public:
+  S3Client(runtime::World& world, StoreSettings settings);
+  S3Client(const S3Client&) = delete;
+  S3Client& operator=(const S3Client&) = delete;
+
+  // May wait. Borrows the body instead of copying it, and returns it to `request`. The error does not name the object.
+  [[nodiscard]] StoreResult<S3Response> send(S3Request& request);
+
+  [[nodiscard]] runtime::World& world() const { return world_; }
+  [[nodiscard]] const StoreSettings& settings() const { return settings_; }
+
+ private:
+  std::expected<S3Response, S3Failure> attempt(S3Request& request, const AwsCredentials& credentials);
+  [[nodiscard]] runtime::HttpRequest signed_request(const S3Request& request, const AwsCredentials& credentials) const;
+  StoreResult<void> load_certificates();
+
+  runtime::World& world_;
+  StoreSettings settings_;
+  AwsCredentialsProvider credentials_;
+  Random random_;
+  std::string certificates_;
+  Instant certificates_expire_at_{};
+};
+
+}  // namespace squall::broker

@@ -1,0 +1,213 @@
+#include "broker/tiered/store/store_settings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <initializer_list>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "base/config_text.h"
+#include "base/quote.h"
+#include "broker/tiered/store/store_io.h"
+
+namespace squall::broker {
+namespace {
+
+constexpr std::string_view store_name_characters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+
+bool is_store_name(std::string_view text, std::string_view also_allowed = {}) {
+  return !text.empty() &&
+         std::ranges::all_of(text, [&](char one) { return store_name_characters.contains(one) || also_allowed.contains(one); });
+}
+
+// Returns `scheme://host[:port]` without a default port, which an HTTP client would omit from the signed Host header.
+std::optional<std::string> normalized_s3_endpoint(std::string_view url) {
+  const bool is_tls = url.starts_with("https://");
+  if (!is_tls && !url.starts_with("http://")) return std::nullopt;
+  const std::string_view scheme = is_tls ? "https://" : "http://";
+  std::string_view host = url.substr(scheme.size());
+  if (host.ends_with('/')) host.remove_suffix(1);
+  std::string port;
+  if (const std::size_t colon = host.rfind(':'); colon != std::string_view::npos && !host.ends_with(']')) {
+    const std::int64_t number = config_text::parse_integer(host.substr(colon + 1)).value_or(0);
+    if (number < 1 || number > 65535) return std::nullopt;
+    if (number != (is_tls ? 443 : 80)) port = fmt::format(":{}", number);
+    host = host.substr(0, colon);
+  }
+  const bool is_ipv6 = host.starts_with('[') && host.ends_with(']');
+  if (is_ipv6 ? !is_store_name(host.substr(1, host.size() - 2), ":") : !is_store_name(host)) return std::nullopt;
+  return fmt::format("{}{}{}", scheme, host, port);
+}
+
+// Consumes the properties one by one, and keeps the first error.
+class StoreSettingsParser {
+ public:
+  explicit StoreSettingsParser(const StoreSettingsSource& source) : source_{source}, unread_{source.properties} {}
+
+  std::expected<StoreSettings, std::string> parse() {
+    StoreSettings settings{.property_prefix = source_.property_prefix};
+    const Setting backend = take("storage.backend");
+    const Setting bucket = take("storage.s3.bucket.name");
+    if (backend && backend.value != "s3" && backend.value != "directory") reject(backend, "s3 or directory");
+    if (backend ? backend.value == "s3" : static_cast<bool>(bucket)) settings.backend = StoreBackend::s3;
+    uses_s3_ = settings.backend == StoreBackend::s3;
+    const Setting root = take("storage.root");
+    settings.root = root ? absolute(root.value) : source_.default_root;
+    while (settings.root.size() > 1 && settings.root.ends_with('/')) settings.root.pop_back();
+    if (root && !uses_s3_ && settings.root == "/") reject(root, "a directory below /");
+    settings.key_prefix = take_key_prefix();
+    if (uses_s3_ && !bucket) fail(bucket, "is required for an S3 store");
+    if (bucket && (!is_store_name(bucket.value) || bucket.value.starts_with('.'))) reject(bucket, "the name of a bucket");
+    settings.s3.bucket = bucket.value;
+    take_address(settings.s3);
+    take_credentials(settings.s3);
+    take_tuning(settings.s3);
+    // A misspelled name is the likely cause of any other error.
+    if (!unread_.empty()) {
+      return std::unexpected(fmt::format("{}{}: unknown object store setting; see docs/reference/object-stores.md",
+                                         source_.property_prefix, quote(unread_.begin()->first)));
+    }
+    if (!error_.empty()) return std::unexpected(error_);
+    return settings;
+  }
+
+ private:
+  struct Setting {
+    std::string name{};  // of the property or variable
+    std::string value{};
+    explicit operator bool() const { return !value.empty(); }
+  };
+
+  // The property, or else the first of the variables that is set. Only an S3 store reads variables.
+  Setting take(std::string_view key, std::initializer_list<std::string_view> variables = {}) {
+    Setting setting{.name = fmt::format("{}{}", source_.property_prefix, key)};
+    if (const auto found = unread_.find(key); found != unread_.end()) {
+      setting.value = config_text::trim(found->second);
+      unread_.erase(found);
+    }
+    for (const std::string_view name : variables) {
+      if (Setting other = variable(name); !setting && other) setting = std::move(other);
+    }
+    return setting;
+  }
+
+  [[nodiscard]] Setting variable(std::string_view name) const {
+    const auto found = source_.environment.find(name);
+    const bool is_set = uses_s3_ && found != source_.environment.end();
+    return {.name = std::string{name}, .value = is_set ? std::string{config_text::trim(found->second)} : ""};
+  }
+
+  void fail(const Setting& setting, std::string_view problem) {
+    if (error_.empty()) error_ = fmt::format("{}: {}", setting.name, problem);
+  }
+
+  void reject(const Setting& setting, std::string_view expected) {
+    fail(setting, fmt::format("must be {}, not '{}'", expected, quote(setting.value)));
+  }
+
+  [[nodiscard]] std::string absolute(const std::string& path) const {
+    if (path.empty() || path.starts_with('/')) return path;
+    return source_.working_dir + (source_.working_dir.ends_with('/') ? "" : "/") + path;
+  }
+
+  std::int64_t take_integer(std::string_view key, std::int64_t fallback, std::int64_t min, std::int64_t max) {
+    const Setting setting = take(key);
+    if (!setting) return fallback;
+    const auto number = config_text::parse_integer(setting.value);
+    if (number && *number >= min && *number <= max) return *number;
+    reject(setting, fmt::format("an integer from {} to {}", min, max));
+    return fallback;
+  }
+
+  Duration take_milliseconds(std::string_view key, Duration fallback) {
+    return std::chrono::milliseconds{take_integer(key, to_ms(fallback), 1, 3'600'000)};
+  }
+
+  std::string take_key_prefix() {
+    const Setting prefix = take("key.prefix");
+    if (!prefix) return {};
+    std::string path = prefix.value;
+    if (path.ends_with('/')) path.pop_back();
+    if (!is_valid_object_key(path) || !is_store_name(path, "/+=")) {
+      reject(prefix, "a relative path of letters, digits and ._-+=, in which no name starts with a dot");
+    }
+    return path + '/';
+  }
+
+  void take_address(S3Settings& s3) {
+    if (const Setting region = take("storage.s3.region", {"AWS_REGION", "AWS_DEFAULT_REGION"})) {
+      if (!is_store_name(region.value)) reject(region, "a region such as eu-west-1");
+      s3.region = region.value;
+    }
+    const Setting endpoint = take("storage.s3.endpoint.url", {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
+    s3.endpoint = fmt::format("https://s3.{}.amazonaws.com{}", s3.region, s3.region.starts_with("cn-") ? ".cn" : "");
+    if (endpoint) {
+      const auto url = normalized_s3_endpoint(endpoint.value);
+      // The value is not repeated, because a URL can contain a password.
+      if (!url) fail(endpoint, "must be https://HOST[:PORT] or http://HOST[:PORT], without a user or a path");
+      s3.endpoint = url.value_or("");
+    }
+    // AWS's wildcard certificate does not cover a bucket name with a dot.
+    s3.path_style = endpoint || s3.bucket.contains('.');
+    if (const Setting style = take("storage.s3.path.style.access.enabled")) {
+      const auto enabled = config_text::parse_boolean(style.value);
+      if (!enabled) reject(style, "true or false");
+      s3.path_style = enabled.value_or(false);
+    }
+    s3.ca_file = absolute(take("storage.s3.ca.file", {"AWS_CA_BUNDLE"}).value);
+  }
+
+  void take_credentials(S3Settings& s3) {
+    Setting id = take("storage.aws.access.key.id");
+    Setting secret = take("storage.aws.secret.access.key");
+    Setting token = take("storage.aws.session.token");
+    Setting file = take("storage.aws.credentials.file");
+    Setting profile = take("storage.aws.profile");
+    if (!id && !secret && !token && !file && !profile) {
+      id = variable("AWS_ACCESS_KEY_ID");
+      secret = variable("AWS_SECRET_ACCESS_KEY");
+      if (id || secret) token = variable("AWS_SESSION_TOKEN");
+    }
+    if (id && !secret) fail(secret, fmt::format("is required with {}", id.name));
+    if (!id && (secret || token)) fail(id, fmt::format("is required with {}", secret ? secret.name : token.name));
+    for (const Setting* part : {&id, &token}) {
+      if (!std::ranges::all_of(part->value, [](char one) { return one > ' ' && one <= '~'; })) {
+        fail(*part, "must be printable ASCII without spaces");
+      }
+    }
+    s3.credentials = {.access_key_id = id.value, .secret_access_key = secret.value, .session_token = token.value};
+    if (!file) file = variable("AWS_SHARED_CREDENTIALS_FILE");
+    if (const Setting home = variable("HOME"); !file && home) file.value = home.value + "/.aws/credentials";
+    s3.credentials_file = absolute(file.value);
+    if (!profile) profile = variable("AWS_PROFILE");
+    if (profile) s3.profile = profile.value;
+  }
+
+  void take_tuning(S3Settings& s3) {
+    const Setting checksum = take("storage.s3.checksum.algorithm");
+    if (checksum && checksum.value != "crc32c" && checksum.value != "md5") reject(checksum, "crc32c or md5");
+    if (checksum.value == "md5") s3.checksum = S3Checksum::md5;
+    s3.part_bytes = static_cast<std::size_t>(
+        take_integer("storage.s3.multipart.upload.part.size", static_cast<std::int64_t>(s3.part_bytes), 1024, 1 << 30));
+    s3.list_page_keys = static_cast<std::uint32_t>(take_integer("storage.s3.list.page.size", s3.list_page_keys, 1, 1000));
+    s3.attempts_max = static_cast<std::uint32_t>(take_integer("storage.s3.max.attempts", s3.attempts_max, 1, 100));
+    s3.retry_backoff = take_milliseconds("storage.s3.retry.backoff.ms", s3.retry_backoff);
+    s3.connect_timeout = take_milliseconds("storage.s3.connect.timeout.ms", s3.connect_timeout);
+    s3.attempt_timeout = take_milliseconds("storage.s3.attempt.timeout.ms", s3.attempt_timeout);
+  }
+
+  const StoreSettingsSource& source_;
+  StoreSettingsSource::Values unread_;
+  bool uses_s3_ = false;
+  std::string error_;
+};
+
+}  // namespace
+
+std::expected<StoreSettings, std::string> parse_store_settings(const StoreSettingsSource& source) {
+  return StoreSettingsParser{source}.parse();
+}
+
+}  // namespace squall::broker

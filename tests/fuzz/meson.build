@@ -6,6 +6,7 @@ targets = {
   'properties': [broker],
   'decode_request': [protocol_all],
   'remote_segment': [broker],
+  's3_response': [broker],
   'sasl': [broker],
   'scenario': [harness],
   'recovery': [log, sim],
@@ -17,6 +18,7 @@ fuzz_runs = {'tls_settings': 5000, 'record_batch': 600000, 'properties': 1000, '
 fuzz_runs += {'acl_identity': 100000}
 fuzz_runs += {'remote_segment': 100000}
 fuzz_runs += {'sasl': 30000}
+fuzz_runs += {'s3_response': 10000}
 foreach name, libraries : targets
   corpus = meson.current_source_dir() / 'corpus' / name
   test('replay ' + name, executable('replay_' + name, files(name + '.cc', 'replay_main.cc'), implicit_include_directories: false, override_options: test_options,

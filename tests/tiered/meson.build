@@ -1,0 +1,8 @@
+test('object store', executable('object_store_test',
+  files('../support/memory_disk.cc', '../support/memory_world.cc', 'object_store_test.cc'),
+  implicit_include_directories: false, override_options: test_options, dependencies: [broker, gtest]), suite: 'unit')
+store_driver = executable('store_driver', files('store_driver.cc'),
+  implicit_include_directories: false, override_options: test_options, dependencies: [broker, runtime_linux])
+foreach name : ['s3_client', 's3_store']
+  test(name, python, args: files(name + '_test.py'), suite: 'clients', env: client_environment, timeout: 300, depends: [store_driver])
+endforeach

@@ -13,7 +13,7 @@ void BrokerNode::add_broker_apis() {
   ApiTable& table = broker_apis_;
   table.add(produce_handler(lookup_, status_, *control_, verifier_));
   table.add(fetch_handler(fetch_, status_, *control_));
-  table.add(list_offsets_handler(lookup_));
+  table.add(list_offsets_handler(fetch_));
   table.add(metadata_handler(config_, identity_, storage_, partitions_, *control_, groups_, transactions_));
   table.add(offset_commit_handler(groups_));
   table.add(offset_fetch_handler(groups_));

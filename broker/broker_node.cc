@@ -10,6 +10,7 @@
 #include "broker/control/kraft_plane.h"
 #include "broker/security/acl/authorizer.h"
 #include "broker/storage/format.h"
+#include "broker/tiered/read/remote_reader.h"
 #include "broker/tiered/tiered_storage.h"
 #include "broker/zk_mode/migration_driver.h"
 #include "broker/zk_mode/zookeeper_plane.h"
@@ -62,6 +63,9 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config, NodeObserver*
   if (settings->enabled) authorizer_ = std::make_unique<Authorizer>(world_, std::move(*settings));
   if (config_.object_store != nullptr) {
     tiered_ = std::make_unique<TieredStorage>(world_, config_, status_, identity_.cluster_id, *control_, partitions_);
+    remote_reader_ = std::make_unique<RemoteReader>(world_, tiered_->store(), tiered_->metadata(), identity_.cluster_id,
+                                                    tiered_->settings());
+    fetch_.remote = remote_reader_.get();
   }
   build_api_tables();
 }
@@ -170,6 +174,7 @@ void BrokerNode::stop() {
   // Fetches no longer wait, so clients would spin on an open connection while a coordinator finishes a slow write.
   broker_server_->begin_stop();
   links_.stop();
+  if (remote_reader_ != nullptr) remote_reader_->stop();
   if (tiered_ != nullptr) tiered_->stop();
   mirrors_.stop();
   verifier_.stop();

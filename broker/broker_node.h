@@ -33,6 +33,7 @@
 namespace squall::broker {
 
 class Authorizer;
+class RemoteReader;
 class TieredStorage;
 class ZooKeeperPlane;
 
@@ -119,7 +120,8 @@ class BrokerNode final : private ControlPlaneHost {
   TransactionService transactions_;
   TransactionVerifier verifier_;
   LinkService links_{world_, config_, status_, *control_, member_};
-  std::unique_ptr<TieredStorage> tiered_;  // null without tiered storage
+  std::unique_ptr<TieredStorage> tiered_;        // null without tiered storage
+  std::unique_ptr<RemoteReader> remote_reader_;  // likewise
   MirrorService mirrors_{world_, member_};
 
   ClientQuotas quotas_{world_, config_};

@@ -94,6 +94,9 @@ namespace squall::runtime {
   X(remote_segment_deleted, 144, "remote-segment-deleted")      \
   X(remote_objects_deleted, 145, "remote-objects-deleted")      \
   X(remote_storage_failed, 146, "remote-storage-failed")        \
+  X(remote_read, 147, "remote-read")                            \
+  X(remote_read_failed, 148, "remote-read-failed")              \
+  X(replica_restored, 149, "replica-restored")                  \
   X(log_moved, 80, "log-moved")                                 \
   X(log_move_failed, 81, "log-move-failed")                     \
   X(transaction_state_changed, 90, "transaction-state-changed") \

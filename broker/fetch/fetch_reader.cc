@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/reached.h"
 #include "broker/partition/core/epoch_check.h"
 #include "broker/partition/core/read_replica.h"
 #include "broker/partition/topic_lookup.h"
@@ -40,16 +41,56 @@ ErrorCode admit(const Partition& partition, const FetchPartition& wanted, const 
   return partition.admit_fetch(limits.replica, wanted.current_leader_epoch, limits.replica_epoch);
 }
 
-void read_records(const FetchPartition& wanted, const FetchLimits& limits, std::int64_t left, FetchPass& pass,
-                  PartitionRead& read) {
+bool is_only_remote(const log::Log& log, Offset offset) {
+  return offset < log.local_log_start_offset() && offset >= log.log_start_offset();
+}
+
+// A follower skips the remote records if it can. After an unclean election, the segment that has them may end with others.
+bool must_restore(const FetchService& fetch, const log::Log& log, Offset offset) {
+  if (!is_only_remote(log, offset)) return false;
+  if (fetch.remote == nullptr || fetch.remote->has_restore_point(log, offset)) return true;
+  reached<"tiered: a follower is served from remote storage">();
+  return false;
+}
+
+// Returns RemoteRecords::gap_end.
+Offset read_remote(FetchService& fetch, Offset from, const log::ReadLimits& bounds, const FetchLimits& limits, FetchPass& pass,
+                   PartitionRead& read) {
+  read.is_remote = true;
+  auto found = fetch.remote != nullptr ? fetch.remote->read(read.partition, from, bounds, limits.read_committed)
+                                       : std::unexpected{ErrorCode::kafka_storage_error};
+  if (!found) {
+    read.error = found.error();
+    return no_offset;
+  }
+  read.range = std::move(found->range);
+  read.aborted = std::move(found->aborted);
+  read.download = std::move(found->download);
+  pass.has_downloads = pass.has_downloads || read.download != nullptr;
+  pass.bytes += static_cast<std::int64_t>(read.range.bytes);
+  pass.readable_bytes += static_cast<std::int64_t>(read.range.bytes);
+  pass.answer_at_once = pass.answer_at_once || read.range.bytes > 0;
+  return found->gap_end;
+}
+
+void read_records(FetchService& fetch, const FetchPartition& wanted, const FetchLimits& limits, std::int64_t left,
+                  FetchPass& pass, PartitionRead& read) {
   log::Log& log = read.partition->log();
   const bool first = pass.bytes == 0;
   const std::int64_t room = std::min<std::int64_t>(left, std::max(wanted.max_bytes, 0));
   if (wanted.fetch_offset >= read.seen_end || (room <= 0 && !first)) return;
   const std::uint64_t swaps = log.swap_count();
-  auto result = log.read(wanted.fetch_offset, {.max_bytes = static_cast<std::uint64_t>(std::max<std::int64_t>(room, 0)),
-                                               .upper_bound = read.seen_end,
-                                               .min_one_message = first});
+  const log::ReadLimits bounds{.max_bytes = static_cast<std::uint64_t>(std::max<std::int64_t>(room, 0)),
+                               .upper_bound = read.seen_end,
+                               .min_one_message = first};
+  auto result = log.read(wanted.fetch_offset, bounds);
+  if (!result && result.error() == log::LogError::offset_out_of_range && is_only_remote(log, wanted.fetch_offset)) {
+    const Offset gap_end = read_remote(fetch, wanted.fetch_offset, bounds, limits, pass, read);
+    if (gap_end == no_offset) return;
+    FetchPartition after_gap = wanted;
+    after_gap.fetch_offset = gap_end;
+    return read_records(fetch, after_gap, limits, left, pass, read);
+  }
   if (!result) {
     read.error = error_code_of(result.error());
     return;
@@ -60,11 +101,11 @@ void read_records(const FetchPartition& wanted, const FetchLimits& limits, std::
   pass.answer_at_once = pass.answer_at_once || result->has_later_segment;
   if (!limits.read_committed || read.range.bytes == 0) return;
   auto aborted = log.aborted_transactions(wanted.fetch_offset, result->range_bound);
-  if (aborted && swaps != log.swap_count()) {
-    // The new transaction index may lack aborted records that the range still has.
+  if (aborted && (swaps != log.swap_count() || is_only_remote(log, wanted.fetch_offset))) {
+    // The transaction index is new or deleted, and may lack aborted records that the range still has.
     pass.bytes -= static_cast<std::int64_t>(std::exchange(read.range, {}).bytes);
     pass.readable_bytes -= static_cast<std::int64_t>(result->readable_bytes);
-    read_records(wanted, limits, left, pass, read);
+    read_records(fetch, wanted, limits, left, pass, read);
   } else if (aborted) {
     read.aborted = std::move(*aborted);
   } else {
@@ -83,7 +124,11 @@ void read_for_replica(FetchService& fetch, const FetchPartition& wanted, const F
                       FetchPass& pass, PartitionRead& read) {
   Partition& partition = *read.partition;
   const Offset leader_end = read.seen_end;
-  if (!is_held_back(fetch, limits, read)) read_records(wanted, limits, left, pass, read);
+  if (must_restore(fetch, partition.log(), wanted.fetch_offset)) {
+    read.error = ErrorCode::offset_moved_to_tiered_storage;
+    return;
+  }
+  if (!is_held_back(fetch, limits, read)) read_records(fetch, wanted, limits, left, pass, read);
   if (read.error != ErrorCode::none) return;
   if (limits.counts) {
     // Reading may have waited: the core judges whether the leadership is still the one that admitted the fetch.
@@ -142,7 +187,7 @@ void read_one(FetchService& fetch, const FetchPartition& wanted, const FetchLimi
       return;
     }
   }
-  read_records(wanted, limits, left, pass, read);
+  read_records(fetch, wanted, limits, left, pass, read);
 }
 
 bool owes(const PartitionRead& read) { return read.owes_above != no_offset && read.high_watermark > read.owes_above; }
@@ -182,6 +227,7 @@ void FetchPass::clear() {
   items.clear();
   due.clear();
   session.reset();
+  has_downloads = false;
   if (std::max(named.capacity(), items.capacity()) > kept_items) *this = FetchPass{};
 }
 
@@ -193,9 +239,15 @@ void read_partitions(FetchService& fetch, const FetchLimits& limits, FetchPass& 
     FetchItem& item = pass.items[index];
     read_item(fetch, limits, pass, item);
     if (item.read.error != ErrorCode::none) item.read.range = {};
-    pass.answer_at_once = pass.answer_at_once || is_final(item.read) || owes(item.read);
+    // An error of remote storage waits for the deadline, or the client would retry in a tight loop.
+    pass.answer_at_once = pass.answer_at_once || (is_final(item.read) && !item.read.is_remote) || owes(item.read);
   }
   pass.due.clear();
+}
+
+bool awaits_download(const FetchPass& pass) {
+  return pass.has_downloads && pass.bytes == 0 && !pass.answer_at_once &&
+         std::ranges::any_of(pass.items, [](const FetchItem& item) { return item.read.download != nullptr; });
 }
 
 bool has_records(const FetchItem& item) { return item.read.range.bytes > 0 || item.wanted.fetch_offset < item.read.seen_end; }
@@ -217,6 +269,7 @@ bool has_news(const PartitionRead& read, const FetchLimits& limits) {
   if (read.partition == nullptr) return false;
   const Partition& partition = *read.partition;
   if (!partition.online() || partition.leader_epoch() != read.epoch) return true;
+  if (read.download != nullptr && read.download->has_ended) return true;
   if (!limits.from_replica()) return readable_end(partition, limits) != read.seen_end;
   const bool owed = read.owes_above != no_offset && partition.high_watermark() > read.owes_above;
   return owed || !partition.leads() || partition.log().log_end_offset() != read.seen_end;

@@ -3,6 +3,8 @@
 //
 // Consumers read below the high watermark, from the leader, or from a follower if they know of that (KIP-392). Followers read
 // to the log end, from the leader alone; where they fetch from is how far they have come.
+//
+// Records in remote storage come from a cache. A miss starts a download and reads nothing, so it delays no other partition.
 #pragma once
 
 #include <cstdint>
@@ -52,6 +54,8 @@ struct PartitionRead {
   NodeId preferred = no_node;     // where the consumer should read instead
   std::optional<EpochEndOffset> diverging;
   std::vector<log::AbortedTransaction> aborted;
+  bool is_remote = false;                          // the fetch offset is below the local log start offset
+  std::shared_ptr<const RemoteDownload> download;  // its end is news
 };
 
 // A partition that a fetch reads.
@@ -71,6 +75,7 @@ struct FetchPass {
   // With the batches that the limits cut: what counts for min_bytes. 0: nothing that was read has any.
   std::int64_t readable_bytes = 0;
   bool answer_at_once = false;            // an error, a divergence or an older segment: not worth waiting
+  bool has_downloads = false;             // some read of this request has started one
   FetchSessionCache::SessionRef session;  // null: none
   std::int32_t session_epoch = 0;
 
@@ -81,6 +86,9 @@ struct FetchPass {
   // Lets go of the records that the fetch held, and of memory if it is much.
   void clear();
 };
+
+// The response would be empty, and a download from remote storage may change that.
+[[nodiscard]] bool awaits_download(const FetchPass& pass);
 
 // Reads what is due; then nothing is. What was not due was read to its end, and had nothing. May wait.
 void read_partitions(FetchService& fetch, const FetchLimits& limits, FetchPass& pass);

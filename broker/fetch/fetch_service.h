@@ -5,6 +5,7 @@
 
 #include "broker/config/config.h"
 #include "broker/fetch/fetch_session.h"
+#include "broker/fetch/remote_tier.h"
 #include "broker/partition/core/throttle.h"
 #include "broker/partition/topic_lookup.h"
 #include "runtime/world.h"
@@ -35,6 +36,7 @@ struct FetchService {
   const bool selects_by_rack;             // KIP-392
   FetchSessionCache sessions;
   ThrottleWindow leader_throttle;  // KIP-73: limits what followers fetch of throttled replicas
+  RemoteTier* remote = nullptr;    // null without tiered storage; outlives all requests
 };
 
 }  // namespace squall::broker

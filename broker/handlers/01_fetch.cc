@@ -164,12 +164,15 @@ ErrorCode enter_session(FetchCall& call) {
   return ErrorCode::none;
 }
 
+bool is_interrupted(const FetchCall& call) {
+  return call.status.is_stopping() || (call.pass.session != nullptr && !call.pass.owns_session());
+}
+
 bool enough(const FetchCall& call) {
   // More than a response may hold is not worth waiting for. A request that named nothing has no session, and nothing to wait
   // for.
   return call.pass.readable_bytes >= std::min<std::int64_t>(call.request.min_bytes, call.limits.max_bytes) ||
-         call.pass.answer_at_once || (call.pass.session == nullptr && call.pass.items.empty()) || call.status.is_stopping() ||
-         (call.pass.session != nullptr && !call.pass.owns_session());
+         call.pass.answer_at_once || (call.pass.session == nullptr && call.pass.items.empty()) || is_interrupted(call);
 }
 
 // What was only noted waits for other news, or until the time is up: a follower's own fetch may have raised the high watermark.
@@ -199,26 +202,37 @@ void watch_partitions(const FetchCall& call, Watch& watch, std::vector<Partition
   }
 }
 
-void read_and_wait(FetchCall& call) {
+bool has_no_download(const FetchCall& call) { return !awaits_download(call.pass) || is_interrupted(call); }
+
+void wait_and_read(FetchCall& call, Instant deadline, bool (&is_done)(const FetchCall&)) {
   runtime::World& world = call.context.world;
-  world.charge(runtime::Cost::partition, call.pass.items.size());
-  read_partitions(call.fetch, call.limits, call.pass);
-  call.limits.counts = false;
-  if (enough(call) || call.request.max_wait_ms <= 0) return;
-  const Instant deadline = runtime::deadline_in(world, std::chrono::milliseconds{call.request.max_wait_ms});
   call.context.slot.release();
   Watch watch{world, call.pass.session != nullptr ? 2 : call.pass.items.size() + 1};
   std::vector<PartitionRef> held;  // keeps the watched lists alive
   watch_partitions(call, watch, held);
   watch.add(call.status.stop_watchers());
   call.context.metrics.node().requests_waiting->add(1);
-  while (!enough(call)) {
+  while (!is_done(call)) {
     const bool news = may_have_news(call) && find_news(call);
     if (!news) (void)watch.wait_until(deadline);
     if (news || find_news(call)) read_partitions(call.fetch, call.limits, call.pass);  // at the deadline: what was only noted
     if (runtime::has_passed(world, deadline)) break;
   }
   call.context.metrics.node().requests_waiting->add(-1);
+}
+
+// As in Kafka, a read from remote storage may take remote.fetch.max.wait.ms, however little the request wants to wait.
+void read_and_wait(FetchCall& call) {
+  runtime::World& world = call.context.world;
+  world.charge(runtime::Cost::partition, call.pass.items.size());
+  read_partitions(call.fetch, call.limits, call.pass);
+  call.limits.counts = false;
+  const Instant remote_deadline =
+      call.pass.has_downloads ? runtime::deadline_in(world, call.fetch.remote->fetch_max_wait()) : Instant{};
+  if (!enough(call) && call.request.max_wait_ms > 0)
+    wait_and_read(call, runtime::deadline_in(world, std::chrono::milliseconds{call.request.max_wait_ms}), enough);
+  if (!has_no_download(call) && !runtime::has_passed(world, remote_deadline))
+    wait_and_read(call, remote_deadline, has_no_download);
 }
 
 // An offset beyond the log's end may lie within the log of a successor.
@@ -265,7 +279,10 @@ void count_sent(const FetchCall& call, Partition& partition, std::uint64_t bytes
 
 void fill(protocol::FetchResponse::PartitionData& data, PartitionRead& read, const FetchCall& call,
           std::vector<log::FileRange>& files) {
-  data.error_code = wire(read.error);
+  constexpr std::int16_t first_with_storage_error = 6;
+  const bool is_unknown_error =
+      read.is_remote && read.error == ErrorCode::kafka_storage_error && call.context.version < first_with_storage_error;
+  data.error_code = wire(is_unknown_error ? ErrorCode::not_leader_or_follower : read.error);
   data.high_watermark = read.high_watermark.value();
   data.last_stable_offset = read.last_stable.value();
   data.log_start_offset = read.log_start.value();

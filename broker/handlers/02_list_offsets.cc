@@ -1,12 +1,15 @@
-// ListOffsets: the offset of a time, or of the start or the end.
+// ListOffsets: the offset of a time, or of the start or the end, in both tiers (KIP-405, KIP-1005, KIP-1023, KIP-1075).
 #include <algorithm>
 #include <map>
 
+#include "broker/fetch/fetch_service.h"
 #include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/partition/topic_lookup.h"
 #include "protocol/messages/list_offsets.h"
 #include "runtime/cost.h"
+#include "runtime/deadline.h"
+#include "runtime/together.h"
 
 namespace squall::broker {
 namespace list_offsets_api {
@@ -30,7 +33,7 @@ ErrorCode check_timestamp(std::int16_t version, std::int64_t timestamp) {
   return known ? ErrorCode::none : ErrorCode::unsupported_version;
 }
 
-using Found = std::expected<std::optional<log::TimestampOffset>, log::LogError>;
+using Found = std::expected<std::optional<log::TimestampOffset>, ErrorCode>;
 
 // Who asks: it decides where the log ends.
 enum class Reader : std::uint8_t { consumer, committed_consumer, replica };
@@ -52,27 +55,67 @@ bool is_available(const Found& found, std::int64_t timestamp, Offset end, Offset
   return timestamp < 0 || (found && found->has_value());
 }
 
-Found look_up(log::Log& log, std::int64_t timestamp, Offset end) {
-  const Offset start = log.log_start_offset();
+// What all partitions of a request share.
+struct Lookup {
+  RemoteTier* remote = nullptr;
+  Reader reader = Reader::consumer;
+  std::int16_t version = 0;
+  Instant remote_deadline = end_of_time;
+};
+
+bool searches_records(std::int64_t timestamp) { return timestamp >= 0 || timestamp == max_timestamp; }
+bool has_remote_records(const log::Log& log) { return log.log_start_offset() < log.local_log_start_offset(); }
+
+log::TimestampOffset with_epoch(const log::Log& log, Offset offset) { return {-1, offset, log.epoch_at(offset)}; }
+
+Found upload_progress(const RemoteTier* remote, const log::Log& log, std::int64_t timestamp) {
+  if (remote == nullptr || !log.config().remote_storage) return std::nullopt;
+  const auto end = remote->tiered_end(log);
+  if (!end) return std::unexpected{end.error()};
+  if (timestamp == earliest_pending_upload) return with_epoch(log, std::max(*end, log.log_start_offset()));
+  if (*end == no_offset) return std::nullopt;
+  return with_epoch(log, *end - 1);
+}
+
+Found search_local(log::Log& log, std::int64_t timestamp, Offset end) {
+  const auto found = timestamp == max_timestamp ? log.offset_of_max_timestamp() : log.offset_for_timestamp(timestamp, end);
+  if (!found) return std::unexpected{error_code_of(found.error())};
+  return *found;
+}
+
+// The local log comes first: whatever local retention deletes during that search is then covered by the remote one.
+Found search(const Lookup& lookup, Partition& partition, std::int64_t timestamp, Offset end) {
+  log::Log& log = partition.log();
+  const Found local = search_local(log, timestamp, end);
+  if (!local || !has_remote_records(log)) return local;
+  if (lookup.remote == nullptr) return std::unexpected{ErrorCode::kafka_storage_error};
+  const PartitionRef held = partition.shared_from_this();
+  const Offset local_start = log.local_log_start_offset();
+  if (timestamp == max_timestamp)
+    return lookup.remote->offset_of_max_timestamp(held, *local, local_start, lookup.remote_deadline);
+  const Found remote = lookup.remote->offset_for_timestamp(held, timestamp, std::min(local_start, end), lookup.remote_deadline);
+  return remote && !*remote ? local : remote;
+}
+
+Found look_up(const Lookup& lookup, Partition& partition, std::int64_t timestamp, Offset end) {
+  const log::Log& log = partition.log();
   switch (timestamp) {
     case latest: return log::TimestampOffset{-1, end, log.latest_epoch()};
-    case earliest:
-    case earliest_local: return log::TimestampOffset{-1, start, log.epoch_at(start)};
+    case earliest: return with_epoch(log, log.log_start_offset());
+    case earliest_local: return with_epoch(log, log.local_log_start_offset());
     case latest_tiered:
-    case earliest_pending_upload: return std::nullopt;  // nothing is ever tiered: offset -1
-    case max_timestamp: {
-      Found found = log.offset_of_max_timestamp();
-      if (found && *found && (*found)->offset >= end) return std::nullopt;  // not to be read yet
-      return found;
-    }
-    default: return log.offset_for_timestamp(timestamp, end);
+    case earliest_pending_upload: return upload_progress(lookup.remote, log, timestamp);
+    default: break;
   }
+  const Found found = search(lookup, partition, timestamp, end);
+  if (found && *found && (*found)->offset >= end) return std::nullopt;  // not to be read yet
+  return found;
 }
 
 void answer_with(const Found& found, std::int16_t version, Answer& answer) {
   constexpr std::int16_t first_with_epoch = 4;
   if (!found) {
-    answer.error_code = wire(error_code_of(found.error()));
+    answer.error_code = wire(found.error());
   } else if (found->has_value()) {
     answer.timestamp = (*found)->timestamp_ms;
     answer.offset = (*found)->offset.value();
@@ -80,14 +123,16 @@ void answer_with(const Found& found, std::int16_t version, Answer& answer) {
   }
 }
 
-void look_up_for(Partition& partition, std::int64_t timestamp, Reader reader, std::int16_t version, Answer& answer) {
+void look_up_for(const Lookup& lookup, Partition& partition, std::int64_t timestamp, Answer& answer) {
   constexpr std::int16_t first_with_not_available = 5;
+  const Reader reader = lookup.reader;
+  const std::int16_t version = lookup.version;
   const Offset end = end_for(partition.log(), reader);
   const Offset epoch_start = partition.epoch_start();
   // An open transaction holds the last stable offset back however far the leader has committed.
   // The high watermark is read together with `end`, because it can rise while the lookup waits for the disk.
   const Offset committed = std::max(end, partition.log().high_watermark());
-  const Found found = look_up(partition.log(), timestamp, end);
+  const Found found = look_up(lookup, partition, timestamp, end);
   if (reader == Reader::replica || is_available(found, timestamp, committed, epoch_start))
     return answer_with(found, version, answer);
   answer.error_code =
@@ -98,14 +143,53 @@ ErrorCode admit(const Partition& partition, std::int32_t replica_id, std::int32_
   return replica_id == debugging_replica_id ? check_leader_epoch(partition, epoch) : check_leads(partition, epoch);
 }
 
-Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
+// An index into the topics of the response, and one into that topic's partitions.
+using Position = std::pair<std::size_t, std::size_t>;
+
+struct RemoteSearch {
+  PartitionRef partition;
+  LeaderEpoch epoch = no_epoch;
+  std::int64_t timestamp = 0;
+  Position position;
+};
+
+// These wait for the store, so they run together, and without the request's slot.
+void search_remotely(RequestContext& context, const Lookup& lookup, const std::vector<RemoteSearch>& searches,
+                     protocol::ListOffsetsResponse& response) {
+  constexpr std::size_t fibers_max = 16;
+  context.slot.release();
+  std::size_t next = 0;
+  runtime::together(context.world, "remote-list-offsets", std::min(searches.size(), fibers_max), [&] {
+    while (next < searches.size()) {
+      const RemoteSearch& one = searches[next++];
+      Answer& answer = response.topics[one.position.first].partitions[one.position.second];
+      if (answer.error_code != 0) continue;  // the request repeats the partition
+      const auto is_current = [&] { return one.partition->online() && one.partition->leader_epoch() == one.epoch; };
+      if (is_current()) look_up_for(lookup, *one.partition, one.timestamp, answer);
+      if (!is_current())
+        answer = {.partition_index = answer.partition_index, .error_code = wire(ErrorCode::not_leader_or_follower)};
+      context.metrics.error(answer.error_code);
+    }
+  });
+}
+
+Lookup lookup_for(const RequestContext& context, const protocol::ListOffsetsRequest& request, RemoteTier* remote) {
+  const Reader consumer = request.isolation_level == 1 ? Reader::committed_consumer : Reader::consumer;
+  Lookup lookup{.remote = remote, .reader = request.replica_id != -1 ? Reader::replica : consumer, .version = context.version};
+  if (remote == nullptr) return lookup;
+  const Duration timeout =
+      request.timeout_ms > 0 ? std::chrono::milliseconds{request.timeout_ms} : remote->list_offsets_timeout();
+  lookup.remote_deadline = runtime::deadline_in(context.world, timeout);
+  return lookup;
+}
+
+Disposition handle(RequestContext& context, FetchService& fetch) {
   protocol::ListOffsetsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
-  const Reader consumer = request.isolation_level == 1 ? Reader::committed_consumer : Reader::consumer;
-  const Reader reader = request.replica_id != -1 ? Reader::replica : consumer;
+  const Lookup lookup = lookup_for(context, request, fetch.remote);
   protocol::ListOffsetsResponse response;
-  // The position of each partition's result: an index into the topics, and one into that topic's partitions.
-  std::map<std::pair<std::string_view, std::int32_t>, std::pair<std::size_t, std::size_t>> positions;
+  std::map<std::pair<std::string_view, std::int32_t>, Position> positions;  // of each partition's result
+  std::vector<RemoteSearch> searches;
   for (const auto& topic : request.topics) {
     auto& answers = response.topics.emplace_back();
     answers.name = topic.name;
@@ -128,28 +212,33 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
           permitted ? check_timestamp(context.version, partition.timestamp) : ErrorCode::topic_authorization_failed;
       FoundPartition found;
       if (error == ErrorCode::none) {
-        found = find_partition(partitions, TopicNaming::by_name, topic.name, {}, partition.partition_index);
+        found = find_partition(fetch.partitions, TopicNaming::by_name, topic.name, {}, partition.partition_index);
         error = found.error;
       }
       if (error == ErrorCode::none) error = admit(*found.partition, request.replica_id, partition.current_leader_epoch);
       answer.error_code = wire(error);
-      if (error == ErrorCode::none) look_up_for(*found.partition, partition.timestamp, reader, context.version, answer);
+      if (error == ErrorCode::none && searches_records(partition.timestamp) && has_remote_records(found.partition->log())) {
+        searches.push_back({found.partition, found.partition->leader_epoch(), partition.timestamp, position->second});
+        continue;
+      }
+      if (error == ErrorCode::none) look_up_for(lookup, *found.partition, partition.timestamp, answer);
       context.metrics.error(answer.error_code);
     }
   }
+  if (!searches.empty()) search_remotely(context, lookup, searches, response);
   return context.answer(response);
 }
 
 }  // namespace
 }  // namespace list_offsets_api
 
-ApiHandler list_offsets_handler(const PartitionLookup& partitions) {
+ApiHandler list_offsets_handler(FetchService& fetch) {
   return {.key = 2,
           .min = 1,
           .max = 11,
           .advertised_min = 1,
           .access = Access::per_resource(AclOperation::describe, AclResource::topic),
-          .handle = bind_handler(&list_offsets_api::handle, partitions)};
+          .handle = bind_handler(&list_offsets_api::handle, fetch)};
 }
 
 }  // namespace squall::broker

@@ -29,7 +29,7 @@ class TransactionVerifier;
 [[nodiscard]] ApiHandler produce_handler(const PartitionLookup& partitions, NodeStatus& status, ControlPlane& control,
                                          TransactionVerifier& verifier);
 [[nodiscard]] ApiHandler fetch_handler(FetchService& fetch, NodeStatus& status, ControlPlane& control);
-[[nodiscard]] ApiHandler list_offsets_handler(const PartitionLookup& partitions);
+[[nodiscard]] ApiHandler list_offsets_handler(FetchService& fetch);
 [[nodiscard]] ApiHandler metadata_handler(const BrokerConfig& config, const NodeIdentity& identity, const NodeStorage& storage,
                                           const LocalPartitions& local, ControlPlane& control, GroupService& groups,
                                           TransactionService& transactions);

@@ -44,6 +44,13 @@ std::string_view reason_of(runtime::IoError error) {
 
 // Into the beginning of `into`. Returns why the connection must end, if it must.
 std::optional<std::string_view> copy_file_bytes(const log::FileRange& range, MutableBytes into) {
+  if (range.memory != nullptr) {
+    for (const log::MemoryPiece& piece : *range.memory) {
+      std::memcpy(into.data(), piece.bytes.data(), piece.bytes.size());
+      into = into.subspan(piece.bytes.size());
+    }
+    return std::nullopt;
+  }
   const auto got = runtime::pread_full(*range.file, into.first(range.bytes), range.position);
   if (!got) return reason_of(got.error());
   if (*got < range.bytes) return reason_of(runtime::IoError::io_failure);  // the file is shorter than its index says
@@ -402,6 +409,13 @@ ConnectionServer::Ended ConnectionServer::send_bytes(ByteView bytes, runtime::Mo
 }
 
 ConnectionServer::Ended ConnectionServer::send_range(const log::FileRange& range, runtime::More more) {
+  if (range.memory != nullptr) {
+    for (const log::MemoryPiece& piece : *range.memory) {
+      if (const Ended ended = send_bytes(piece.bytes, &piece == &range.memory->back() ? more : runtime::More::yes))
+        return ended;
+    }
+    return std::nullopt;
+  }
   for (std::uint64_t sent = 0; sent < range.bytes;) {
     refresh_deadline(setup_.world.now());
     const auto taken = connection_.send_file(*range.file, range.position + sent, range.bytes - sent, more);

@@ -158,6 +158,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // asked for its ends. May wait.
   std::optional<FetchTag> fetch_answered(FetchAnswered answer, MutableBytes records);
   std::optional<FetchTag> leader_ends_found(const LeaderEndsFound& found);
+  // Ends the search that OFFSET_MOVED_TO_TIERED_STORAGE began: see Log::restart_after_remote. False if that has failed, or
+  // `tag` is outdated. May wait.
+  bool restore(const FetchTag& tag, Offset log_start, Offset local_start, std::vector<log::EpochStart> epochs,
+               ByteView producer_snapshot);
   // Retention has durably moved the log start offset. A follower reports it in its next fetch; a leader does nothing.
   void retention_applied();
 
@@ -209,6 +213,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void log_moved();
   std::optional<FetchTag> carry_out(FollowerEffects effects, MutableBytes records);
   FollowerEffects obey(const LogOrder& order, MutableBytes records);
+  FollowerEffects order_ended(const LogOrder& order, const std::expected<void, log::LogError>& done);
   std::expected<void, log::LogError> append_fetched(MutableBytes records, LeaderEpoch epoch);
   template <class Change>
   std::expected<void, log::LogError> change_mirror(const Change& change);

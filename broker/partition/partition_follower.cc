@@ -49,6 +49,20 @@ std::optional<FetchTag> Partition::leader_ends_found(const LeaderEndsFound& foun
   return carry_out(core_.follower()->step(world_.now(), found), {});
 }
 
+bool Partition::restore(const FetchTag& tag, Offset log_start, Offset local_start, std::vector<log::EpochStart> epochs,
+                        ByteView producer_snapshot) {
+  if (changing_ || !online() || core_.follower() == nullptr) return false;
+  const Writing writing{*this};
+  const LeaderEndsFound found{.tag = tag, .log_start = local_start, .log_end = local_start};
+  const std::optional<LogOrder> order = core_.follower()->step(world_.now(), found).order;
+  if (!order) return false;
+  SQUALL_ASSERT(order->kind == LogOrderKind::start_afresh && order->offset == local_start, "a restore skips forwards");
+  if (observer_ != nullptr) observer_->truncating(*this, local_start);
+  const auto done = log_->restart_after_remote(log_start, local_start, std::move(epochs), producer_snapshot);
+  (void)carry_out(order_ended(*order, done), {});
+  return done.has_value();
+}
+
 // The leader redirects consumers by the log start offset that a follower reports (KIP-392).
 void Partition::retention_applied() {
   if (changing_ || !online() || core_.follower() == nullptr) return;
@@ -78,6 +92,10 @@ FollowerEffects Partition::obey(const LogOrder& order, MutableBytes records) {
     case LogOrderKind::truncate: done = done_or_error(log_->truncate_to(order.offset)); break;
     case LogOrderKind::start_afresh: done = log_->truncate_fully_and_start_at(order.offset); break;
   }
+  return order_ended(order, done);
+}
+
+FollowerEffects Partition::order_ended(const LogOrder& order, const std::expected<void, log::LogError>& done) {
   FollowerState& follower = *core_.follower();
   watchers_.notify();
   if (!done) return follower.step(world_.now(), OrderFailed{order.tag, failure_of(done.error())});

@@ -1,5 +1,7 @@
 broker_sources += files(
+  'leader_queries.cc',
   'replica_fetcher.cc',
+  'replica_restorer.cc',
   'replica_manager.cc',
   'replica_manager_isr.cc',
   'replication_service.cc',

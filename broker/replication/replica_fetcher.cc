@@ -6,7 +6,6 @@
 
 #include "base/assert.h"
 #include "base/reached.h"
-#include "protocol/messages/list_offsets.h"
 #include "raft/metadata/metadata_image.h"
 #include "runtime/deadline.h"
 #include "runtime/peer_call.h"
@@ -21,8 +20,6 @@ namespace {
 constexpr std::int16_t first_with_topic_ids = 13;
 constexpr std::int16_t first_with_replica_states = 15;
 constexpr std::int16_t first_with_high_watermarks = 18;
-constexpr std::int64_t latest = -1;
-constexpr std::int64_t earliest = -2;
 constexpr std::size_t kept_partitions = 1024;  // messages with more are given up after the answer was taken
 
 }  // namespace
@@ -171,7 +168,11 @@ void ReplicaFetcher::take(FetchSource& source, const ReplicaKey& key, const prot
   const auto wanted = partition->fetch_answered(answer, writable(data.records.bytes));
   --writers_;
   if (answer.has_records) source.got_records(key);
-  if (wanted) ends.emplace_back(partition, *wanted);
+  if (wanted && answer.error == ErrorCode::offset_moved_to_tiered_storage) {
+    manager_.restorer_.add(partition, *wanted);
+  } else if (wanted) {
+    ends.emplace_back(partition, *wanted);
+  }
   manager_.answered(partition, source_, source);
 }
 
@@ -193,14 +194,13 @@ void ReplicaFetcher::find_ends(const Ends& ends) {
   for (const auto& [partition, tag] : ends) {
     if (manager_.stopping_) return;
     LeaderEndsFound found{.tag = tag};
-    const auto start = ask_for_offset(*partition, tag.leader_epoch, earliest);
-    const auto end = start ? ask_for_offset(*partition, tag.leader_epoch, latest) : start;
+    const auto start = ask_for_offset(*partition, tag.leader_epoch, LeaderOffset::earliest);
+    const auto end = start ? ask_for_offset(*partition, tag.leader_epoch, LeaderOffset::latest) : start;
     if (end) {
       found.log_start = *start;
       found.log_end = *end;
     } else {
-      const client::Error& error = end.error();
-      found.error = error.failure == client::Failure::refused ? error.code : ErrorCode::request_timed_out;
+      found.error = query_error(end.error());
     }
     if (manager_.stopping_) return;
     ++writers_;
@@ -210,23 +210,10 @@ void ReplicaFetcher::find_ends(const Ends& ends) {
   }
 }
 
-client::Result<Offset> ReplicaFetcher::ask_for_offset(const Partition& partition, LeaderEpoch epoch, std::int64_t timestamp) {
-  protocol::ListOffsetsRequest request;
-  request.replica_id = manager_.options_.self.value();
-  auto& topic = request.topics.emplace_back();
-  topic.name = partition.name().topic;
-  topic.partitions.push_back(
-      {.partition_index = partition.name().partition.value(), .current_leader_epoch = epoch.value(), .timestamp = timestamp});
+client::Result<Offset> ReplicaFetcher::ask_for_offset(const Partition& partition, LeaderEpoch epoch, LeaderOffset wanted) {
   if (!connect()) return std::unexpected{client::Error{.failure = client::Failure::disconnected}};
-  const auto response = connection_->call(request, runtime::deadline_in(world_, manager_.options_.socket_timeout));
-  if (!response) return std::unexpected{response.error()};
-  if (response->topics.size() != 1 || response->topics[0].partitions.size() != 1) {
-    return std::unexpected{client::Error{.failure = client::Failure::malformed}};
-  }
-  const auto& answer = response->topics[0].partitions[0];
-  const ErrorCode error = protocol::error_from_wire(answer.error_code);
-  if (error != ErrorCode::none) return std::unexpected{client::refused_with(error)};
-  return Offset{answer.offset};
+  return query_offset(world_, *connection_, {manager_.options_.self, partition.name(), epoch, manager_.options_.socket_timeout},
+                      wanted);
 }
 
 void ReplicaFetcher::pause() {

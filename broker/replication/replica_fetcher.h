@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/replication/leader_queries.h"
 #include "broker/replication/replica_manager.h"
 #include "client/connection.h"
 #include "protocol/messages/fetch.h"
@@ -39,7 +40,7 @@ class ReplicaFetcher {
   void take(FetchSource& source, const ReplicaKey& key, const protocol::FetchResponse::PartitionData& data, Ends& ends);
   void make_files();
   void find_ends(const Ends& ends);
-  [[nodiscard]] client::Result<Offset> ask_for_offset(const Partition& partition, LeaderEpoch epoch, std::int64_t timestamp);
+  [[nodiscard]] client::Result<Offset> ask_for_offset(const Partition& partition, LeaderEpoch epoch, LeaderOffset wanted);
   void pause();
   [[nodiscard]] MutableBytes writable(ByteView records);
 

@@ -50,6 +50,7 @@ void ReplicaManager::start() {
 void ReplicaManager::stop() {
   stopping_ = true;
   for (const auto& [id, fetcher] : fetchers_) fetcher->stop();
+  restorer_.stop();
   if (asker_) world_.cancel(*asker_);
   checks_.wake_all();
   gate_.close_and_wait();

@@ -18,6 +18,7 @@
 #include "broker/partition/partition.h"
 #include "broker/replication/core/fetch_planner.h"
 #include "broker/replication/core/replication_wire.h"
+#include "broker/replication/replica_restorer.h"
 #include "client/error.h"
 #include "protocol/messages/alter_partition.h"
 #include "runtime/gate.h"
@@ -62,6 +63,8 @@ struct ReplicaManagerOptions {
   std::function<std::vector<FollowerRound>(const Partition&)> rounds_of;
   // Whether a reassignment is adding this broker to the partition; may be empty.
   std::function<bool(const Partition&)> is_being_added;
+  // Returns null on a broker without tiered storage; may be empty.
+  std::function<RemoteTier*()> remote_tier;
   AlterPartitionSender* controller = nullptr;  // null: nobody is asked; outlives the manager's fibers
 };
 
@@ -86,6 +89,7 @@ class ReplicaManager final : public PartitionHost, public std::enable_shared_fro
 
  private:
   friend class ReplicaFetcher;
+  friend class ReplicaRestorer;
   struct Asked {
     PartitionRef partition;
     AlterPartitionAsk ask;
@@ -119,6 +123,7 @@ class ReplicaManager final : public PartitionHost, public std::enable_shared_fro
   PartitionMap<Uuid, std::int32_t> directory_numbers_;
   std::map<SourceId, std::size_t> used_;  // partitions that are fetched from there
   std::map<SourceId, std::shared_ptr<ReplicaFetcher>> fetchers_;
+  ReplicaRestorer restorer_{*this};
   PartitionMap<Uuid, PartitionRef> led_;  // with followers
   Asks asks_;
   std::map<ReplicaKey, Instant> retries_;

@@ -84,6 +84,7 @@ ReplicaManagerOptions ReplicationService::manager_options() {
   options.is_being_added = [this](const Partition& partition) {
     return is_adding_replica(metadata_.image(), partition, config_.node_id);
   };
+  options.remote_tier = [this] { return fetch_.remote; };
   options.controller = this;
   return options;
 }

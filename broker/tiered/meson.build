@@ -12,3 +12,4 @@ broker_sources += files(
   'upload/task_queue.cc',
   'upload/uploader.cc',
 )
+subdir('read')

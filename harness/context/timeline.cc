@@ -21,6 +21,7 @@ constexpr bool is_frequent(EventName name) {
     case EventName::connection_closed:
     case EventName::records_acknowledged:
     case EventName::records_consumed:
+    case EventName::remote_read:
     case EventName::client_retried:
     case EventName::partitions_assigned:
     case EventName::partitions_revoked:

@@ -86,6 +86,7 @@ EventLevel level_of(EventName name) {
     case EventName::records_consumed:
     case EventName::log_flushed:
     case EventName::segment_swap:
+    case EventName::remote_read:
     case EventName::connection_opened:
     case EventName::connection_closed:
     case EventName::client_retried:
@@ -98,6 +99,7 @@ EventLevel level_of(EventName name) {
     case EventName::checkpoint_ignored:
     case EventName::log_quarantined:
     case EventName::log_uncleanable:
+    case EventName::remote_read_failed:
     case EventName::log_damaged:
     case EventName::log_move_failed:
     case EventName::remote_storage_failed:

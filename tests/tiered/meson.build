@@ -6,3 +6,7 @@ store_driver = executable('store_driver', files('store_driver.cc'),
 foreach name : ['s3_client', 's3_store']
   test(name, python, args: files(name + '_test.py'), suite: 'clients', env: client_environment, timeout: 300, depends: [store_driver])
 endforeach
+test('remote cache', executable('remote_cache_test', files('remote_cache_test.cc'),
+  implicit_include_directories: false, override_options: test_options, dependencies: [broker, gtest]), suite: 'unit')
+test('remote reads', python, args: files('remote_read_test.py'), suite: 'clients', env: client_environment, timeout: 300,
+  depends: [squall_broker])

@@ -86,6 +86,10 @@ FollowerEffects FollowerState::failed_at_leader(Instant now, ErrorCode error) {
       stage_ = FollowerStage::finding;
       effects.find_leader_ends = tag();
       break;
+    case ErrorCode::offset_moved_to_tiered_storage:
+      stage_ = FollowerStage::finding;
+      effects.find_leader_ends = tag();
+      break;
     case ErrorCode::fenced_leader_epoch: stage_ = FollowerStage::fenced; break;
     default: back_off(now, error); break;
   }
@@ -138,7 +142,8 @@ FollowerEffects FollowerState::step(Instant now, const OrderDone& event) {
     // A leader disowns a batch that it sent in this epoch only if the batch has a corrupt offset or epoch. It will send it
     // again.
     if (order.kind == LogOrderKind::truncate && has_appended_) back_off(now);
-    high_watermark_ = std::clamp(high_watermark_, log_start_, log_end_);
+    // A restored log begins in remote storage, which has only committed records.
+    high_watermark_ = order.kind == LogOrderKind::start_afresh ? log_end_ : std::clamp(high_watermark_, log_start_, log_end_);
   }
   check_invariants();
   return effects;

@@ -77,6 +77,7 @@ struct OrderFailed {
   OrderFailure failure = OrderFailure::corrupt;
 };
 // What the leader told when it was asked for its ends (ListOffsets earliest and latest, under our leader epoch).
+// After OFFSET_MOVED_TO_TIERED_STORAGE both are the offset at which the log is to be restored.
 struct LeaderEndsFound {
   FetchTag tag;
   protocol::ErrorCode error = protocol::ErrorCode::none;
@@ -134,6 +135,8 @@ class FollowerState {
 
   // Empty while nothing may be fetched.
   [[nodiscard]] std::optional<FollowerPosition> position() const;
+  // It waits for the LeaderEndsFound with this tag.
+  [[nodiscard]] bool is_finding(const FetchTag& asked) const { return stage_ == FollowerStage::finding && asked == tag(); }
   [[nodiscard]] NodeId leader() const { return leader_; }
   [[nodiscard]] LeaderEpoch leader_epoch() const { return leader_epoch_; }
   [[nodiscard]] FollowerStage stage() const { return stage_; }

@@ -228,6 +228,19 @@ TEST_F(Follower, OutOfRangeAsksTheLeaderForItsEnds) {
   }
 }
 
+TEST_F(Follower, ContinuesAtARestorePointAndKeepsTheRemoteLogStart) {
+  (void)follow();
+  const FetchTag asked = tag();
+  EXPECT_EQ(refused(ErrorCode::offset_moved_to_tiered_storage).find_leader_ends, asked);
+  EXPECT_TRUE(follower.is_finding(asked));
+  const LogOrder order = ends(asked, 500, 500).order.value_or(LogOrder{});
+  EXPECT_EQ(order.kind, LogOrderKind::start_afresh);
+  (void)done(order, 500, 5, 20);
+  EXPECT_EQ(tag().fetch_offset, Offset{500});
+  EXPECT_EQ(follower.log_start(), Offset{20});
+  EXPECT_EQ(follower.high_watermark(), Offset{500});
+}
+
 TEST_F(Follower, AnAnswerAboutEndsUnderAnOldEpochIsDropped) {
   (void)follow();
   const FetchTag asked = tag();

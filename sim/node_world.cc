@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "sim/file.h"
+#include "sim/object_store.h"
 #include "sim/simulation.h"
 #include "sim/tls.h"
 
@@ -308,6 +309,14 @@ Result<std::unique_ptr<runtime::Connection>> NodeWorld::connect(const runtime::E
   if (!begin_io()) return std::unexpected{IoError::closed};
   settle();
   return node_.simulation().network().connect(*this, endpoint, deadline);
+}
+
+std::expected<runtime::HttpResponse, std::string> NodeWorld::http(const runtime::HttpRequest& request) {
+  ObjectStore* const store = node_.simulation().object_store();
+  if (store == nullptr || !request.url.starts_with(fmt::format("{}/", store_endpoint))) return World::http(request);
+  if (!begin_io()) return std::unexpected{"the process has exited"};
+  settle();
+  return store->request(*this, request);
 }
 
 // ---- events, metrics, cpu ----

@@ -53,6 +53,8 @@ class NodeWorld final : public runtime::World {
   // ---- network ----
   runtime::Result<std::unique_ptr<runtime::Listener>> listen(const runtime::Endpoint& endpoint) override;
   runtime::Result<std::unique_ptr<runtime::Connection>> connect(const runtime::Endpoint& endpoint, Instant deadline) override;
+  // Only the simulation's object store is reachable.
+  std::expected<runtime::HttpResponse, std::string> http(const runtime::HttpRequest& request) override;
   std::expected<std::shared_ptr<const runtime::TlsCredentials>, std::string> load_tls(
       const runtime::TlsSettings& settings) override;
 

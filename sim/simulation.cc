@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "sim/node_world.h"
+#include "sim/object_store.h"
 
 namespace squall::sim {
 
@@ -25,6 +26,7 @@ void Simulation::branch(std::uint64_t seed) {
   random_ = Random{seed};
   scheduler_.reseed(seed);
   network_->reseed();
+  if (object_store_) object_store_->reseed();
   for (const auto& node : nodes_) node->reseed_disks();
   trace_.record(
       {.at = now().time_since_epoch().count(), .a = seed, .b = 1, .digest = 0, .node = 0, .crossing = Crossing::node});
@@ -35,6 +37,12 @@ Node& Simulation::add_node(NodeOptions options) {
   if (options.host.empty()) options.host = options.name;
   nodes_.push_back(std::make_unique<Node>(*this, static_cast<std::uint32_t>(nodes_.size()), std::move(options)));
   return *nodes_.back();
+}
+
+ObjectStore& Simulation::add_object_store(ObjectStoreOptions options) {
+  SQUALL_ASSERT(object_store_ == nullptr, "a simulation has at most one object store");
+  object_store_ = std::make_unique<ObjectStore>(*this, std::move(options));
+  return *object_store_;
 }
 
 Node* Simulation::find_node(std::string_view name) {

@@ -23,6 +23,9 @@
 
 namespace squall::sim {
 
+class ObjectStore;
+struct ObjectStoreOptions;
+
 struct SimulationOptions {
   std::uint64_t seed = 1;
   // What every node's wall clock shows at virtual time 0, its own skew aside.
@@ -56,6 +59,9 @@ class Simulation {
   [[nodiscard]] Node& node(std::size_t index) { return *nodes_[index]; }
   [[nodiscard]] Node* find_node(std::string_view name);
   [[nodiscard]] Network& network() { return *network_; }
+  // A simulation has at most one object store, which all nodes reach through `World::http`.
+  ObjectStore& add_object_store(ObjectStoreOptions options);
+  [[nodiscard]] ObjectStore* object_store() { return object_store_.get(); }
 
   // ---- time ----
   [[nodiscard]] Instant now() const { return scheduler_.now(); }
@@ -120,6 +126,7 @@ class Simulation {
   EntryObserver entry_observer_;
   Scheduler scheduler_;
   std::unique_ptr<Network> network_;
+  std::unique_ptr<ObjectStore> object_store_;
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<ControlFunction> controls_;  // by slot
   std::vector<std::uint32_t> free_controls_;

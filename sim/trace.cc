@@ -37,6 +37,8 @@ std::string_view to_string(Crossing crossing) {
     case Crossing::listen: return "listen";
     case Crossing::accept: return "accept";
     case Crossing::connect: return "connect";
+    case Crossing::http_request: return "http-request";
+    case Crossing::http_response: return "http-response";
     case Crossing::net_read: return "net-read";
     case Crossing::net_write: return "net-write";
     case Crossing::send_file: return "send-file";

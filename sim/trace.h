@@ -50,6 +50,9 @@ enum class Crossing : std::uint8_t {
   node = 23,         // a: what happened (see NodeChange), b: incarnation
   fault = 24,        // a: FaultId; digest: kind and target
   failed = 25,       // a: the crossing that failed, b: error
+
+  http_request = 26,   // a: body size, b: method; digest: URL and body
+  http_response = 27,  // a: status, or 0; digest: body or error
 };
 
 [[nodiscard]] std::string_view to_string(Crossing crossing);

@@ -23,6 +23,7 @@ reports_sources = files(
   'run/real_run_report.cc',
   'run/seeds_impact.cc',
   'run/text.cc',
+  'run/tier_report.cc',
   'run_page/run_page.cc',
   'sweep/impact_summary.cc',
   'sweep/impact_text.cc',

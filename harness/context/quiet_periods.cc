@@ -25,7 +25,7 @@ bool never_drops_packets(FaultKind kind) {
   using enum FaultKind;
   return kind == crash || kind == restart || kind == kill_client || kind == reset || kind == reconnect_storm ||
          kind == slow_cpu || kind == disk_stall || kind == disk_slow || kind == disk_limit || kind == drop_cache ||
-         kind == page_cache || kind == clock_drift || kind == clock_jump || kind == latency;
+         kind == page_cache || kind == clock_drift || kind == clock_jump || kind == latency || is_store_fault(kind);
 }
 
 bool fails_disk_requests(FaultKind kind) {

@@ -120,6 +120,13 @@ FaultScheduler::Injected FaultScheduler::inject(const FaultSpec& spec, Random& r
     inject_on_requests(spec, random, injected);
     return injected;
   }
+  if (is_store_fault(spec.kind)) {
+    std::vector<NodeIndex> brokers = spec.node ? roles_.select(*spec.node, random, firing_.node) : std::vector<NodeIndex>{};
+    std::erase_if(brokers,
+                  [this](NodeIndex node) { return run_.server_at(node) == nullptr || !run_.servers[node].plan->is_broker; });
+    if (auto fault = injector_->inject_on_store(spec, brokers, random)) add_injected(*std::move(fault), injected);
+    return injected;
+  }
   if (!spec.from) {
     std::vector<NodeIndex> nodes = without_placeholders(run_, roles_.select(*spec.node, random, firing_.node));
     if (spec.kind == FaultKind::swizzle) nodes = random_subset(nodes, random);

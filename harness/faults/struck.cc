@@ -18,6 +18,7 @@ namespace {
 std::string_view role_of(std::string_view node, const Plan& plan) {
   if (node.starts_with("zookeeper-")) return "zookeeper";
   if (node == "brokers") return "broker";
+  if (node == "store") return "store";
   const auto server = std::ranges::find(plan.servers, node, &ServerPlan::name);
   if (server == plan.servers.end()) return "client";
   if (!server->is_broker) return "controller";

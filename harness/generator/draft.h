@@ -61,6 +61,7 @@ struct Draft {
   bool has_transactions = false;          // set by the table and the transactions
   bool offsets_age = false;               // the coordinator's clock jumps; set by the groups
   bool limits_group_records = false;      // to a few KB; set by the groups
+  bool has_store = false;                 // set by tiered storage
   // If not 0, every batch has one record of this size, and limits are multiples of the batch size, so they are met exactly.
   std::int64_t record_bytes = 0;
   std::int64_t produced_bytes = 0;  // per `unit`, to the first topic, roughly; set by the producers
@@ -76,6 +77,7 @@ struct Draft {
   Table ensemble_config;
   Table migration;
   Table security;
+  Table store;
   Table expect;
   Table run;
   std::vector<Topic> topics;

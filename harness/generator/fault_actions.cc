@@ -22,11 +22,16 @@ std::int64_t with_brokers(const Draft& draft) {
   return draft.has_brokers() ? weight : 0;
 }
 
+template <std::int64_t weight>
+std::int64_t with_store(const Draft& draft) {
+  return draft.has_store ? weight : 0;
+}
+
 // With several disks, a broker outlives the failure of one.
 std::int64_t disk_error_weight(const Draft& draft) { return draft.disks > 1 ? 20 : by_focus<Focus::storage, 10, 4>(draft); }
 
 // A controller that loses its disk forgets its votes, which Raft does not tolerate.
-std::int64_t wipe_weight(const Draft& draft) { return draft.brokers > 1 && !draft.combined ? 2 : 0; }
+std::int64_t wipe_weight(const Draft& draft) { return draft.brokers > 1 && !draft.combined ? (draft.has_store ? 15 : 2) : 0; }
 
 Table on_server(const ActionContext& context) { return Table{}.word("node", context.server); }
 
@@ -174,6 +179,32 @@ Table dns_parameters(const ActionContext& context) {
   return on_node_for(context).time("for", context.lasts * 3).time("max", context.draft.timer(context.choices, "max", 10, 300));
 }
 
+Table on_store_users(const ActionContext& context) {
+  const bool on_all = context.choices.percent("all brokers", 60);
+  return Table{}.word("node", on_all ? "all.brokers" : context.server).time("for", context.lasts * 2);
+}
+
+Table store_outage_parameters(const ActionContext& context) {
+  return on_store_users(context).word("mode",
+                                      context.choices.one_of("mode", {"refuse", "timeout", "error", "denied", "no_bucket"}));
+}
+
+Table store_throttle_parameters(const ActionContext& context) {
+  return on_store_users(context).word("rate", std::to_string(context.choices.scaled("rate", 20, 90)) + "%");
+}
+
+Table store_slow_parameters(const ActionContext& context) {
+  return on_store_users(context).time("add", context.draft.timer(context.choices, "add", 10, 500));
+}
+
+Table store_unknown_parameters(const ActionContext& context) {
+  return store_throttle_parameters(context).time("max", context.draft.timer(context.choices, "max", 20, 800));
+}
+
+Table store_damage_parameters(const ActionContext& context) {
+  return Table{}.number("objects", context.choices.scaled("objects", 1, 30)).time("for", context.lasts * 3);
+}
+
 constexpr auto actions = std::to_array<Action>({
     {"crash", always<22>, on_server_for},
     {"power_cut", by_focus<Focus::groups, 10, 24>, power_cut_parameters},
@@ -211,6 +242,11 @@ constexpr auto actions = std::to_array<Action>({
     {"reconnect_storm", always<2>, storm_parameters},
     {"zombie_producer", by_focus<Focus::groups, 8, 2>, on_client_for},
     {"kill_client", by_focus<Focus::groups, 26, 5>, on_client_for},
+    {"store_outage", with_store<20>, store_outage_parameters},
+    {"store_throttle", with_store<8>, store_throttle_parameters},
+    {"store_slow", with_store<14>, store_slow_parameters},
+    {"store_unknown", with_store<30>, store_unknown_parameters},
+    {"store_damage", with_store<12>, store_damage_parameters},
 });
 
 }  // namespace

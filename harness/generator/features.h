@@ -38,6 +38,9 @@ void add_transactions(Draft& draft, const Choices& choices);
 // stale_replica_feature.cc
 void add_stale_replica(Draft& draft, const Choices& choices);
 
+// tiered_feature.cc
+void add_tiered_storage(Draft& draft, const Choices& choices);
+
 // fault_patterns.cc
 void add_fault_patterns(Draft& draft, const Choices& choices);
 

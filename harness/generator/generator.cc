@@ -31,6 +31,7 @@ constexpr auto features = std::to_array<Feature>({
     {"compaction", add_compaction},
     {"transactions", add_transactions},
     {"stale replica", add_stale_replica},
+    {"tiered", add_tiered_storage},
     {"patterns", add_fault_patterns},
     {"disk patterns", add_disk_patterns},
     {"stale epochs", add_stale_epoch_patterns},
@@ -64,6 +65,7 @@ std::string scenario_text(const Draft& draft) {
   }
   for (const Table& workload : draft.workloads) section("[[workload]]", workload);
   section("[security]", draft.security);
+  section("[store]", draft.store);
   section("[migration]", draft.migration);
   for (const Table& fault : draft.faults) section("[[fault]]", fault);
   section("[expect]", draft.expect);

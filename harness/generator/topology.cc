@@ -13,6 +13,9 @@ Focus sample_focus(Mode mode, RequiredFeature required, const Choices& choices) 
   using enum Focus;
   if (required == RequiredFeature::compaction) return compaction;
   if (required == RequiredFeature::transactions) return transactions;
+  if (required == RequiredFeature::tiered) {
+    return choices.weighted<Focus>("focus", {{replication, mode == Mode::kraft ? 6 : 0}, {storage, 2}, {transactions, 2}});
+  }
   if (mode != Mode::migration && mode != Mode::ensemble) {
     if (choices.percent("on transactions", 12)) return transactions;
     if (choices.percent("on compaction", 10)) return compaction;
@@ -103,10 +106,12 @@ void add_topology(Draft& draft, const Choices& choices) {
   if (draft.required == RequiredFeature::compaction || draft.required == RequiredFeature::transactions) {
     draft.mode = choices.weighted<Mode>("mode", {{kraft, 13}, {single_node, 3}, {zookeeper_mode, 4}});
   }
+  const bool must_tier = draft.required == RequiredFeature::tiered;
+  if (must_tier) draft.mode = choices.weighted<Mode>("mode", {{kraft, 9}, {single_node, 1}});
   draft.focus = sample_focus(draft.mode, draft.required, choices);
   sample_nodes(draft, choices);
   draft.damages_storage =
-      must_damage || ((draft.mode == kraft || draft.mode == zookeeper_mode) && choices.percent("damage", 12));
+      must_damage || (!must_tier && (draft.mode == kraft || draft.mode == zookeeper_mode) && choices.percent("damage", 12));
   if (draft.damages_storage) draft.brokers = std::max<std::int64_t>(draft.brokers, 3);
   if (draft.brokers > 0) draft.cluster.number("brokers", draft.brokers);
   if (draft.controllers > 0) draft.cluster.number("controllers", draft.controllers);

@@ -319,9 +319,15 @@ void ClusterWatch::compare_files(const std::string& partition, const std::vector
   std::vector<ReplicaContent> contents;
   for (const Found& one : replicas) {
     contents.push_back({.node = one.server->name,
-                        .log_start = one.standing.log_start,
+                        .log_start = std::max(one.standing.log_start, one.standing.local_start),
                         .high_watermark = one.standing.high_watermark,
                         .batches = run_.inspector->stored_batches(one.server->node, one.standing.path)});
+  }
+  // The local logs of a tiered partition differ in length, so the longer ones are also compared without the shorter ones.
+  if (run_.plan.store)
+    std::ranges::sort(contents, {}, [](const ReplicaContent& one) { return std::tie(one.log_start, one.node); });
+  for (std::size_t count = 2; run_.plan.store && count < contents.size(); ++count) {
+    checks_.replicas_equal->compare(partition, std::span<const ReplicaContent>{contents}.first(count), run_.now());
   }
   checks_.replicas_equal->compare(partition, contents, run_.now());
 }

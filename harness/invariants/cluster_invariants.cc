@@ -1,6 +1,7 @@
 #include "harness/invariants/cluster_invariants.h"
 
 #include "harness/invariants/server_observer.h"
+#include "harness/invariants/tier_monitor.h"
 #include "harness/invariants/zab_observer.h"
 #include "runtime/events.h"
 
@@ -22,8 +23,18 @@ ZabObserver& ClusterInvariants::add_zookeeper(sim::Node& machine) {
   return *zookeepers_.emplace_back(std::make_unique<ZabObserver>(*cluster_, *ensemble_, machine));
 }
 
+TierInspector& ClusterInvariants::watch_store(sim::ObjectStore& store) {
+  cluster_->tiers = std::make_shared<TierMonitor>(*cluster_, store, [this](const auto& visit) {
+    for (const auto& server : servers_) {
+      if (server != nullptr) server->for_each_tiered_leader(visit);
+    }
+  });
+  return *cluster_->tiers;
+}
+
 void ClusterInvariants::event(const runtime::ProductEvent& event) {
   if (event.node < servers_.size() && servers_[event.node] != nullptr) servers_[event.node]->event(event);
+  if (cluster_->tiers != nullptr) cluster_->tiers->event(event);
   if (event.name != runtime::EventName::node_started) return;
   for (const auto& server : zookeepers_) {
     if (server->node() == event.node) server->recovered();

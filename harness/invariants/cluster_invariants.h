@@ -12,12 +12,14 @@
 
 namespace squall::sim {
 class Node;
-}
+class ObjectStore;
+}  // namespace squall::sim
 
 namespace squall::scenarios {
 
 class ClusterState;
 class ServerObserver;
+class TierInspector;
 class ZabObserver;
 struct EnsembleState;
 struct InvariantChecks;
@@ -33,6 +35,8 @@ class ClusterInvariants {
   // A broker or controller.
   ServerObserver& add_server(sim::Node& machine, NodeId id);
   ZabObserver& add_zookeeper(sim::Node& machine);
+  // Checks tiered storage too.
+  TierInspector& watch_store(sim::ObjectStore& store);
   void event(const runtime::ProductEvent& event);
   // A process on `machine` is about to rename `from` to `to`. `from` is empty for a new file, and `to` for a removal.
   void changing_entry(sim::Node& machine, const std::string& from, const std::string& to) const;

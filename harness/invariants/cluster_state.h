@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,6 +18,8 @@ class Node;
 }  // namespace squall::sim
 
 namespace squall::scenarios {
+
+class TierMonitor;
 
 class ClusterState {
  public:
@@ -52,6 +55,7 @@ class ClusterState {
   ElectionMonitor elections{checks};
   TransactionMonitor transactions{checks};
   CommittedMetadata metadata;
+  std::shared_ptr<TierMonitor> tiers;  // null without an object store; shared, so that this header needs no definition
   CommittedZnodes znodes;
   std::map<NodeId, std::pair<sim::Node*, std::string>> metadata_logs;  // the machine and path of each copy
   std::uint64_t unanswered_forwards = 0;

@@ -173,6 +173,23 @@ void PartitionMonitor::truncated(NodeId node, LogShape log) {
   replica(node).log = std::move(log);
 }
 
+// ---- tiered storage ----
+
+std::vector<PartitionMonitor::InSyncLog> PartitionMonitor::in_sync_logs() const {
+  std::vector<InSyncLog> logs;
+  for (const Replica& one : replicas_) {
+    if (!one.is_unobserved && state_.in_sync_replicas.contains(one.node)) logs.push_back({one.node, &one.log, one.local_start});
+  }
+  return logs;
+}
+
+bool PartitionMonitor::was_written(const BatchHeader& batch) {
+  const EpochHistory* history = history_of(batch.epoch);
+  if (history == nullptr || unobserved_epochs_.contains(batch.epoch)) return true;
+  const auto original = std::ranges::lower_bound(history->batches, batch.base, {}, &EpochHistory::Batch::base);
+  return original == history->batches.end() || (original->base == batch.base && (original->crc == batch.crc || is_compacted_));
+}
+
 // ---- damaged replicas ----
 
 void PartitionMonitor::unobserved(NodeId node, Offset log_start) {

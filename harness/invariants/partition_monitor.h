@@ -69,6 +69,20 @@ class PartitionMonitor {
   void truncating(NodeId node, LeaderEpoch epoch, Offset end);
   void truncated(NodeId node, LogShape log);
 
+  // ---- tiered storage ----
+  struct InSyncLog {
+    NodeId node;
+    const LogShape* log = nullptr;
+    Offset local_start;
+  };
+  void local_start_moved(NodeId node, Offset start) { replica(node).local_start = start; }
+  // The first offset in the replica's files; its log start without tiered storage.
+  [[nodiscard]] Offset local_start(NodeId node) { return std::max(replica(node).local_start, log(node).start); }
+  // The observed members of the committed ISR.
+  [[nodiscard]] std::vector<InSyncLog> in_sync_logs() const;
+  // False if the leader of the batch's epoch wrote something else at its offset.
+  [[nodiscard]] bool was_written(const BatchHeader& batch);
+
   // ---- damaged replicas ----
   // The replica's files cannot be trusted, so nothing is required of it until it is `loaded` again.
   void unobserved(NodeId node, Offset log_start);
@@ -92,6 +106,7 @@ class PartitionMonitor {
     Offset flushed{0};
     LeaderEpoch leads = no_epoch;
     bool is_unobserved = false;
+    Offset local_start{0};
 
     [[nodiscard]] bool once_had(LogPrefix prefix) const;
   };

@@ -4,9 +4,10 @@
 #include <utility>
 
 #include "broker/broker.h"
+#include "broker/config/tiered_settings.h"
 #include "broker/partition/partition.h"
 #include "harness/invariants/producer_state_rules.h"
-#include "harness/invariants/retention_rules.h"
+#include "harness/invariants/tier_monitor.h"
 #include "log/checkpoint_text.h"
 #include "log/damage.h"
 #include "log/files.h"
@@ -106,6 +107,7 @@ bool ServerObserver::is_observed_after_corruption(const broker::Partition& parti
   if (partition.core().leader() != nullptr) {
     monitor.unobserved_leader(leader_view_of(id_, partition), partition.high_watermark());
     cluster_.transactions.leader_unobserved({name.topic, name.partition.value()});
+    if (cluster_.tiers != nullptr && name.topic == broker::remote_metadata_topic) cluster_.tiers->lose_track();
   }
   known.is_observed = resume == Resume::if_repaired && !damage.is_unrepaired && resume_tracking(partition);
   return known.is_observed;
@@ -119,7 +121,7 @@ bool ServerObserver::resume_tracking(const broker::Partition& partition) {
   if (log::damage_of(log) || end < monitor.high_watermark_max()) return false;
   StoredLog files{machine_.disk(log.path()), log.path()};
   if (monitor.is_compacted() || log.config().cleanup_compact) files.allow_gaps();
-  if (files.load(log.log_start_offset(), end).end != end || !files.is_durable(log.recovery_point())) return false;
+  if (files.load(log.local_log_start_offset(), end).end != end || !files.is_durable(log.recovery_point())) return false;
   track(partition, end);
   if (partition.core().leader() != nullptr) monitor.leads(leader_view_of(id_, partition), log.high_watermark());
   return true;
@@ -159,8 +161,9 @@ ServerObserver::Replica& ServerObserver::track(const broker::Partition& partitio
   by_name_[log::directory_name(partition.name())] = &replica;
   cluster_.update_rules();
   note_cleanup_policy(replica);
-  monitor.loaded(id_, replica.files.load(std::min(log.log_start_offset(), end), end));
-  cleaner_.loaded(replica.files.disk(), log.path(), log.log_start_offset(), end);
+  monitor.loaded(id_, load_shape(replica.files, log, end));
+  check_remote_part(replica);
+  cleaner_.loaded(replica.files.disk(), log.path(), log.local_log_start_offset(), end);
   claims_.opened(replica.files);
   return replica;
 }
@@ -214,6 +217,7 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
     case EventName::records_appended:
     case EventName::log_flushed:
     case EventName::log_truncated:
+    case EventName::local_log_start_moved:
     case EventName::log_start_moved: return log_event(event);
     case EventName::metadata_loaded:
     case EventName::metadata_replayed: return quorum_.event(event);
@@ -276,7 +280,7 @@ void ServerObserver::log_moved(const runtime::ProductEvent& event) {
   const std::string original = replica.files.path();
   replica.files = StoredLog{machine_.disk(log.path()), log.path()};
   note_cleanup_policy(replica);
-  const LogShape copy = replica.files.load(log.log_start_offset(), log.log_end_offset());
+  const LogShape copy = replica.files.load(log.local_log_start_offset(), log.log_end_offset());
   if (!is_checked()) return;
   cluster_.checks.durability->require(copy.end == log.log_end_offset(),
                                       "{} moved {}, which ends at {}, but {} has consecutive batches up to {}", machine_.name(),
@@ -308,13 +312,16 @@ void ServerObserver::log_event(const runtime::ProductEvent& event) {
     check_retention(*replica, offset);
     replica->files.start_at(offset);
     replica->monitor.log_start_moved(id_, offset);
+  } else if (event.name == EventName::local_log_start_moved) {
+    local_start_moved(*replica, offset);
   } else if (event.name == EventName::log_truncated) {
     replica->is_truncating = false;
     replica->flush_timer.truncated();
     claims_.truncated(replica->files, offset);
-    LogShape left = replica->files.load(replica->partition.log().log_start_offset(), offset);
+    LogShape left = load_shape(replica->files, replica->partition.log(), offset);
     if (replica->monitor.is_compacted()) left.skip_to(offset);
     replica->monitor.truncated(id_, std::move(left));
+    check_remote_part(*replica);
     cleaner_.truncating(replica->files.path(), offset);
     check_epoch_cache(*replica);
     check_producers(*replica);
@@ -362,6 +369,10 @@ void ServerObserver::appended(Replica& replica, Offset end) {
 void ServerObserver::note_committed(Replica& replica, Offset end) {
   const log::TopicPartition& name = replica.partition.name();
   cluster_.transactions.partition_committed(id_, name.topic, name.partition.value(), end);
+  if (cluster_.tiers != nullptr && name.topic == broker::remote_metadata_topic) {
+    cluster_.tiers->read_metadata(name.partition.value(), replica.partition.leader_epoch(), end, replica.monitor.log(id_),
+                                  replica.files);
+  }
   if (name.topic != protocol::transaction_state_topic_name) return;
   cluster_.transactions.read_state({.partition = name.partition.value(),
                                     .epoch = replica.partition.leader_epoch(),
@@ -395,29 +406,9 @@ void ServerObserver::check_producers(const Replica& replica) const {
     return replica.monitor.is_compacted() && offset < log.log_end_offset() && replica.files.lacks_original_at(offset);
   };
   check_producer_state(*cluster_.checks.producer_state,
-                       {machine_.name(), log.path(), log.log_start_offset(), replica.files.last_batches(),
+                       {machine_.name(), log.path(), log.local_log_start_offset(), replica.files.last_batches(),
                         producers_may_expire(), is_compacted_away},
                        log.producers());
-}
-
-// A follower also takes over the log start of its leader, so only leaders are checked.
-void ServerObserver::check_retention(const Replica& replica, Offset start) const {
-  const broker::Partition& partition = replica.partition;
-  if (partition.core().leader() == nullptr || start <= replica.monitor.log_start_max()) return;
-  const auto requested = cluster_.scope.deletable_below(partition.name().topic, partition.name().partition.value());
-  if (!requested || start <= *requested) return;
-  const std::int64_t now_ms = to_ms(machine_.clock().wall(machine_.simulation().now()));
-  std::optional<StoredLog> cleaned;
-  if (replica.monitor.is_compacted()) {
-    cleaned = replica.files;
-    cleaned->load(replica.monitor.log(id_).start, start);
-  }
-  check_expiry(*cluster_.checks.isr, cleaned ? *cleaned : replica.files, partition.log().config(),
-               {.node = machine_.name(),
-                .from = replica.monitor.log(id_).start,
-                .to = start,
-                .high_watermark = partition.log().high_watermark(),
-                .now_ms = cluster_.scope.steps_clocks ? std::nullopt : std::optional{now_ms}});
 }
 
 void ServerObserver::check_position(const Replica& replica) const {

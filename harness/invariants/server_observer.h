@@ -1,6 +1,7 @@
 // Observes one broker or controller. It reads the node's logs from its disks, and passes each decision to the monitors.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -16,13 +17,20 @@
 #include "harness/invariants/flush_timer_monitor.h"
 #include "harness/invariants/lifecycle_monitor.h"
 #include "harness/invariants/quorum_observer.h"
+#include "harness/invariants/retention_rules.h"
 #include "harness/invariants/znode_controller_observer.h"
 
 namespace squall::broker {
 class Broker;
 }
 
+namespace squall::log {
+class Log;
+}
+
 namespace squall::scenarios {
+
+struct TieredReplica;
 
 class ServerObserver final : public broker::NodeObserver {
  public:
@@ -38,6 +46,7 @@ class ServerObserver final : public broker::NodeObserver {
   void event(const runtime::ProductEvent& event);
   // A file is about to be renamed.
   void renaming(const std::string& from, const std::string& to);
+  void for_each_tiered_leader(const std::function<void(const TieredReplica&)>& visit);
 
   [[nodiscard]] raft::MetadataObserver& metadata() override { return quorum_; }
   [[nodiscard]] zookeeper::ControllerObserver& znode_controller() override { return znode_controller_; }
@@ -100,10 +109,19 @@ class ServerObserver final : public broker::NodeObserver {
   [[nodiscard]] bool producers_may_expire() const;
   void check_epoch_cache(Replica& replica);
   void check_producers(const Replica& replica) const;
-  void check_retention(const Replica& replica, Offset start) const;
   void check_position(const Replica& replica) const;
   void check_metadata(Replica& replica);
   void check_flush_policy(Replica& replica, Offset end);
+
+  // ---- server_observer_tiers.cc ----
+  [[nodiscard]] TieredReplica tiered_view(const Replica& replica) const;
+  // Reads the files again up to `end`. The result includes the records that are only in the store.
+  [[nodiscard]] static LogShape load_shape(StoredLog& files, const log::Log& log, Offset end);
+  // After the monitor has got the result of `load_shape`.
+  void check_remote_part(const Replica& replica);
+  void local_start_moved(Replica& replica, Offset start);
+  [[nodiscard]] LogStartMove start_move(const Replica& replica, Offset from, Offset to) const;
+  void check_retention(const Replica& replica, Offset start) const;
 
   ClusterState& cluster_;
   sim::Node& machine_;

@@ -257,6 +257,12 @@ constexpr auto security_key_help = std::to_array<KeyInfo>({
     {"mechanism", R"("SCRAM-SHA-256")", R"(of the workloads' users; or "SCRAM-SHA-512", "PLAIN" or "OAUTHBEARER")"},
 });
 
+constexpr auto store_key_help = std::to_array<KeyInfo>({
+    {"latency", R"x("uniform(10ms, 40ms)")x", "round-trip time, sampled for each request"},
+    {"bandwidth", R"("100MB")", "bytes per second of each request"},
+    {"page_size", "1000", "the most entries in one page of a listing"},
+});
+
 constexpr auto impact_key_help = std::to_array<KeyInfo>({
     {"lost_max", "",
      "lost acknowledged records; checked when a loss is detected, or for acks = 0 and corruption at the final read"},
@@ -294,6 +300,8 @@ constexpr auto activity_key_help = std::to_array<KeyInfo>({
     {"faults_min", "", "faults that had an effect (default: 1 if there are faults)"},
     {"operations_min", "", "successful admin or znode operations; at least 1 if there is such a workload"},
     {"committed_min", "1", "transactions committed, if there is such a workload"},
+    {"uploads_min", "1", "segments copied to the object store, if there is a [store]"},
+    {"remote_reads_min", "1", "fetches served from the object store, if there is a [store]; the final read counts"},
     {"produce_latency_min", "", R"(longest produce latency, such as "> 2s")"},
     {"unavailable_min", "", "longest time between two acknowledgements"},
     {"expired_min", "0", "records that retention removed before they were read"},
@@ -342,6 +350,8 @@ constexpr auto key_tables = std::to_array<KeyTable>({
      "[migration]: a cluster with `ensemble`, `brokers` and `controllers` starts in ZooKeeper mode and migrates to KRaft",
      migration_key_help},
     {"security", "[security]: a KRaft cluster with secured listeners and an authorizer", security_key_help},
+    {"store", "[store]: a simulated S3 store, and tiered storage on all brokers. Topics opt in with `remote.storage.enable`",
+     store_key_help},
     {"impact bounds", "[expect]: limits on what clients experience. A breach fails the check with the key's name",
      impact_key_help},
     {"recovery bounds", R"([expect]: limits on recovery and availability, with times such as "< 10s")", recovery_key_help},

@@ -14,6 +14,7 @@ harness_sources += files(
   'parse_quantity.cc',
   'parse_security.cc',
   'parse_step.cc',
+  'parse_store.cc',
   'parse_transactions.cc',
   'parse_workload.cc',
   'print.cc',

@@ -50,6 +50,7 @@ void parse_document(const toml::table& table, Scenario& scenario, ErrorSink& err
   if (const toml::table* security = document.table("security")) {
     scenario.security = parse_security(Section{*security, "security", errors});
   }
+  if (const toml::table* store = document.table("store")) scenario.store = parse_store(Section{*store, "store", errors});
   if (const toml::table* run = document.table("run")) parse_run(Section{*run, "run", errors}, scenario.run);
   if (const toml::table* expect = document.table("expect")) {
     Section section{*expect, "expect", errors};

@@ -296,6 +296,8 @@ void parse_expect(Section section, ExpectSpec& into) {
   into.read_min = section.integer("read_min", {0, INT64_MAX}).value_or(into.read_min);
   into.faults_min = section.integer("faults_min", {0, INT64_MAX}).value_or(into.faults_min);
   into.committed_min = section.integer("committed_min", {0, INT64_MAX}).value_or(into.committed_min);
+  into.uploads_min = section.integer("uploads_min", {0, INT64_MAX}).value_or(into.uploads_min);
+  into.remote_reads_min = section.integer("remote_reads_min", {0, INT64_MAX}).value_or(into.remote_reads_min);
   into.operations_min = section.integer("operations_min", {0, INT64_MAX}).value_or(into.operations_min);
   section.finish();
 }

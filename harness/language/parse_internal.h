@@ -36,6 +36,10 @@ void parse_step(Section& section, FaultSpec& into);
 void parse_user(Section& section, WorkloadSpec& into);
 void check_security_references(const Scenario& scenario, ErrorSink& errors);
 
+// parse_store.cc
+[[nodiscard]] StoreSpec parse_store(Section section);
+void check_store_references(const Scenario& scenario, ErrorSink& errors);
+
 // parse_load.cc
 [[nodiscard]] std::int64_t mean_record_size(const Value& size);
 void parse_producer_rate(Section& section, WorkloadSpec& into);  // needs `record_size`

@@ -250,6 +250,15 @@ std::string security_text(const SecuritySpec& security) {
   return lines.table("[security]");
 }
 
+std::string store_text(const StoreSpec& store) {
+  const StoreSpec defaults;
+  Lines lines;
+  lines.add("latency", store.latency, defaults.latency);
+  lines.add("bandwidth", store.bandwidth, defaults.bandwidth);
+  lines.add("page_size", store.page_size, defaults.page_size);
+  return lines.empty() ? "\n[store]\n" : lines.table("[store]");
+}
+
 std::string bounds_text(const EventExpectation& expected) {
   if (expected.least == expected.most) return fmt::format("{}", expected.least);
   if (expected.most == INT64_MAX) return fmt::format("\">= {}\"", expected.least);
@@ -288,6 +297,8 @@ std::string expect_text(const ExpectSpec& expect) {
   lines.add("read_min", expect.read_min, defaults.read_min);
   lines.add("faults_min", expect.faults_min, defaults.faults_min);
   lines.add("committed_min", expect.committed_min, defaults.committed_min);
+  lines.add("uploads_min", expect.uploads_min, defaults.uploads_min);
+  lines.add("remote_reads_min", expect.remote_reads_min, defaults.remote_reads_min);
   lines.add("operations_min", expect.operations_min, defaults.operations_min);
   return lines.empty() ? "" : lines.table("[expect]");
 }
@@ -312,6 +323,7 @@ std::string run_text(const RunSpec& run) {
 std::string print_scenario(const Scenario& scenario) {
   std::string text = fmt::format("title = {}\n", toml_string(scenario.title)) + cluster_text(scenario.cluster);
   if (scenario.security) text += security_text(*scenario.security);
+  if (scenario.store) text += store_text(*scenario.store);
   for (const TopicSpec& topic : scenario.topics) text += topic_text(topic);
   for (const WorkloadSpec& workload : scenario.workloads) text += workload_text(workload);
   for (std::size_t at = 0; at < scenario.faults.size(); ++at) text += fault_text(scenario.faults[at], at + 1);

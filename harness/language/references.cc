@@ -296,6 +296,7 @@ void check_references(Scenario& scenario, ErrorSink& errors) {
   check_chains(scenario, errors);
   check_voter_changes(scenario, errors);
   check_migration(scenario, errors);
+  check_store_references(scenario, errors);
   check_core(scenario, errors);
   check_step_references(scenario, errors);
   for (const FaultSpec& fault : scenario.faults) {

@@ -15,6 +15,7 @@
 #include "harness/language/error.h"
 #include "harness/language/impact_bounds.h"
 #include "harness/language/selector.h"
+#include "harness/language/store_spec.h"
 #include "harness/language/value.h"
 #include "harness/language/vocabulary.h"
 #include "runtime/event_fields.h"
@@ -334,6 +335,8 @@ struct ExpectSpec {
   std::int64_t faults_min = -1;     // that hit; -1: one, if the run has any
   std::int64_t operations_min = 0;  // admin operations that succeeded
   std::int64_t committed_min = 1;   // transactions
+  std::int64_t uploads_min = 1;     // segments; this and the next apply only with a [store]
+  std::int64_t remote_reads_min = 1;
   ImpactBounds impact;
 };
 
@@ -387,6 +390,7 @@ struct Scenario {
   std::optional<SwarmSpec> swarm;
   std::optional<MigrationSpec> migration;
   std::optional<SecuritySpec> security;
+  std::optional<StoreSpec> store;
   ExpectSpec expect;
   RunSpec run;
   Clients clients = Clients::simulated;

@@ -167,6 +167,35 @@ constexpr std::array short_io{node, affected_share("50%", "share of reads and wr
 constexpr std::array fd_limit{node, weight("spare", "0", "descriptors allowed in addition to those that are open"),
                               lasts("2s")};
 
+constexpr ParameterInfo store_users{"node", ParameterKind::broker, Unit::word, "all.brokers",
+                                    "the brokers whose requests are affected"};
+constexpr auto store_outage_modes = std::to_array<std::string_view>({"refuse", "timeout", "error", "denied", "no_bucket"});
+constexpr auto store_unknown_modes = std::to_array<std::string_view>({"any", "applied", "lost", "late"});
+constexpr auto store_damage_modes = std::to_array<std::string_view>({"missing", "corrupt"});
+constexpr std::array store_outage_parameters{
+    store_users,
+    ParameterInfo{"mode", ParameterKind::value, Unit::word, "choice(refuse, timeout, error)",
+                  "refuse (connections), timeout, error (500), denied (wrong credentials) or no_bucket", store_outage_modes},
+    lasts("5s")};
+constexpr std::array store_throttle_parameters{store_users, affected_share("50%", "share of requests that are throttled"),
+                                               lasts("5s")};
+constexpr std::array store_slow_parameters{
+    store_users, ParameterInfo{"add", ParameterKind::value, Unit::duration, "500ms", "extra time for each request"},
+    ParameterInfo{"limit", ParameterKind::value, Unit::bytes, "0",
+                  "bytes per second of each request; 0: the store's bandwidth"},
+    lasts("5s")};
+constexpr std::array store_unknown_parameters{
+    store_users, affected_share("50%", "share of writes and deletes that are affected"),
+    ParameterInfo{"mode", ParameterKind::value, Unit::word, "any",
+                  "applied, lost, late (applied after the failure, even if the broker has crashed) or any",
+                  store_unknown_modes},
+    ParameterInfo{"max", ParameterKind::value, Unit::duration, "3s", "longest delay of a late write"}, lasts("5s")};
+constexpr std::array store_damage_parameters{
+    ParameterInfo{"mode", ParameterKind::value, Unit::word, "choice(missing, corrupt)", "missing, or corrupt (one flipped bit)",
+                  store_damage_modes},
+    weight("objects", "1", "number of objects"),
+    ParameterInfo{"for", ParameterKind::value, Unit::duration, "5s", "time until an operator restores them"}};
+
 constexpr ParameterInfo standby{"node", ParameterKind::broker, Unit::word, "controller.standby", "target controller"};
 constexpr ParameterInfo direct_request{
     "direct", ParameterKind::flag, Unit::word, "false",
@@ -277,6 +306,15 @@ constexpr std::array<FaultInfo, fault_kind_count> faults{{
      response_delay_parameters},
     {FaultKind::response_drop, "response_drop", Harm::none,
      "the nth request of an API is applied, and its connection is closed without a response", response_drop_parameters},
+    {FaultKind::store_outage, "store_outage", Harm::none, "every request to the object store fails", store_outage_parameters},
+    {FaultKind::store_throttle, "store_throttle", Harm::none, "the object store rejects some requests with 503 SlowDown",
+     store_throttle_parameters},
+    {FaultKind::store_slow, "store_slow", Harm::none, "requests to the object store take longer", store_slow_parameters},
+    {FaultKind::store_unknown, "store_unknown", Harm::none,
+     "writes and deletes in the object store fail with a reset connection, so their outcome is unknown",
+     store_unknown_parameters},
+    {FaultKind::store_damage, "store_damage", Harm::none, "random objects are missing or corrupt until they are restored",
+     store_damage_parameters},
     {FaultKind::add_voter, "add_voter", Harm::none, "an operator adds a controller to the voters", newcomer},
     {FaultKind::remove_voter, "remove_voter", Harm::none, "an operator removes a voter, which may be the leader", voter},
     {FaultKind::replace_voter, "replace_voter", Harm::stored,

@@ -60,6 +60,11 @@ enum class FaultKind : std::uint8_t {
   request_error,
   response_delay,
   response_drop,
+  store_outage,
+  store_throttle,
+  store_slow,
+  store_unknown,
+  store_damage,
   add_voter,
   remove_voter,
   replace_voter,
@@ -96,6 +101,10 @@ struct ParameterInfo {
 // Faults that count the requests from clients to brokers, and affect single ones.
 [[nodiscard]] constexpr bool is_request_fault(FaultKind kind) {
   return kind >= FaultKind::request_error && kind <= FaultKind::response_drop;
+}
+// Faults of the object store of a scenario with a [store] table.
+[[nodiscard]] constexpr bool is_store_fault(FaultKind kind) {
+  return kind >= FaultKind::store_outage && kind <= FaultKind::store_damage;
 }
 // Changes of who votes, as an operator makes them; only where the voters are kept in the log.
 [[nodiscard]] constexpr bool is_voter_change(FaultKind kind) {

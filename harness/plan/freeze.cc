@@ -140,6 +140,10 @@ Scenario freeze(const Scenario& scenario, std::uint64_t seed) {
     fix(fixed.migration->at, stream, "at");
     fix(fixed.migration->back_at, stream, "back_at");
   }
+  if (fixed.store) {
+    fix(fixed.store->bandwidth, root.fork("store"), "bandwidth");
+    fix(fixed.store->page_size, root.fork("store"), "page_size");
+  }
   fixed.run.core = Value::fixed(comes_true(fixed.run.core, root.fork("core")) ? probability_certain : 0, Unit::probability);
   fixed.faults.clear();
   for (const FaultSpec& fault : scenario.faults) {

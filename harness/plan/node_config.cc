@@ -7,6 +7,7 @@
 
 #include "harness/plan/ensemble_config.h"
 #include "harness/plan/security.h"
+#include "sim/s3_bucket.h"
 
 namespace squall::scenarios {
 namespace {
@@ -51,6 +52,21 @@ void place_beside_ensemble(const Plan& plan, broker::ConfigValues& values) {
   values["zookeeper.connect"] = servers;
 }
 
+// Kafka's timers are minutes long, so that a short run would upload and delete nothing.
+void add_store_settings(broker::ConfigValues& values) {
+  values["rsm.config.storage.s3.endpoint.url"] = sim::store_endpoint;
+  values["rsm.config.storage.s3.bucket.name"] = sim::store_bucket;
+  values["rsm.config.storage.s3.region"] = "us-east-1";
+  values["rsm.config.storage.aws.access.key.id"] = sim::store_access_key;
+  values["rsm.config.storage.aws.secret.access.key"] = "simulated-secret";
+  values["rlmm.config.remote.log.metadata.topic.num.partitions"] = "2";
+  values["rlmm.config.remote.log.metadata.topic.replication.factor"] = "3";
+  values["remote.log.manager.task.interval.ms"] = "1000";
+  values["remote.log.manager.task.retry.backoff.max.ms"] = "2000";
+  values["log.retention.check.interval.ms"] = "1000";
+  values["squall.remote.orphan.check.interval.ms"] = "10000";
+}
+
 }  // namespace
 
 std::string log_dir(std::int64_t disk) { return fmt::format("/data{}", disk + 1); }
@@ -73,6 +89,8 @@ broker::ConfigValues node_values(const Plan& plan, const ServerPlan& server, Met
   }
   values["log.dirs"] = dirs;
   if (plan.security) add_security_settings(plan, *plan.security, server, values);
+  if (plan.store) values["remote.log.storage.system.enable"] = "true";
+  if (plan.store && server.is_broker) add_store_settings(values);
   if (!plan.outside_clients) values["auto.create.topics.enable"] = "false";
   for (const auto& [key, value] : plan.config) values[key] = value;
   if (server.is_controller) {
@@ -82,6 +100,11 @@ broker::ConfigValues node_values(const Plan& plan, const ServerPlan& server, Met
     for (const auto& [key, value] : plan.broker_config) values[key] = value;
   }
   cap_replicas(plan, "offsets.topic.replication.factor", values);
+  if (plan.store && server.is_broker) {
+    const std::string topic = "rlmm.config.remote.log.metadata.topic.";
+    cap_replicas(plan, topic + "replication.factor", values);
+    values.try_emplace(topic + "min.isr", values[topic + "replication.factor"] == "1" ? "1" : "2");
+  }
   if (plan.uses_transaction_coordinator() || plan.outside_clients) {
     values.try_emplace("transaction.state.log.replication.factor", "3");
     values.try_emplace("transaction.state.log.min.isr", values["transaction.state.log.replication.factor"] == "1" ? "1" : "2");

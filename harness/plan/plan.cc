@@ -203,6 +203,14 @@ bool is_changed_by_step(const Plan& plan, std::string_view topic, std::string_vi
   });
 }
 
+// Whether an operator step turns off the topic's remote storage, which deletes the records that are not local.
+bool is_disabled_by_step(const Plan& plan, std::string_view topic) {
+  const ConfigEntries::value_type disabled{"remote.storage.enable", Value::word("false")};
+  return std::ranges::any_of(plan.faults, [&](const FaultSpec& fault) {
+    return fault.step.topic == topic && std::ranges::count(fault.step.config, disabled) > 0;
+  });
+}
+
 std::int32_t internal_partitions(const Plan& plan, std::string_view key) {
   constexpr std::int64_t partitions_default = 50;
   return static_cast<std::int32_t>(
@@ -303,7 +311,8 @@ bool Plan::has_retention(std::string_view topic) const {
            is_changed_by_step(*this, topic, topic_key, broker_key);
   };
   return is_set("retention.bytes", "log.retention.bytes") || is_set("retention.ms", "log.retention.ms") ||
-         is_set("retention.ms", "log.retention.minutes") || is_set("retention.ms", "log.retention.hours");
+         is_set("retention.ms", "log.retention.minutes") || is_set("retention.ms", "log.retention.hours") ||
+         is_disabled_by_step(*this, topic);
 }
 
 bool Plan::keeps_create_time(std::string_view topic) const {
@@ -353,6 +362,7 @@ Plan make_plan(const Scenario& written, std::uint64_t seed) {
     if (scenario.migration->back_at) plan.migration->back_at = Duration{scenario.migration->back_at->least()};
   }
   plan.security = scenario.security;
+  plan.store = scenario.store;
   plan.faults = scenario.faults;
   return plan;
 }

@@ -197,6 +197,7 @@ struct Plan {
   std::vector<WorkloadPlan> workloads;
   std::optional<MigrationPlan> migration;
   std::optional<SecuritySpec> security;
+  std::optional<StoreSpec> store;
   std::vector<FaultSpec> faults;  // those that are in this run, the swarm's included
   std::size_t added_faults = 0;   // the last of `faults`, which a control command has added
   bool core_first = false;        // a core must work before all is healed

@@ -23,6 +23,7 @@ std::optional<LanguageError> find_missing_capability(const Scenario& scenario, c
     return LanguageError{scenario.file, place, std::move(key),
                          fmt::format("this target cannot {}; run the scenario on the simulator", what)};
   };
+  if (!can_inspect && plan.store) return missing(plan.store->place, "store", "provide an object store");
   for (const FaultSpec& fault : plan.faults) {
     const std::string key = fmt::format("fault \"{}\"", fault.name);
     const std::string_view kind = fault_info(fault.kind).name;

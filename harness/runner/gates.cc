@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "harness/checks/check_set.h"
 
@@ -26,6 +27,13 @@ std::vector<std::string> gates_closed_by(const RunResult& result, const ExpectSp
       counts && counts->committed < expect.committed_min) {
     closed.push_back(
         fmt::format("only {} of at least {} transactions were committed", counts->committed, expect.committed_min));
+  }
+  const auto require_count = [&](std::int64_t wanted, std::uint64_t had, std::string_view what) {
+    if (std::cmp_less(had, wanted)) closed.push_back(fmt::format("only {} of at least {} {}", had, wanted, what));
+  };
+  if (result.tiers && !plan.outside_clients) {
+    require_count(expect.uploads_min, result.tiers->segments_uploaded, "segments were uploaded");
+    require_count(expect.remote_reads_min, result.tiers->remote_reads, "fetches were served from the object store");
   }
   if (plan.workloads.empty() && !plan.outside_clients) closed.emplace_back("the scenario has no workload");
   // The default of 1 does not apply, because an application need not produce.

@@ -10,6 +10,7 @@ harness_sources += files(
   'phases_load.cc',
   'phases_recovery.cc',
   'phases_shutdown.cc',
+  'phases_tiered.cc',
   'phases_transactions.cc',
   'run_driver.cc',
   'run_result.cc',

@@ -39,6 +39,10 @@ void await_transactions(ActiveRun& run);
 void drain_pipelines(ActiveRun& run);
 void final_read_committed(ActiveRun& run);
 
+// ---- phases_tiered.cc ----
+// With a [store], all closed segments must be uploaded, and all objects that no log needs must be deleted.
+void settle_tiers(ActiveRun& run);
+
 // ---- phases_shutdown.cc ----
 // All voter changes must complete, and all nodes must agree on the voters.
 void settle_voters(ActiveRun& run);

@@ -83,8 +83,8 @@ std::optional<std::string> unrepaired_batch(RunContext& context) {
     const ServerInspector* process = context.inspect(*server);
     if (process == nullptr) continue;
     for (const ReplicaStatus& replica : process->replicas()) {
-      if (!replica.path.ends_with("/" + damage.log) || damage.batch_end <= replica.log_start) continue;
-      context.atlas.log_starts_at(id, damage.log, replica.log_start);
+      if (!replica.path.ends_with("/" + damage.log) || damage.batch_end <= replica.local_start) continue;
+      context.atlas.log_starts_at(id, damage.log, replica.local_start);
       if (context.atlas.beyond_repair().contains(damage.log)) continue;
       return fmt::format("{} has not repaired its corrupt batch of {} that ends at offset {}", server->name, damage.log,
                          damage.batch_end);

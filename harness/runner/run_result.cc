@@ -5,6 +5,7 @@
 #include "harness/faults/struck.h"
 #include "harness/impact/explain.h"
 #include "harness/impact/meter.h"
+#include "harness/targets/node_inspector.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {
@@ -35,7 +36,9 @@ RunResult collect_result(RunContext& run, std::optional<std::size_t> own_faults)
   for (const ReachedPoint* point : reached_points()) result.reached.emplace_back(point->name(), point->times());
   result.nodes = run.node_names;
   const bool inspected = run.target.inspector() != nullptr;
+  if (const TierInspector* tiers = inspected ? run.target.inspector()->tiers() : nullptr) result.tiers = tiers->measures();
   for (const Check* check : checks.checks()) {
+    if (!result.tiers && check->name().starts_with("tiered_") && check->violations() == 0) continue;
     if (!inspected && checks.inspects_nodes(*check) && check->violations() == 0) continue;
     result.checks.push_back(
         {std::string{check->name()}, std::string{check->property()}, check->compared(), check->violations()});

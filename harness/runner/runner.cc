@@ -57,6 +57,7 @@ std::expected<RunResult, LanguageError> run_phases(ActiveRun& run) {
   if (!run.stopped()) recover_cluster(run);
   if (!run.stopped()) end_workloads(run);
   if (!run.stopped()) run.tables.finish(run.driver);
+  if (!run.stopped()) settle_tiers(run);
   if (!run.stopped()) final_read(run);
   if (!run.stopped() && run.options.after_final_read) run.options.after_final_read();
   if (!run.stopped() && context.plan.dynamic_voters) settle_voters(run);

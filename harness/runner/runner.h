@@ -14,6 +14,7 @@
 
 #include "harness/checks/history/stays_available.h"
 #include "harness/checks/history/tally.h"
+#include "harness/checks/nodes/tier_inspector.h"
 #include "harness/context/series.h"
 #include "harness/context/timeline.h"
 #include "harness/faults/firing.h"
@@ -117,6 +118,7 @@ struct RunResult {
   Duration longest_failover{};  // without an active controller, seen every 100 ms
   Duration available_after_heal{};
   std::vector<GroupMeasures> groups;
+  std::optional<TierMeasures> tiers;  // with a [store]
   Impact impact;
   std::vector<Explanation> explanations;
   std::deque<Journal::Entry> journal;  // only if a check failed

@@ -84,6 +84,27 @@ bool may_be_over_quota(RunContext& run, const Exchange& exchange) {
          std::ranges::any_of(run.plan.workloads, limits_it);
 }
 
+// Reads from the object store fail while a fault affects it, and in its aftermath.
+bool is_store_failure(RunContext& run, const Exchange& exchange, KafkaError code) {
+  const bool reads = exchange.api == ApiKey::fetch || exchange.api == ApiKey::list_offsets;
+  if (!run.plan.store || !reads || run.quiet.covers(exchange.sent)) return false;
+  // A lookup also times out while __remote_log_metadata is unavailable.
+  if (code == KafkaError::request_timed_out) return exchange.api == ApiKey::list_offsets;
+  return std::ranges::any_of(run.target.fault_statistics().entries(), [code](const FaultEntry& fault) {
+    if (fault.effects == 0 || !fault.kind.starts_with("store_")) return false;
+    return code == KafkaError::kafka_storage_error || (code == KafkaError::corrupt_message && fault.kind == "store_damage");
+  });
+}
+
+// The round trips for an index and for blocks, after those of the reads that queue before it.
+Duration store_read_time(const Plan& plan) {
+  if (!plan.store) return {};
+  constexpr std::int64_t round_trips = 16;
+  constexpr Duration longest = std::chrono::minutes{1};
+  if (plan.broker_value("remote.log.manager.fetch.max.bytes.per.second")) return longest;
+  return round_trips * std::min(Duration{plan.store->latency.greatest()}, longest);
+}
+
 }  // namespace
 
 ExchangeWatch::ExchangeWatch(RunContext& run)
@@ -172,6 +193,7 @@ bool ExchangeWatch::wants_large_response(const Exchange& exchange) const {
 
 bool ExchangeWatch::is_explained(const Exchange& exchange, ErrorCause cause, KafkaError code) const {
   if (cause == ErrorCause::request || cause == ErrorCause::change) return true;
+  if (is_store_failure(run_, exchange, code)) return true;
   if (is_transaction_outcome(exchange.api, code) && is_from_transactional_client(run_, exchange)) return true;
   if (code == KafkaError::invalid_record && may_compact_) return true;  // a compacted topic rejects records without a key
   // Other requests may be forwarded, and fail on the controller's disk.
@@ -250,6 +272,7 @@ void ExchangeWatch::judge_duration(const Exchange& exchange, const ResponseSumma
   // Other requests may wait for a long poll of the metadata log.
   Duration wait = needs_followers ? allowances.replication : std::chrono::seconds{1};
   if (waits_for_offsets_topic(exchange.api)) wait = std::max(wait, allowances.replication);
+  if (exchange.api == ApiKey::list_offsets) wait += store_read_time(run_.plan);
   // It may wait for the previous transaction's markers and its last state record, and then for its own writes.
   const bool is_transactional_write = (exchange.api == ApiKey::produce || exchange.api == ApiKey::init_producer_id) &&
                                       is_from_transactional_client(run_, exchange);
@@ -272,13 +295,15 @@ void ExchangeWatch::judge_fetch_wait(const Exchange& exchange, const ResponseSum
   if (image == nullptr) return;
   const ProgressByPartition& partitions = (from_follower ? appended_ : committed_)[exchange.server];
   const Instant now = run_.now();
+  const Duration allowed = run_.quiet.allowances().response + (from_follower ? Duration{} : store_read_time(run_.plan));
+  if (run_.plan.store && now - exchange.first_in_line <= allowed) return;
   for (const FetchedRecords& records : summary.records) {
     const auto topic = image->find(records.topic);
     const Progress* const found =
         topic == nullptr ? nullptr : partitions.find(fmt::format("{}-{}", topic->name, records.partition));
     if (found == nullptr) continue;
     for (const Mark& mark : {found->older, found->newer}) {
-      const bool was_late = mark.end > records.last_offset && mark.at < now - run_.quiet.allowances().response;
+      const bool was_late = mark.end > records.last_offset && mark.at < now - allowed;
       checks_.timely->expect(!was_late, now, [&] {
         return fmt::format("{} waited for {} although offset {} of {}/{} was available", subject(exchange),
                            show_rounded(now - std::max(mark.at, exchange.first_in_line)), records.last_offset, topic->name,

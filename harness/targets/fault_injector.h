@@ -73,6 +73,12 @@ class FaultInjector {
                                                                        Random& /*random*/) {
     return std::nullopt;
   }
+  // Likewise for `is_store_fault`. The fault affects the requests of `brokers`.
+  [[nodiscard]] virtual std::optional<AppliedFault> inject_on_store(const FaultSpec& /*spec*/,
+                                                                    const std::vector<NodeIndex>& /*brokers*/,
+                                                                    Random& /*random*/) {
+    return std::nullopt;
+  }
   // crash, kill_client, power_cut and wipe. The scheduler restarts the node.
   [[nodiscard]] virtual FaultId kill(const FaultSpec& spec, NodeIndex node, Random& random) = 0;
   // Kills a broker or controller and empties its disks, which are formatted at its next start. For replace_voter, and after a

@@ -24,6 +24,7 @@ namespace squall::scenarios {
 
 struct InvariantChecks;
 struct InvariantScope;
+class TierInspector;
 
 // A server's own view of the metadata quorum and of its metadata log.
 struct QuorumStatus {
@@ -44,7 +45,8 @@ struct ReplicaStatus {
   Offset log_start = no_offset;
   Offset high_watermark = no_offset;
   Offset log_end = no_offset;
-  std::string path;  // the log's directory
+  std::string path;                // the log's directory
+  Offset local_start = no_offset;  // the records from `log_start` up to it are only in the object store
 };
 
 // One process of a broker or controller.
@@ -91,6 +93,9 @@ class NodeInspector {
   virtual void check_invariants(const InvariantChecks& checks, const InvariantScope& scope) = 0;
   // The number of client requests that brokers have forwarded to a controller without getting a response.
   [[nodiscard]] virtual std::uint64_t unanswered_forwards() const = 0;
+
+  // Null without an object store.
+  [[nodiscard]] virtual TierInspector* tiers() const { return nullptr; }
 
   // Null while the node has no such process. Do not keep the pointer across a wait.
   [[nodiscard]] virtual const ServerInspector* server(NodeIndex node) const = 0;

@@ -127,11 +127,17 @@ class AdminClient {
     return outcomes->front().done() || (admin_.sendings() > 1 && outcomes->front().code == refusal);
   }
 
+  // With a [store], each record soon moves there, so that the deletion of a topic has objects to remove.
+  [[nodiscard]] DrawnConfig new_topic_config() const {
+    if (!run_.plan.store) return {};
+    return {{"remote.storage.enable", "true"}, {"local.retention.ms", "1"}};
+  }
+
   void make(const std::string& name) {
     const auto partitions = static_cast<std::int32_t>(1 + random_.below(4));
     run_.checks.metadata().uncertain(name);
-    const std::array topics{
-        client::NewTopic{.name = name, .partitions = partitions, .replication_factor = replication_, .configs = {}}};
+    const std::array topics{client::NewTopic{
+        .name = name, .partitions = partitions, .replication_factor = replication_, .configs = new_topic_config()}};
     const Instant begun = run_.now();
     const auto outcomes = admin_.create_topics(topics, deadline());
     tell(name, TopicChange::create, outcomes, begun);

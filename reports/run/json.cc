@@ -7,6 +7,7 @@
 #include "reports/run/impact_report.h"
 #include "reports/run/real_run_report.h"
 #include "reports/run/report.h"
+#include "reports/run/tier_report.h"
 
 namespace squall::scenarios {
 namespace {
@@ -185,6 +186,7 @@ std::string json_report(const Scenario& scenario, const RunResult& result, const
                                                          {"without leader", histogram_json(result.without_leader)}})},
                             {"series", series_json(result)},
                             {"timeline", Json::array(result.timeline, timeline_entry_json)}});
+  if (result.tiers) json.add("tiered", tier_json(*result.tiers));
   if (result.real) json.add("target", real_target_json(result));
   if (!result.last_messages.empty()) json.add("messages", messages_json(result));
   if (!result.states.empty()) json.add("states", Json::array(result.states, state_json));

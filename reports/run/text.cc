@@ -15,6 +15,7 @@
 #include "reports/run/impact_report.h"
 #include "reports/run/real_run_report.h"
 #include "reports/run/report.h"
+#include "reports/run/tier_report.h"
 
 namespace squall::scenarios {
 namespace {
@@ -199,6 +200,7 @@ std::string counts_text(const RunResult& result, const ReportOptions& options) {
   if (result.available_after_heal.count() > 0) {
     text += fmt::format("  available      all partitions, {} after the heal\n", show(result.available_after_heal));
   }
+  if (result.tiers) text += tier_text(*result.tiers);
   if (tally.corruption_detected > 0)
     text += fmt::format("  corruption     detected {}\n", counted(tally.corruption_detected, "time"));
   std::uint64_t compared = 0;

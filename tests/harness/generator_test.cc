@@ -102,6 +102,8 @@ TEST(Generator, SamplesEveryNumericSetting) {
       "allow.everyone.if.no.acl.found",
       // Copies to sockets cost no simulated time.
       "num.network.threads",
+      // The [store] table sets the first. With the second, the metadata of retained segments could expire.
+      "remote.log.storage.system.enable", "rlmm.config.remote.log.metadata.topic.retention.ms",
       // Without the cleaner, a run would test less.
       "log.cleaner.enable",
       // Preallocation reserves nothing on a simulated disk.
@@ -155,9 +157,10 @@ TEST(Generator, FollowersOnSlowDisksFetchSeveralBatchesPerSync) {
   EXPECT_GT(checked, 0);
 }
 
-TEST(Generator, CompactionAndTransactionFocusHaveTheirWorkloadInEveryScenario) {
-  for (const auto& [required, workload] :
-       {std::pair{RequiredFeature::compaction, "\ntable = "}, {RequiredFeature::transactions, "\ntransactions = "}}) {
+TEST(Generator, EachFocusHasItsFeatureInEveryScenario) {
+  for (const auto& [required, workload] : {std::pair{RequiredFeature::compaction, "\ntable = "},
+                                           {RequiredFeature::transactions, "\ntransactions = "},
+                                           {RequiredFeature::tiered, "\n[store]\n"}}) {
     for (std::uint64_t seed = 1; seed <= 40; ++seed) {
       const GeneratedScenario generated = generate({.seed = seed, .run_seed = seed, .required = required});
       const auto scenario = scenarios::parse_scenario(generated.text, "generated", generated.name);

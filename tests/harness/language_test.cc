@@ -435,7 +435,9 @@ TEST(Language, EveryFaultIsAcceptedWithItsDefaults) {
                                                       : "1");
     }
     const bool of_voters = fault.name.ends_with("_voter");
-    const std::string cluster = of_voters ? "[cluster]\ncontrollers = 3\nvoters = \"dynamic\"\n" : "";
+    const std::string cluster = of_voters                    ? "[cluster]\ncontrollers = 3\nvoters = \"dynamic\"\n"
+                                : is_store_fault(fault.kind) ? "[store]\n"
+                                                             : "";
     const std::string text =
         with(cluster + "[[fault]]\nat = \"1s\"\n" + std::string{fault.name} + " = { " + parameters + " }\n");
     EXPECT_EQ(error_of(text), "no error") << fault.name;

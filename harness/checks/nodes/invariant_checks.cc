@@ -36,12 +36,21 @@ InvariantChecks::InvariantChecks(CheckList& list)
           "compaction_valid", "The log cleaner changes no record, and removes only what the rules of compaction allow.")},
       transactions{
           list.add<Invariant>("transaction_decisions_valid",
-                              "Markers follow a committed decision, and a transaction completes only after all of them.")} {}
+                              "Markers follow a committed decision, and a transaction completes only after all of them.")},
+      tiered_copies{list.add<Invariant>("tiered_copies_identical",
+                                        "A recorded copy is complete in the store, and has exactly the committed batches.")},
+      tiered_deletes{list.add<Invariant>(
+          "tiered_deletes_safe", "A retained record leaves one tier only while the other has it, and only by its retention.")},
+      tiered_progress{list.add<Invariant>("tiered_uploads_progress",
+                                          "After the heal, every closed segment below the last stable offset is uploaded.")},
+      tiered_leaks{list.add<Invariant>("tiered_no_leaks",
+                                       "After the heal, the store ends up with only the objects of retained segments.")} {}
 
 void InvariantChecks::set_clock(const std::function<Instant()>& clock) const {
   for (Invariant* check :
-       {quorum_commit, votes, quorum_leader, metadata_state, controller_decisions, partition_changes, ids, isr, divergence,
-        durability, stale_controller, zab_commit, producer_state, server_messages, compaction, transactions}) {
+       {quorum_commit, votes,        quorum_leader, metadata_state,   controller_decisions, partition_changes, ids,
+        isr,           divergence,   durability,    stale_controller, zab_commit,           producer_state,    server_messages,
+        compaction,    transactions, tiered_copies, tiered_deletes,   tiered_progress,      tiered_leaks}) {
     check->set_clock(clock);
   }
 }

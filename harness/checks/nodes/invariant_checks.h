@@ -57,6 +57,10 @@ struct InvariantChecks {
   Invariant* server_messages;
   Invariant* compaction;
   Invariant* transactions;
+  Invariant* tiered_copies;
+  Invariant* tiered_deletes;
+  Invariant* tiered_progress;
+  Invariant* tiered_leaks;
 };
 
 struct CompactionTimes {

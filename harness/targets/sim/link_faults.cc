@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "harness/targets/sim/simulated_faults.h"
+#include "sim/object_store.h"
 
 namespace squall::scenarios {
 namespace {
@@ -117,6 +118,7 @@ void SimulatedFaults::heal_network() {
   simulation_.network().heal_all();
   if (link_observer_ != nullptr) link_observer_->healed();
   nodes_.request_faults().heal();
+  if (sim::ObjectStore* store = simulation_.object_store()) store->heal();
 }
 
 }  // namespace squall::scenarios

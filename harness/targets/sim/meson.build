@@ -15,6 +15,7 @@ harness_sources += files(
   'simulated_faults.cc',
   'simulated_nodes.cc',
   'simulator_target.cc',
+  'store_faults.cc',
   'timed_faults.cc',
   'zookeeper_process.cc',
 )

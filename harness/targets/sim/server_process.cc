@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/broker.h"
+#include "broker/partition/partition.h"
 #include "broker/storage/format.h"
 #include "broker/storage/repair_metadata.h"
 #include "harness/invariants/server_observer.h"
@@ -108,6 +109,8 @@ class BrokerInspector final : public ServerInspector {
   [[nodiscard]] std::vector<ReplicaStatus> replicas() const override {
     std::vector<ReplicaStatus> list;
     for (auto& replica : broker_.replicas()) {
+      const broker::Partition* const partition = broker_.partition(replica.topic, replica.partition);
+      const bool is_open = partition != nullptr && partition->online();
       list.push_back({.topic = std::move(replica.topic),
                       .partition = replica.partition,
                       .leads = replica.leads,
@@ -115,7 +118,8 @@ class BrokerInspector final : public ServerInspector {
                       .log_start = replica.log_start,
                       .high_watermark = replica.high_watermark,
                       .log_end = replica.log_end,
-                      .path = std::move(replica.path)});
+                      .path = std::move(replica.path),
+                      .local_start = is_open ? partition->log().local_log_start_offset() : replica.log_start});
     }
     return list;
   }

@@ -27,6 +27,8 @@ class SimulatedFaults final : public FaultInjector {
   [[nodiscard]] AppliedFault inject_on_link(const FaultSpec& spec, NodeIndex from, NodeIndex to, Random& random) override;
   [[nodiscard]] std::optional<AppliedFault> inject_on_requests(const FaultSpec& spec, const RequestScope& scope,
                                                                Random& random) override;
+  [[nodiscard]] std::optional<AppliedFault> inject_on_store(const FaultSpec& spec, const std::vector<NodeIndex>& brokers,
+                                                            Random& random) override;
   [[nodiscard]] FaultId kill(const FaultSpec& spec, NodeIndex node, Random& random) override;
   FaultId replace_disks(NodeIndex server) override;
   void reset_connections(NodeIndex from, NodeIndex to, FaultId fault) override;

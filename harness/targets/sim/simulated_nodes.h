@@ -40,6 +40,10 @@ class SimulatedNodes final : public NodeInspector {
     if (invariants_) invariants_->event(event);
   }
 
+  // Call after `check_invariants`.
+  void watch_store(sim::ObjectStore& store) { tiers_ = invariants_ ? &invariants_->watch_store(store) : nullptr; }
+
+  [[nodiscard]] TierInspector* tiers() const override { return tiers_; }
   void check_invariants(const InvariantChecks& checks, const InvariantScope& scope) override;
   [[nodiscard]] std::uint64_t unanswered_forwards() const override {
     return invariants_ ? invariants_->unanswered_forwards() : 0;
@@ -57,6 +61,7 @@ class SimulatedNodes final : public NodeInspector {
  private:
   std::unique_ptr<ClusterInvariants> invariants_;  // null if they are not checked
   std::deque<SimulatedNode> nodes_;                // running processes refer to the elements
+  TierInspector* tiers_ = nullptr;
   MessageLog messages_;
   RequestFaults request_faults_;
   std::shared_ptr<sim::SharedCores> shared_cores_;  // null if each server has its own machine

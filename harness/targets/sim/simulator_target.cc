@@ -1,11 +1,13 @@
 #include "harness/targets/sim/simulator_target.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "harness/faults/struck.h"
 #include "harness/plan/ensemble_config.h"
 #include "harness/plan/node_config.h"
 #include "harness/targets/sim/hardware.h"
+#include "sim/object_store.h"
 
 namespace squall::scenarios {
 
@@ -26,6 +28,12 @@ void SimulatorTarget::attach(TargetSetup setup) {
     nodes_.event(event);
     setup_->on_event(event);
   });
+  if (const std::optional<StoreSpec>& store = setup_->plan.store) {
+    nodes_.watch_store(simulation_.add_object_store(
+        {.latency = [latency = store->latency](Random& random) { return latency.draw_duration(random); },
+         .bytes_per_second = static_cast<std::uint64_t>(std::max<std::int64_t>(1, store->bandwidth.least())),
+         .page_size = static_cast<std::size_t>(std::max<std::int64_t>(1, store->page_size.least()))}));
+  }
   if (options_.ready) options_.ready(simulation_);
 }
 

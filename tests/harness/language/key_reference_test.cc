@@ -44,6 +44,7 @@ TableExample table_example(std::string_view name) {
       {"swarm", {"swarm", "[swarm]\ncount = 1\nbetween = '1s'\nfaults = ['crash']\n"}},
       {"migration", {"migration", "[cluster]\nensemble = 3\nbrokers = 3\ncontrollers = 3\n[migration]\n"}},
       {"security", {"security", "[cluster]\nbrokers = 3\ncontrollers = 3\n[security]\n"}},
+      {"store", {"store", "[store]\n"}},
       {"impact bounds", {"expect", "[expect]\n"}},
       {"recovery bounds", {"expect", "[expect]\n"}},
       {"minimum activity", {"expect", "[expect]\n"}},

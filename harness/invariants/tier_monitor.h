@@ -1,0 +1,109 @@
+// The invariants of tiered storage (KIP-405).
+//
+// The monitor replays __remote_log_metadata from its leaders' disks at the moment of each commit, and reads the objects
+// directly from the store, where `store_damage` does not hide them. If that topic loses committed records, nothing more is
+// checked.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/tiered/metadata/metadata_records.h"
+#include "harness/checks/nodes/tier_inspector.h"
+#include "harness/invariants/remote_copies.h"
+#include "harness/invariants/retention_rules.h"
+#include "raft/metadata/metadata_image.h"
+#include "runtime/product_event.h"
+
+namespace squall::sim {
+class ObjectStore;
+}
+
+namespace squall::scenarios {
+
+class ClusterState;
+
+// One replica of a partition with remote storage. Valid only until the next wait.
+struct TieredReplica {
+  std::string_view node;
+  raft::PartitionKey key;
+  const LogShape& log;  // over both tiers
+  const StoredLog& files;
+  const log::LogConfig& config;
+  Offset local_start;
+  Offset stable_end;
+};
+
+class TierMonitor final : public TierInspector {
+ public:
+  // Calls its argument for each current leader of a partition with remote storage.
+  using LeaderVisitor = std::function<void(const std::function<void(const TieredReplica&)>&)>;
+
+  // `cluster` outlives the monitor. No method is called after `store` is destroyed.
+  TierMonitor(ClusterState& cluster, sim::ObjectStore& store, LeaderVisitor for_each_leader);
+
+  void event(const runtime::ProductEvent& event);
+  // The leader of a partition of __remote_log_metadata has committed its log up to `end`.
+  void read_metadata(std::int32_t partition, LeaderEpoch epoch, Offset end, const LogShape& log, const StoredLog& files);
+  // The next record of such a partition.
+  void committed(const broker::RemoteMetadataRecord& record);
+  // A damaged replica leads such a partition, so its commits are not seen.
+  void lose_track() { has_lost_track_ = true; }
+  // The replica has its records from `from` up to `to` only in the store. `action` says why, as in "deletes".
+  void relies_on_store(const TieredReplica& replica, Offset from, Offset to, std::string_view action);
+  // A leader moves its log start for retention.
+  void check_expiry(const TieredReplica& leader, const LogStartMove& expiry);
+
+  void sample(Instant now) override;
+  [[nodiscard]] TierMeasures measures() const override;
+  [[nodiscard]] std::optional<std::string> pending_upload() const override;
+  [[nodiscard]] std::optional<std::string> garbage() const override;
+
+ private:
+  struct Partition {
+    std::string name;
+    broker::RemotePartition recorded;
+    RemoteCopies copies;
+    std::map<Offset, Instant> waiting;  // when the log became ready for upload up to each offset
+  };
+  struct MetadataLog {
+    LogShape committed;
+    LeaderEpoch committed_in = no_epoch;
+  };
+  // The offsets of closed, stable segments without a copy.
+  struct Backlog {
+    Offset from;
+    Offset to;
+  };
+
+  [[nodiscard]] bool is_checked() const;
+  [[nodiscard]] bool is_tiered_now(raft::PartitionKey key) const;
+  void read_metadata_batch(ByteView bytes, MetadataLog& log);
+  void copy_finished(const broker::RemotePartitionId& id, const broker::RemoteSegment& segment, Partition& partition);
+  void deletion_started(raft::PartitionKey key, const broker::RemoteSegment& segment, Partition& partition);
+  void removing_object(const std::string& key) const;
+  // The object's bytes; null if it does not exist.
+  [[nodiscard]] const std::string* find_object(const std::string& key_without_cluster);
+  // The recorded, finished copy that the object belongs to; null if there is none.
+  [[nodiscard]] broker::RemoteSegmentRef owner_of(std::string_view key) const;
+  [[nodiscard]] Backlog backlog_of(const TieredReplica& leader) const;
+  [[nodiscard]] const RemoteCopies& copies_of(raft::PartitionKey key) const;
+
+  ClusterState& cluster_;
+  sim::ObjectStore& store_;
+  LeaderVisitor for_each_leader_;
+  std::map<std::int32_t, MetadataLog> metadata_logs_;
+  std::map<raft::PartitionKey, Partition> partitions_;
+  std::map<Uuid, raft::PartitionKey> segment_partitions_;
+  RemoteCopies no_copies_;
+  std::string key_prefix_;  // up to the end of the cluster id
+  TierMeasures measures_;
+  bool has_lost_track_ = false;
+};
+
+}  // namespace squall::scenarios

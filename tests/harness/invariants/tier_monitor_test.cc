@@ -1,0 +1,173 @@
+#include "harness/invariants/tier_monitor.h"
+
+#include <string>
+
+#include "base/crc32c.h"
+#include "broker/tiered/segment_layout.h"
+#include "harness/invariants/cluster_state.h"
+#include "protocol/record_batch.h"
+#include "sim/object_store.h"
+#include "sim/simulation.h"
+#include "tests/harness/invariants/fixture.h"
+
+namespace squall::scenarios {
+namespace {
+
+// Broker 1 leads orders-0 alone. It has committed the offsets 0 to 3 in epoch 0, each in a batch with its offset as timestamp.
+class TierInvariants : public InvariantTest {
+ protected:
+  using State = broker::RemoteSegmentState;
+  static constexpr Uuid topic{5, 5};
+  static constexpr raft::PartitionKey key{topic, 0};
+
+  TierInvariants() {
+    protocol::RegisterBrokerRecord registration;
+    registration.broker_id = 1;
+    registration.broker_epoch = 1;
+    registration.fenced = false;
+    protocol::PartitionRecord partition;
+    partition.topic_id = topic;
+    partition.partition_id = 0;
+    partition.replicas = partition.isr = {1};
+    partition.leader = 1;
+    partition.leader_epoch = partition.partition_epoch = 0;
+    protocol::ConfigRecord tiered;
+    tiered.resource_type = 2;
+    tiered.resource_name = "orders";
+    tiered.name = "remote.storage.enable";
+    tiered.value = "true";
+    const raft::Records records{registration, protocol::TopicRecord{"orders", topic}, partition, tiered};
+    EXPECT_TRUE(cluster.metadata.commit({Offset{0}, Offset{4}, LeaderEpoch{1}}, records));
+    for (const RemoteBatch& batch : parse_remote_batches(as_bytes(batches(0, 4)))) {
+      monitor().leader_appended(one, LeaderEpoch{0}, batch.header);
+    }
+    monitor().unobserved_leader({.node = one, .epoch = LeaderEpoch{9}, .partition_epoch = -1, .in_sync = {}}, Offset{4});
+    machine.disk().names().make_durable_path("/orders-0");
+    for (const char* name : {"/orders-0/00000000000000000000.log", "/orders-0/00000000000000000002.log"}) {
+      EXPECT_TRUE(machine.disk().names().create_file(name));
+    }
+  }
+
+  static std::string batches(std::int64_t from, std::int64_t to, std::int32_t epoch = 0, std::int64_t delay_ms = 0) {
+    std::string bytes;
+    for (std::int64_t offset = from; offset < to; ++offset) {
+      ByteBuffer batch(protocol::batch_header_bytes);
+      const MutableBytes fields{batch};
+      store_be(fields.data(), offset);
+      store_be(fields.subspan(8).data(), static_cast<std::int32_t>(batch.size() - protocol::batch_overhead_bytes));
+      store_be(fields.subspan(12).data(), epoch);
+      batch[16] = protocol::current_magic;
+      store_be(fields.subspan(35).data(), offset + delay_ms);
+      store_be(fields.subspan(17).data(), crc32c(fields.subspan(21)));
+      bytes += as_text(batch);
+    }
+    return bytes;
+  }
+  PartitionMonitor& monitor() { return cluster.monitor(key, "orders"); }
+  TieredReplica replica() {
+    return {"broker-1", key, monitor().log(one), files, config, monitor().local_start(one), Offset{4}};
+  }
+  [[nodiscard]] std::string object(broker::SegmentObject kind) const { return broker::object_key("c", id, segment, kind); }
+  void record(State state) {
+    tiers.committed({.partition = id, .broker = one, .change = broker::RemoteSegmentUpdate{segment.id, state}});
+  }
+  void start_copy(std::int64_t from, std::int64_t to, const std::string& data) {
+    segment = {.id = Uuid{7, ++copies},
+               .start_offset = Offset{from},
+               .end_offset = Offset{to},
+               .max_timestamp_ms = 100,
+               .size_bytes = data.size(),
+               .epochs = {{LeaderEpoch{0}, Offset{from}}},
+               .broker = one,
+               .leader_epoch = LeaderEpoch{0}};
+    tiers.committed({.partition = id, .broker = one, .change = segment});
+    for (const auto kind : broker::segment_objects) store.bucket().objects()[object(kind)].bytes = data;
+  }
+  void copy(std::int64_t from, std::int64_t to, const std::string& data) {
+    start_copy(from, to, data);
+    record(State::copy_finished);
+  }
+
+  sim::Simulation simulation{sim::SimulationOptions{.seed = 1}};
+  sim::Node& machine = simulation.add_node({.name = "broker-1"});
+  sim::ObjectStore& store = simulation.add_object_store({});
+  ClusterState cluster{checks, {}};
+  TierMonitor tiers{cluster, store, [this](const auto& visit) { visit(replica()); }};
+  StoredLog files{machine.disk(), "/orders-0"};
+  log::LogConfig config;
+  broker::RemotePartitionId id{topic, 0, "orders"};
+  broker::RemoteSegment segment;
+  std::uint64_t copies = 0;
+};
+
+TEST_F(TierInvariants, RecordedCopyIsCompleteAndHasTheCommittedBatches) {
+  copy(0, 2, batches(0, 2));
+  expect_none();
+  copy(0, 2, batches(0, 1));
+  expect_violation("tiered_copies_identical", "intact batches up to offset 1");
+  copy(0, 2, batches(0, 2, 0, 50));
+  expect_violation("tiered_copies_identical", "no leader wrote its batch at offset 0");
+  copy(2, 5, batches(2, 5));
+  expect_violation("tiered_copies_identical", "no leader has committed more than 4");
+  start_copy(0, 2, batches(0, 2));
+  store.bucket().objects().erase(object(broker::SegmentObject::index));
+  record(State::copy_finished);
+  expect_violation("tiered_copies_identical", "the store has no object");
+}
+
+TEST_F(TierInvariants, LocalDeletionNeedsAFinishedCopyOfTheSameEpoch) {
+  copy(0, 2, batches(0, 2, 1));
+  start_copy(0, 2, batches(0, 2));
+  tiers.relies_on_store(replica(), Offset{0}, Offset{2}, "deletes");
+  expect_violation("tiered_deletes_safe", "no recorded copy has offset 0 in epoch 0");
+  record(State::copy_finished);
+  tiers.relies_on_store(replica(), Offset{0}, Offset{2}, "deletes");
+}
+
+TEST_F(TierInvariants, LastCopyStaysUntilTheLogStartHasPassedIt) {
+  copy(0, 2, batches(0, 2));
+  monitor().local_start_moved(one, Offset{2});
+  store.bucket().on_remove(object(broker::SegmentObject::data));
+  expect_violation("tiered_deletes_safe", "while its copy is recorded as finished");
+  record(State::delete_started);
+  expect_violation("tiered_deletes_safe", "the only copy of offset 0 of orders-0");
+  copy(0, 2, batches(0, 2));
+  monitor().log_start_moved(one, Offset{2});
+  record(State::delete_started);
+  store.bucket().on_remove(object(broker::SegmentObject::data));
+}
+
+TEST_F(TierInvariants, RemoteRetentionKeepsWhatItsLimitsKeep) {
+  copy(0, 4, batches(0, 4));
+  monitor().local_start_moved(one, Offset{4});
+  config.retention_ms = 10;
+  config.retention_bytes = 3 * protocol::batch_header_bytes;
+  tiers.check_expiry(replica(), {"broker-1", Offset{0}, Offset{2}, Offset{4}, 12});
+  expect_none();
+  tiers.check_expiry(replica(), {"broker-1", Offset{0}, Offset{2}, Offset{4}, 5});
+  expect_violation("tiered_deletes_safe", "deletes offset 1 of /orders-0");
+}
+
+TEST_F(TierInvariants, ClosedSegmentLagsUntilItsCopyIsFinished) {
+  tiers.sample(at_ms(100));
+  start_copy(0, 2, batches(0, 2));
+  tiers.sample(at_ms(400));
+  EXPECT_EQ(tiers.pending_upload(), "broker-1 has not uploaded the offsets 0 to 1 of /orders-0");
+  record(State::copy_finished);
+  tiers.sample(at_ms(900));
+  EXPECT_EQ(tiers.pending_upload(), std::nullopt);
+  EXPECT_EQ(tiers.measures().upload_lag_time, std::chrono::milliseconds{300});
+  EXPECT_EQ(tiers.measures().upload_lag_records, 2);
+}
+
+TEST_F(TierInvariants, UnfinishedAndExpiredCopiesAreGarbage) {
+  start_copy(0, 2, batches(0, 2));
+  EXPECT_THAT(tiers.garbage().value_or(""), testing::HasSubstr("belongs to no recorded copy"));
+  record(State::copy_finished);
+  EXPECT_EQ(tiers.garbage(), std::nullopt);
+  monitor().log_start_moved(one, Offset{2});
+  EXPECT_THAT(tiers.garbage().value_or(""), testing::HasSubstr("it is below the log start"));
+}
+
+}  // namespace
+}  // namespace squall::scenarios

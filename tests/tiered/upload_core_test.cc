@@ -1,4 +1,5 @@
 // The pure parts of the write side: segment metadata, its records, the objects' formats, the scanner, policies and settings.
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include "base/crc32c.h"
@@ -113,6 +114,29 @@ TEST(RemoteRecords, RoundTripAndEveryTruncationIsRejected) {
     EXPECT_TRUE(decode_remote_record(bytes) == record);
     for (std::size_t size = 0; size < bytes.size(); ++size) EXPECT_FALSE(decode_remote_record(ByteView{bytes}.first(size)));
   }
+}
+
+// The expected values come from Apache Kafka 4.4's RemoteLogMetadataSerde and RemoteLogMetadataTopicPartitioner.
+TEST(RemoteRecords, BytesAndPartitionsAreKafkas) {
+  const auto hex = [](const decltype(RemoteMetadataRecord::change)& change) {
+    return fmt::format(
+        "{:02x}",
+        fmt::join(encode_remote_record({.partition = orders_partition(), .broker = NodeId{2}, .time_ms = 5, .change = change}),
+                  ""));
+  };
+  const std::string partition = "082e6f7264657273000000000000000700000000000000630000000300";
+  const std::string id = "0000000000000007000000000000000100";
+  RemoteSegment segment = segment_of(1, 100, 200, {epoch_from(1, 100), epoch_from(2, 170)});
+  segment.metadata_offset = Offset{77};
+  EXPECT_EQ(hex(segment),
+            "010000" + partition + id +
+                "000000000000006400000000000000c70000000200000000000000c80000000000000005030000000100000000000000640000000002"
+                "00000000000000aa00000003e81153514c3100000001000000000000004d0001000101");
+  EXPECT_EQ(hex(RemoteSegmentUpdate{.segment = segment.id}), "010100" + partition + id + "000000020000000000000005000100");
+  EXPECT_EQ(hex(RemotePartitionDeletion::finished), "010200" + partition + "0000000200000000000000050200");
+  EXPECT_EQ(metadata_partition_of(orders_partition(), 1000), 790);
+  const Uuid negative{.most_significant = UINT64_MAX - 4, .least_significant = (std::uint64_t{1} << 63U) + 12'345'678'901};
+  EXPECT_EQ(metadata_partition_of({.topic_id = negative, .partition = 0, .topic = "x"}, 1000), 532);
 }
 
 TEST(SegmentLayout, KeysNameTheirSegment) {

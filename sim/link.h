@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 
 #include "base/random.h"
 #include "base/time.h"
@@ -25,6 +26,7 @@ struct Link {
   Duration usual_latency;
   Duration usual_jitter;
   Throttle bandwidth;
+  std::shared_ptr<Throttle> shared_bandwidth;  // of a WAN that this link crosses; no fault, so a heal keeps it
   std::uint32_t loss_per_million = 0;
   std::uint32_t reset_per_million = 0;
   PartitionKind partition = PartitionKind::none;

@@ -243,6 +243,7 @@ void Network::sent(Stream& stream, std::size_t side, std::uint64_t count) {
     departed = link.bandwidth.take(departed, count);
     simulation_.hit(link.bandwidth_fault);
   }
+  if (link.shared_bandwidth) departed = link.shared_bandwidth->take(departed, count);
   if (stream.sides[side].node->nic_fault() != 0) simulation_.hit(stream.sides[side].node->nic_fault());
   Instant arrival = departed + link.draw_latency();
   if (link.latency_fault != 0) simulation_.hit(link.latency_fault);

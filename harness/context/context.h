@@ -84,6 +84,21 @@ struct EnsembleNode {
   bool wanted = true;  // the supervisor starts it again when its process ends
 };
 
+// The destination cluster of a link, and the clients in its region. These are the last nodes of a run. See harness/link/.
+struct DestinationNodes {
+  NodeIndex first = UINT32_MAX;
+  std::vector<ServerNode> servers;  // from `first` on
+  const Plan* plan = nullptr;
+  const ClusterView* view = nullptr;
+  std::optional<Instant> source_lost_at;  // by lose_region
+  bool source_stays_off = false;          // from then until the heal
+
+  [[nodiscard]] bool has_node(NodeIndex node) const { return node >= first; }
+  [[nodiscard]] ServerNode* server_at(NodeIndex node) {
+    return has_node(node) && node - first < servers.size() ? &servers[node - first] : nullptr;
+  }
+};
+
 struct RunContext {
   RunContext(Target& the_target, const Scenario& the_scenario, std::uint64_t the_seed, bool keep_all_events);
 
@@ -98,6 +113,7 @@ struct RunContext {
   std::shared_ptr<ImpactMeter> impact;  // set by the runner; shared, so that this header needs no definition
   std::vector<ServerNode> servers;      // as in the plan: brokers first
   std::vector<EnsembleNode> ensemble;
+  DestinationNodes destination;
   bool znodes_decide = in_zookeeper_mode(plan);                     // a broker is the controller, and each is told on its own
   std::string cluster_id = Uuid{0x53'5155'414c, 0x4c}.to_string();  // as its nodes tell it, or are to be formatted with
   std::vector<std::unique_ptr<ClientNode>> clients;

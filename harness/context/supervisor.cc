@@ -126,7 +126,7 @@ void Supervisor::exited(NodeIndex node) {
 }
 
 void Supervisor::restart_if_wanted(NodeIndex node) {
-  if (run_.target.state(node) != ProcessState::stopped) return;
+  if (run_.target.state(node) != ProcessState::stopped || run_.destination.source_stays_off) return;
   ServerNode* server = run_.server_at(node);
   const bool wanted = server == nullptr ? run_.ensemble_at(node)->wanted : server->wanted && !server->absent;
   if (!wanted) return;
@@ -167,6 +167,8 @@ void start_server(RunContext& run, ServerNode& server) {
 
 void start_again(RunContext& run, NodeIndex node) {
   if (run.target.has_process(node)) return;
+  if (run.destination.source_stays_off && (run.server_at(node) != nullptr || run.ensemble_at(node) != nullptr)) return;
+  if (ServerNode* server = run.destination.server_at(node)) server->wanted = true;
   if (ServerNode* server = run.server_at(node)) {
     if (server->absent) return;
     server->wanted = true;

@@ -112,6 +112,10 @@ std::string downtime_text(FaultKind kind, const std::string& node, Duration last
 
 FaultScheduler::Injected FaultScheduler::inject(const FaultSpec& spec, Random& random) {
   Injected injected;
+  if (spec.loses_region) {
+    run_.destination.source_lost_at = run_.now();
+    run_.destination.source_stays_off = true;
+  }
   if (spec.kind == FaultKind::reconnect_storm) {
     storm(spec, random, injected);
     return injected;
@@ -153,7 +157,8 @@ void FaultScheduler::inject_on_requests(const FaultSpec& spec, Random& random, I
     if (spec.kind == FaultKind::request_error && runs_admin_workload(run_, node)) return false;
     if (by_prefix) return matches_wildcards(fmt::format("client({})", spec.from->topic), run_.node_names[node]);
     if (!all_clients) return std::ranges::count(clients, node) > 0;
-    return node != run_.control && run_.server_at(node) == nullptr && run_.ensemble_at(node) == nullptr;
+    return node != run_.control && run_.server_at(node) == nullptr && run_.ensemble_at(node) == nullptr &&
+           !run_.destination.has_node(node);
   };
   scope.from = by_prefix ? spec.from->to_string() : !all_clients && clients.size() == 1 ? firing_.from.front() : "clients";
   scope.to = scope.servers.size() == 1 ? firing_.to.front() : "brokers";
@@ -219,7 +224,8 @@ void FaultScheduler::degrade_node(const FaultSpec& spec, NodeIndex node, Random&
 }
 
 void FaultScheduler::go_down(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into) {
-  const Duration lasts = spec.value("for").draw_duration(random);
+  const Duration lasts =
+      spec.loses_region ? run_.begun + run_.scenario.run.duration - run_.now() : spec.value("for").draw_duration(random);
   const Harm harm = fault_info(spec.kind).harm;
   ServerNode* server = run_.server_at(node);
   if (!run_.target.has_process(node)) return;
@@ -240,6 +246,7 @@ void FaultScheduler::go_down(const FaultSpec& spec, NodeIndex node, Random& rand
     one->wanted = false;
     if (harm == Harm::stored) run_.checks.forget_znodes();
   }
+  if (ServerNode* one = run_.destination.server_at(node)) one->wanted = one->serving = false;
   if (ClientNode* client = run_.client_at(node)) {
     if (client->finished) return;
     client->keep_down = true;
@@ -255,6 +262,7 @@ void FaultScheduler::go_down(const FaultSpec& spec, NodeIndex node, Random& rand
     // A stop that is still under way ends in the supervisor's hands.
     if (server != nullptr) server->wanted = true;
     if (EnsembleNode* one = run_.ensemble_at(node)) one->wanted = true;
+    if (ServerNode* one = run_.destination.server_at(node)) one->wanted = true;
     start_again(run_, node);
   };
   add_injected(std::move(fault), into);

@@ -161,6 +161,7 @@ void FaultScheduler::heal() {
 
 void FaultScheduler::restore_cluster() {
   run_.quiet.healed(run_.now());
+  run_.destination.source_stays_off = false;
   if (injector_ != nullptr) injector_->heal_network();
   const auto revive = [this](NodeIndex node) {
     if (injector_ != nullptr) injector_->heal_node(node);
@@ -178,6 +179,11 @@ void FaultScheduler::restore_cluster() {
   for (EnsembleNode& server : run_.ensemble) {
     revive(server.node);
     server.wanted = true;  // it may still be stopping
+    start_again(run_, server.node);
+  }
+  for (ServerNode& server : run_.destination.servers) {
+    revive(server.node);
+    server.wanted = true;
     start_again(run_, server.node);
   }
   for (const auto& client : run_.clients) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "harness/faults/destination_roles.h"
+
 namespace squall::scenarios {
 
 template <class Wanted>
@@ -119,7 +121,8 @@ std::vector<std::size_t> NodeRoles::event_node() const {
 
 std::vector<NodeIndex> NodeRoles::select(const Selector& selector, Random& random, std::vector<std::string>& names) const {
   std::vector<NodeIndex> nodes;
-  std::vector<std::size_t> resolved = resolve(selector, *this, random);
+  std::vector<std::size_t> resolved =
+      selector.in_destination ? resolve(selector, DestinationRoles{run_}, random) : resolve(selector, *this, random);
   if (run_.select_outside) run_.select_outside(selector, random, resolved);
   for (const std::size_t node : resolved) {
     nodes.push_back(static_cast<NodeIndex>(node));

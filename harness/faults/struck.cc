@@ -17,6 +17,7 @@ namespace {
 
 std::string_view role_of(std::string_view node, const Plan& plan) {
   if (node.starts_with("zookeeper-")) return "zookeeper";
+  if (node.starts_with("destination")) return "destination";
   if (node == "brokers") return "broker";
   if (node == "store") return "store";
   const auto server = std::ranges::find(plan.servers, node, &ServerPlan::name);

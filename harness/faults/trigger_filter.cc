@@ -22,11 +22,12 @@ void TriggerFilter::node_started(NodeIndex node) {
 }
 
 bool TriggerFilter::is_server(NodeIndex node) const {
-  return run_.server_at(node) != nullptr || run_.ensemble_at(node) != nullptr;
+  return run_.server_at(node) != nullptr || run_.ensemble_at(node) != nullptr || run_.destination.server_at(node) != nullptr;
 }
 
 bool TriggerFilter::accepts_node(const FaultSpec& spec, NodeIndex node) const {
   if (selects_event_node(spec.node) || selects_event_node(spec.from) || selects_event_node(spec.to)) {
+    if (run_.destination.has_node(node) && (!is_server(node) || !applies_to_destination(spec.kind))) return false;
     const ParameterKind wanted = fault_info(spec.kind).parameters.front().kind;
     if (!(is_server(node) ? wanted != ParameterKind::client : wanted != ParameterKind::broker && node != run_.control)) {
       return false;

@@ -18,10 +18,10 @@
 namespace squall::generator {
 
 // The values of `squall fuzz --focus`. With one, every scenario has that feature; without, a share of them does.
-enum class RequiredFeature : std::uint8_t { none, storage, compaction, transactions, tiered };
+enum class RequiredFeature : std::uint8_t { none, storage, compaction, transactions, tiered, link };
 // By the value of RequiredFeature.
 inline constexpr auto required_feature_names =
-    std::to_array<std::string_view>({"all", "storage", "compaction", "transactions", "tiered"});
+    std::to_array<std::string_view>({"all", "storage", "compaction", "transactions", "tiered", "link"});
 
 // Everything that determines a generated scenario.
 struct Recipe {

@@ -75,6 +75,9 @@ struct Draft {
   Table cluster;
   Table config;
   Table ensemble_config;
+  Table link;
+  Table destination;
+  Table wan;
   Table migration;
   Table security;
   Table store;

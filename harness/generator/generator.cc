@@ -5,6 +5,7 @@
 
 #include "harness/generator/fault_schedule.h"
 #include "harness/generator/features.h"
+#include "harness/generator/link_scenario.h"
 
 namespace squall::generator {
 namespace {
@@ -63,6 +64,9 @@ std::string scenario_text(const Draft& draft) {
     if (!topic.config.empty()) table.table("config", topic.config);
     section("[[topic]]", table);
   }
+  section("[link]", draft.link);
+  section("[destination]", draft.destination);
+  section("[wan]", draft.wan);
   for (const Table& workload : draft.workloads) section("[[workload]]", workload);
   section("[security]", draft.security);
   section("[store]", draft.store);
@@ -79,8 +83,12 @@ GeneratedScenario generate(const Recipe& recipe) {
   const Choices choices{recipe};
   Draft draft;
   draft.required = recipe.required;
-  for (const Feature& feature : features) feature.add(draft, choices.in(feature.name));
-  add_faults(draft, choices, recipe.extra_faults);
+  if (recipe.required == RequiredFeature::link) {
+    add_link_scenario(draft, choices, recipe.extra_faults);
+  } else {
+    for (const Feature& feature : features) feature.add(draft, choices.in(feature.name));
+    add_faults(draft, choices, recipe.extra_faults);
+  }
   draft.run.word("seeds", std::to_string(recipe.run_seed));
   return {std::string{mode_names[static_cast<std::size_t>(draft.mode)]}, scenario_text(draft)};
 }

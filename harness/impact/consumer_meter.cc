@@ -18,6 +18,13 @@ void ConsumerMeter::subscribe(MeteredPartition& partition, const Subscription& s
   if (subscription.from_earliest) cursor.position = 0;
 }
 
+void ConsumerMeter::unsubscribe(std::string_view topic, Instant now) {
+  for (auto& [name, cursor] : cursors_) {
+    if (name.topic != topic) continue;
+    for (Subscription& subscription : cursor.subscriptions) subscription.stop = std::min(subscription.stop, now);
+  }
+}
+
 ConsumerMeter::Cursor* ConsumerMeter::find(const client::TopicPartition& partition) {
   const auto found = cursors_.find(partition);
   return found == cursors_.end() ? nullptr : &found->second;

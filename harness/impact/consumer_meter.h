@@ -41,6 +41,8 @@ class ConsumerMeter {
   // Creates the member at the first call. The reference stays valid.
   [[nodiscard]] Member& member(const std::string& node) { return members_[node]; }
   void subscribe(MeteredPartition& partition, const Subscription& subscription);
+  // Ends the subscriptions to the topic now.
+  void unsubscribe(std::string_view topic, Instant now);
 
   // Partitions without a subscription are ignored.
   void seeked(const client::TopicPartition& partition, std::int64_t offset, Instant now);

@@ -5,6 +5,7 @@
 #include <array>
 #include <utility>
 
+#include "base/plural.h"
 #include "harness/language/value.h"
 
 namespace squall::scenarios {
@@ -53,6 +54,10 @@ std::string summary_of(const Impact& impact) {
                           impact.tables->keys_lost, impact.tables->keys);
     if (impact.tables->keys_returned > 0)
       others += fmt::format(", {} returned after their deletion", impact.tables->keys_returned);
+  }
+  if (impact.link && !impact.link->cutover.empty()) {
+    others += fmt::format("; the {} lost {}", impact.link->cutover, counted(impact.link->records_lost, "committed record"));
+    if (impact.link->recovery_time) others += "; recovered in " + show_rounded(*impact.link->recovery_time);
   }
   if (!others.empty() && impact.partitions.empty()) return others.substr(2);
   std::string text = impact.complete ? "no acknowledged record lost" : "no loss detected (logs not fully read)";

@@ -11,6 +11,7 @@
 
 #include "base/time.h"
 #include "harness/checks/history/transaction_counts.h"
+#include "harness/impact/link_impact.h"
 
 namespace squall::scenarios {
 
@@ -165,6 +166,7 @@ struct Impact {
   LatencySummary end_to_end_latency;
   std::optional<TransactionCounts> transactions;  // if a workload has any
   std::optional<TableImpact> tables;              // likewise
+  std::optional<LinkImpact> link;
   std::vector<AcksLatency> latency_by_acks;
   std::vector<Loss> losses;
   std::vector<Expiry> expired;

@@ -94,14 +94,16 @@ void add_waits(RunContext& run, std::vector<OpenRequest> requests, std::vector<N
 
 std::vector<NodeState> node_states(RunContext& run) {
   std::vector<NodeState> states;
-  for (const ServerNode& server : run.servers) {
+  const auto add_server = [&](const ServerNode& server, const ClusterView& view) {
     NodeState state{server.name, std::string{process_state(run.target.state(server.node), server.serving)}, {}};
     if (const ServerInspector* process = run.inspect(server)) {
       if (const auto standing = process->quorum()) state.process += ", " + quorum_text(*standing);
-      for (const auto& replica : process->replicas()) state.replicas.push_back(replica_text(replica, run.view()));
+      for (const auto& replica : process->replicas()) state.replicas.push_back(replica_text(replica, view));
     }
     states.push_back(std::move(state));
-  }
+  };
+  for (const ServerNode& server : run.servers) add_server(server, run.view());
+  for (const ServerNode& server : run.destination.servers) add_server(server, *run.destination.view);
   for (const EnsembleNode& one : run.ensemble) states.push_back({one.name, ensemble_text(run, one), {}});
   if (const NodeInspector* inspector = run.target.inspector()) add_waits(run, inspector->open_requests(), states);
   return states;

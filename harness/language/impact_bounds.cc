@@ -69,6 +69,13 @@ ImpactBounds parse_impact_bounds(Section& expect, const Scenario& scenario) {
     bounds.*key.member = impact_bound_of(*node, key);
     if (!(bounds.*key.member)) {
       expect.fail(key.name, std::string{impact_bound_form(key)});
+    } else if (key.of_link) {
+      const auto moves = [](const FaultSpec& one) {
+        return one.kind == FaultKind::promote || one.kind == FaultKind::fail_over;
+      };
+      if (!scenario.link) expect.fail(key.name, "has nothing to measure; add a [link] table, or remove this key");
+      if (!scenario.link || key.member == &ImpactBounds::link_lag_max || std::ranges::any_of(scenario.faults, moves)) continue;
+      expect.fail(key.name, "has nothing to measure; add a fail_over or promote step, or remove this key");
     } else if (key.of_transactions) {
       if (has(WorkloadKind::transactions)) continue;
       expect.fail(key.name, "has nothing to measure; add a [[workload]] with transactions = \"TOPIC\", or remove this key");

@@ -23,6 +23,9 @@ struct ImpactBounds {
   std::optional<Value> latency_p99_max;
   std::optional<Value> torn_max;
   std::optional<Value> aborted_reads_max;
+  std::optional<Value> link_lag_max;  // a time or a count
+  std::optional<Value> failover_lost_max;
+  std::optional<Value> recovery_time_max;
   std::int64_t expired_min = 0;  // with fewer the run is inconclusive
   // Names from application_findings.h, which change what fails `squall serve`.
   std::vector<std::string_view> allow_findings;
@@ -37,9 +40,10 @@ struct ImpactBoundKey {
   bool needs_consumer;
   std::string_view property;
   bool of_transactions = false;
+  bool of_link = false;
 };
 
-inline constexpr std::array<ImpactBoundKey, 8> impact_bound_keys{{
+inline constexpr std::array<ImpactBoundKey, 11> impact_bound_keys{{
     {"lost_max", &ImpactBounds::lost_max, true, false, false,
      "No more acknowledged records are lost than the scenario allows."},
     {"duplicates_max", &ImpactBounds::duplicates_max, true, false, false,
@@ -54,6 +58,12 @@ inline constexpr std::array<ImpactBoundKey, 8> impact_bound_keys{{
      true},
     {"aborted_reads_max", &ImpactBounds::aborted_reads_max, true, false, false,
      "No more records of aborted transactions are visible than the scenario allows.", true},
+    {"link_lag_max", &ImpactBounds::link_lag_max, true, true, false, "The cluster link lags no more than the scenario allows.",
+     false, true},
+    {"failover_lost_max", &ImpactBounds::failover_lost_max, true, false, false,
+     "A failover loses no more committed records than the scenario allows.", false, true},
+    {"recovery_time_max", &ImpactBounds::recovery_time_max, false, true, false,
+     "Clients work again at the destination as soon as the scenario requires.", false, true},
 }};
 
 // Reads these keys from `[expect]`. The workloads and `[run]` of `scenario` are parsed already: a bound that they leave

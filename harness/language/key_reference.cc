@@ -247,6 +247,24 @@ constexpr auto swarm_key_help = std::to_array<KeyInfo>({
     {"spare_last_copy", "true", "as in [[fault]]"},
 });
 
+constexpr auto link_key_help = std::to_array<KeyInfo>({
+    {"topics", "", R"(the topics to mirror, such as ["orders"] (default: all declared topics))"},
+    {"config", "", "the link's settings, such as { sync.interval.ms = 200 }"},
+});
+
+constexpr auto destination_key_help = std::to_array<KeyInfo>({
+    {"brokers", "1", "up to 9, named destination-1 and so on"},
+    {"controllers", "0",
+     "up to 5 dedicated controllers, named destination-controller-1 and so on. With 0, the first broker is the controller, or "
+     "the first three of three or more are"},
+    {"config", "", "server.properties settings that differ from those in [cluster]"},
+});
+
+constexpr auto wan_key_help = std::to_array<KeyInfo>({
+    {"latency", R"("20ms")", "in each direction"},
+    {"bandwidth", "0", "bytes per second in each direction, shared by all connections. 0: no limit"},
+});
+
 constexpr auto migration_key_help = std::to_array<KeyInfo>({
     {"at", R"("0s")", "start time"},
     {"back_at", "", "rollback time. If it is set, the irreversible last step is never taken"},
@@ -273,6 +291,11 @@ constexpr auto impact_key_help = std::to_array<KeyInfo>({
     {"latency_p99_max", "", "p99 produce latency; checked when the producers have finished"},
     {"torn_max", "", "transactions that are partly visible, or committed and invisible; checked at the final read"},
     {"aborted_reads_max", "", "visible records of aborted transactions; checked at the final read"},
+    {"link_lag_max", "", "lag of a cluster link, as a time or a record count; checked every 100 ms"},
+    {"failover_lost_max", "", "committed records of the source that the destination lacks; checked when a failover ends"},
+    {"recovery_time_max", "",
+     "time from the region loss, or else from the start of the failover or promotion, until all moved clients work; checked "
+     "every 100 ms"},
     {"allow_findings", "",
      R"(`squall serve` only: application findings that do not fail the run, such as ["retry_duplicates"])"},
     {"forbid_findings", "", R"(`squall serve` only: warnings that fail the run too, such as ["offset_rewind"])"},
@@ -346,6 +369,10 @@ constexpr auto key_tables = std::to_array<KeyTable>({
      "[swarm]: random faults with their default parameters. In a multi-node cluster they target any.server, and links from "
      "any.node to any.server",
      swarm_key_help},
+    {"link", "[link]: a second cluster mirrors topics and group offsets of the one in [cluster], the source", link_key_help},
+    {"destination", "[destination]: the second cluster of a [link]. It has the source's hardware and settings",
+     destination_key_help},
+    {"wan", "[wan]: the network between the servers of the two clusters of a [link]", wan_key_help},
     {"migration",
      "[migration]: a cluster with `ensemble`, `brokers` and `controllers` starts in ZooKeeper mode and migrates to KRaft",
      migration_key_help},
@@ -390,6 +417,7 @@ constexpr auto selector_help = std::to_array<SelectorInfo>({
     {"follower(orders/0)", "a random follower of the partition"},
     {"in_sync_follower(orders/0)", "a random follower in its ISR"},
     {"coordinator(GROUP)", "the group's coordinator"},
+    {"destination(any.broker)", "what the selector inside names in the destination cluster of a [link]; others never do"},
     {"event.node", "the node whose event, disk call or probe triggered the fault; needs `on`"},
 });
 

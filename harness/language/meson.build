@@ -10,6 +10,7 @@ harness_sources += files(
   'parse.cc',
   'parse_cluster.cc',
   'parse_fault.cc',
+  'parse_link.cc',
   'parse_load.cc',
   'parse_quantity.cc',
   'parse_security.cc',

@@ -44,6 +44,7 @@ void parse_document(const toml::table& table, Scenario& scenario, ErrorSink& err
   for_each_table(document, "fault", errors, [&](Section section) { scenario.faults.push_back(parse_fault(section)); });
   if (scenario.clients == Clients::outside) std::ranges::for_each(scenario.faults, apply_served_defaults);
   if (const toml::table* swarm = document.table("swarm")) scenario.swarm = parse_swarm(Section{*swarm, "swarm", errors});
+  scenario.link = parse_link(document);
   if (const toml::table* migration = document.table("migration")) {
     scenario.migration = parse_migration(Section{*migration, "migration", errors});
   }

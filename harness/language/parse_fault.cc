@@ -158,6 +158,8 @@ Bounds parameter_bounds(const ParameterInfo& info, FaultKind kind) {
   if (info.name == "factor") return {factor_one, 10'000 * factor_one};
   if (info.name == "up" || info.name == "down") return {millisecond, INT64_MAX};
   if (info.name == "rounds") return {1, 1'000};
+  if (kind == FaultKind::add_partitions && info.name == "count") return {1, 100};
+  if (info.name == "records") return {1, 10'000};
   if (info.name == "flips") return {1, million};
   return {0, INT64_MAX};
 }

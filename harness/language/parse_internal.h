@@ -40,6 +40,10 @@ void check_security_references(const Scenario& scenario, ErrorSink& errors);
 [[nodiscard]] StoreSpec parse_store(Section section);
 void check_store_references(const Scenario& scenario, ErrorSink& errors);
 
+// parse_link.cc
+[[nodiscard]] std::optional<LinkSpec> parse_link(Section& document);
+void check_link_references(const Scenario& scenario, ErrorSink& errors);
+
 // parse_load.cc
 [[nodiscard]] std::int64_t mean_record_size(const Value& size);
 void parse_producer_rate(Section& section, WorkloadSpec& into);  // needs `record_size`

@@ -88,6 +88,11 @@ void parse_step(Section& section, FaultSpec& into) {
       step.config = parse_config(section, "config", &step.config_places);
       refuse_own_keys(section, "config", step.config_places);
       break;
+    case FaultKind::recreate_topic:
+    case FaultKind::add_partitions:
+      section.require("topic", "the name of a mirrored topic");
+      step.topic = section.text("topic").value_or("");
+      break;
     default: break;
   }
 }

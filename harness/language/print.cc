@@ -236,6 +236,23 @@ std::string swarm_text(const SwarmSpec& swarm) {
   return lines.table("[swarm]");
 }
 
+std::string link_tables_text(const LinkSpec& link) {
+  Lines lines;
+  std::vector<std::string> names;
+  for (const std::string& topic : link.topics) names.push_back(toml_string(topic));
+  if (!names.empty()) lines.add("topics", fmt::format("[{}]", fmt::join(names, ", ")));
+  lines.add("config", link.config);
+  Lines destination;
+  destination.add("brokers", link.destination.brokers, DestinationSpec{}.brokers);
+  destination.add("controllers", link.destination.controllers, DestinationSpec{}.controllers);
+  destination.add("config", link.destination.config);
+  Lines wan;
+  wan.add("latency", link.wan.latency, WanSpec{}.latency);
+  wan.add("bandwidth", link.wan.bandwidth, WanSpec{}.bandwidth);
+  return (lines.empty() ? "\n[link]\n" : lines.table("[link]")) +
+         (destination.empty() ? "" : destination.table("[destination]")) + (wan.empty() ? "" : wan.table("[wan]"));
+}
+
 std::string migration_text(const MigrationSpec& migration) {
   Lines lines;
   lines.add("at", migration.at, MigrationSpec{}.at);
@@ -325,6 +342,7 @@ std::string print_scenario(const Scenario& scenario) {
   if (scenario.security) text += security_text(*scenario.security);
   if (scenario.store) text += store_text(*scenario.store);
   for (const TopicSpec& topic : scenario.topics) text += topic_text(topic);
+  if (scenario.link) text += link_tables_text(*scenario.link);
   for (const WorkloadSpec& workload : scenario.workloads) text += workload_text(workload);
   for (std::size_t at = 0; at < scenario.faults.size(); ++at) text += fault_text(scenario.faults[at], at + 1);
   if (scenario.swarm) text += swarm_text(*scenario.swarm);

@@ -185,6 +185,7 @@ void check_replica(const Scenario& scenario, Place place, const std::string& key
 
 void check_selector(const Scenario& scenario, const FaultSpec& fault, std::string_view parameter, const Selector& selector,
                     ErrorSink& errors) {
+  if (selector.in_destination) return;  // see check_link_references
   const std::string key = fmt::format("fault \"{}\".{}", fault.name, parameter);
   const auto given = std::ranges::find(fault.selector_places, parameter, &std::pair<std::string_view, Place>::first);
   const Place place = given == fault.selector_places.end() ? fault.place : given->second;
@@ -297,6 +298,7 @@ void check_references(Scenario& scenario, ErrorSink& errors) {
   check_voter_changes(scenario, errors);
   check_migration(scenario, errors);
   check_store_references(scenario, errors);
+  check_link_references(scenario, errors);
   check_core(scenario, errors);
   check_step_references(scenario, errors);
   for (const FaultSpec& fault : scenario.faults) {

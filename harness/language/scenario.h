@@ -14,6 +14,7 @@
 
 #include "harness/language/error.h"
 #include "harness/language/impact_bounds.h"
+#include "harness/language/link_spec.h"
 #include "harness/language/selector.h"
 #include "harness/language/store_spec.h"
 #include "harness/language/value.h"
@@ -286,6 +287,7 @@ struct FaultSpec {
   Value chance = Value::fixed(probability_certain, Unit::probability);  // of being in the run at all
   bool spare_last_copy = false;  // it does not strike where the atlas knows of no other good copy
   bool of_swarm = false;         // drawn by [swarm]: it might have come at any other time
+  bool loses_region = false;     // in a plan: the power cut that stands for a lose_region
 
   FaultKind kind{};
   std::optional<Selector> node;  // `node`
@@ -388,6 +390,7 @@ struct Scenario {
   std::vector<WorkloadSpec> workloads;
   std::vector<FaultSpec> faults;
   std::optional<SwarmSpec> swarm;
+  std::optional<LinkSpec> link;
   std::optional<MigrationSpec> migration;
   std::optional<SecuritySpec> security;
   std::optional<StoreSpec> store;

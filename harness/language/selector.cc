@@ -101,9 +101,25 @@ std::vector<std::size_t> numbered(const std::vector<std::size_t>& nodes, std::in
   return {nodes[static_cast<std::size_t>(number) - 1]};
 }
 
+constexpr std::string_view destination_prefix = "destination(";
+
+std::expected<Selector, std::string> parse_destination_selector(std::string_view text) {
+  const std::string_view inside = text.substr(destination_prefix.size(), text.size() - destination_prefix.size() - 1);
+  const auto wrong = [&] {
+    return std::unexpected(fmt::format("\"{}\" must name brokers or controllers, such as destination(any.broker)", text));
+  };
+  if (inside.starts_with(destination_prefix)) return wrong();
+  auto selector = Selector::parse(inside);
+  if (!selector) return selector;
+  if (!selector->is_server() || selector->is_zookeeper() || selector->kind == Kind::rack) return wrong();
+  selector->in_destination = true;
+  return selector;
+}
+
 }  // namespace
 
 std::expected<Selector, std::string> Selector::parse(std::string_view text) {
+  if (text.starts_with(destination_prefix) && text.ends_with(')')) return parse_destination_selector(text);
   Selector selector;
   for (const FixedWord& word : fixed_words) {
     if (word.text == text) {
@@ -141,6 +157,11 @@ std::expected<Selector, std::string> Selector::parse(std::string_view text) {
 }
 
 std::string Selector::to_string() const {
+  if (in_destination) {
+    Selector inside = *this;
+    inside.in_destination = false;
+    return fmt::format("{}{})", destination_prefix, inside.to_string());
+  }
   for (const FixedWord& word : fixed_words) {
     if (word.kind == kind) return std::string{word.text};
   }

@@ -5,7 +5,7 @@
 //   any.server     all.servers      any.node           all.nodes           rack.1
 //   zookeeper.1    any.zookeeper    all.zookeepers     zookeeper.leader    zookeeper.follower
 //   leader(orders/0)   follower(orders/0)   in_sync_follower(orders/0)     coordinator(billing)
-//   client(produce orders)   clients(produce orders)   event.node
+//   client(produce orders)   clients(produce orders)   event.node         destination(leader(orders/0))
 //
 // Brokers, controllers, racks and clients are counted from 1; clients in the order of the workloads that they belong to, or by
 // workload: `client(orders)` is any client of the workload of that name, `clients(orders)` are all. A server is a broker, a
@@ -57,6 +57,7 @@ struct Selector {
   std::int32_t number = 0;
   std::string topic;
   std::int32_t partition = 0;
+  bool in_destination = false;  // it names servers of a link's destination cluster
 
   [[nodiscard]] static std::expected<Selector, std::string> parse(std::string_view text);
   [[nodiscard]] std::string to_string() const;

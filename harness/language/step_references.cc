@@ -65,7 +65,7 @@ class StepReferences {
     for (const std::int32_t id : fault.step.replicas) check_broker(fault, "to", id);
     if (fault.step.broker > 0) check_broker(fault, "broker", fault.step.broker);
     if (fault.kind == FaultKind::add_broker) check_addition(fault);
-    if (fault.node) check_targets(fault, *fault.node);
+    if (fault.node && !fault.node->in_destination) check_targets(fault, *fault.node);
   }
 
  private:

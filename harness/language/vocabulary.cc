@@ -219,6 +219,13 @@ constexpr std::array unregister_broker_parameters{
 constexpr std::array expire_certificate_parameters{
     ParameterInfo{"node", ParameterKind::broker, Unit::word, "all.brokers", "the servers whose certificate expires"},
     ParameterInfo{"for", ParameterKind::value, Unit::duration, "5s", "time from the expiry to the renewal"}};
+constexpr std::array add_partitions_parameters{step_parameter("topic", "a mirrored topic that no workload uses"),
+                                               weight("count", "1", "number of new partitions"),
+                                               weight("records", "5", "records that the step then writes to each partition")};
+constexpr std::array recreate_topic_parameters{
+    step_parameter("topic", "a mirrored topic that no workload uses"),
+    weight("records", "5", "records that the step writes to each partition of the old topic; the new one gets twice as many"),
+    ParameterInfo{"pause", ParameterKind::value, Unit::duration, "2s", "time between the first writes and the deletion"}};
 constexpr std::array reassign_parameters{
     step_parameter("partition", "a partition (orders/0), a topic, or an array of these"),
     step_parameter("to", "the new replicas as broker ids, preferred leader first; their number is the new replication factor"),
@@ -299,6 +306,11 @@ constexpr std::array<FaultInfo, fault_kind_count> faults{{
      "open and connect fail with EMFILE at the descriptor limit; accept fails before it is reached", fd_limit},
     {FaultKind::lose_file, "lose_file", Harm::stored, "a random file is deleted; a process that has it open can still use it",
      lose_file_parameters},
+    {FaultKind::lose_region,
+     "lose_region",
+     Harm::unsynced,
+     "all servers of a link's source cluster lose power, and stay off until the heal",
+     {}},
     {FaultKind::request_error, "request_error", Harm::none, "the nth request of an API is not applied and gets an error",
      request_error_parameters},
     {FaultKind::response_delay, "response_delay", Harm::none,
@@ -333,6 +345,27 @@ constexpr std::array<FaultInfo, fault_kind_count> faults{{
     {FaultKind::expire_certificate, "expire_certificate", Harm::none,
      "the TLS certificate of servers expires 1 s later, and an operator renews it; open connections keep working",
      expire_certificate_parameters},
+    {FaultKind::create_link,
+     "create_link",
+     Harm::none,
+     "an operator creates the cluster link; without this step it exists from the start",
+     {}},
+    {FaultKind::pause_link, "pause_link", Harm::none, "an operator pauses the cluster link", {}},
+    {FaultKind::resume_link, "resume_link", Harm::none, "an operator resumes the cluster link", {}},
+    {FaultKind::promote,
+     "promote",
+     Harm::none,
+     "an operator stops the source's clients, drains and promotes the mirrors, and starts the clients at the destination",
+     {}},
+    {FaultKind::fail_over,
+     "fail_over",
+     Harm::none,
+     "an operator makes the mirrors writable at once, and moves the clients to the destination",
+     {}},
+    {FaultKind::add_partitions, "add_partitions", Harm::none, "an operator adds partitions to a topic of a link's source",
+     add_partitions_parameters},
+    {FaultKind::recreate_topic, "recreate_topic", Harm::none,
+     "an operator deletes a topic of a link's source, and creates it again", recreate_topic_parameters},
 }};
 
 constexpr auto names = [] {

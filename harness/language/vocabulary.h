@@ -57,6 +57,7 @@ enum class FaultKind : std::uint8_t {
   short_io,
   fd_limit,
   lose_file,
+  lose_region,
   request_error,
   response_delay,
   response_drop,
@@ -75,8 +76,15 @@ enum class FaultKind : std::uint8_t {
   rolling_restart,
   unregister_broker,
   expire_certificate,
+  create_link,
+  pause_link,
+  resume_link,
+  promote,
+  fail_over,
+  add_partitions,
+  recreate_topic,
 };
-inline constexpr std::size_t fault_kind_count = static_cast<std::size_t>(FaultKind::expire_certificate) + 1;
+inline constexpr std::size_t fault_kind_count = static_cast<std::size_t>(FaultKind::recreate_topic) + 1;
 
 // What a fault may cost, when no other replica holds what the node that it strikes held. The atlas turns it into what the
 // checks may still demand.
@@ -112,6 +120,14 @@ struct ParameterInfo {
 }
 // Operator steps run until they are done, not for a given time: see harness/operator/.
 [[nodiscard]] constexpr bool is_operator_step(FaultKind kind) { return kind >= FaultKind::add_broker; }
+// The operator steps of a scenario with a cluster link: see harness/link/.
+[[nodiscard]] constexpr bool is_link_step(FaultKind kind) { return kind >= FaultKind::create_link; }
+// Whether the fault may target the destination of a link. The fault atlas knows only the source, so these lose no data.
+[[nodiscard]] constexpr bool applies_to_destination(FaultKind kind) {
+  using enum FaultKind;
+  const bool of_process_or_network = kind <= disk_limit && kind != power_cut;
+  return of_process_or_network || (kind >= fiber_delay && kind <= short_io) || kind == drop_cache || kind == clock_drift;
+}
 
 struct FaultInfo {
   FaultKind kind;

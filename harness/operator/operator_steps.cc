@@ -33,15 +33,15 @@ void OperatorSteps::start(const FaultSpec& spec, std::vector<NodeIndex> targets,
   std::erase_if(targets, [this](NodeIndex node) { return run_.client_at(node) != nullptr; });
   const StepId id = ++state_->last_id;
   state_->running[id] = {spec.name, "its start"};
-  run_.control_world().spawn(
-      "operator", [this, &spec, &random, id, state = state_, targets = std::move(targets), on_done = std::move(on_done)] {
-        RunningStep step{run_, *state, spec, id};
-        const StepResult result = run_procedure(step, targets, random);
-        step.end(result);
-        state->running.erase(id);
-        if (result) return on_done();
-        problems_.push_back(fmt::format("step \"{}\" was rejected: {}", spec.name, result.error()));
-      });
+  run_.control_world().spawn("operator", [this, &spec, &random, id, state = state_, targets = std::move(targets),
+                                          on_done = std::move(on_done)] {
+    RunningStep step{run_, *state, spec, id};
+    const StepResult result = is_link_step(spec.kind) ? link_procedure_(step, random) : run_procedure(step, targets, random);
+    step.end(result);
+    state->running.erase(id);
+    if (result) return on_done();
+    problems_.push_back(fmt::format("step \"{}\" was rejected: {}", spec.name, result.error()));
+  });
 }
 
 bool OperatorSteps::idle() const { return state_->running.empty(); }

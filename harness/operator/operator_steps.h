@@ -1,6 +1,7 @@
 // Runs the operator steps of a scenario, each in a fiber of the control node, and accounts for how each one ended.
 #pragma once
 
+#include <expected>
 #include <functional>
 #include <memory>
 #include <set>
@@ -12,6 +13,7 @@
 namespace squall::scenarios {
 
 struct OperatorState;
+class RunningStep;
 
 class OperatorSteps {
  public:
@@ -19,6 +21,9 @@ class OperatorSteps {
 
   // `targets` are the nodes that the step's selector named. `on_done` is called only if the step succeeds.
   void start(const FaultSpec& spec, std::vector<NodeIndex> targets, Random& random, std::function<void()> on_done);
+  // Sets the procedure of the steps for which `is_link_step` holds. Its error is the reason for a rejection.
+  using Procedure = std::function<std::expected<void, std::string>(RunningStep&, Random&)>;
+  void set_link_procedure(Procedure procedure) { link_procedure_ = std::move(procedure); }
   [[nodiscard]] bool idle() const;
   [[nodiscard]] bool is_running(std::string_view name) const;
   // The run is conclusive even if this step never starts.
@@ -34,6 +39,7 @@ class OperatorSteps {
   std::shared_ptr<OperatorState> state_;  // shared with the fibers, which are unwound after this object is destroyed
   std::set<std::string> accounted_;       // the names of steps that started, or were reported as never started
   std::vector<std::string> problems_;
+  Procedure link_procedure_;
 };
 
 }  // namespace squall::scenarios

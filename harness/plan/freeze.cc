@@ -135,6 +135,13 @@ Scenario freeze(const Scenario& scenario, std::uint64_t seed) {
   for (std::size_t at = 0; at < fixed.workloads.size(); ++at) {
     fix_workload(fixed.workloads[at], root.fork(fmt::format("workload {}", at + 1)));
   }
+  if (fixed.link) {
+    const Random stream = root.fork("link");
+    fix(fixed.link->config, stream.fork("config"));
+    fix(fixed.link->destination.config, stream.fork("destination"));
+    fix(fixed.link->wan.latency, stream, "latency");
+    fix(fixed.link->wan.bandwidth, stream, "bandwidth");
+  }
   if (fixed.migration) {
     const Random stream = root.fork("migration");
     fix(fixed.migration->at, stream, "at");

@@ -195,6 +195,23 @@ std::vector<ServerPlan> lay_out(const ClusterSpec& cluster, const std::vector<Fa
   return servers;
 }
 
+// A region loss is a power cut of all servers. The fault scheduler makes it last until the heal.
+void plan_link(const LinkSpec& spec, Plan& plan) {
+  plan.link = spec;
+  if (spec.topics.empty()) {
+    for (const TopicPlan& topic : plan.topics) plan.link->topics.push_back(topic.name);
+  }
+  for (FaultSpec& fault : plan.faults) {
+    if (fault.kind != FaultKind::lose_region) continue;
+    fault.kind = FaultKind::power_cut;
+    fault.loses_region = true;
+    fault.node.emplace().kind = Selector::Kind::all_servers;
+    for (const std::string_view weight : {"kept", "dropped", "torn"})
+      fault.values.emplace_back(weight, Value::fixed(1, Unit::count));
+    fault.values.emplace_back("for", Value::fixed(0, Unit::duration));
+  }
+}
+
 // Whether an operator step changes this setting for the topic, at any time.
 bool is_changed_by_step(const Plan& plan, std::string_view topic, std::string_view topic_key, std::string_view broker_key) {
   return std::ranges::any_of(plan.faults, [&](const FaultSpec& fault) {
@@ -364,6 +381,7 @@ Plan make_plan(const Scenario& written, std::uint64_t seed) {
   plan.security = scenario.security;
   plan.store = scenario.store;
   plan.faults = scenario.faults;
+  if (scenario.link) plan_link(*scenario.link, plan);
   return plan;
 }
 

@@ -195,6 +195,7 @@ struct Plan {
   Duration clock_skew{};
   std::vector<TopicPlan> topics;
   std::vector<WorkloadPlan> workloads;
+  std::optional<LinkSpec> link;
   std::optional<MigrationPlan> migration;
   std::optional<SecuritySpec> security;
   std::optional<StoreSpec> store;
@@ -233,8 +234,10 @@ struct Plan {
   [[nodiscard]] std::int32_t transaction_state_partitions() const;
   [[nodiscard]] std::int32_t transaction_state_partition_of(std::string_view transactional_id) const;
 
-  // Whether the declared topic exists only for outside clients. The harness then neither writes nor reads it.
+  // Whether the declared topic exists only for outside clients, or for a step of a link. The history then leaves it out.
   [[nodiscard]] bool is_outside_topic(std::string_view topic) const {
+    const auto changes_it = [topic](const FaultSpec& one) { return is_link_step(one.kind) && one.step.topic == topic; };
+    if (link && std::ranges::any_of(faults, changes_it)) return true;
     return outside_clients && std::ranges::none_of(workloads, [topic](const WorkloadPlan& one) {
              return one.topic == topic || one.transactions.input == topic || one.kind == WorkloadKind::admin;
            });

@@ -3,6 +3,7 @@
 #include "harness/checks/nodes/node_checks.h"
 #include "harness/impact/meter.h"
 #include "harness/inspection/invariant_scope.h"
+#include "harness/link/link_run.h"
 #include "harness/targets/node_inspector.h"
 #include "runtime/events.h"
 
@@ -31,6 +32,7 @@ ActiveRun::ActiveRun(const Scenario& scenario, Target& target, const RunnerOptio
   if (context.inspector != nullptr && context.plan.ensemble > 0) ensemble.emplace(context);
   if (context.inspector != nullptr) start_invariant_checks(context);
   if (context.plan.migration) migration.emplace(context);
+  if (context.plan.link && context.inspector != nullptr) link = std::make_unique<LinkRun>(context, faults.steps());
   context.checks.on_first_finding([this] { driver.stop(); });
   target.attach({.scenario = scenario,
                  .plan = context.plan,
@@ -49,6 +51,17 @@ ActiveRun::~ActiveRun() {
 
 void ActiveRun::on_event(const runtime::ProductEvent& event) {
   context.timeline.event(event);
+  if (link) link->event(event);
+  if (!context.destination.has_node(event.node)) on_source_event(event);
+  faults.event(event);
+  if (options.on_event) options.on_event(event);
+  if (options.break_on && event.name == *options.break_on && ++break_events_ == options.break_count) {
+    broke_on_event = true;
+    driver.interrupt();
+  }
+}
+
+void ActiveRun::on_source_event(const runtime::ProductEvent& event) {
   if (migration) migration->event(event);
   if (cluster) cluster->event(event);
   context.impact->event(event);
@@ -68,12 +81,6 @@ void ActiveRun::on_event(const runtime::ProductEvent& event) {
     if (const auto state = states_.at(event)) options.on_state(*state, context.now() - context.begun);
   }
   if (event.name == runtime::EventName::log_start_moved || event.name == runtime::EventName::log_truncated) on_log_cut(event);
-  faults.event(event);
-  if (options.on_event) options.on_event(event);
-  if (options.break_on && event.name == *options.break_on && ++break_events_ == options.break_count) {
-    broke_on_event = true;
-    driver.interrupt();
-  }
 }
 
 void ActiveRun::on_node_started(const runtime::ProductEvent& event) {
@@ -140,6 +147,7 @@ void ActiveRun::sample() {
   tables.sample();
   coordinators.sample();
   if (gauges && !context.stopping) gauges->sample();
+  if (link && gauges && !stopped()) link->sample(context.stopping ? nullptr : &gauges->series());
 }
 
 }  // namespace squall::scenarios

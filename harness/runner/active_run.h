@@ -1,6 +1,7 @@
 // The parts of a run in progress. It passes server events and periodic samples to each part that needs them.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -21,6 +22,8 @@
 #include "log/topic_partition.h"
 
 namespace squall::scenarios {
+
+class LinkRun;
 
 class ActiveRun {
  public:
@@ -44,6 +47,7 @@ class ActiveRun {
   std::optional<ClusterWatch> cluster;    // if there are brokers, and the target has an inspector
   std::optional<EnsembleWatch> ensemble;  // likewise for ZooKeeper servers
   std::optional<MigrationOperator> migration;
+  std::unique_ptr<LinkRun> link;  // null without a [link]
   QuietWatch quiet{context, [this] { return !faults.steps().idle() || (migration && migration->in_progress()); }};
   std::optional<ServiceWatch> service;  // from the start of the workloads to the stop of the cluster, if there is an inspector
   std::optional<Gauges> gauges;         // from the start of the workloads
@@ -57,6 +61,7 @@ class ActiveRun {
 
  private:
   void on_event(const runtime::ProductEvent& event);
+  void on_source_event(const runtime::ProductEvent& event);
   void on_node_started(const runtime::ProductEvent& event);
   void on_log_damaged(const runtime::ProductEvent& event);
   void on_leader_elected(const runtime::ProductEvent& event);

@@ -24,6 +24,7 @@ std::optional<LanguageError> find_missing_capability(const Scenario& scenario, c
                          fmt::format("this target cannot {}; run the scenario on the simulator", what)};
   };
   if (!can_inspect && plan.store) return missing(plan.store->place, "store", "provide an object store");
+  if (!can_inspect && plan.link) return missing(plan.link->place, "link", "run a second cluster");
   for (const FaultSpec& fault : plan.faults) {
     const std::string key = fmt::format("fault \"{}\"", fault.name);
     const std::string_view kind = fault_info(fault.kind).name;

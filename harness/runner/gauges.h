@@ -18,6 +18,7 @@ class Gauges {
   void sample();
 
   [[nodiscard]] const SeriesSet& series() const { return series_; }
+  [[nodiscard]] SeriesSet& series() { return series_; }
   // How long partitions were without a leader that serves.
   [[nodiscard]] Histogram without_leader() const { return health_.gaps(); }
 

@@ -7,6 +7,7 @@ harness_sources += files(
   'group_watch.cc',
   'partition_health.cc',
   'phases_drain.cc',
+  'phases_link.cc',
   'phases_load.cc',
   'phases_recovery.cc',
   'phases_shutdown.cc',

@@ -43,6 +43,12 @@ void final_read_committed(ActiveRun& run);
 // With a [store], all closed segments must be uploaded, and all objects that no log needs must be deleted.
 void settle_tiers(ActiveRun& run);
 
+// ---- phases_link.cc; only in a run with a link ----
+// Starts the destination cluster, and creates the link unless a step does.
+[[nodiscard]] std::expected<void, LanguageError> set_up_link(ActiveRun& run);
+// Call when the source is idle. The mirrors must catch up and the moved clients must work. Reads and stops the destination.
+void finish_link(ActiveRun& run);
+
 // ---- phases_shutdown.cc ----
 // All voter changes must complete, and all nodes must agree on the voters.
 void settle_voters(ActiveRun& run);

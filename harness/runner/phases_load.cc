@@ -103,6 +103,9 @@ std::expected<void, LanguageError> set_up(ActiveRun& run) {
   if (!created && !run.stopped()) {
     return std::unexpected(LanguageError{context.scenario.file, {}, "", "the cluster never came up: " + why});
   }
+  if (run.link && !run.stopped()) {
+    if (auto linked = set_up_link(run); !linked) return linked;
+  }
   track_partitions(run);
   track_transactions(run);
   if (context.inspector == nullptr && !run.stopped()) warm_up(run);

@@ -1,6 +1,7 @@
 #include "harness/runner/run_result.h"
 
 #include "base/reached.h"
+#include "harness/checks/nodes/node_checks.h"
 #include "harness/context/context.h"
 #include "harness/faults/struck.h"
 #include "harness/impact/explain.h"
@@ -40,6 +41,7 @@ RunResult collect_result(RunContext& run, std::optional<std::size_t> own_faults)
   for (const Check* check : checks.checks()) {
     if (!result.tiers && check->name().starts_with("tiered_") && check->violations() == 0) continue;
     if (!inspected && checks.inspects_nodes(*check) && check->violations() == 0) continue;
+    if (!run.plan.link && std::ranges::count(checks.nodes().link.all(), check) > 0) continue;
     result.checks.push_back(
         {std::string{check->name()}, std::string{check->property()}, check->compared(), check->violations()});
   }

@@ -3,6 +3,7 @@
 #include <memory>
 #include <string>
 
+#include "harness/link/link_run.h"
 #include "harness/runner/capabilities.h"
 #include "harness/runner/gates.h"
 #include "harness/runner/phases.h"
@@ -30,6 +31,7 @@ RunResult result_of(ActiveRun& run) {
   RunResult result = collect_result(run.context, run.scenario_faults);
   result.broke_on_event = run.broke_on_event;
   result.groups = run.groups.measures();
+  if (run.link) result.impact.link = run.link->impact();
   if (run.gauges) {
     result.series = run.gauges->series();
     result.without_leader = run.gauges->without_leader();
@@ -59,6 +61,7 @@ std::expected<RunResult, LanguageError> run_phases(ActiveRun& run) {
   if (!run.stopped()) run.tables.finish(run.driver);
   if (!run.stopped()) settle_tiers(run);
   if (!run.stopped()) final_read(run);
+  if (!run.stopped() && run.link) finish_link(run);
   if (!run.stopped() && run.options.after_final_read) run.options.after_final_read();
   if (!run.stopped() && context.plan.dynamic_voters) settle_voters(run);
   if (!run.stopped()) compare_nodes(run);

@@ -34,6 +34,11 @@ bool settings_mention(const Plan& plan, std::string_view word) {
          std::ranges::any_of(plan.faults, [](const FaultSpec& fault) { return !fault.step.config.empty(); });
 }
 
+// The quiet periods and allowances are those of the source cluster, without a WAN.
+bool involves_destination(const RunContext& run, const Exchange& exchange) {
+  return run.destination.has_node(exchange.client) || run.destination.has_node(exchange.server);
+}
+
 bool is_group_api(ApiKey api) {
   return (api >= ApiKey::offset_commit && api <= ApiKey::list_groups) || api == ApiKey::consumer_group_heartbeat;
 }
@@ -159,6 +164,7 @@ void ExchangeWatch::note_progress(std::vector<ProgressByPartition>& servers, con
 }
 
 void ExchangeWatch::answered(const Exchange& exchange) {
+  if (involves_destination(run_, exchange)) return;
   if (is_group_api(exchange.api) || !exchange.awaited || exchange.injected) return;
   const auto api = static_cast<std::uint16_t>(exchange.api);
   Route& route = routes_[std::uint64_t{exchange.client} << 40U | std::uint64_t{exchange.server} << 16U | api];
@@ -183,7 +189,7 @@ bool ExchangeWatch::may_be_invalid(const Exchange& exchange) const {
 }
 
 void ExchangeWatch::abandoned(const Exchange& exchange) {
-  if (!is_group_api(exchange.api)) judge_duration(exchange, nullptr);
+  if (!is_group_api(exchange.api) && !involves_destination(run_, exchange)) judge_duration(exchange, nullptr);
 }
 
 bool ExchangeWatch::wants_large_response(const Exchange& exchange) const {

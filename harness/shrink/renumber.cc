@@ -14,7 +14,7 @@ namespace {
 // Lets `visit` change every number by which `fault` refers to a node of this kind.
 void visit_node_numbers(FaultSpec& fault, Selector::Kind kind, const std::function<void(std::int32_t&)>& visit) {
   for (std::optional<Selector>* selector : {&fault.node, &fault.from, &fault.to}) {
-    if (*selector && (*selector)->kind == kind) visit((*selector)->number);
+    if (*selector && (*selector)->kind == kind && !(*selector)->in_destination) visit((*selector)->number);
   }
   for (auto& [field, text] : fault.where) {
     std::optional<Selector> node = field == "node" ? selector_of_node(text) : std::nullopt;

@@ -85,6 +85,13 @@ class ZooKeeperInspector {
   [[nodiscard]] virtual std::uint32_t digest() const = 0;
 };
 
+// How far `NodeInspector::read_log` has read a log. Start a new one when the log is truncated.
+struct LogCursor {
+  Offset next{0};
+  Offset segment = no_offset;  // the base offset of the segment that `position` is in
+  std::uint64_t position = 0;
+};
+
 class NodeInspector {
  public:
   virtual ~NodeInspector() = default;
@@ -104,6 +111,8 @@ class NodeInspector {
   [[nodiscard]] virtual std::vector<StoredBatch> stored_batches(NodeIndex node, const std::string& path) = 0;
   // Likewise, with their records.
   [[nodiscard]] virtual std::vector<LoggedBatch> logged_batches(NodeIndex node, const std::string& path) = 0;
+  // The bytes of the batches from `cursor` on that end at or below `until`. Advances the cursor.
+  [[nodiscard]] virtual ByteBuffer read_log(NodeIndex node, const std::string& path, LogCursor& cursor, Offset until) = 0;
   // The resources that the node's last process still held when it exited.
   [[nodiscard]] virtual Leftovers leftovers(NodeIndex node) const = 0;
   // Oldest first.

@@ -6,6 +6,7 @@ const seriesTitles = new Map([
   ["acknowledged", "Acknowledged records per second"],
   ["produce latency ms", "Produce latency (max, ms)"],
   ["lag", "Consumer lag (records)"],
+  ["link lag", "Link lag (records)"],
   ["client errors", "Client errors per second"],
   ["under-replicated", "Under-replicated partitions"],
   ["without leader", "Partitions without a leader"],

@@ -107,6 +107,27 @@ Json keyed_tables_json(const std::optional<TableImpact>& tables) {
                        {"complete", tables->complete}});
 }
 
+Json mirror_impact_json(const MirrorImpact& one) {
+  return Json::object({{"topic", one.topic},
+                       {"state", one.state},
+                       {"reason", one.reason},
+                       {"records_mirrored", one.records_mirrored},
+                       {"records_lost", one.records_lost}});
+}
+
+Json link_impact_json(const std::optional<LinkImpact>& link) {
+  if (!link) return {};
+  return Json::object({{"records_mirrored", link->records_mirrored},
+                       {"lag_records", link->lag_records},
+                       {"lag_s", seconds_json(link->lag_time)},
+                       {"cutover", link->cutover.empty() ? Json{} : Json{link->cutover}},
+                       {"records_lost", link->records_lost},
+                       {"transactions_aborted", link->transactions_aborted},
+                       {"records_redelivered", link->records_redelivered},
+                       {"recovery_s", link->recovery_time ? seconds_json(*link->recovery_time) : Json{}},
+                       {"mirrors", Json::array(link->mirrors, mirror_impact_json)}});
+}
+
 Json waiver_json(const Waiver& one) {
   return Json::object({{"checks", Json::array(one.checks)}, {"subject", one.subject}, {"reason", one.reason}});
 }
@@ -144,6 +165,7 @@ Json impact_json(const Impact& impact) {
                        {"members", Json::array(impact.members, member_json)},
                        {"transactions", transactions_json(impact.transactions)},
                        {"tables", keyed_tables_json(impact.tables)},
+                       {"link", link_impact_json(impact.link)},
                        {"waived", Json::array(impact.waived, waiver_json)},
                        {"notes", Json::array(impact.notes)}});
 }

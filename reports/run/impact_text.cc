@@ -51,6 +51,7 @@ class ImpactPrinter {
   std::string print() && {
     if (!impact_.partitions.empty()) {
       text_ += "impact\n";
+      print_link();
       print_transactions();
       print_keyed_tables();
       print_records();
@@ -62,8 +63,9 @@ class ImpactPrinter {
       row("note", impact_.notes);
       if (detail_ != Detail::brief) print_tables();
       text_ += "\n";
-    } else if (impact_.transactions || impact_.tables) {
+    } else if (impact_.transactions || impact_.tables || impact_.link) {
       text_ += "impact\n";
+      print_link();
       print_transactions();
       print_keyed_tables();
       print_errors();
@@ -82,6 +84,22 @@ class ImpactPrinter {
       lines.push_back(fmt::format("and {} more lines: --verbose or --json", hidden));
     }
     for (const std::string& line : lines) text_ += fmt::format("  {:<16} {}\n", std::exchange(label, ""), printable(line));
+  }
+
+  void print_link() {
+    if (!impact_.link) return;
+    const LinkImpact& link = *impact_.link;
+    Cells lines{fmt::format("{} mirrored; max lag {}, {}", counted(link.records_mirrored, "record"),
+                            counted(link.lag_records, "record"), show_rounded(link.lag_time))};
+    for (const MirrorImpact& one : link.mirrors) {
+      if (one.state == "active" || one.state == "promoted" || one.state == "failed_over") continue;
+      lines.push_back(fmt::format("{}: {}{}{}", one.topic, one.state, one.reason.empty() ? "" : "; ", one.reason));
+    }
+    row("link", lines);
+    if (link.cutover.empty()) return;
+    row(link.cutover, {fmt::format("{} lost, {} aborted, {} redelivered", counted(link.records_lost, "committed record"),
+                                   counted(link.transactions_aborted, "open transaction"), link.records_redelivered)});
+    row("time to recover", {link.recovery_time ? show_rounded(*link.recovery_time) : "not all clients work again"});
   }
 
   void print_transactions() {

@@ -7,7 +7,16 @@ function impactFigures(impact) {
     make("div", {class: "card"}, name, make("strong", {class: tone}, value), make("span", {class: "soft"}, detail));
   const lowerBound = count => `${impact.complete ? "" : "\u2265 "}${integer(count)}`;
   const latency = (name, one) => one.count ? figure(name, duration(one.p99_s), `max ${duration(one.max_s)}`) : figure(name, "n/a", "no samples");
+  const link = impact.link;
+  const linkFigures = !link ? [] : [figure("Max link lag", duration(link.lag_s), counted(link.lag_records, "record"))];
+  if (link?.cutover) {
+    linkFigures.push(
+      figure(`Lost by the ${link.cutover}`, integer(link.records_lost), `${counted(link.transactions_aborted, "open transaction")} aborted`,
+        link.records_lost ? "bad" : ""),
+      figure("Time to recover", link.recovery_s === null ? "n/a" : duration(link.recovery_s), `${integer(link.records_redelivered)} redelivered`));
+  }
   return make("div", {id: "figures"},
+    ...linkFigures,
     figure("Records lost", lowerBound(impact.records_lost), `of ${integer(impact.records_acked)} acked`, impact.records_lost ? "bad" : ""),
     figure("Duplicates in the log", lowerBound(impact.records_duplicated), `${integer(impact.records_redelivered)} redelivered`,
       impact.records_duplicated ? "warning" : ""),
@@ -66,6 +75,8 @@ function loadPanels(impact) {
 function impactSection(impact) {
   const outages = impact.outages.map(one => ({...one, seconds: one.end_s - one.begin_s})).sort((a, b) => b.seconds - a.seconds);
   return section("impact", "Impact", ...impact.notes.map(note => make("p", {}, `Note: ${plain(note)}`)), make("div", {class: "panels"},
+    impactPanel("mirrors", "Mirror topics", impact.link?.mirrors ?? [], [["Topic", "topic"], ["State", "state"],
+      ["Mirrored", "records_mirrored", integer], ["Lost", "records_lost", integer], ["Reason", "reason"]], true),
     ...recordPanels(impact),
     latencyPanel(impact),
     impactPanel("outages", "Outages", outages,

@@ -26,8 +26,9 @@ using ::testing::Not;
 const std::set<std::string, std::less<>>& generated_keys() {
   static const auto keys = [] {
     std::set<std::string, std::less<>> found;
-    for (std::uint64_t seed = 1; seed <= 2500; ++seed) {
-      const std::string text = generate({seed, seed}).text;
+    for (std::uint64_t seed = 1; seed <= 2600; ++seed) {
+      const RequiredFeature required = seed > 2500 ? RequiredFeature::link : RequiredFeature::none;
+      const std::string text = generate({.seed = seed, .run_seed = seed, .required = required}).text;
       for (std::size_t end = text.find(" = "); end != std::string::npos; end = text.find(" = ", end + 1)) {
         const std::size_t last = text[end - 1] == '"' ? end - 1 : end;
         const std::size_t first = text.find_last_of(" \n\"", last - 1) + 1;
@@ -160,7 +161,8 @@ TEST(Generator, FollowersOnSlowDisksFetchSeveralBatchesPerSync) {
 TEST(Generator, EachFocusHasItsFeatureInEveryScenario) {
   for (const auto& [required, workload] : {std::pair{RequiredFeature::compaction, "\ntable = "},
                                            {RequiredFeature::transactions, "\ntransactions = "},
-                                           {RequiredFeature::tiered, "\n[store]\n"}}) {
+                                           {RequiredFeature::tiered, "\n[store]\n"},
+                                           {RequiredFeature::link, "\n[link]\n"}}) {
     for (std::uint64_t seed = 1; seed <= 40; ++seed) {
       const GeneratedScenario generated = generate({.seed = seed, .run_seed = seed, .required = required});
       const auto scenario = scenarios::parse_scenario(generated.text, "generated", generated.name);

@@ -159,8 +159,9 @@ void add_sweep_options(CLI::App& command, squall::tools::SweepArguments& sweep) 
 
 void add_fuzz_options(CLI::App& command, squall::tools::FuzzArguments& fuzz) {
   command.add_option("--seeds", fuzz.sweep.seeds, "a range A..B, or with a budget A.. (default: 1..)");
-  command.add_option("--focus", fuzz.focus,
-                     "generate only scenarios with this feature: storage, compaction, transactions or tiered (default: all)");
+  command.add_option(
+      "--focus", fuzz.focus,
+      "generate only scenarios with this feature: storage, compaction, transactions, tiered or link (default: all)");
   command.add_flag("--no-feedback", fuzz.no_feedback,
                    "with a budget, run only new seeds, and no mutations of scenarios that reached new states");
   CLI::Option* show =

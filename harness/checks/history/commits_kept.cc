@@ -16,7 +16,14 @@ CommitsKept::Register::iterator CommitsKept::under_way(Register& writes, const G
   });
 }
 
+std::int64_t CommitsKept::highest_sent(std::string_view group, PartitionId partition) const {
+  const auto found = highest_sent_.find({std::string{group}, partition});
+  return found == highest_sent_.end() ? -1 : found->second;
+}
+
 void CommitsKept::sent(const GroupCommit& commit) {
+  std::int64_t& highest = highest_sent_[{std::string{commit.group}, commit.partition}];
+  highest = std::max(highest, commit.offset);
   writes_of(commit).push_back(
       {.generation = commit.generation, .offset = commit.offset, .sent = commit.at, .done = end_of_time});
 }

@@ -55,6 +55,8 @@ class CommitsKept final : public Check {
   // a member rejoins a consumer group under its old id and gets the latest epoch, so its epoch does not order the commit.
   void accepted_from_former_owner(const GroupCommit& commit);
   void found(const History& history, const CommitFound& found);
+  // The highest offset of any commit that was sent; -1 if there was none.
+  [[nodiscard]] std::int64_t highest_sent(std::string_view group, PartitionId partition) const;
 
  private:
   struct Write {
@@ -74,6 +76,7 @@ class CommitsKept final : public Check {
   std::map<std::string, std::map<PartitionId, Register>, std::less<>> groups_;
   std::map<std::pair<std::string, PartitionId>, Instant> expired_;
   std::map<PartitionId, std::int64_t> highest_reset_;
+  std::map<std::pair<std::string, PartitionId>, std::int64_t> highest_sent_;
 };
 
 }  // namespace squall::scenarios

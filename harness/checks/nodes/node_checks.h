@@ -10,6 +10,7 @@
 #include "harness/checks/nodes/identity_kept.h"
 #include "harness/checks/nodes/invariant_checks.h"
 #include "harness/checks/nodes/leader_completeness.h"
+#include "harness/checks/nodes/link_checks.h"
 #include "harness/checks/nodes/log_matching.h"
 #include "harness/checks/nodes/migration_ends.h"
 #include "harness/checks/nodes/nothing_leaks.h"
@@ -40,6 +41,7 @@ struct NodeChecks {
   TreesEqual* trees = list.add<TreesEqual>();
   OneZabLeaderAnEpoch* one_zab_leader = list.add<OneZabLeaderAnEpoch>();
   CoordinatorChecks coordinator{list};
+  LinkChecks link{list};
   InvariantChecks invariants{list};
 
   void forget_metadata() const {

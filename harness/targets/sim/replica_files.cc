@@ -2,6 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <array>
+#include <map>
+
+#include "log/files.h"
 #include "protocol/record_batch.h"
 #include "sim/trace.h"
 
@@ -38,6 +42,40 @@ std::vector<LoggedBatch> logged_batches(sim::Node& node, const std::string& path
     }
   }
   return batches;
+}
+
+ByteBuffer read_log_files(sim::Node& node, const std::string& path, LogCursor& cursor, Offset until) {
+  ByteBuffer bytes;
+  const sim::InodeRef directory = node.disk(path).names().find(path);
+  if (directory == nullptr) return bytes;
+  // A swap file comes after the segment of its name, and replaces it and possibly later ones.
+  std::map<Offset, std::pair<const sim::FileImage*, bool>> segments;
+  for (const auto& [name, inode] : directory->directory->entries) {
+    const std::string_view text = name.text();
+    if (!text.ends_with(".log") && !text.ends_with(".log.swap")) continue;
+    const auto parsed = log::parse_segment_file_name(text.substr(0, text.find(".swap")));
+    if (parsed) segments[parsed->base] = {&inode->image, text.ends_with(".swap")};
+  }
+  std::array<std::uint8_t, protocol::batch_header_bytes> head{};
+  const protocol::RecordBatchView header{head};
+  for (auto segment = segments.begin(); segment != segments.end(); ++segment) {
+    const auto [file, is_swap] = segment->second;
+    if (const auto next = std::next(segment); !is_swap && next != segments.end() && next->first <= cursor.next) continue;
+    const auto has_batch_at = [&, file = file](std::uint64_t at) {
+      file->read(head, at);
+      return header.magic() == protocol::current_magic && at + header.size_bytes() <= file->size();
+    };
+    const bool continues =
+        segment->first == cursor.segment && has_batch_at(cursor.position) && header.base_offset() == cursor.next;
+    for (std::uint64_t at = continues ? cursor.position : 0; has_batch_at(at); at += header.size_bytes()) {
+      if (header.size_bytes() < head.size() || header.next_offset() > until) return bytes;
+      if (header.next_offset() <= cursor.next) continue;
+      bytes.resize(bytes.size() + header.size_bytes());
+      file->read(MutableBytes{bytes}.last(header.size_bytes()), at);
+      cursor = {.next = header.next_offset(), .segment = segment->first, .position = at + header.size_bytes()};
+    }
+  }
+  return bytes;
 }
 
 }  // namespace squall::scenarios

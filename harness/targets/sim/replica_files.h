@@ -6,6 +6,7 @@
 
 #include "harness/checks/nodes/logged_batch.h"
 #include "harness/checks/nodes/replica_content.h"
+#include "harness/targets/node_inspector.h"
 #include "sim/node.h"
 
 namespace squall::scenarios {
@@ -14,5 +15,7 @@ namespace squall::scenarios {
 [[nodiscard]] std::vector<StoredBatch> stored_batches(sim::Node& node, const std::string& path);
 // Likewise, with their records. A segment swap that is in progress counts as complete.
 [[nodiscard]] std::vector<LoggedBatch> logged_batches(sim::Node& node, const std::string& path);
+// See `NodeInspector::read_log`.
+[[nodiscard]] ByteBuffer read_log_files(sim::Node& node, const std::string& path, LogCursor& cursor, Offset until);
 
 }  // namespace squall::scenarios

@@ -34,7 +34,8 @@ SimulatedNodes::SimulatedNodes() : messages_{messages_kept} {}
 
 NodeIndex SimulatedNodes::add(sim::Simulation& simulation, const TargetSetup& setup, const NodeSpec& spec) {
   sim::NodeOptions options = machine_options(setup, spec);
-  if (const std::int64_t cores = setup.scenario.cluster.shared_cores; cores > 0 && spec.role != NodeRole::client) {
+  if (const std::int64_t cores = setup.scenario.cluster.shared_cores;
+      cores > 0 && spec.role != NodeRole::client && spec.destination == nullptr) {
     if (!shared_cores_) shared_cores_ = std::make_shared<sim::SharedCores>(static_cast<std::uint32_t>(cores));
     options.shared_cores = shared_cores_;
   }
@@ -42,10 +43,11 @@ NodeIndex SimulatedNodes::add(sim::Simulation& simulation, const TargetSetup& se
   nodes_.push_back({.machine = &added,
                     .role = spec.role,
                     .server = {.plan = spec.server, .request_faults = &request_faults_},
-                    .zookeeper = {.id = spec.zookeeper_id}});
+                    .zookeeper = {.id = spec.zookeeper_id},
+                    .setup = &setup});
   if (invariants_ && added.index() == 0)
     simulation.on_entry_change(std::bind_front(&ClusterInvariants::changing_entry, invariants_.get()));
-  if (invariants_ && spec.role == NodeRole::server)
+  if (invariants_ && spec.role == NodeRole::server && spec.destination == nullptr)
     nodes_.back().server.observer = &invariants_->add_server(added, spec.server->id);
   if (invariants_ && spec.role == NodeRole::zookeeper) nodes_.back().zookeeper.observer = &invariants_->add_zookeeper(added);
   if (spec.zookeeper_id == 1) messages_.leave_out_from(added.index());
@@ -81,6 +83,10 @@ std::vector<StoredBatch> SimulatedNodes::stored_batches(NodeIndex node, const st
 
 std::vector<LoggedBatch> SimulatedNodes::logged_batches(NodeIndex node, const std::string& path) {
   return scenarios::logged_batches(machine(node), path);
+}
+
+ByteBuffer SimulatedNodes::read_log(NodeIndex node, const std::string& path, LogCursor& cursor, Offset until) {
+  return read_log_files(machine(node), path, cursor, until);
 }
 
 Leftovers SimulatedNodes::leftovers(NodeIndex node) const {

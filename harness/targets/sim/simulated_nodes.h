@@ -20,6 +20,7 @@ struct SimulatedNode {
   SimulatedZooKeeper zookeeper{};
   bool cpu_slowed = false;  // at any time so far
   bool clock_drifted = false;
+  const TargetSetup* setup = nullptr;  // of its cluster
 };
 
 // Must outlive the simulation: processes and connections use it while they are destroyed.
@@ -54,6 +55,7 @@ class SimulatedNodes final : public NodeInspector {
   }
   [[nodiscard]] std::vector<StoredBatch> stored_batches(NodeIndex node, const std::string& path) override;
   [[nodiscard]] std::vector<LoggedBatch> logged_batches(NodeIndex node, const std::string& path) override;
+  [[nodiscard]] ByteBuffer read_log(NodeIndex node, const std::string& path, LogCursor& cursor, Offset until) override;
   [[nodiscard]] Leftovers leftovers(NodeIndex node) const override;
   [[nodiscard]] std::vector<Message> recent_messages() const override { return messages_.messages(); }
   [[nodiscard]] std::vector<OpenRequest> open_requests() const override { return messages_.open_requests(); }

@@ -87,9 +87,9 @@ void SimulatorTarget::start_server(NodeIndex node) {
     if (is_zookeeper) {
       run_zookeeper_process(*setup_, simulated.zookeeper, *simulated.machine, node_world);
     } else {
-      run_server_process(*setup_, simulated.server, *simulated.machine, node_world);
+      run_server_process(*simulated.setup, simulated.server, *simulated.machine, node_world);
     }
-    setup_->processes.exited(node);
+    simulated.setup->processes.exited(node);
   });
 }
 
@@ -104,6 +104,23 @@ ProcessState SimulatorTarget::state(NodeIndex node) const {
   const sim::Node& machine = nodes_.machine(node);
   if (machine.state() == sim::NodeState::running) return machine.frozen() ? ProcessState::paused : ProcessState::running;
   return machine.state() == sim::NodeState::off ? ProcessState::stopped : ProcessState::powered_off;
+}
+
+void SimulatorTarget::add_wan(const std::vector<NodeIndex>& near, const std::vector<NodeIndex>& far, Duration latency,
+                              std::uint64_t bytes_per_second) {
+  const auto connect = [&](const std::vector<NodeIndex>& senders, const std::vector<NodeIndex>& receivers) {
+    const auto bandwidth = bytes_per_second == 0 ? nullptr : std::make_shared<sim::Throttle>(bytes_per_second);
+    for (const NodeIndex from : senders) {
+      for (const NodeIndex to : receivers) {
+        sim::Link& link = simulation_.network().link(nodes_.machine(from), nodes_.machine(to));
+        link.usual_latency += latency;
+        link.latency += latency;
+        link.shared_bandwidth = bandwidth;
+      }
+    }
+  };
+  connect(near, far);
+  connect(far, near);
 }
 
 FaultId SimulatorTarget::record_fault(std::string_view kind, std::string subject) {

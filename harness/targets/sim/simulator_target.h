@@ -26,7 +26,9 @@ class SimulatorTarget : public Target {
   void stop() override;
   [[nodiscard]] Random fork_random(std::string_view name) override { return simulation_.fork_random(name); }
 
-  [[nodiscard]] NodeIndex add_node(const NodeSpec& spec) override { return nodes_.add(simulation_, *setup_, spec); }
+  [[nodiscard]] NodeIndex add_node(const NodeSpec& spec) override {
+    return nodes_.add(simulation_, spec.destination != nullptr ? *spec.destination : *setup_, spec);
+  }
   [[nodiscard]] runtime::Endpoint endpoint(NodeIndex node, ListenerKind listener) const override;
   void start_server(NodeIndex node) override;
   void start_client(NodeIndex node, std::string_view process, std::function<void(runtime::World&)> main,
@@ -46,6 +48,8 @@ class SimulatorTarget : public Target {
   [[nodiscard]] NodeInspector* inspector() override { return &nodes_; }
   [[nodiscard]] std::optional<HardwareCosts> hardware_costs() const override;
   void observe_exchanges(ExchangeListener* listener) override { tap_.set_listener(listener); }
+  void add_wan(const std::vector<NodeIndex>& near, const std::vector<NodeIndex>& far, Duration latency,
+               std::uint64_t bytes_per_second) override;
 
  protected:
   [[nodiscard]] sim::Simulation& simulation() { return simulation_; }

@@ -42,6 +42,9 @@ TableExample table_example(std::string_view name) {
       {"table client", {"workload[1]", workload + "table = 't'\n"}},
       {"fault", {"fault[1]", "[[fault]]\nat = '1s'\ncrash = {}\n"}},
       {"swarm", {"swarm", "[swarm]\ncount = 1\nbetween = '1s'\nfaults = ['crash']\n"}},
+      {"link", {"link", topic + "[link]\n"}},
+      {"destination", {"destination", topic + "[link]\n[destination]\n"}},
+      {"wan", {"wan", topic + "[link]\n[wan]\n"}},
       {"migration", {"migration", "[cluster]\nensemble = 3\nbrokers = 3\ncontrollers = 3\n[migration]\n"}},
       {"security", {"security", "[cluster]\nbrokers = 3\ncontrollers = 3\n[security]\n"}},
       {"store", {"store", "[store]\n"}},
@@ -134,6 +137,9 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
       {"cluster.controller_config", {"", "{ 'log.segment.bytes' = 70000 }"}},
       {"cluster.hardware", {"", fmt::format("'{}'", hardware_profile_names().back())}},
       {"cluster.costs", {"", "{ replica_role = '70us' }"}},
+      {"link.topics", {"", "['t']"}},
+      {"link.config", {"", "{ 'sync.interval.ms' = 700 }"}},
+      {"destination.config", {"", "{ 'log.segment.bytes' = 70000 }"}},
       {"topic.config", {"", "{ 'segment.bytes' = 70000 }"}},
       {"workload.quota", {"user = 'a'\n", "{ producer_byte_rate = 70000 }"}},
       {"producer.record_size", {"", "70"}},
@@ -159,7 +165,7 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
   const std::string secured = "[cluster]\nbrokers = 3\ncontrollers = 3\n[security]\n";
   const std::string clients =
       "[[topic]]\nname = 'u'\n[[workload]]\nproduce = 'u'\n[[workload]]\nconsume = 'u'\n"
-      "[[topic]]\nname = 'v'\n[[workload]]\ntransactions = 'v'\n";
+      "[[topic]]\nname = 'v'\n[[workload]]\ntransactions = 'v'\n[link]\n[[fault]]\nat = '1s'\nfail_over = {}\n";
   for (const KeyTable& table : all_key_tables()) {
     for (const KeyInfo& key : table.keys) {
       const std::string name = fmt::format("{}.{}", table.name, key.name);
@@ -184,6 +190,7 @@ TEST(KeyReference, DescribesEverySelectorOnce) {
   for (const SelectorInfo& info : all_selectors()) {
     const auto selector = Selector::parse(info.form);
     ASSERT_TRUE(selector) << selector.error();
+    if (selector->in_destination) continue;
     EXPECT_TRUE(kinds.insert(selector->kind).second) << info.form;
   }
   EXPECT_EQ(kinds.size(), static_cast<std::size_t>(Selector::Kind::zookeeper_follower) + 1);

@@ -1,0 +1,29 @@
+// The harness's own requests to the destination of a link, and the checks on their responses. All functions may wait.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "harness/link/link_state.h"
+
+namespace squall::scenarios {
+
+// By group and partition. A partition without a commit is left out.
+using GroupOffsets = std::map<std::pair<std::string, client::TopicPartition>, Offset>;
+
+// The commits of the scenario's groups on the mirrored topics, in one of the clusters. Nothing if a request fails.
+[[nodiscard]] std::optional<GroupOffsets> fetch_group_offsets(const LinkRunState& link, client::Cluster& cluster);
+// Judges the destination's offsets, before any client commits there.
+void judge_mirrored_offsets(LinkRunState& link, const GroupOffsets& mirrored);
+// Describes an offset of `source` that the destination lacks. Only mirrors that have all their source's records count.
+[[nodiscard]] std::optional<std::string> find_unmirrored_offset(const LinkRunState& link, const GroupOffsets& source,
+                                                                const GroupOffsets& mirrored);
+
+// Until the cutover or the end of the run: tries to write to the mirrors, and reads their group offsets.
+void probe_mirrors(LinkRunState& link, runtime::World& world);
+// Reads every mirrored partition with read_committed, when no client writes any more.
+void read_destination(LinkRunState& link, runtime::World& world, Instant deadline);
+
+}  // namespace squall::scenarios

@@ -1,0 +1,161 @@
+// How far the mirrors are behind their source: during the run, and at its end.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "harness/checks/nodes/node_checks.h"
+#include "harness/link/mirror_watch.h"
+#include "raft/metadata/links.h"
+
+namespace squall::scenarios {
+namespace {
+
+// Settings that decide which records a topic holds. Those about replicas and storage are each cluster's own.
+constexpr auto mirrored_topic_settings =
+    std::to_array<std::string_view>({"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms",
+                                     "min.compaction.lag.ms", "max.compaction.lag.ms", "max.message.bytes"});
+
+std::optional<std::string> own_topic_setting(const raft::MetadataImage& image, const std::string& topic, std::string_view key) {
+  const raft::ConfigValues& values = image.config_of(raft::ConfigResource::topic, topic);
+  const auto found = values.find(std::string{key});
+  return found == values.end() ? std::nullopt : std::optional{found->second};
+}
+
+// The node of the partition's leader at the source, and its high watermark.
+std::optional<std::pair<NodeIndex, Offset>> source_leader_of(const RunContext& run, const ReplicaStatus& mirror) {
+  for (const ServerNode& server : run.servers) {
+    const ServerInspector* const process = run.inspect(server);
+    if (process == nullptr || !server.serving) continue;
+    for (const ReplicaStatus& status : process->replicas()) {
+      if (status.leads && status.topic == mirror.topic && status.partition == mirror.partition) {
+        return std::pair{server.node, status.high_watermark};
+      }
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Lag MirrorWatch::lag(Instant since) const {
+  Lag lag;
+  const auto image = destination_.image();
+  for (const auto& [directory, partition] : partitions_) {
+    const auto mirror = image == nullptr ? std::nullopt : raft::find_mirror(*image, partition.name.topic);
+    if (partition.own_from || (mirror && mirror->state == raft::MirrorState::failed)) continue;
+    const CommittedLog& source = partition.source;
+    Lag own;
+    for (auto at = source.head(); source.end_of(at) > std::max(partition.mirror_end, partition.source_start);
+         at = source[at].parent) {
+      if (!source[at].batch.is_control()) own.records += std::ssize(source[at].batch.records);
+      own.time = run_.now() - std::max(since, source[at].committed_at);
+    }
+    lag.add(own);
+  }
+  return lag;
+}
+
+std::optional<std::string> MirrorWatch::unfinished_topic(const std::string& topic, const raft::MetadataImage& source,
+                                                         const raft::MetadataImage& destination) const {
+  const auto original = source.find(topic);
+  const auto copy = destination.find(topic);
+  const auto mirror = raft::find_mirror(destination, topic);
+  if (original == nullptr) return std::nullopt;
+  if (copy == nullptr || !mirror) {
+    const auto is_active = [&](const std::string& name) {
+      return raft::find_link(destination, name)->state == raft::LinkState::active;
+    };
+    if (std::ranges::none_of(raft::link_names(destination), is_active)) return std::nullopt;
+    return fmt::format("the destination has no mirror of {}", topic);
+  }
+  if (mirror->state != raft::MirrorState::active) return std::nullopt;
+  if (mirror->source_topic_id != original->id)
+    return fmt::format("the mirror of {} goes on after the topic was re-created", topic);
+  if (copy->partitions.size() != original->partitions.size()) {
+    return fmt::format("the mirror of {} has {} of {} partitions", topic, copy->partitions.size(), original->partitions.size());
+  }
+  for (const std::string_view key : mirrored_topic_settings) {
+    const auto wanted = own_topic_setting(source, topic, key);
+    if (!wanted || own_topic_setting(destination, topic, key) == wanted) continue;
+    return fmt::format("the mirror of {} lacks the setting {}={}", topic, key, *wanted);
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> MirrorWatch::unfinished_replica(const DestinationCluster::Replica& replica,
+                                                           const raft::MetadataImage& destination) {
+  const ReplicaStatus& status = replica.status;
+  const MirroredPartition& partition = *partition_of(status);
+  const std::string name = fmt::format("{}'s replica of {}", replica.server->name, partition.name.to_string());
+  if (status.high_watermark != status.log_end) {
+    return fmt::format("{} ends at offset {}, but its high watermark is {}", name, status.log_end, status.high_watermark);
+  }
+  const auto mirror = raft::find_mirror(destination, status.topic);
+  if (!mirror || mirror->state != raft::MirrorState::active) return std::nullopt;
+  const auto leader = source_leader_of(run_, status);
+  if (!leader) return std::nullopt;  // the source's own checks judge that
+  const auto read = partition.source_replicas.find(leader->first);
+  const CommittedLog::Index head = read == partition.source_replicas.end() ? CommittedLog::none : read->second.last;
+  if (head != CommittedLog::none && !partition.source.contains(head, partition.mirrored) &&
+      status.log_start < partition.source.end_of(partition.mirrored)) {
+    return fmt::format("{} has records that the source has lost, but the mirror has not stopped", name);
+  }
+  if (status.log_end == leader->second) return std::nullopt;
+  return fmt::format("{} ends at offset {}, but the source's high watermark is {}", name, status.log_end, leader->second);
+}
+
+std::optional<std::string> MirrorWatch::unfinished() {
+  if (const ServerNode* server = destination_.missing_server()) return server->name + " is not serving";
+  compare();
+  const auto source = run_.newest_image();
+  const auto destination = destination_.image();
+  if (source == nullptr || destination == nullptr) return "a cluster has no metadata";
+  const std::vector<DestinationCluster::Replica> replicas = destination_.replicas();
+  for (const std::string& topic : run_.plan.link->topics) {
+    if (auto why = unfinished_topic(topic, *source, *destination)) return why;
+    const auto copy = destination->find(topic);
+    for (std::size_t index = 0; copy != nullptr && index < copy->partitions.size(); ++index) {
+      const raft::PartitionImage& partition = copy->partitions[index];
+      std::vector<Offset> ends;
+      for (const DestinationCluster::Replica& replica : replicas) {
+        if (replica.status.topic != topic || std::cmp_not_equal(replica.status.partition, index)) continue;
+        if (auto why = unfinished_replica(replica, *destination)) return why;
+        ends.push_back(replica.status.log_end);
+      }
+      const bool is_whole = partition.leader != no_node && partition.in_sync_replicas.size() == partition.replicas.size() &&
+                            ends.size() == partition.replicas.size() && std::ranges::min(ends) == std::ranges::max(ends);
+      if (!is_whole) return fmt::format("{}/{} lacks a leader or a full ISR at the destination", topic, index);
+    }
+  }
+  return std::nullopt;
+}
+
+void MirrorWatch::judge_end() {
+  compare(true);
+  const auto source = run_.newest_image();
+  const auto destination = destination_.image();
+  for (const std::string& topic : run_.plan.link->topics) {
+    const auto mirror = raft::find_mirror(*destination, topic);
+    if (!mirror || mirror->state != raft::MirrorState::failed) continue;
+    const auto original = source->find(topic);
+    const bool lost_records = std::ranges::any_of(
+        partitions_, [&](const auto& one) { return one.second.name.topic == topic && one.second.source_lost_records; });
+    const bool is_explained =
+        lost_records || original == nullptr || original->id != mirror->source_topic_id || run_.quiet.had_data_destroyed();
+    run_.checks.nodes().link.catches_up->require(is_explained, "the mirror of {} has failed, but its source lost nothing: {}",
+                                                 topic, mirror->reason);
+  }
+  std::map<std::string, std::vector<ReplicaContent>> contents;
+  for (const auto& [server, status] : destination_.replicas()) {
+    if (!is_mirrored(status.topic) || may_be_compacted(status.topic)) continue;
+    contents[fmt::format("{}/{}", status.topic, status.partition)].push_back(
+        {.node = server->name,
+         .log_start = status.log_start,
+         .high_watermark = status.high_watermark,
+         .batches = run_.inspector->stored_batches(server->node, status.path)});
+  }
+  for (const auto& [name, replicas] : contents) run_.checks.nodes().replicas_equal->compare(name, replicas, run_.now());
+}
+
+}  // namespace squall::scenarios

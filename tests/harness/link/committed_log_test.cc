@@ -1,0 +1,100 @@
+#include "harness/link/committed_log.h"
+
+#include <gtest/gtest.h>
+
+#include <initializer_list>
+#include <string>
+#include <string_view>
+
+#include "protocol/record_batch_builder.h"
+
+namespace squall::scenarios {
+namespace {
+
+// One record. A transactional batch with the key "commit" or "abort" is that marker.
+ByteBuffer batch_of(std::int64_t offset, std::string_view key, bool transactional = false) {
+  protocol::BatchOptions options;
+  options.base_offset = Offset{offset};
+  options.transactional = transactional;
+  options.control = key == "commit" || key == "abort";
+  if (transactional) options.producer_id = ProducerId{7};
+  if (transactional) options.producer_epoch = ProducerEpoch{0};
+  protocol::RecordBatchBuilder builder;
+  builder.start(options);
+  if (options.control) {
+    builder.append_end_transaction_marker(1000, key == "commit", 0);
+  } else {
+    builder.append(1000, as_bytes(key), as_bytes("value"));
+  }
+  protocol::Compressor compressor;
+  const ByteView bytes = builder.finish(compressor);
+  return {bytes.begin(), bytes.end()};
+}
+
+ByteBuffer log_of(std::initializer_list<ByteBuffer> batches) {
+  ByteBuffer log;
+  for (const ByteBuffer& batch : batches) log.insert(log.end(), batch.begin(), batch.end());
+  return log;
+}
+
+class CommittedLogTest : public ::testing::Test {
+ protected:
+  CommittedLog::Index commit(std::initializer_list<ByteBuffer> batches) {
+    return source.add(log_of(batches), CommittedLog::none, Instant{});
+  }
+  [[nodiscard]] std::string problem(std::initializer_list<ByteBuffer> mirror, bool compacted = false,
+                                    std::int64_t log_start = 0) const {
+    return source.compare(log_of(mirror), Offset{log_start}, compacted).problem.value_or("none");
+  }
+
+  CommittedLog source;
+  ByteBuffer a0 = batch_of(0, "a");
+  ByteBuffer b1 = batch_of(1, "b");
+  ByteBuffer a2 = batch_of(2, "a");
+};
+
+TEST_F(CommittedLogTest, AcceptsEveryPrefixAndADeletedHead) {
+  commit({a0, b1, a2});
+  EXPECT_EQ(problem({}), "none");
+  EXPECT_EQ(problem({a0, b1}), "none");
+  EXPECT_EQ(problem({b1, a2}, false, 1), "none");
+}
+
+TEST_F(CommittedLogTest, FindsAGapAndAChangedByte) {
+  commit({a0, b1, a2});
+  EXPECT_EQ(problem({a0, a2}), "lacks the source's record at offset 1");
+  EXPECT_EQ(problem({a0, batch_of(1, "x"), a2}), "has a batch at offset 1 that the source never committed");
+}
+
+TEST_F(CommittedLogTest, ReportsWhereTheDestinationsOwnBatchesStart) {
+  commit({a0, b1});
+  const auto found = source.compare(log_of({a0, batch_of(1, "x")}), Offset{0}, false);
+  EXPECT_EQ(found.first_local, Offset{1});
+  EXPECT_EQ(source.end_of(found.last), Offset{1});
+}
+
+TEST_F(CommittedLogTest, AcceptsEitherHistoryOfATruncatedSourceButNoMixture) {
+  const CommittedLog::Index lost = commit({a0, b1});
+  const CommittedLog::Index head = commit({a0, batch_of(1, "c"), a2});
+  EXPECT_FALSE(source.contains(head, lost));
+  EXPECT_EQ(problem({a0, b1}), "none");
+  EXPECT_EQ(problem({a0, batch_of(1, "c"), a2}), "none");
+  EXPECT_TRUE(problem({a0, b1, a2}).starts_with("joins two histories"));
+}
+
+TEST_F(CommittedLogTest, ACompactedMirrorMayLackOnlySupersededRecords) {
+  commit({a0, b1, a2});
+  EXPECT_EQ(problem({b1, a2}, true), "none");
+  EXPECT_EQ(problem({a0, a2}, true), "lacks the source's record at offset 1");
+}
+
+TEST_F(CommittedLogTest, ATransactionIsLostIfItsCommitWasNotMirrored) {
+  const CommittedLog::Index head = commit({batch_of(0, "a", true), batch_of(1, "abort", true), batch_of(2, "b", true),
+                                           batch_of(3, "c"), batch_of(4, "commit", true)});
+  EXPECT_EQ(source.records_missing(head, head), 0);
+  EXPECT_EQ(source.records_missing(head, source.cut(head, Offset{4})), 1);
+  EXPECT_EQ(source.records_missing(head, CommittedLog::none), 2);
+}
+
+}  // namespace
+}  // namespace squall::scenarios

@@ -1,0 +1,89 @@
+"""Scenarios with a [link]: their impact, bounds, minimum activity and errors. tools/test runs the shipped ones."""
+
+import json
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+SQUALL = str(pathlib.Path(sys.argv.pop(1)).resolve())
+BASE = """title = "t"
+topic = [{ name = "orders" }, { name = "audit" }]
+workload = [{ produce = "orders", rate = "20/s" }]
+run = { duration = "5s" }
+"""
+
+
+def fault(action, at="1s"):
+    return f'[[fault]]\nat = "{at}"\n{action}\n'
+
+
+# One second of records never reaches the destination, and the failover comes one second after the loss.
+DISASTER = ("[link]\n" + fault('partition = { from = "all.brokers", to = "destination(all.brokers)", for = "9s" }')
+            + fault("lose_region = {}", "2s") + fault("fail_over = {}", "3s"))
+
+
+class LinkScenarios(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def run_text(self, tables, *options, code=0):
+        (self.folder / "s.toml").write_text(BASE + tables)
+        done = subprocess.run([SQUALL, "run", "s.toml", *options], cwd=self.folder, capture_output=True, text=True, check=False,
+                              timeout=500)
+        self.assertEqual(done.returncode, code, done.stdout[-3000:] + done.stderr)
+        return done.stdout + done.stderr
+
+    def test_a_region_loss_reports_lost_records_and_the_time_to_recover(self):
+        link = json.loads(self.run_text(DISASTER, "--json", "--verify"))["impact"]["link"]
+        self.assertEqual(link["cutover"], "failover")
+        self.assertAlmostEqual(link["records_lost"], 20, delta=3)
+        self.assertAlmostEqual(link["records_mirrored"], 20, delta=3)
+        self.assertAlmostEqual(link["lag_records"], link["records_lost"], delta=1)
+        self.assertAlmostEqual(link["recovery_s"], 1.5, delta=0.5)
+        self.assertEqual([one["state"] for one in link["mirrors"]], ["failed_over"] * 2)
+
+    def test_each_bound_fails_the_run(self):
+        for key, bound in (("failover_lost_max", 5), ("recovery_time_max", '"< 500ms"'), ("link_lag_max", 5)):
+            with self.subTest(key=key):
+                result = json.loads(self.run_text(f"{DISASTER}[expect]\n{key} = {bound}\n", "--json", code=1))
+                self.assertEqual([one["check"] for one in result["findings"]], [key])
+
+    def test_the_wan_delays_the_mirror(self):
+        link = json.loads(self.run_text('[link]\n[wan]\nlatency = "300ms"\n', "--json"))["impact"]["link"]
+        self.assertGreater(link["lag_s"], 0.3)
+        self.assertIsNone(link["cutover"])
+
+    def test_a_run_that_mirrors_nothing_is_inconclusive(self):
+        tables = '[link]\n[wan]\nlatency = "1s"\n' + fault("create_link = {}", "0s") + fault("pause_link = {}", "0s")
+        result = json.loads(self.run_text(tables, "--json", code=1))
+        self.assertEqual(result["gates"], ["the link mirrored no record"])
+
+    def test_errors_name_the_key_and_the_remedy(self):
+        for tables, error in (
+            (fault("promote = {}"), "promote: needs a [link] table"),
+            (fault("lose_region = {}"), "lose_region: needs a [link] table"),
+            (fault('crash = { node = "destination(any.broker)" }'), "node: needs a [link] table"),
+            ("[wan]\n", "wan: needs a [link] table"),
+            ('[link]\ntopics = ["order"]\n', 'link.topics: there is no [[topic]] "order"'),
+            ('[link]\nconfig = { bootstrap.servers = "x:1" }\n', "bootstrap.servers: is set by the simulator"),
+            ("[link]\nconfig = { sync.interval = 5 }\n", "link.config: "),
+            ("[link]\n[destination]\nconfig = { log.segment.byte = 5 }\n", "destination.config.log.segment.byte: "),
+            ("[link]\n[security]\n", "link: cannot be combined with [security]"),
+            ("[link]\n" + fault('wipe = { node = "destination(any.broker)" }'), "wipe cannot target the destination"),
+            ("[link]\n" + fault('crash = { node = "destination(broker.2)" }'), "raise `brokers` in [destination]"),
+            ("[link]\n" + fault('pause = { node = "destination(any.client)" }'), "must name brokers or controllers"),
+            ("[link]\n" + fault('recreate_topic = { topic = "orders" }'), 'a workload uses "orders"'),
+            ("[link]\n" + fault("fail_over = {}") * 2, "can happen only once"),
+            ("[link]\n[expect]\nfailover_lost_max = 0\n", "add a fail_over or promote step"),
+        ):
+            with self.subTest(error=error):
+                self.assertIn(error, self.run_text(tables, code=2))
+
+    def test_a_real_target_rejects_a_link(self):
+        self.assertIn("link: this target cannot run a second cluster", self.run_text("[link]\n", "--target", "squall", code=2))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -33,7 +33,7 @@ constexpr std::array tiered_key_table{
     tiered_text("remote.log.metadata.manager.class.name", ConfigType::string, topic_based_manager_class,
                 "Only Kafka's own class is accepted."),
     tiered_number("rlmm.config.remote.log.metadata.topic.num.partitions", ConfigType::int32, "50", 1,
-                  "Partitions of `__remote_log_metadata`. Never add partitions to that topic."),
+                  "Partitions of `__remote_log_metadata`. They cannot be changed later."),
     tiered_number("rlmm.config.remote.log.metadata.topic.replication.factor", ConfigType::int16, "3", 1,
                   "Replicas of `__remote_log_metadata`. The default is capped at the number of registered brokers."),
     tiered_number("rlmm.config.remote.log.metadata.topic.min.isr", ConfigType::int16, "2", 1,

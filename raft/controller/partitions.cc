@@ -73,6 +73,10 @@ Verdict check_count(const NewPartitions& wanted, std::size_t partitions, std::si
   if (wanted.count == now) {
     return Refusal{ErrorCode::invalid_partitions, fmt::format("Topic already has {} partition(s).", now)};
   }
+  if (wanted.name == "__remote_log_metadata") {
+    return Refusal{ErrorCode::invalid_partitions,
+                   "The partition count of __remote_log_metadata cannot change: remote segments would become unreadable."};
+  }
   const auto added = static_cast<std::size_t>(wanted.count - now);
   if (records + added > records_per_operation_max) {
     return Refusal{ErrorCode::policy_violation, "Excessively large number of partitions per request."};

@@ -14,7 +14,7 @@ from cluster_harness import Cluster, until
 from wire_batches import batch, record
 from wire_codec import Client, squall_messages
 
-INVALID_CONFIG = 40
+INVALID_PARTITIONS, INVALID_CONFIG = 37, 40
 TOPIC, BROKER = 2, 4
 LATEST, EARLIEST, EARLIEST_LOCAL = -1, -2, -4
 MESSAGES = squall_messages()
@@ -158,6 +158,19 @@ class Uploads(unittest.TestCase):
         with segment.open("r+b") as file:
             file.write(intact)
         self.wait_for(lambda: self.offset(EARLIEST_LOCAL) == 12)
+
+    def test_a_metadata_topic_that_could_lose_records_is_not_used(self):
+        name = "__remote_log_metadata"
+        self.client.call("CreateTopics", 7, topics=[{"name": name, "num_partitions": 1, "replication_factor": 1}], timeout_ms=30_000)
+        self.create()
+        self.produce(1)
+        self.wait_for(lambda: f"{name} could lose records" in self.node.output())
+        self.assertEqual(self.objects(), [])
+        settings = {"flush.messages": 1, "retention.ms": -1, "retention.bytes": -1, "cleanup.policy": "delete"}
+        self.assertEqual(self.alter(settings, (TOPIC, name)), 0)
+        self.wait_for(lambda: self.offset(EARLIEST_LOCAL) == 6)
+        grown = self.client.call("CreatePartitions", 3, topics=[{"name": name, "count": 2, "assignments": None}], timeout_ms=30_000)
+        self.assertEqual(grown["results"][0]["error_code"], INVALID_PARTITIONS)
 
     def test_the_copy_quota_delays_uploads_until_it_is_raised(self):
         self.assertEqual(self.alter({"remote.log.manager.copy.max.bytes.per.second": 1}, (BROKER, "")), 0)

@@ -16,6 +16,7 @@
 #include "broker/tiered/metadata/metadata_records.h"
 #include "broker/tiered/metadata/remote_metadata.h"
 #include "protocol/messages/fetch.h"
+#include "protocol/record_batch.h"
 #include "runtime/news.h"
 
 namespace squall::broker {
@@ -42,7 +43,8 @@ class RemoteMetadataTopic final : public RemoteMetadata {
   [[nodiscard]] bool has_records_of(const RemotePartitionId& id) const;
   [[nodiscard]] bool leads_records_of(const RemotePartitionId& id) const;
 
-  // May wait. Creates the topic if it does not exist, and waits until `find(id)` is not null. The error says why it is.
+  // May wait. Creates the topic if it does not exist, and waits until `find(id)` is not null. The error says why
+  // no segment may be recorded.
   [[nodiscard]] std::expected<void, std::string> prepare(const RemotePartitionId& id);
   // May wait. Appends the records as one batch, and returns when `find(id)` reflects them and all earlier ones. After an error
   // they may still take effect later, but at most once.

@@ -31,7 +31,7 @@ void PartitionTaskQueue::run() {
     RemotePartitionId id = std::move(waiting_.extract(waiting_.begin()).value().second);
     entries_.at(id).is_running = true;
     ++running_;
-    tasks.push_back(runtime::start_task(world_, name_, [this, id = std::move(id)] { finish(id, work_(id)); }));
+    tasks.push_back(runtime::start_task(world_, name_, [this, next = std::move(id)] { finish(next, work_(next)); }));
   }
 }
 

@@ -208,7 +208,7 @@ class RemoteReads(unittest.TestCase):
         self.fill(40)
         self.fill(1, partition=1)
         self.wait_until_remote(24)
-        first, second, third = sorted(self.store.glob("*/damaged/*-0/*.log"))[:3]
+        first, second, third = sorted(self.store.glob("*/topic=damaged/*-0/*.log"))[:3]
         originals = {path: path.read_bytes() for path in (first, second, third.with_suffix(".index"))}
         starts = [base_offsets(path.read_bytes())[0] for path in (first, second, third)]
         first.write_bytes(b"\1" + originals[first][1:])  # the base offset is outside the batch's own CRC

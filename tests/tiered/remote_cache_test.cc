@@ -167,7 +167,8 @@ TEST_F(RemoteCaching, ADownloadWaitsUntilUnreadDataIsReadOrAbandoned) {
   ASSERT_EQ(cache.start_next(now), second);
   cache.finish(*second, 60, now);
   EXPECT_EQ(cache.start_next(now), nullptr);
-  now += RemoteCache::reservation;
+  now += RemoteCache::contested_reservation;
+  EXPECT_EQ(cache.next_start(), now);
   EXPECT_EQ(cache.start_next(now), third);  // larger than the cache, and alone in it
   EXPECT_EQ(cache.bytes(), 500U);
 }

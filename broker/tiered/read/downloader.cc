@@ -5,7 +5,6 @@
 
 #include "base/reached.h"
 #include "broker/partition/topic_lookup.h"
-#include "runtime/deadline.h"
 
 namespace squall::broker {
 namespace {
@@ -89,11 +88,23 @@ void Downloader::start_downloads() {
   std::erase_if(tasks_, [](const runtime::Task<void>& task) { return task.done(); });
   while (!is_stopped_ && running_ < settings_.readers) {
     CacheRef entry = cache_.start_next(world_.now());
-    if (entry == nullptr) break;
+    if (entry == nullptr) {
+      if (const auto time = cache_.next_start()) start_again_at(*time);
+      break;
+    }
     ++running_;
     tasks_.push_back(runtime::start_task(world_, "remote-reader", [this, held = std::move(entry)] { download(*held); }));
   }
   cache_bytes_.set(static_cast<std::int64_t>(cache_.bytes()));
+}
+
+void Downloader::start_again_at(Instant time) {
+  if (std::exchange(has_timer_, true)) return;
+  tasks_.push_back(runtime::start_task(world_, "remote-reader-timer", [this, time] {
+    world_.sleep_until(time);
+    has_timer_ = false;
+    start_downloads();
+  }));
 }
 
 void Downloader::download(CacheEntry& entry) {
@@ -174,10 +185,8 @@ Loaded<bool> Downloader::add_remote_aborts(const RemotePartitionId& id, const Re
 }
 
 bool Downloader::wait_for(const CacheRef& entry, Instant deadline) {
-  while (!entry->has_ended && !is_stopped_ && !runtime::has_passed(world_, deadline)) {
-    start_downloads();  // a reservation may have expired
-    (void)ended_.wait_until(std::min(deadline, runtime::deadline_in(world_, RemoteCache::reservation)));
-  }
+  start_downloads();
+  (void)ended_.wait_until(deadline, [&] { return entry->has_ended || is_stopped_; });
   return entry->has_ended;
 }
 

@@ -38,6 +38,7 @@ class Downloader {
 
  private:
   [[nodiscard]] CacheRef wanted(CacheRef entry, const PartitionRef& partition, Urgency urgency);
+  void start_again_at(Instant time);
   void download(CacheEntry& entry);
   // Returns the bytes that the entry takes.
   [[nodiscard]] Loaded<std::uint64_t> fill(CacheEntry& entry, Partition& partition);
@@ -52,6 +53,7 @@ class Downloader {
   runtime::Condition ended_;
   runtime::Gauge& cache_bytes_ = world_.metrics().gauge("squall_broker_remote_cache_bytes");
   std::int64_t running_ = 0;
+  bool has_timer_ = false;
   bool is_stopped_ = false;
   std::list<runtime::Task<void>> tasks_;
 };

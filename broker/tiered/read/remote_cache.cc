@@ -82,10 +82,11 @@ CacheRef RemoteCache::start_next(Instant now) {
   CacheRef entry = first_queued(demanded_, now);
   if (entry == nullptr) entry = std::move(ahead);
   if (entry == nullptr) return nullptr;
-  const std::uint64_t needed = reserved_bytes_ + entry->charged_bytes_;
-  // A reader that holds reserved blocks may need the later aborts to use them.
-  const bool always_fits = entry->is_demanded() && (reserved_bytes_ == 0 || entry->key.part == CachedPart::later_aborts);
-  if (!always_fits && needed > (entry->is_demanded() ? capacity_ : capacity_ / 2)) {
+  while (entry->is_demanded() && !has_room_for(*entry) && now >= next_start().value_or(end_of_time)) {
+    reached<"tiered: a download takes the room of unread data">();
+    release(*reserved_.front());
+  }
+  if (!has_room_for(*entry)) {
     if (entry->is_demanded()) reached<"tiered: a download waits for room in the cache">();
     return nullptr;
   }
@@ -93,6 +94,18 @@ CacheRef RemoteCache::start_next(Instant now) {
   move(*entry, Place::loading);
   evict();
   return entry;
+}
+
+std::optional<Instant> RemoteCache::next_start() const {
+  if (demanded_.empty() || reserved_.empty()) return std::nullopt;
+  return reserved_.front()->wanted_at_ + contested_reservation;
+}
+
+bool RemoteCache::has_room_for(const CacheEntry& entry) const {
+  const std::uint64_t needed = reserved_bytes_ + entry.charged_bytes_;
+  if (!entry.is_demanded()) return needed <= capacity_ / 2;
+  // A reader that holds reserved blocks may need the later aborts to use them.
+  return needed <= capacity_ || reserved_bytes_ == 0 || entry.key.part == CachedPart::later_aborts;
 }
 
 void RemoteCache::finish(CacheEntry& entry, std::uint64_t bytes, Instant now) {

@@ -1,8 +1,9 @@
 // One cache for the blocks and indexes of remote segments, and the queue of their downloads. Pure: time is passed in.
 //
-// A download reserves its bytes until its reader has used them, or has been away for `reservation`. It starts only if the
-// reservations leave room, and read-ahead may reserve only half of the cache. So many readers take turns instead of evicting
-// each other's unread data. All other entries are evicted in LRU order.
+// A download reserves its bytes until its reader has used them. It starts only if the reservations leave room, and read-ahead
+// may reserve only half of the cache. So many readers take turns instead of evicting each other's unread data. A reservation
+// ends when its reader has been away for `reservation`, or for `contested_reservation` if a demanded download needs the room.
+// All other entries are evicted in LRU order.
 //
 // Invariant: the cache holds at most its capacity, or one entry that is larger. An index counts with an estimate while it
 // loads.
@@ -90,6 +91,7 @@ using CacheRef = std::shared_ptr<CacheEntry>;
 class RemoteCache {
  public:
   static constexpr Duration reservation = std::chrono::seconds{5};
+  static constexpr Duration contested_reservation = std::chrono::milliseconds{200};
   static constexpr Duration failure_kept = std::chrono::milliseconds{500};
 
   explicit RemoteCache(std::uint64_t capacity) : capacity_{capacity} {}
@@ -112,6 +114,8 @@ class RemoteCache {
   // The next download that may start; null if there is none. Call `finish` for each.
   [[nodiscard]] CacheRef start_next(Instant now);
   void finish(CacheEntry& entry, std::uint64_t bytes, Instant now);
+  // After `start_next` has returned null: when time alone may let a demanded download start.
+  [[nodiscard]] std::optional<Instant> next_start() const;
 
   [[nodiscard]] std::uint64_t capacity() const { return capacity_; }
   [[nodiscard]] std::uint64_t bytes() const { return reserved_bytes_ + idle_bytes_; }
@@ -121,6 +125,7 @@ class RemoteCache {
 
   [[nodiscard]] CacheRef unless_outdated(CacheRef entry, Instant now);
   [[nodiscard]] CacheRef first_queued(std::deque<CacheRef>& queue, Instant now);
+  [[nodiscard]] bool has_room_for(const CacheEntry& entry) const;
   void move(CacheEntry& entry, Place place);
   void evict();
 

@@ -2,6 +2,7 @@
 """The data path of mirror topics between two real clusters, observed with raw requests."""
 
 import contextlib
+import http.client
 import shutil
 import signal
 import time
@@ -9,6 +10,7 @@ import unittest
 
 from cluster_harness import Cluster
 from harness import Broker, BrokerTest, consume
+from ports import free_port
 from wire_batches import TRANSACTIONAL, batch, record
 from wire_codec import Client, squall_messages
 
@@ -48,21 +50,33 @@ def abort(port, topic, producer_id):
     return call(port, "WriteTxnMarkers", 1, markers=[marker])["markers"][0]["topics"][0]["partitions"][0]["error_code"]
 
 
-def create(port, topic):
-    wanted = [{"name": topic, "num_partitions": 1, "replication_factor": 1}]
+def create(port, topic, **settings):
+    configs = [{"name": name, "value": value} for name, value in settings.items()]
+    wanted = [{"name": topic, "num_partitions": 1, "replication_factor": 1, "configs": configs}]
     return call(port, "CreateTopics", 7, topics=wanted, timeout_ms=30_000)["topics"][0]["error_code"]
+
+
+def partition_metrics(port):
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=30)) as connection:
+        connection.request("GET", "/metrics")
+        lines = connection.getresponse().read().decode().splitlines()
+    return {line.partition("{")[0]: float(line.split()[-1]) for line in lines if line.startswith("squall_mirror_partition_")}
 
 
 class MirrorTest(BrokerTest):
     def setUp(self):
         super().setUp()
+        self.cluster = None
         (self.directory / "source").mkdir()
-        self.source = Broker(self.directory / "source", transaction_partition_verification_enable="false", auto_create_topics_enable="false")
+        self.source = Broker(self.directory / "source", transaction_partition_verification_enable="false", auto_create_topics_enable="false",
+                             log_cleaner_backoff_ms=20)
         self.brokers.append(self.source)
         self.source.start()
 
-    def start_destination(self, nodes, topics):
-        self.cluster = Cluster(self.directory / "destination", combined=nodes, default_replication_factor=nodes, min_insync_replicas=1)
+    def start_destination(self, nodes, topics, **properties):
+        self.cluster = Cluster(self.directory / "destination", combined=nodes, default_replication_factor=nodes, min_insync_replicas=1,
+                               **properties)
+        self.cluster.address = self.cluster.bootstrap
         self.addCleanup(self.cluster.kill)
         self.cluster.start()
         self.act("create", **{"bootstrap.servers": self.source.address, "topics": topics, "replication.factor": str(nodes),
@@ -76,7 +90,7 @@ class MirrorTest(BrokerTest):
                 if (seen := observe()) == expected:
                     return
             time.sleep(0.05)
-        self.assertEqual(seen, expected, self.cluster.last_words(3000))
+        self.assertEqual(seen, expected, self.cluster and self.cluster.last_words(3000))
 
     def any_port(self):
         return next(node for node in self.cluster.nodes if node.alive).broker_port
@@ -152,7 +166,6 @@ class MirrorTest(BrokerTest):
             node.start()
         # The source's producer 9 had a higher epoch. The reset is replayed, and is not written again.
         self.eventually(lambda: produce(self.leader("orders").broker_port, "orders", [b"fifth"], (9, 0, 0)), (0, 10))
-        self.cluster.address = self.cluster.bootstrap
         self.assertEqual(consume(self.cluster, "orders", "-X", "isolation.level=read_committed", "-f", "%o %s\n"),
                          [b"1 first", b"4 second", b"8 third", b"9 fourth", b"10 fifth"])
 
@@ -199,6 +212,34 @@ class MirrorTest(BrokerTest):
         self.eventually(lambda: self.described("mirror.state.overtaken"), "promoted")
         self.assertEqual(produce(node.broker_port, "overtaken", [b"local"]), (0, 6))
         self.assertEqual(node.stop(), 0)
+
+    def test_a_compacted_mirror_keeps_the_gaps_of_its_source_and_the_producer_reset(self):
+        def compacts(server, port, offset):
+            """Overwrites the only key until the record at `offset` is gone."""
+            self.write(port, "table", [b"new"])
+            return str(offset).encode() not in consume(server, "table", "-X", "fetch.wait.max.ms=10", "-f", "%o\n")
+
+        settings = {"cleanup.policy": "compact", "segment.ms": "1", "delete.retention.ms": "0", "min.cleanable.dirty.ratio": "0.01"}
+        self.assertEqual(create(self.source.port, "table", **settings), 0)
+        offsets = [self.write(self.source.port, "table", [b"old"]) for _ in range(5)]
+        self.eventually(lambda: compacts(self.source, self.source.port, offsets[-1]), True)
+        end = self.write(self.source.port, "table", [b"last"]) + 1
+        metrics_port = free_port()
+        self.start_destination(1, "table", log_cleaner_backoff_ms=20, squall_metrics_port=metrics_port)
+        node = self.cluster.nodes[0]
+        self.assert_mirrored("table", end - 1)
+        self.assertNotIn(b"old", consume(self.cluster, "table"))
+        self.assertEqual(partition_metrics(metrics_port)["squall_mirror_partition_lag"], 0)
+
+        self.source.kill()
+        self.eventually(lambda: partition_metrics(metrics_port)["squall_mirror_partition_last_fetch_age_seconds"] > 0.5, True)
+        self.act("failover")
+        self.eventually(lambda: self.described("mirror.state.table"), "failed_over")
+        self.assertEqual(partition_metrics(metrics_port), {})
+        for _ in range(3):  # the cleaner needs two passes to remove an expired marker
+            offset = self.write(node.broker_port, "table", [b"local"])
+            self.eventually(lambda offset=offset: compacts(self.cluster, node.broker_port, offset), True)
+        self.assertIn(b"\x00\x00SQ", fetch(node.broker_port, "table", end)["records"])
 
 
 if __name__ == "__main__":

@@ -82,6 +82,7 @@ struct ControllerChannel::State {
   ControllerChannelOptions options;
   std::shared_ptr<client::Connection> connection;
   NodeId connected_to = no_node;
+  LeaderEpoch connected_in = no_epoch;
   LeaderEpoch led_in = no_epoch;  // the last epoch in which somebody was seen to lead
   runtime::Mutex opening;
   runtime::News reasons_to_retry;
@@ -159,19 +160,20 @@ ControllerResult<std::shared_ptr<client::Connection>> ControllerChannel::State::
   auto opened = client::Connection::open(world, endpoint, options.connection, patience);
   // Another may lead since, and who does not lead any more may be as good as dead.
   const auto leads_now = quorum.leader();
-  if (!opened || stopped || !leads_now || leads_now->id != leader.id) return std::unexpected(ErrorCode::not_controller);
+  if (!opened || stopped || !leads_now || leads_now->epoch != leader.epoch) return std::unexpected(ErrorCode::not_controller);
   connection = std::move(*opened);
   connected_to = leader.id;
+  connected_in = leader.epoch;
   return connection;
 }
 
-// Another leads: what the old one was asked, it may never answer.
+// A request of an earlier epoch may never get a response, even from the same node: a power cut leaves the connection half open.
 void ControllerChannel::State::look_at_leader() {
   const auto leader = quorum.leader();
   if (!leader) return;
   if (leader->epoch != led_in) reasons_to_retry.tell();
   led_in = leader->epoch;
-  if (!connection || leader->id == connected_to) return;
+  if (!connection || leader->epoch == connected_in) return;
   const auto stale = std::exchange(connection, nullptr);
   stale->close();
 }

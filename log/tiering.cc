@@ -226,6 +226,7 @@ std::expected<void, LogError> Log::restart_after_remote(Offset log_start, Offset
   if (auto written = log.dir->checkpoint_log_starts(); !written) return written;
   if (auto written = log.write_epochs(); !written) return written;
   if (auto deleted = log.delete_segments(0, 1); !deleted) return deleted;
+  if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "truncate");
   log.check_invariants();
   log.world.emit(runtime::EventName::log_truncated, {{"partition", log.name()},
                                                      {"offset", local_start.value()},

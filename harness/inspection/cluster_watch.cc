@@ -86,6 +86,10 @@ void ClusterWatch::event(const runtime::ProductEvent& event) {
     case EventName::high_watermark_moved: return high_watermark_moved(event);
     case EventName::log_removed: return high_watermarks(event).removed(event.node, event.text("partition").value_or(""));
     case EventName::log_truncated: return log_truncated(event);
+    case EventName::local_log_start_moved:
+    case EventName::replica_restored:
+      local_starts_[{event.node, std::string{event.text("partition").value_or("")}}] = offset(event, "offset");
+      return;
     case EventName::log_recovered:
       if (event.text("partition") != raft::metadata_log_name) return;
       return checks_.never_truncated->recovered(event.node_name, offset(event, "end"));
@@ -155,6 +159,12 @@ void ClusterWatch::log_truncated(const runtime::ProductEvent& event) {
                  .high_watermark = offset(event, "high_watermark"),
                  .log_start = offset(event, "log_start"),
                  .gap_end = Offset{event.number("gap_end").value_or(-1)}};
+  // A truncation below the local start empties the log. The records in the store are not lost by that.
+  if (const auto local = local_starts_.find({event.node, std::string{name}});
+      local != local_starts_.end() && cut.end < local->second) {
+    cut.log_start = std::max(cut.log_start, local->second);
+    local_starts_.erase(local);
+  }
   if (name == raft::metadata_log_name) {
     if (metadata_destroyed()) return;
     checks_.never_truncated->truncated(event.node_name, cut.end, event.at);

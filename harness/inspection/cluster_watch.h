@@ -4,6 +4,7 @@
 // O(partitions) or reads logs is done after the heal and at the end.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 
@@ -50,8 +51,9 @@ class ClusterWatch {
 
   RunContext& run_;
   const NodeChecks& checks_;
-  std::vector<std::uint32_t> incarnations_;     // of the servers, as `high_watermarks` last saw them
-  std::set<std::string, std::less<>> cleaned_;  // the partitions that a cleaner has worked on
+  std::vector<std::uint32_t> incarnations_;                               // of the servers, as `high_watermarks` last saw them
+  std::set<std::string, std::less<>> cleaned_;                            // the partitions that a cleaner has worked on
+  std::map<std::pair<std::uint32_t, std::string>, Offset> local_starts_;  // of tiered replicas, by node and partition
   Instant recover_by_ = end_of_time;
   bool healed_ = false;
   bool told_ = false;

@@ -13,6 +13,8 @@ std::vector<RemoteBatch> parse_remote_batches(ByteView bytes) {
     batches.push_back({.header = {batch.base_offset(), batch.next_offset(), batch.partition_leader_epoch(), batch.crc()},
                        .bytes = static_cast<std::int64_t>(batch.size_bytes()),
                        .max_timestamp_ms = batch.max_timestamp_ms()});
+    if (!batch.has_producer_id() || batch.is_control()) continue;
+    batches.back().sequenced = {batch.producer_id(), {batch.producer_epoch(), batch.last_sequence(), batch.last_offset()}};
   }
   return batches;
 }

@@ -3,13 +3,13 @@
 
 #include <cstdint>
 #include <map>
-#include <string>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "base/bytes.h"
 #include "base/uuid.h"
-#include "harness/invariants/log_shape.h"
+#include "harness/invariants/stored_log.h"
 
 namespace squall::scenarios {
 
@@ -17,6 +17,7 @@ struct RemoteBatch {
   BatchHeader header;
   std::int64_t bytes = 0;
   std::int64_t max_timestamp_ms = -1;
+  std::optional<std::pair<ProducerId, SequencedBatch>> sequenced{};  // of an idempotent producer
 };
 
 // The batches with a correct checksum at the start of `bytes`.

@@ -405,9 +405,13 @@ void ServerObserver::check_producers(const Replica& replica) const {
   const auto is_compacted_away = [&](Offset offset) {
     return replica.monitor.is_compacted() && offset < log.log_end_offset() && replica.files.lacks_original_at(offset);
   };
+  LastBatches last = replica.files.last_batches();
+  Offset start = log.local_log_start_offset();
+  if (cluster_.tiers != nullptr && log.log_start_offset() < start) {
+    start = std::max(log.log_start_offset(), cluster_.tiers->add_remote_producers(tiered_view(replica), last));
+  }
   check_producer_state(*cluster_.checks.producer_state,
-                       {machine_.name(), log.path(), log.local_log_start_offset(), replica.files.last_batches(),
-                        producers_may_expire(), is_compacted_away},
+                       {machine_.name(), log.path(), start, std::move(last), producers_may_expire(), is_compacted_away},
                        log.producers());
 }
 

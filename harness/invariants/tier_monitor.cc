@@ -218,6 +218,18 @@ void TierMonitor::relies_on_store(const TieredReplica& replica, Offset from, Off
       action, replica.files.path(), to, missing, replica.log.epoch_before(missing + 1));
 }
 
+Offset TierMonitor::add_remote_producers(const TieredReplica& replica, LastBatches& last) const {
+  LastBatches remote;
+  for (Offset offset = replica.log.start; offset < replica.local_start;) {
+    const RemoteBatch* const batch = copies_of(replica.key).find(replica.log, offset, CopyFilter::deleted_too);
+    if (batch == nullptr || !is_checked()) return replica.local_start;
+    if (batch->sequenced) remote[batch->sequenced->first] = batch->sequenced->second;
+    offset = batch->header.end;
+  }
+  last.merge(remote);
+  return replica.log.start;
+}
+
 // Each deleted batch must be too old, or be followed by `retention.bytes`. As in Kafka, overlapping copies may count in full.
 void TierMonitor::check_expiry(const TieredReplica& leader, const LogStartMove& expiry) {
   if (!is_checked()) return;

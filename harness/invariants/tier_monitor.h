@@ -56,6 +56,9 @@ class TierMonitor final : public TierInspector {
   void lose_track() { has_lost_track_ = true; }
   // The replica has its records from `from` up to `to` only in the store. `action` says why, as in "deletes".
   void relies_on_store(const TieredReplica& replica, Offset from, Offset to, std::string_view action);
+  // Adds the last batches of the producers that have none in the replica's files. Returns the offset from which `last` is
+  // complete.
+  [[nodiscard]] Offset add_remote_producers(const TieredReplica& replica, LastBatches& last) const;
   // A leader moves its log start for retention.
   void check_expiry(const TieredReplica& leader, const LogStartMove& expiry);
 

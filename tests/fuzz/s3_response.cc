@@ -19,8 +19,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const char* key : {"storage.s3.bucket.name", "storage.s3.endpoint.url", "storage.s3.region", "key.prefix"}) {
     const auto settings = broker::parse_store_settings({.properties = {{key, text}, {"storage.s3.bucket.name", "b"}}});
     if (!settings) continue;
-    if ((settings->s3.bucket + settings->s3.endpoint + settings->key_prefix).find_first_of("\r\n@?# ") != std::string::npos)
-      std::abort();
+    for (const std::string& part : {settings->s3.bucket, settings->s3.endpoint, settings->key_prefix}) {
+      if (part.find_first_of("\r\n@?# ") != std::string::npos) std::abort();
+    }
   }
   return 0;
 }

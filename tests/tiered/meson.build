@@ -14,3 +14,4 @@ test('tiered uploads', executable('upload_core_test',
   files('../support/memory_disk.cc', '../support/memory_world.cc', 'tiered_log_test.cc', 'upload_core_test.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [broker, gtest]), suite: 'unit')
 test('upload', python, args: files('upload_test.py'), suite: 'clients', env: client_environment, timeout: 300, depends: [squall_broker])
+test('s3 cluster', python, args: files('s3_cluster_test.py'), suite: 'clients', env: client_environment, timeout: 600, depends: [squall_broker])

@@ -148,6 +148,16 @@ class S3Client(DriverTest):
         self.assertEqual([one.target for one in self.seen[1:]],
                          ["/b/p1?uploadId=i", "/b?key-marker=p1&max-uploads=1000&prefix=p&upload-id-marker=i&uploads=", "/b/p2?uploadId=i"])
 
+    def test_an_upload_without_a_start_time_ages_from_its_first_listing(self):
+        listing = (200, "<ListMultipartUploadsResult><Upload><Key>p</Key><UploadId>i</UploadId></Upload></ListMultipartUploadsResult>", {})
+
+        def later(_):
+            self.ended.wait(0.01)
+            return listing
+
+        self.script(listing, later, later, DELETED)
+        self.assertEqual(self.drive("abort p -60000", "abort p -60000", "abort p -1"), [("ok", "0"), ("ok", "0"), ("ok", "1")])
+
     def test_a_rotated_credentials_file_is_read_after_a_denial(self):
         path = self.directory / ".aws" / "credentials"
         path.parent.mkdir()

@@ -78,7 +78,8 @@ class TieredTest(unittest.TestCase):
         # cluster_clients.idempotent explains the single request in flight.
         return confluent_kafka.Producer({
             "bootstrap.servers": bootstrap, "enable.idempotence": True, "max.in.flight": 1, "batch.size": 4 * RECORD_BYTES,
-            "reconnect.backoff.max.ms": 200, "log_level": 0, "on_delivery": lambda error, _: error and self.failures.append(error)})
+            "socket.nagle.disable": True, "reconnect.backoff.max.ms": 200, "log_level": 0,
+            "on_delivery": lambda error, _: error and self.failures.append(error)})
 
     def send(self, producer, topic, partitions, size):
         for _ in range(size // RECORD_BYTES):
@@ -113,7 +114,15 @@ class Kills(TieredTest):
         return [segment_sizes(node.data / f"events-{partition}") for node in self.cluster.nodes for partition in range(self.PARTITIONS)]
 
     def leader(self):
-        return self.cluster.node(next(one.leader for one in self.cluster.metadata().partitions if one.topic == "events"))
+        found = []
+
+        def find():
+            metadata = self.cluster.metadata()
+            found.extend(one.leader for one in (metadata.partitions if metadata else ()) if one.topic == "events" and one.leader >= 0)
+            return found
+
+        self.wait_for("a partition has a leader", find)
+        return self.cluster.node(found[0])
 
     def count(self, event):
         return sum(node.output().count(event) for node in self.cluster.nodes)
@@ -142,7 +151,6 @@ class Kills(TieredTest):
         self.cluster.wait_whole(SECONDS_MAX, "events", self.PARTITIONS)
 
     def test_ten_times_the_local_retention_survives_kills_of_brokers_and_the_store(self):
-        # A loaded machine must not cause failovers of its own.
         self.cluster = cluster = Cluster(self.directory, combined=3, broker_session_timeout_ms=3000, **self.settings)
         self.addCleanup(cluster.kill)
         self.addCleanup(lambda: self.s3.process.poll() is None or self.s3.start())

@@ -68,6 +68,10 @@ class S3Server:
             if process:
                 process.kill()
                 process.wait()
+        if self.kind == "seaweedfs":  # no option moves these sockets
+            for port in self._inner_ports:
+                for path in pathlib.Path("/tmp").glob(f"seaweedfs-*-grpc-{port}.sock"):
+                    path.unlink()
 
     def properties(self, prefix="rsm.config."):
         settings = {"storage.s3.bucket.name": BUCKET, "storage.s3.endpoint.url": self.endpoint,

@@ -46,8 +46,8 @@ class StoreContract:
     def test_a_listing_has_every_object_of_its_prefix_once(self):
         keys = [f"t=1/{number}" for number in range(5)] + ["t=10/0", "u"]
         began = time.time()
-        results = self.drive(*(f"upload {key} {self.file(key.encode())}" for key in keys), "list", "list t=1/", "list t=1", "list v")
-        for (kind, text), expected in zip(results[len(keys):], (keys, keys[:5], keys[:6], []), strict=True):
+        results = self.drive(*(f"upload {key} {self.file(key.encode())}" for key in keys), "list", "list t=1/", "list t=1/3", "list v")
+        for (kind, text), expected in zip(results[len(keys):], (keys, keys[:5], keys[3:4], []), strict=True):
             self.assertEqual(kind, "ok", text)
             entries = [entry.split(",") for entry in text.split()]
             self.assertEqual([(key, int(size)) for key, size, _ in entries], [(key, len(key)) for key in expected])

@@ -3,7 +3,7 @@
 // The arguments are store settings without their prefix. Each line of stdin is a command, and prints "ok [RESULT]" or
 // "KIND MESSAGE". A command after "&" runs concurrently with the later ones, and is cancelled when the last one has ended.
 //
-//   upload KEY FILE          get KEY BYTES_MAX FILE     remove KEY      abort PREFIX STARTED_BEFORE_MS
+//   upload KEY FILE          get KEY BYTES_MAX FILE     remove KEY      abort PREFIX STARTED_BEFORE_MS (negative: before now)
 //   read KEY AT BYTES FILE   list [PREFIX]              fail|abandon KEY FILE AT   (an upload whose source fails or is
 //   cancelled)
 #include <fmt/format.h>
@@ -67,7 +67,7 @@ std::string driver_list(ObjectStore& store, const std::string& prefix) {
   return driver_reply(page, [&] { return listed; });
 }
 
-std::string driver_command(ObjectStore& store, const Words& words) {
+std::string driver_command(ObjectStore& store, const Words& words, WallTime now) {
   const std::string& name = words.at(0);
   if (name == "list") return driver_list(store, words.size() > 1 ? words[1] : "");
   if (name == "remove") return driver_reply(store.remove(words.at(1)), [] { return ""; });
@@ -81,7 +81,8 @@ std::string driver_command(ObjectStore& store, const Words& words) {
                         [&] { return driver_save(words.at(4), bytes); });
   }
   if (name == "abort") {
-    const auto count = store.abort_uploads(words.at(1), wall_time_ms(std::stoll(words.at(2))));
+    const std::int64_t ms = std::stoll(words.at(2));
+    const auto count = store.abort_uploads(words.at(1), wall_time_ms(ms < 0 ? to_ms(now) + ms : ms));
     return driver_reply(count, [&] { return *count; });
   }
   return driver_upload(store, words);
@@ -95,8 +96,8 @@ void drive_store(const StoreSettings& settings) {
     for (std::string line; std::getline(std::cin, line);) {
       std::istringstream stream{line.substr(line.starts_with('&') ? 1 : 0)};
       const Words words{std::istream_iterator<std::string>{stream}, {}};
-      const auto run = [&store, words] {
-        const std::string reply = driver_command(*store, words);
+      const auto run = [&store, &world, words] {
+        const std::string reply = driver_command(*store, words, world.wall_now());
         std::cout << reply << std::endl;
       };
       if (line.starts_with('&')) {

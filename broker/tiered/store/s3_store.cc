@@ -9,6 +9,7 @@
 #include "base/reached.h"
 #include "broker/tiered/store/s3_upload.h"
 #include "broker/tiered/store/store_io.h"
+#include "runtime/world.h"
 
 namespace squall::broker {
 namespace {
@@ -118,6 +119,7 @@ StoreResult<std::size_t> S3Store::abort_uploads(const std::string& prefix, WallT
                               {"uploads", ""}},
                     .result_element = "ListMultipartUploadsResult"};
   std::size_t aborted = 0;
+  UploadTimes still_undated;
   while (true) {
     auto response = client_.send(request);
     if (!response) return failure("list the multipart uploads of", prefix, std::move(response.error()));
@@ -125,10 +127,15 @@ StoreResult<std::size_t> S3Store::abort_uploads(const std::string& prefix, WallT
       if (upload.name != "Upload") continue;
       const std::string key{upload.value("Key")};
       const std::string id{upload.value("UploadId")};
-      const auto started_at = parse_s3_time(upload.value("Initiated"));
       // Without an id the request would delete the object.
       if (id.empty() || !key.starts_with(full_prefix) || !is_valid_object_key(key)) continue;
-      if (!started_at || *started_at >= started_before) continue;
+      const auto initiated = parse_s3_time(upload.value("Initiated"));
+      const WallTime started_at =
+          initiated ? *initiated : undated_.try_emplace({key, id}, client_.world().wall_now()).first->second;
+      if (started_at >= started_before) {
+        if (!initiated) still_undated.try_emplace({key, id}, started_at);
+        continue;
+      }
       reached<"object store: an abandoned multipart upload is aborted">();
       S3Request abort{.method = "DELETE", .key = key, .query = {{"uploadId", id}}};
       auto result = client_.send(abort);
@@ -139,7 +146,7 @@ StoreResult<std::size_t> S3Store::abort_uploads(const std::string& prefix, WallT
       }
       ++aborted;
     }
-    if (response->result.value("IsTruncated") != "true") return aborted;
+    if (response->result.value("IsTruncated") != "true") break;
     const S3Fields previous = request.query;
     request.query["key-marker"] = response->result.value("NextKeyMarker");
     request.query["upload-id-marker"] = response->result.value("NextUploadIdMarker");
@@ -147,6 +154,9 @@ StoreResult<std::size_t> S3Store::abort_uploads(const std::string& prefix, WallT
       return failure("list the multipart uploads of", prefix, malformed_s3_response("it is truncated, and has no new marker"));
     }
   }
+  std::erase_if(undated_, [&](const auto& entry) { return entry.first.first.starts_with(full_prefix); });
+  undated_.merge(still_undated);
+  return aborted;
 }
 
 }  // namespace squall::broker

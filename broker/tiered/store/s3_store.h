@@ -1,6 +1,10 @@
 // An object store in a bucket of Amazon S3 or of a compatible server.
 #pragma once
 
+#include <map>
+#include <string>
+#include <utility>
+
 #include "broker/tiered/store/object_store.h"
 #include "broker/tiered/store/s3_client.h"
 
@@ -19,11 +23,15 @@ class S3Store final : public ObjectStore {
   [[nodiscard]] std::string location() const override;
 
  private:
+  using UploadTimes = std::map<std::pair<std::string, std::string>, WallTime>;  // by key and upload id
+
   [[nodiscard]] std::string full_key(const std::string& key) const { return client_.settings().key_prefix + key; }
   [[nodiscard]] std::unexpected<StoreError> failure(std::string_view operation, const std::string& key, StoreError error) const;
   StoreResult<S3Response> get_range(const std::string& key, std::uint64_t at, std::size_t bytes, MutableBytes buffer);
 
   S3Client client_;
+  // SeaweedFS lists multipart uploads without their start time, so their age counts from the first listing that had them.
+  UploadTimes undated_;
 };
 
 }  // namespace squall::broker

@@ -47,17 +47,13 @@ std::string summary_of(const TransactionCounts& counts) {
   return text;
 }
 
-std::string summary_of(const Impact& impact) {
+static std::string summary_without_link(const Impact& impact) {
   std::string others = impact.transactions ? "; " + summary_of(*impact.transactions) : "";
   if (impact.tables) {
     others += fmt::format("; {}{} of {} table keys lost their last write", impact.tables->complete ? "" : "at least ",
                           impact.tables->keys_lost, impact.tables->keys);
     if (impact.tables->keys_returned > 0)
       others += fmt::format(", {} returned after their deletion", impact.tables->keys_returned);
-  }
-  if (impact.link && !impact.link->cutover.empty()) {
-    others += fmt::format("; the {} lost {}", impact.link->cutover, counted(impact.link->records_lost, "committed record"));
-    if (impact.link->recovery_time) others += "; recovered in " + show_rounded(*impact.link->recovery_time);
   }
   if (!others.empty() && impact.partitions.empty()) return others.substr(2);
   std::string text = impact.complete ? "no acknowledged record lost" : "no loss detected (logs not fully read)";
@@ -73,6 +69,14 @@ std::string summary_of(const Impact& impact) {
   if (impact.read_outage >= impact.write_outage + listed_outage_min)
     text += "; longest read outage " + show_rounded(impact.read_outage);
   return text + others;
+}
+
+std::string summary_of(const Impact& impact) {
+  if (!impact.link || impact.link->cutover.empty()) return summary_without_link(impact);
+  const LinkImpact& link = *impact.link;
+  return fmt::format("the {} lost {}{}; at the source: {}", link.cutover, counted(link.records_lost, "committed record"),
+                     link.recovery_time ? "; recovered in " + show_rounded(*link.recovery_time) : "",
+                     summary_without_link(impact));
 }
 
 std::string show_rounded(Duration time) {

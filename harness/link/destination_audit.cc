@@ -173,7 +173,7 @@ void probe_mirrors(LinkRunState& link, runtime::World& world) {
   options.request_timeout = options.delivery_timeout = options.block_max = audit_timeout;
   client::Producer producer{world, link.destination.client_options("probe"), std::move(options)};
   client::Cluster cluster{world, link.destination.client_options("probe")};
-  for (std::size_t turn = 0; !link.is_writable && !link.writers_stop; ++turn) {
+  for (std::size_t turn = 0; !link.is_writable && link.run.sending; ++turn) {
     if (const auto partitions = destination_partitions(link); !partitions.empty()) {
       const client::TopicPartition& name = partitions[turn % partitions.size()];
       const DestinationRecord record{link, name};

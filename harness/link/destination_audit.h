@@ -21,7 +21,7 @@ void judge_mirrored_offsets(LinkRunState& link, const GroupOffsets& mirrored);
 [[nodiscard]] std::optional<std::string> find_unmirrored_offset(const LinkRunState& link, const GroupOffsets& source,
                                                                 const GroupOffsets& mirrored);
 
-// Until the cutover or the end of the run: tries to write to the mirrors, and reads their group offsets.
+// Until the cutover or the end of the workloads: tries to write to the mirrors, and reads their group offsets.
 void probe_mirrors(LinkRunState& link, runtime::World& world);
 // Reads every mirrored partition with read_committed, when no client writes any more.
 void read_destination(LinkRunState& link, runtime::World& world, Instant deadline);

@@ -134,7 +134,8 @@ class LinkOperator {
     const Heads heads = source_heads();
     make_writable();
     if (!has_failed()) {
-      const auto send = [&](Instant deadline) { return links_.promote(name_, {}, deadline); };
+      // A drain takes many round trips over the WAN.
+      const auto send = [&](Instant deadline) { return links_.promote(name_, {}, deadline + 5 * link_request_timeout); };
       if (StepResult promoted = repeat("the promotion", send, has_failed); !promoted) return promoted;
     }
     if (is_overtaken()) return {};

@@ -28,7 +28,7 @@ class MovedProcess final : public client::RebalanceListener {
   void run() {
     if (plan_.group) return consume();
     if (plan_.kind != WorkloadKind::transactions) return produce();
-    while (!link_.writers_stop) {
+    while (keeps_writing()) {
       transact();
       pause();
     }
@@ -39,6 +39,7 @@ class MovedProcess final : public client::RebalanceListener {
   void on_lost(std::span<const client::TopicPartition> /*partitions*/) override {}
 
  private:
+  [[nodiscard]] bool keeps_writing() const { return !link_.writers_stop && (link_.run.sending || !own_.works_since); }
   void works() {
     if (!own_.works_since) own_.works_since = link_.run.now();
   }
@@ -66,7 +67,7 @@ class MovedProcess final : public client::RebalanceListener {
           "the destination rejects a new idempotent producer of {} with {}", plan_.topic, protocol::to_string(error.code));
     };
     client::Producer producer{world_, cluster(), std::move(options)};
-    for (; !link_.writers_stop; pause()) {
+    for (; keeps_writing(); pause()) {
       const DestinationRecord record = next_record();
       const auto offset = producer.send_and_wait(record.record());
       if (!offset) continue;
@@ -81,7 +82,7 @@ class MovedProcess final : public client::RebalanceListener {
     client::TransactionalProducer producer{
         world_, cluster(), producer_options(), {.transactional_id = own_.original->name, .timeout = 2 * moved_client_timeout}};
     if (!producer.init(deadline())) return;
-    for (; !link_.writers_stop; pause()) {
+    for (; keeps_writing(); pause()) {
       const DestinationRecord first = next_record();
       const DestinationRecord second = next_record();
       if (!producer.begin() || !producer.send(first.record()) || !producer.send(second.record()) ||

@@ -122,7 +122,8 @@ class ImpactPrinter {
   }
 
   void print_records() {
-    Cells lost{fmt::format("{} of {}{}", impact_.records_lost, counted(impact_.records_acked, "acknowledged record"),
+    Cells lost{fmt::format("{} of {}{}{}", impact_.records_lost, counted(impact_.records_acked, "acknowledged record"),
+                           impact_.link ? " at the source" : "",
                            impact_.complete ? "" : " (a lower bound: the logs were not fully read)")};
     std::vector<Loss> losses = impact_.losses;
     stable_sort_by(losses, &Loss::records, std::greater{});

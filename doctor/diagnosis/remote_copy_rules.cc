@@ -41,7 +41,7 @@ std::optional<Finding> stopped_mirrors(const ClusterView& view, std::string_view
                                .metric = mirror_state_metric,
                                .value = count}},
                  .remedy =
-                     "`squall link list` gives the reason. After a truncation or a re-creation at the source, fail the "
+                     "`squall-broker link list` gives the reason. After a truncation or a re-creation at the source, fail the "
                      "topic over to keep its records, or delete it so that it is mirrored again."};
 }
 
@@ -56,7 +56,7 @@ std::optional<Finding> silent_source(const ClusterView& view, std::string_view l
                                .metric = mirror_age_metric,
                                .value = age}},
                  .remedy =
-                     "`squall link list` gives the error. Check the source, the network between the clusters and the "
+                     "`squall-broker link list` gives the error. Check the source, the network between the clusters and the "
                      "link's credentials. If the source is lost, fail over.",
                  .since_ms = age < window.seconds() ? std::optional{window.to_ms - std::llround(age * 1000)} : std::nullopt};
 }

@@ -20,6 +20,7 @@ sys.path[:0] = [str(MONITORING), str(TOP / "tests/clients"), str(TOP / "tools/li
 
 from cluster_harness import Cluster  # noqa: E402
 from harness import BUILD, free_port, needs  # noqa: E402
+from link_support import Links, eventually  # noqa: E402
 from node_process import until  # noqa: E402
 from prometheus_server import promtool, running_prometheus  # noqa: E402
 
@@ -145,7 +146,8 @@ class RealCluster(Case):
         """Opens a transaction. Returns a function that produces a valid and an oversized record, and consumes."""
         common = {"bootstrap.servers": cluster.bootstrap, "log_level": 0}
         admin = AdminClient(common)
-        topics = [NewTopic("orders", 3, 3, config={"max.message.bytes": "2000"}), NewTopic("payments", 1, 3)]
+        topics = [NewTopic("orders", 3, 3, config={"max.message.bytes": "2000"}), NewTopic("payments", 1, 3),
+                  NewTopic("history", 1, 3, config={"remote.storage.enable": "true"})]
         for created in admin.create_topics(topics).values():
             created.result(60)
         producer, transactional = Producer(common), Producer({**common, "transactional.id": "payer", "transaction.timeout.ms": 600_000})
@@ -165,6 +167,21 @@ class RealCluster(Case):
 
         return exchange_records
 
+    def start_link(self, cluster):
+        """One mirror is active. The other has failed, because its source topic was created again."""
+        (self.folder / "source").mkdir()
+        source = Cluster(self.folder / "source", controllers=1, brokers=1)
+        self.addCleanup(source.kill)
+        admin = AdminClient({"bootstrap.servers": source.start().bootstrap, "log_level": 0})
+        for created in admin.create_topics([NewTopic("kept", 1, 1), NewTopic("replaced", 1, 1)]).values():
+            created.result(60)
+        links = Links(cluster.bootstrap)
+        links("create", "dr", "--source", source.bootstrap, "--pattern", ".*", "--set", "sync.interval.ms=100")
+        eventually(lambda: links.mirrors("dr"), {"kept": "active", "replaced": "active"})
+        admin.delete_topics(["replaced"])["replaced"].result(60)
+        admin.create_topics([NewTopic("replaced", 1, 1)])["replaced"].result(60)
+        eventually(lambda: links.mirrors("dr"), {"kept": "active", "replaced": "failed"})
+
     def lint(self, server, address):
         """The findings of `promtool check metrics`."""
         with server.opener.open(f"http://{address}/metrics", timeout=30) as response:
@@ -176,14 +193,18 @@ class RealCluster(Case):
 
     def test_prometheus_accepts_every_page_and_answers_every_query(self):
         timeouts = {"broker.session.timeout.ms": 9000, "replica.lag.time.max.ms": 10_000}
+        tiered = {"remote.log.storage.system.enable": "true", "rsm.config.storage.root": self.folder / "store",
+                  "rlmm.config.remote.log.metadata.topic.num.partitions": 1}
+        (self.folder / "store").mkdir()
         cluster = Cluster(self.folder, controllers=1, brokers=3, offsets_topic_num_partitions=1, transaction_state_log_num_partitions=1,
-                          group_initial_rebalance_delay_ms=0, **timeouts)
+                          group_initial_rebalance_delay_ms=0, **timeouts, **tiered)
         self.addCleanup(cluster.kill)
         for node in cluster.nodes:
             node.properties["squall.metrics.port"] = free_port()
         targets = [f"127.0.0.1:{node.properties['squall.metrics.port']}" for node in cluster.nodes]
         server = self.enterContext(running_prometheus(targets=targets, rules=[ALERTS]))
         exchange_records = self.start_clients(cluster.start())
+        self.start_link(cluster)
         exchange_records()
         self.assertTrue(until(lambda: len(server.query("up == 1")) == len(targets), 60, 0.2), server.api("targets"))
         self.assertEqual(set().union(*(self.lint(server, address) for address in targets)), set())

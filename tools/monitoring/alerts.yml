@@ -151,13 +151,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Link {{ $labels.link }} has not reached its source for {{ $value | humanizeDuration }}."
-          description: A failover would lose the records since then. Run squall link list for the error.
+          description: A failover would lose the records since then. Run squall-broker link list for the error.
       - alert: SquallMirrorFailed
         expr: max by (link, topic) (squall_mirror_topic_state{state="failed"}) > 0
         labels: {severity: critical}
         annotations:
           summary: "Link {{ $labels.link }} has stopped mirroring {{ $labels.topic }}."
-          description: Run squall link list for the reason.
+          description: Run squall-broker link list for the reason.
 
   - name: squall-performance
     rules:

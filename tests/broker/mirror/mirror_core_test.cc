@@ -30,7 +30,8 @@ ByteBuffer joined(ByteBuffer first, const ByteBuffer& second) {
 // The leader of epoch 10, whose log has offsets 0 to 99 and ends in the source's epoch 3.
 struct Mirror {
   explicit Mirror(MirrorState state = MirrorState::active, std::uint64_t window_bytes = 1000)
-      : core{{.state = state, .leader_epoch = LeaderEpoch{10}, .source_topic_id = source_id, .window_bytes = window_bytes}} {
+      : core{MirrorSetup{
+            .state = state, .leader_epoch = LeaderEpoch{10}, .source_topic_id = source_id, .window_bytes = window_bytes}} {
     (void)core.source_described(source_id, LeaderEpoch{4}, log);
   }
 
@@ -94,7 +95,7 @@ TEST(MirrorCore, TheEpochIsRaisedAsSoonAsTheSourcesMetadataReachesIt) {
 
 TEST(MirrorCore, ASourceLeaderFromBeforeTheLastBatchIsNotUsed) {
   const MirrorLog log{.end = Offset{100}, .last_epoch = LeaderEpoch{3}};
-  MirrorCore core{{.leader_epoch = LeaderEpoch{10}}};
+  MirrorCore core{MirrorSetup{.leader_epoch = LeaderEpoch{10}}};
   EXPECT_FALSE(core.source_described(source_id, LeaderEpoch{2}, log));
   EXPECT_TRUE(core.source_described(source_id, LeaderEpoch{3}, log));
   EXPECT_FALSE(core.has_report());

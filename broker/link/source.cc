@@ -31,7 +31,7 @@ std::expected<client::ClusterOptions, std::string> source_options(runtime::World
 
 std::string explain_source_error(const client::ClusterOptions& options, const client::Error& error) {
   const auto& security = options.connection.security;
-  const std::string reason = security ? security->explain(error) : error.to_string();
+  std::string reason = security ? security->explain(error) : error.to_string();
   if (client::is_authentication_failure(error)) return fmt::format("authentication failed: {}; check the credentials", reason);
   if (error.detail == client::tls_handshake_failed) return fmt::format("{}; check security.protocol and ssl.*", reason);
   using enum runtime::IoError;

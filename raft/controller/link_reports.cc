@@ -103,8 +103,11 @@ Verdict follow_settings(const Report& report, const std::string& topic, Records&
   const ConfigSchema& schema = report.context.schema;
   const ConfigValues& stored = report.context.image.config_of(ConfigResource::topic, topic);
   const ConfigValues wanted = report.with_prefix("setting.");
+  ConfigValues result = wanted;
   for (const auto& [key, value] : stored) {
-    if (follows_setting(report.link, key) && !wanted.contains(key)) {
+    if (!follows_setting(report.link, key)) {
+      result[key] = value;
+    } else if (!wanted.contains(key)) {
       records.emplace_back(config_record(ConfigResource::topic, topic, key, std::nullopt));
     }
   }
@@ -112,7 +115,7 @@ Verdict follow_settings(const Report& report, const std::string& topic, Records&
     const auto now = stored.find(key);
     if (!follows_setting(report.link, key) || (now != stored.end() && now->second == value)) continue;
     auto wrong = schema.check(ConfigResource::topic, key, value);
-    if (!wrong) wrong = schema.check_together(ConfigResource::topic, key, wanted);
+    if (!wrong) wrong = schema.check_together(ConfigResource::topic, key, result);
     if (wrong) return Refusal{ErrorCode::invalid_config, *wrong};
     records.emplace_back(config_record(ConfigResource::topic, topic, key, value));
   }

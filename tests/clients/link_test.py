@@ -5,13 +5,14 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import urllib.request
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "security"))
 
 from acl_cluster import CLUSTER_DENIED, PASSWORD, UserClient, acl, apache_kafka, secured_node
 from certificates import Identity
-from cluster_harness import random_id
-from harness import PROGRAM, free_port
+from cluster_harness import Cluster, random_id
+from harness import PROGRAM, consume, free_port
 from link_support import LINK, LINK_REPORT, TOPIC, Links, Requests, eventually
 from wire_batches import GZIP, batch
 from wire_codec import squall_messages
@@ -50,7 +51,8 @@ class PlainTest(TwoClusters):
     def setUp(self):
         super().setUp()
         self.east = self.start(apache_kafka.Node(self.directory / "east"))
-        self.west = self.start(apache_kafka.Node(self.directory / "west"))
+        self.metrics_port = free_port()
+        self.west = self.start(apache_kafka.Node(self.directory / "west", {"squall.metrics.host": "127.0.0.1", "squall.metrics.port": self.metrics_port}))
         self.source, self.mirror = self.requests(self.east), self.requests(self.west)
         self.links = Links(self.west.address)
         self.assertEqual(self.source.create("orders", 1, {"retention.ms": "-1", "segment.ms": "86400000"}), 0)
@@ -60,6 +62,11 @@ class PlainTest(TwoClusters):
     def link(self, *options):
         self.links("create", "dr", "--source", self.east.address, *FAST, *options)
         eventually(lambda: self.mirror.ends("orders"), [4])
+
+    def assert_metrics(self, *lines):
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.metrics_port}/metrics", timeout=60) as response:
+            exported = response.read().decode().splitlines()
+        self.assertEqual([line for line in lines if line not in exported], [])
 
     def test_a_mirror_follows_its_source_through_a_restart_and_is_promoted(self):
         self.assertEqual([self.source.create(name) for name in ("other", "order-local")] + [self.mirror.create("order-local")], [0, 0, 0])
@@ -87,6 +94,8 @@ class PlainTest(TwoClusters):
         self.assertEqual(self.source.produce("orders", batch()), 0)
         self.source.commit("billing", "orders", 6)
         eventually(lambda: self.links.mirrors("dr", "lag")["orders"], 2)
+        self.assert_metrics('squall_link_state{link="dr",state="active"} 1', 'squall_link_mirror_lag{link="dr",topic="orders"} 2',
+                            'squall_mirror_topic_state{link="dr",topic="orders",state="paused"} 1', 'squall_link_healthy{link="dr"} 1')
         (promoted,) = self.links("promote", "dr")
         self.assertEqual((promoted["state"], [one["state"] for one in promoted["mirrors"] if one["topic"] == "orders"]), ("stopped", ["promoted"]))
         self.assertEqual(self.mirror.committed("billing", "orders"), {0: 6})
@@ -147,6 +156,7 @@ class PlainTest(TwoClusters):
 
         self.east.kill()
         eventually(lambda: self.links("list")[0]["health"], "error")
+        self.assert_metrics('squall_link_healthy{link="dr"} 0')
         self.assert_fails(self.links.run("promote", "dr", "--timeout-ms", 1500), 1, "link promote: ")
         eventually(lambda: self.links.mirrors("dr"), {"orders": "draining"})
         self.links("resume", "dr")
@@ -184,7 +194,7 @@ class SecuredTest(TwoClusters):
         east.properties["listener.security.protocol.map"] += ",WAN:SASL_SSL"
         east.properties["listener.name.wan.plain.sasl.jaas.config"] = \
             'org.apache.kafka.common.security.plain.PlainLoginModule required user_link="hunter2";'
-        west = self.start(secured_node(self.directory / "west", ["operator", "owner"]))
+        west = self.start(secured_node(self.directory / "west", ["operator", "owner", "guest"]))
         source, mirror = self.requests(self.start(east), "admin"), self.requests(west, "admin")
         self.assertEqual((source.create("orders"), source.produce("orders", batch())), (0, 0))
         source.commit("billing", "orders", 1)
@@ -210,9 +220,32 @@ class SecuredTest(TwoClusters):
 
         self.assertEqual(self.requests(west, "owner").alter(LINK, "dr", {"action": "failover"}), CLUSTER_DENIED)
         self.assertEqual(self.requests(west, "operator").alter(LINK_REPORT, "dr", {"action": "drained"}), CLUSTER_DENIED)
-        self.assertEqual(self.requests(west, "owner").settings(LINK, "dr"), {})
+        self.assertEqual(self.requests(west, "guest").settings(LINK, "dr"), {})
         self.assertIsNone(links("promote", "dr")[0]["settings"]["sasl.jaas.config"])
         self.assertNotIn("hunter", wrong.stderr + created.stdout + created.stderr + str(mirror.settings(LINK, "dr")) + west.output())
+
+
+class CoordinatorTest(TwoClusters):
+    def test_another_broker_takes_over_from_a_killed_coordinator(self):
+        east = self.start(apache_kafka.Node(self.directory / "east"))
+        source = self.requests(east)
+        west = Cluster(self.directory / "west", controllers=1, brokers=3, broker_session_timeout_ms=4000, controller_quorum_fetch_timeout_ms=4000,
+                       min_insync_replicas=1)
+        self.addCleanup(west.kill)
+        links = Links(west.start().bootstrap)
+        self.assertEqual((source.create("orders"), source.produce("orders", batch())), (0, 0))
+        (link,) = links("create", "dr", "--source", east.address, "--pattern", ".*", "--set", "replication.factor=2", *FAST)
+        eventually(lambda: links.mirrors("dr", "lag"), {"orders": 0})
+
+        west.node(link["coordinator"]).kill()
+        self.assertEqual((source.produce("orders", batch()), source.create("payments", 3), source.produce("payments", batch())), (0, 0, 0))
+        (promoted,) = links("promote", "dr")
+        self.assertNotEqual(promoted["coordinator"], link["coordinator"])
+        self.assertEqual([(one["topic"], one["state"], one["partitions"]) for one in promoted["mirrors"]],
+                         [("orders", "promoted", 1), ("payments", "promoted", 3)])
+        survivor = west.node(promoted["coordinator"])
+        survivor.address = f"{survivor.host}:{survivor.broker_port}"
+        self.assertEqual((len(consume(survivor, "orders")), len(consume(survivor, "payments"))), (4, 2))
 
 
 class UsageTest(unittest.TestCase):

@@ -170,8 +170,27 @@ std::optional<TieredSettingsError> resolve_tiered_storage(BrokerConfig& config, 
 
 bool has_remote_storage(const ConfigValues& topic) { return is_true_in(topic, "remote.storage.enable"); }
 
+std::optional<std::string> unsafe_metadata_topic(const ConfigValues& topic, const BrokerConfig& config) {
+  const auto text = [&](std::string_view key) {
+    const auto at = topic.find(key);
+    return at == topic.end() ? std::string_view{} : trim(at->second);
+  };
+  const std::int64_t wanted_ms = config.integer("rlmm.config.remote.log.metadata.topic.retention.ms");
+  const auto retention_ms = parse_integer(text("retention.ms"));
+  const bool retains = retention_ms == -1 || (wanted_ms >= 0 && retention_ms >= wanted_ms);
+  const bool is_durable = text("flush.messages") == "1" && !is_true_in(topic, "unclean.leader.election.enable");
+  if (retains && is_durable && text("retention.bytes") == "-1" && text("cleanup.policy") == "delete") return std::nullopt;
+  return fmt::format(
+      "{} could lose records; it needs flush.messages=1, retention.ms={}, retention.bytes=-1, cleanup.policy=delete "
+      "and no unclean leader election",
+      remote_metadata_topic, wanted_ms);
+}
+
 std::optional<std::string> check_tiered_topic(std::string_view topic, const ConfigValues& before, const ConfigValues& after,
                                               const ConfigValues& cluster, const BrokerConfig& config) {
+  if (topic == remote_metadata_topic && config.tiered_storage && !unsafe_metadata_topic(before, config)) {
+    if (auto unsafe = unsafe_metadata_topic(after, config)) return unsafe;
+  }
   if (!has_remote_storage(after)) {
     if (!has_remote_storage(before) || is_true_in(after, "remote.log.delete.on.disable")) return std::nullopt;
     return "Disabling remote storage deletes the remote records. To keep them and stop uploading, set "

@@ -87,6 +87,8 @@ struct TieredSettingsError {
 
 // Whether a topic's own settings have remote.storage.enable=true.
 [[nodiscard]] bool has_remote_storage(const ConfigValues& topic);
+// Why __remote_log_metadata could lose records with these settings of its own.
+[[nodiscard]] std::optional<std::string> unsafe_metadata_topic(const ConfigValues& topic, const BrokerConfig& config);
 // Why a topic's own settings may not change from `before` to `after`. `cluster` has the dynamic defaults of all brokers.
 [[nodiscard]] std::optional<std::string> check_tiered_topic(std::string_view topic, const ConfigValues& before,
                                                             const ConfigValues& after, const ConfigValues& cluster,

@@ -93,9 +93,6 @@ TEST(RemotePartition, DivergedSegmentIsReadUpToTheDivergenceAndFreesNoLocalData)
   EXPECT_EQ(partition.find(Offset{120}, unclean).value_or(RemoteSpan{}).to, Offset{150});
   EXPECT_FALSE(partition.find(Offset{150}, unclean));
   EXPECT_EQ(partition.copied_end(Offset{100}, unclean), Offset{100});
-  EXPECT_FALSE(is_obsolete(old, Offset{0}, unclean));
-  EXPECT_TRUE(is_obsolete(old, Offset{160}, {.epochs = {epoch_from(3, 160)}, .end = Offset{400}}));
-  EXPECT_FALSE(is_obsolete(old, Offset{100}, {.epochs = {epoch_from(3, 300)}, .end = Offset{400}})) << "epochs were lost";
   const Lineage lagging{.epochs = {epoch_from(1, 0), epoch_from(2, 170)}, .end = Offset{199}};
   EXPECT_EQ(partition.copied_end(Offset{100}, lagging), Offset{100});
 }
@@ -235,6 +232,19 @@ TEST(RemotePolicy, RetentionCountsBothTiersAndOverlapsOnce) {
   EXPECT_EQ(start(-1, 899), Offset{100});
   EXPECT_EQ(start(-1, 0), Offset{200});
   EXPECT_EQ(start(0, 0, false), std::nullopt);
+}
+
+TEST(RemotePolicy, DivergedSegmentStaysUntilTheLogStartOrRetentionPassesIt) {
+  const RemoteSegment old = segment_of(1, 100, 200, {epoch_from(1, 100)});
+  const auto obsolete = [&](std::int64_t log_start, log::EpochStart first, std::int64_t retention_ms) {
+    return is_obsolete(old, Offset{log_start}, {.epochs = {first}, .end = Offset{400}}, {.retention_ms = retention_ms}, 1000);
+  };
+  EXPECT_FALSE(obsolete(0, epoch_from(3, 0), -1)) << "an empty replica was elected";
+  EXPECT_FALSE(obsolete(0, epoch_from(3, 0), 800));
+  EXPECT_TRUE(obsolete(0, epoch_from(3, 0), 799));
+  EXPECT_TRUE(obsolete(200, epoch_from(3, 200), -1));
+  EXPECT_FALSE(obsolete(0, epoch_from(1, 0), 0)) << "the log start must move first";
+  EXPECT_FALSE(obsolete(100, epoch_from(3, 300), 0)) << "epochs were lost";
 }
 
 TEST(RemotePolicy, EitherCopyLagMakesAnUploadDue) {

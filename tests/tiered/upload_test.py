@@ -11,6 +11,7 @@ import unittest
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 
 from cluster_harness import Cluster, until
+from link_support import Links, Requests
 from wire_batches import batch, record
 from wire_codec import Client, squall_messages
 
@@ -169,8 +170,31 @@ class Uploads(unittest.TestCase):
         settings = {"flush.messages": 1, "retention.ms": -1, "retention.bytes": -1, "cleanup.policy": "delete"}
         self.assertEqual(self.alter(settings, (TOPIC, name)), 0)
         self.wait_for(lambda: self.offset(EARLIEST_LOCAL) == 6)
+        self.assertEqual([self.alter({key: value}, (TOPIC, name)) for key, value in
+                          [("retention.ms", 3_600_000), ("cleanup.policy", "compact"), ("segment.bytes", 1 << 20)]],
+                         [INVALID_CONFIG, INVALID_CONFIG, 0])
         grown = self.client.call("CreatePartitions", 3, topics=[{"name": name, "count": 2, "assignments": None}], timeout_ms=30_000)
         self.assertEqual(grown["results"][0]["error_code"], INVALID_PARTITIONS)
+
+    def test_a_mirror_is_uploaded_and_expires(self):
+        other = Cluster(self.cluster.directory / "source", combined=1, **{"min.insync.replicas": 1, "broker.session.timeout.ms": 6000})
+        self.addCleanup(other.kill)
+        other.start(60)
+        source = Requests(self.enterContext(contextlib.closing(Client(other.node(1).broker_port, MESSAGES))))
+        self.assertEqual(source.create("orders", 1, {"segment.bytes": "2000", "retention.ms": "-1"}), 0)
+        Links(self.cluster.bootstrap)("create", "dr", "--source", other.bootstrap, "--pattern", "orders", "--set", "sync.interval.ms=50")
+        self.wait_for(lambda: self.offset(LATEST) == 0)
+        self.assertEqual(self.alter({"remote.storage.enable": "true", "local.retention.bytes": 0}), 0)
+
+        def append(end):
+            self.assertEqual(source.produce("orders", batch([record(0)])), 0)
+            self.wait_for(lambda: self.offset(EARLIEST_LOCAL) == end)
+
+        append(1)
+        append(2)
+        self.assertEqual((self.remote_starts(), self.offset(EARLIEST)), ([0, 1], 0))
+        self.assertEqual(source.alter(TOPIC, "orders", {"retention.ms": "1"}), 0)
+        self.wait_for(lambda: self.offset(EARLIEST) == 2 and not self.objects())
 
     def test_the_copy_quota_delays_uploads_until_it_is_raised(self):
         self.assertEqual(self.alter({"remote.log.manager.copy.max.bytes.per.second": 1}, (BROKER, "")), 0)

@@ -95,6 +95,8 @@ bool RemoteMetadataTopic::apply(Offset fetch_offset, const protocol::FetchRespon
       reached<"tiered: the metadata topic has lost records">();
       report(index, "it has lost committed records, so some remote segments may be unreadable");
       shard = {};
+    } else if (data.log_start_offset > 0 && config_.integer("rlmm.config.remote.log.metadata.topic.retention.ms") < 0) {
+      report(index, "its first records were deleted, so some remote segments may be unreadable");
     }
     shard.position = std::max(Offset{data.log_start_offset}, Offset{0});
   }

@@ -37,16 +37,6 @@ protocol::CreateTopicsRequest::CreatableTopic describe_remote_metadata_topic(con
   return topic;
 }
 
-// A client or Apache Kafka may have created the topic, with the default retention and without syncs.
-bool keeps_remote_metadata(const ConfigValues& settings) {
-  const auto is = [&](std::string_view key, std::string_view value) {
-    const auto at = settings.find(key);
-    return at != settings.end() && trim(at->second) == value;
-  };
-  return is("flush.messages", "1") && is("retention.bytes", "-1") && is("cleanup.policy", "delete") &&
-         settings.contains("retention.ms");
-}
-
 }  // namespace
 
 RemoteMetadataTopic::RemoteMetadataTopic(runtime::World& world, const BrokerConfig& config, ControlPlane& control,
@@ -121,10 +111,9 @@ std::expected<void, std::string> RemoteMetadataTopic::prepare(const RemotePartit
   if (const auto created = topic_.partitions(); !created) {
     return std::unexpected(fmt::format("cannot create {}: {}", remote_metadata_topic, created.error()));
   }
-  if (!keeps_remote_metadata(control_.image()->config_of(ConfigResource::topic, remote_metadata_topic))) {
-    return std::unexpected(fmt::format(
-        "{} could lose records; set flush.messages=1, retention.ms=-1, retention.bytes=-1 and cleanup.policy=delete on it",
-        remote_metadata_topic));
+  // A client or Apache Kafka may have created the topic, with the default retention and without syncs.
+  if (auto unsafe = unsafe_metadata_topic(control_.image()->config_of(ConfigResource::topic, remote_metadata_topic), config_)) {
+    return std::unexpected(*std::move(unsafe));
   }
   if (find(id) != nullptr) return {};
   image_changed();

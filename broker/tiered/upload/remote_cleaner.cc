@@ -41,10 +41,12 @@ std::optional<OffsetGap> remote_gap(const RemotePartition* remote, const log::Lo
   return first_gap(remote->spans(from, to, lineage_of(log)), from, to);
 }
 
-// A new leader's high watermark may still be below the offset.
-std::expected<void, std::string> move_log_start(const Leadership& leader, Offset offset) {
+// Like local retention, it acts on the log, so it also works for a read-only mirror. A new leader's high watermark may still be
+// below the offset.
+std::expected<void, std::string> move_log_start(const LocalPartitions& partitions, const Leadership& leader, Offset offset) {
   if (!leader.is_current()) return {};
-  const auto moved = leader.partition->delete_records_before(std::min(offset, leader.log().high_watermark()));
+  const auto moved = leader.log().delete_records_before(std::min(offset, leader.log().high_watermark()));
+  if (moved) partitions.log_start_moved(leader.partition->name());
   if (moved || !leader.is_current()) return {};
   return std::unexpected(fmt::format("cannot move the log start offset to {}: {}", offset, to_string(moved.error())));
 }
@@ -163,7 +165,7 @@ RemoteCleaner::Step RemoteCleaner::skip_deleted_offsets(const RemotePartitionId&
   const auto start = first_stored();
   if (!start) return {};
   reached<"tiered: a new leader skips offsets that its predecessor deleted">();
-  return move_log_start(leader, *start);
+  return move_log_start(context_.partitions, leader, *start);
 }
 
 RemoteCleaner::Step RemoteCleaner::apply_retention(const RemotePartitionId& id, const Leadership& leader) {
@@ -179,7 +181,7 @@ RemoteCleaner::Step RemoteCleaner::apply_retention(const RemotePartitionId& id, 
   const auto start = expired_end();
   if (!start) return {};
   reached<"tiered: retention deletes remote segments">();
-  return move_log_start(leader, *start);
+  return move_log_start(context_.partitions, leader, *start);
 }
 
 RemoteCleaner::Step RemoteCleaner::start_deletions(const RemotePartitionId& id, const Leadership& leader) {
@@ -188,16 +190,20 @@ RemoteCleaner::Step RemoteCleaner::start_deletions(const RemotePartitionId& id, 
     if (remote == nullptr) return std::vector<RemoteSegmentRef>{};
     const log::Log& log = leader.log();
     const Lineage lineage = lineage_of(log);
+    const std::int64_t now_ms = to_ms(context_.world.wall_now());
     const bool is_all_local =
         is_disabled(id) && !log.config().remote_storage && log.log_start_offset() == log.local_log_start_offset();
     return segments_to_clean(remote, RemoteSegmentState::copy_finished, [&](const RemoteSegment& segment) {
-      return segment.leader_epoch <= leader.epoch && (is_all_local || is_obsolete(segment, log.log_start_offset(), lineage));
+      return segment.leader_epoch <= leader.epoch &&
+             (is_all_local || is_obsolete(segment, log.log_start_offset(), lineage, log.config(), now_ms));
     });
   };
   if (obsolete().empty() || !confirm(leader)) return {};
   const std::vector<RemoteSegmentRef> segments = obsolete();
   // Waits until a concurrent DeleteRecords has made the log start offset durable.
-  if (auto durable = move_log_start(leader, leader.log().log_start_offset()); !durable || !leader.is_current()) return durable;
+  if (auto durable = move_log_start(context_.partitions, leader, leader.log().log_start_offset());
+      !durable || !leader.is_current())
+    return durable;
   return context_.metadata.publish(id, updates_of(segments, RemoteSegmentState::delete_started));
 }
 

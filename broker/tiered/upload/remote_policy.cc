@@ -5,6 +5,13 @@
 #include "base/uint128.h"
 
 namespace squall::broker {
+namespace {
+
+bool is_past_retention_time(const RemoteSegment& segment, const log::LogConfig& config, std::int64_t now_ms) {
+  return config.retention_ms >= 0 && segment.max_timestamp_ms < now_ms - config.retention_ms;
+}
+
+}  // namespace
 
 bool is_upload_due(const log::LogConfig& config, std::int64_t age_ms, std::uint64_t bytes_after) {
   const std::int64_t lag_ms = config.remote_copy_lag_ms;
@@ -39,7 +46,7 @@ std::optional<Offset> retained_start(const std::vector<RemoteSpan>& spans, std::
   std::optional<Offset> start;
   for (const RemoteSpan& span : spans) {
     size -= span_bytes(span);
-    const bool is_too_old = config.retention_ms >= 0 && span.segment->max_timestamp_ms < now_ms - config.retention_ms;
+    const bool is_too_old = is_past_retention_time(*span.segment, config, now_ms);
     const bool is_too_large = config.retention_bytes >= 0 && size >= static_cast<std::uint64_t>(config.retention_bytes);
     if (!is_too_old && !is_too_large) break;
     start = span.to;
@@ -58,8 +65,10 @@ std::optional<OffsetGap> first_gap(const std::vector<RemoteSpan>& spans, Offset 
   return from < to ? std::optional{OffsetGap{.from = from, .to = to}} : std::nullopt;
 }
 
-bool is_obsolete(const RemoteSegment& segment, Offset log_start, const Lineage& lineage) {
+bool is_obsolete(const RemoteSegment& segment, Offset log_start, const Lineage& lineage, const log::LogConfig& config,
+                 std::int64_t now_ms) {
   if (segment.end_offset <= log_start) return true;
+  if (!config.cleanup_delete || !is_past_retention_time(segment, config, now_ms)) return false;
   if (lineage.epochs.empty() || lineage.epochs.front().start > log_start) return false;
   return segment.epochs.back().epoch < lineage.epochs.front().epoch;
 }

@@ -31,8 +31,9 @@ struct OffsetGap {
 // The first offsets of [from, to) that `spans` do not cover.
 [[nodiscard]] std::optional<OffsetGap> first_gap(const std::vector<RemoteSpan>& spans, Offset from, Offset to);
 
-// Whether a leader with that log start and lineage has no use for a finished copy, and no later leader can have. A segment
-// that has merely diverged stays, because another unclean election may bring its records back.
-[[nodiscard]] bool is_obsolete(const RemoteSegment& segment, Offset log_start, const Lineage& lineage);
+// Whether a leader may delete a finished copy. A segment that has diverged stays until the log start passes it or retention.ms
+// does, because it may be the only copy of its records: an empty replica that is elected diverges from all of them.
+[[nodiscard]] bool is_obsolete(const RemoteSegment& segment, Offset log_start, const Lineage& lineage,
+                               const log::LogConfig& config, std::int64_t now_ms);
 
 }  // namespace squall::broker

@@ -237,7 +237,13 @@ std::expected<void, LogError> Log::truncate_fully_and_start_at(Offset offset) {
 }
 
 std::expected<void, LogError> empty_log(LogState& log, Offset offset) {
-  if (auto forgotten = forget_remote_records(log); !forgotten) return forgotten;
+  // Without its remote checkpoint, the old log would begin at its local start. So that file goes last if the start falls.
+  const bool ends_in_remote = log.remote_start != no_offset && offset < log.log_start;
+  if (ends_in_remote) {
+    log.remote_start = std::min(log.remote_start, offset);
+  } else if (auto forgotten = forget_remote_records(log); !forgotten) {
+    return forgotten;
+  }
   log.copied_end = Offset{0};
   ++log.truncations;
   log.truncating = true;
@@ -264,7 +270,13 @@ std::expected<void, LogError> empty_log(LogState& log, Offset offset) {
     log.segments.push_back(reused);
     if (auto deleted = log.delete_segments(0, old - 1); !deleted) return deleted;
   } else {
+    if (ends_in_remote) {
+      if (auto written = log.dir->checkpoint_log_starts(); !written) return written;
+    }
     if (auto started = log.start_segment(offset); !started) return started;
+    if (ends_in_remote) {
+      if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "truncate");
+    }
     if (auto deleted = log.delete_segments(0, old); !deleted) return deleted;
   }
   log.log_start = log.log_end = log.high_watermark = log.policy_end = offset;
@@ -273,6 +285,7 @@ std::expected<void, LogError> empty_log(LogState& log, Offset offset) {
   if (auto written = log.dir->checkpoint_log_starts(); !written) return written;
   log.producers.reset({}, offset, to_ms(log.world.wall_now()));
   log.needs_replay = false;
+  if (auto forgotten = forget_remote_records(log); !forgotten) return forgotten;
   if (auto removed = remove_snapshots_above(log, Offset{-1}); !removed) return log.failed(removed.error(), "truncate");
   log.copied_end = Offset{0};
   log.check_invariants();

@@ -146,6 +146,19 @@ TEST_F(TieredLog, PowerCutInLocalRetentionKeepsTheLogStartEpochsAndProducers) {
                  });
 }
 
+TEST_F(TieredLog, PowerCutInATruncationOfRemoteRecordsNeverRaisesTheLogStart) {
+  cut_everywhere([](Log& log) { (void)(delete_below(log, 6) && log.truncate_to(Offset{5})); },
+                 [](Log& log, bool ended) {
+                   EXPECT_EQ(log.log_start_offset(), Offset{0});
+                   if (log.log_end_offset() == Offset{0}) return;
+                   EXPECT_FALSE(ended);
+                   EXPECT_EQ(log.log_end_offset(), Offset{10});
+                   EXPECT_EQ(log.epoch_at(Offset{0}), LeaderEpoch{0});
+                   EXPECT_EQ(log.epoch_at(Offset{9}), LeaderEpoch{1});
+                   EXPECT_NE(log.producers().find(ProducerId{5}), nullptr);
+                 });
+}
+
 TEST_F(TieredLog, PowerCutInARestartNeverLeavesTheNewStartWithoutItsHistory) {
   const auto restart = [](Log& log) {
     const std::vector<EpochStart> epochs{{.epoch = LeaderEpoch{0}, .start = Offset{0}},

@@ -22,6 +22,8 @@ constexpr bool is_frequent(EventName name) {
     case EventName::records_acknowledged:
     case EventName::records_consumed:
     case EventName::remote_read:
+    case EventName::remote_copy_started:
+    case EventName::local_log_start_moved:
     case EventName::client_retried:
     case EventName::partitions_assigned:
     case EventName::partitions_revoked:
@@ -66,6 +68,10 @@ Weight weight_of(const runtime::ProductEvent& event) {
     case EventName::log_damaged:
     case EventName::log_repaired:
     case EventName::log_move_failed:
+    case EventName::remote_storage_failed:
+    case EventName::remote_read_failed:
+    case EventName::remote_copy_aborted:
+    case EventName::replica_restored:
     case EventName::producer_fenced:
     case EventName::sequence_gap: return Weight::replica;
     default: return Weight::routine;

@@ -292,7 +292,9 @@ void ExchangeWatch::judge_duration(const Exchange& exchange, const ResponseSumma
 }
 
 void ExchangeWatch::judge_fetch_wait(const Exchange& exchange, const ResponseSummary& summary) {
-  const bool from_follower = sender_of(exchange) == SenderKind::server;
+  // Brokers also read __remote_log_metadata as consumers. The request starts with the client id.
+  const bool from_follower = sender_of(exchange) == SenderKind::server &&
+                             !(run_.plan.store && as_text(exchange.request).contains("remote-metadata-consumer"));
   if (!wants_large_response(exchange) || (from_follower && may_throttle_) || fetch_min_bytes(exchange).value_or(2) > 1) return;
   // A read_committed Fetch waits for the last stable offset.
   if (is_from_transactional_client(run_, exchange) || may_be_over_quota(run_, exchange)) return;
@@ -301,7 +303,8 @@ void ExchangeWatch::judge_fetch_wait(const Exchange& exchange, const ResponseSum
   if (image == nullptr) return;
   const ProgressByPartition& partitions = (from_follower ? appended_ : committed_)[exchange.server];
   const Instant now = run_.now();
-  const Duration allowed = run_.quiet.allowances().response + (from_follower ? Duration{} : store_read_time(run_.plan));
+  const Duration allowed =
+      run_.quiet.allowances().response + (sender_of(exchange) == SenderKind::server ? Duration{} : store_read_time(run_.plan));
   if (run_.plan.store && now - exchange.first_in_line <= allowed) return;
   for (const FetchedRecords& records : summary.records) {
     const auto topic = image->find(records.topic);

@@ -161,8 +161,9 @@ ServerObserver::Replica& ServerObserver::track(const broker::Partition& partitio
   by_name_[log::directory_name(partition.name())] = &replica;
   cluster_.update_rules();
   note_cleanup_policy(replica);
+  const Offset start_max = monitor.log_start_max();
   monitor.loaded(id_, load_shape(replica.files, log, end));
-  check_remote_part(replica);
+  check_remote_part(replica, start_max);
   cleaner_.loaded(replica.files.disk(), log.path(), log.local_log_start_offset(), end);
   claims_.opened(replica.files);
   return replica;
@@ -320,8 +321,9 @@ void ServerObserver::log_event(const runtime::ProductEvent& event) {
     claims_.truncated(replica->files, offset);
     LogShape left = load_shape(replica->files, replica->partition.log(), offset);
     if (replica->monitor.is_compacted()) left.skip_to(offset);
+    const Offset start_max = replica->monitor.log_start_max();
     replica->monitor.truncated(id_, std::move(left));
-    check_remote_part(*replica);
+    check_remote_part(*replica, start_max);
     cleaner_.truncating(replica->files.path(), offset);
     check_epoch_cache(*replica);
     check_producers(*replica);

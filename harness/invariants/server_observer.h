@@ -117,8 +117,8 @@ class ServerObserver final : public broker::NodeObserver {
   [[nodiscard]] TieredReplica tiered_view(const Replica& replica) const;
   // Reads the files again up to `end`. The result includes the records that are only in the store.
   [[nodiscard]] static LogShape load_shape(StoredLog& files, const log::Log& log, Offset end);
-  // After the monitor has got the result of `load_shape`.
-  void check_remote_part(const Replica& replica);
+  // After the monitor has got the result of `load_shape`. `start_max` is the highest log start before that.
+  void check_remote_part(const Replica& replica, Offset start_max);
   void local_start_moved(Replica& replica, Offset start);
   [[nodiscard]] LogStartMove start_move(const Replica& replica, Offset from, Offset to) const;
   void check_retention(const Replica& replica, Offset start) const;

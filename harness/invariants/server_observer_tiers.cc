@@ -41,12 +41,17 @@ LogShape ServerObserver::load_shape(StoredLog& files, const log::Log& log, Offse
   return shape;
 }
 
-void ServerObserver::check_remote_part(const Replica& replica) {
+void ServerObserver::check_remote_part(const Replica& replica, Offset start_max) {
   const log::Log& log = replica.partition.log();
   const LogShape& shape = replica.monitor.log(id_);
   const Offset local_start = std::min(log.local_log_start_offset(), shape.end);
   replica.monitor.local_start_moved(id_, local_start);
-  if (cluster_.tiers == nullptr || local_start <= shape.start) return;
+  if (cluster_.tiers == nullptr) return;
+  // As a leader, such a replica would delete the records that it has forgotten.
+  cluster_.checks.tiered_deletes->require(!log.config().remote_storage || shape.start <= start_max,
+                                          "{} starts {} at offset {}, but no log start has moved beyond {}", machine_.name(),
+                                          log.path(), shape.start, start_max);
+  if (local_start <= shape.start) return;
   cluster_.checks.tiered_copies->require(!shape.runs.empty() && shape.runs.front().base <= shape.start,
                                          "{} has {} from offset {}, but its leader-epoch cache has no epoch there",
                                          machine_.name(), log.path(), shape.start);

@@ -165,6 +165,21 @@ std::optional<NodeId> nearer_replica(const FetchService& fetch, const FetchParti
   return preferred_read_replica(*read.partition->core().leader(), fetch.node_id, limits.rack, wanted.fetch_offset, candidates);
 }
 
+// A mirror's leader restarts its log at the source's start without waiting for its followers. If another replica then ends the
+// mirror, local records get the skipped offsets, and the empty log has no epoch that would show that it lacks them.
+bool skips_local_records(const FetchService& fetch, const FetchPartition& wanted, const FetchLimits& limits,
+                         const PartitionRead& read) {
+  if (!limits.from_replica() || wanted.last_fetched_epoch > no_epoch || wanted.fetch_offset <= read.log_start ||
+      wanted.follower_log_start != wanted.fetch_offset) {
+    return false;
+  }
+  const Partition& partition = *read.partition;
+  const TopicConfig* const config = fetch.partitions.local.table().applied_config(partition.name().topic);
+  if (config == nullptr || !config->mirror.ends.contains(partition.name().partition.value())) return false;
+  // An ISR member below the high watermark lacks only records that an earlier leader has deleted.
+  return wanted.fetch_offset > read.high_watermark || !partition.core().leader()->in_maximal(limits.replica);
+}
+
 void read_one(FetchService& fetch, const FetchPartition& wanted, const FetchLimits& limits, std::int64_t left, FetchPass& pass,
               PartitionRead& read) {
   read.error = admit(*read.partition, wanted, limits);
@@ -173,6 +188,10 @@ void read_one(FetchService& fetch, const FetchPartition& wanted, const FetchLimi
   const log::Log& log = read.partition->log();
   read.epoch = read.partition->leader_epoch();
   read.seen_end = limits.from_replica() ? log.log_end_offset() : readable_end(*read.partition, limits);
+  if (skips_local_records(fetch, wanted, limits, read)) {
+    read.diverging = EpochEndOffset{.epoch = no_epoch, .end_offset = read.log_start};
+    return;
+  }
   const EpochEndOffset end = epoch_end(*read.partition, wanted.last_fetched_epoch);
   const LeaderEpoch last_epoch = std::max(wanted.last_fetched_epoch, no_epoch);
   switch (fit_of_fetch(wanted.fetch_offset, last_epoch, end, read.log_start, log.log_end_offset())) {

@@ -256,7 +256,7 @@ constexpr MetricFamily mirror_families[] = {
     {"squall_mirror_partition_lag", gauge_type, "link, topic, partition",
      "Offsets between the source's high watermark at the last fetch and the mirror's. Exported by the leader while it mirrors."},
     {"squall_mirror_partition_last_fetch_age_seconds", gauge_type, "link, topic, partition",
-     "Time since the last successful fetch from the source. While it grows, the lag is out of date."},
+     "Time since the last successful fetch from the source. While it grows, the lag is out of date. Waiting for followers does not count."},
     {"squall_mirror_bytes_total", counter_type, "link", "Record bytes copied from the source."},
     {"squall_mirror_fetch_errors_total", counter_type, "link", "Failed attempts to copy from the source. The event mirror-fetch-failed has the reason."},
 };

@@ -157,6 +157,11 @@ class MirrorTest(BrokerTest):
         # Offset 6 is the abort marker, and 7 the producer reset. Without it, this batch would be a duplicate of the first.
         second = self.leader("orders")
         self.eventually(lambda: produce(second.broker_port, "orders", [b"third", b"fourth"], (7, 0, 0)), (0, 8))
+        # An empty replica that skipped ahead with the source must not join the ISR without the local records.
+        for start, diverges_at in ((9, 1), (50, 1), (1, -1)):
+            wanted = [{"topic": "orders", "partitions": [{"partition": 0, "fetch_offset": start, "log_start_offset": start}]}]
+            result = call(second.broker_port, "Fetch", 12, replica_id=first.id, topics=wanted)["responses"][0]["partitions"][0]
+            self.assertEqual((result["error_code"], result["diverging_epoch"]["end_offset"]), (0, diverges_at))
 
         first.start()
         self.cluster.wait_whole(topic="orders", partitions=1)

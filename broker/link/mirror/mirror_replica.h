@@ -27,7 +27,7 @@ struct MirrorReplica {
   std::string link;
   std::int64_t mirror_epoch = 0;
   MirrorCore core;
-  Instant fetched_at{};        // the last successful fetch, or the start of this leadership
+  Instant fetched_at{};        // the last successful fetch or wait for followers, or this replica's start
   std::uint64_t served = 0;    // orders the partitions of a fetch: the one that got records last comes last
   bool is_retired = false;     // replaced, or the node stops
   bool has_announced = false;  // the failure has been logged

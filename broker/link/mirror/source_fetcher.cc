@@ -96,6 +96,7 @@ SourceFetcher::Round SourceFetcher::plan() {
       auto& list = request->kind == SourceRequest::Kind::fetch ? round.fetches : round.lookups;
       list.push_back({.replica = replica, .request = *request});
     } else {
+      if (replica->core.waits_for_followers(replica->log())) replica->fetched_at = now;  // the source is not at fault
       round.ready_at = std::min(round.ready_at, replica->core.ready_at());
     }
   }

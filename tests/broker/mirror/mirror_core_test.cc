@@ -163,6 +163,7 @@ TEST(MirrorCore, FetchingWaitsForFollowersThatLag) {
     mirror.log.end = Offset{offset + 1};
   }
   EXPECT_FALSE(mirror.core.next_request(mirror.now, mirror.log).has_value());
+  EXPECT_TRUE(mirror.core.waits_for_followers(mirror.log));
   mirror.log.high_watermark = Offset{101};
   EXPECT_TRUE(mirror.has_request());
 }

@@ -79,7 +79,7 @@ bool MirrorCore::source_described(Uuid topic_id, LeaderEpoch source_epoch, const
 // Without a window, a leader that catches up with the source would leave its followers behind until they drop out of the ISR.
 bool MirrorCore::is_window_full(const MirrorLog& log) {
   if (window_used_ < setup_.window_bytes) return false;
-  if (log.high_watermark < window_start_) return true;
+  if (waits_for_followers(log)) return true;
   window_start_ = log.end;
   window_used_ = 0;
   return false;

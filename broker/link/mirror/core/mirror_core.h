@@ -77,6 +77,9 @@ class MirrorCore {
 
   // Nothing while there is no request to send: until `ready_at`, or for good.
   [[nodiscard]] std::optional<SourceRequest> next_request(Instant now, const MirrorLog& log);
+  [[nodiscard]] bool waits_for_followers(const MirrorLog& log) const {
+    return window_used_ >= setup_.window_bytes && log.high_watermark < window_start_;
+  }
   [[nodiscard]] Instant ready_at() const { return is_mirroring() ? ready_at_ : end_of_time; }
 
   // A response is dropped if the log has changed since its request.

@@ -55,14 +55,15 @@ void ServerObserver::check_remote_part(const Replica& replica, Offset start_max)
   cluster_.checks.tiered_copies->require(!shape.runs.empty() && shape.runs.front().base <= shape.start,
                                          "{} has {} from offset {}, but its leader-epoch cache has no epoch there",
                                          machine_.name(), log.path(), shape.start);
-  cluster_.tiers->relies_on_store(tiered_view(replica), shape.start, local_start, "lacks");
+  cluster_.tiers->relies_on_store(tiered_view(replica), shape.start, local_start, TierMonitor::Reliance::lacks);
 }
 
 void ServerObserver::local_start_moved(Replica& replica, Offset start) {
   const Offset from = replica.monitor.local_start(id_);
   if (start <= from) return;
   const log::Log& log = replica.partition.log();
-  if (cluster_.tiers != nullptr) cluster_.tiers->relies_on_store(tiered_view(replica), from, start, "deletes");
+  if (cluster_.tiers != nullptr)
+    cluster_.tiers->relies_on_store(tiered_view(replica), from, start, TierMonitor::Reliance::deletes);
   const log::TopicPartition& name = replica.partition.name();
   const auto requested = cluster_.scope.deletable_below(name.topic, name.partition.value());
   if (requested && start > std::max(*requested, replica.monitor.log_start_max()) && start > log.log_start_offset()) {
@@ -84,13 +85,20 @@ LogStartMove ServerObserver::start_move(const Replica& replica, Offset from, Off
           .now_ms = cluster_.scope.steps_clocks ? std::nullopt : std::optional{now_ms}};
 }
 
-// A follower also takes over the log start of its leader, so only leaders are checked.
+// A follower also takes over the log start of its leader. While segments are uploaded, it has no other reason to move it.
 void ServerObserver::check_retention(const Replica& replica, Offset start) const {
   const broker::Partition& partition = replica.partition;
-  if (partition.core().leader() == nullptr || start <= replica.monitor.log_start_max()) return;
+  if (start <= replica.monitor.log_start_max()) return;
+  const log::LogConfig& config = partition.log().config();
+  if (partition.core().leader() == nullptr) {
+    if (!config.remote_storage || config.remote_copy_disabled) return;
+    cluster_.checks.tiered_deletes->require(false,
+                                            "{} follows {} and moves its log start to {}, but no leader has moved it beyond {}",
+                                            machine_.name(), replica.files.path(), start, replica.monitor.log_start_max());
+    return;
+  }
   const auto requested = cluster_.scope.deletable_below(partition.name().topic, partition.name().partition.value());
   if (!requested || start <= *requested) return;
-  const log::LogConfig& config = partition.log().config();
   if (cluster_.tiers != nullptr && config.remote_storage) {
     const Offset from = std::max(*requested, replica.monitor.log_start_max());
     return cluster_.tiers->check_expiry(tiered_view(replica), start_move(replica, from, start));

@@ -207,15 +207,18 @@ void TierMonitor::removing_object(const std::string& key) const {
 
 // ---- replicas ----
 
-void TierMonitor::relies_on_store(const TieredReplica& replica, Offset from, Offset to, std::string_view action) {
+void TierMonitor::relies_on_store(const TieredReplica& replica, Offset from, Offset to, Reliance reliance) {
   const PartitionMonitor* const monitor = cluster_.find(replica.key);
   if (!is_checked() || monitor == nullptr || cluster_.metadata.image().find(replica.key.topic) == nullptr) return;
   from = std::max(from, monitor->log_start_max());
   if (from >= to) return;
-  const Offset missing = copies_of(replica.key).copied_end(replica.log, from, to, CopyFilter::deleted_too);
+  const bool deletes = reliance == Reliance::deletes;
+  const bool is_in_sync = std::ranges::count(monitor->in_sync_logs(), &replica.log, &PartitionMonitor::InSyncLog::log) > 0;
+  const CopyFilter filter = deletes && is_in_sync && is_tiered_now(replica.key) ? CopyFilter::live : CopyFilter::deleted_too;
+  const Offset missing = copies_of(replica.key).copied_end(replica.log, from, to, filter);
   cluster_.checks.tiered_deletes->require(
       missing >= to, "{} {} the local records of {} below {}, but no recorded copy has offset {} in epoch {}", replica.node,
-      action, replica.files.path(), to, missing, replica.log.epoch_before(missing + 1));
+      deletes ? "deletes" : "lacks", replica.files.path(), to, missing, replica.log.epoch_before(missing + 1));
 }
 
 Offset TierMonitor::add_remote_producers(const TieredReplica& replica, LastBatches& last) const {

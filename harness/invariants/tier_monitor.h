@@ -54,8 +54,9 @@ class TierMonitor final : public TierInspector {
   void committed(const broker::RemoteMetadataRecord& record);
   // A damaged replica leads such a partition, so its commits are not seen.
   void lose_track() { has_lost_track_ = true; }
-  // The replica has its records from `from` up to `to` only in the store. `action` says why, as in "deletes".
-  void relies_on_store(const TieredReplica& replica, Offset from, Offset to, std::string_view action);
+  // The replica has its records from `from` up to `to` only in the store.
+  enum class Reliance : bool { lacks, deletes };
+  void relies_on_store(const TieredReplica& replica, Offset from, Offset to, Reliance reliance);
   // Adds the last batches of the producers that have none in the replica's files. Returns the offset from which `last` is
   // complete.
   [[nodiscard]] Offset add_remote_producers(const TieredReplica& replica, LastBatches& last) const;
@@ -63,6 +64,7 @@ class TierMonitor final : public TierInspector {
   void check_expiry(const TieredReplica& leader, const LogStartMove& expiry);
 
   void sample(Instant now) override;
+  [[nodiscard]] bool is_checked() const override;
   [[nodiscard]] TierMeasures measures() const override;
   [[nodiscard]] std::optional<std::string> pending_upload() const override;
   [[nodiscard]] std::optional<std::string> garbage() const override;
@@ -84,7 +86,6 @@ class TierMonitor final : public TierInspector {
     Offset to;
   };
 
-  [[nodiscard]] bool is_checked() const;
   [[nodiscard]] bool is_tiered_now(raft::PartitionKey key) const;
   void read_metadata_batch(ByteView bytes, MetadataLog& log);
   void copy_finished(const broker::RemotePartitionId& id, const broker::RemoteSegment& segment, Partition& partition);

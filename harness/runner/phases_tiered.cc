@@ -25,7 +25,7 @@ void await_tiers(ActiveRun& run, Invariant& check, Duration limit, const std::fu
   const auto progress = [&tiers] { return tiers.measures().segments_uploaded + tiers.measures().segments_deleted; };
   const Instant started = run.context.now();
   Instant progressed_at = started;
-  for (std::uint64_t done = progress(); !run.stopped();) {
+  for (std::uint64_t done = progress(); !run.stopped() && tiers.is_checked();) {
     const std::optional<std::string> left = problem();
     if (!left) return check.pass();
     const Instant now = run.context.now();

@@ -33,6 +33,8 @@ class TierInspector {
   // Updates the upload lag. Called periodically.
   virtual void sample(Instant now) = 0;
   [[nodiscard]] virtual TierMeasures measures() const = 0;
+  // False once faults have destroyed metadata. The next two methods then find nothing.
+  [[nodiscard]] virtual bool is_checked() const = 0;
   // Describes a segment that a leader could upload and has not; empty if there is none.
   [[nodiscard]] virtual std::optional<std::string> pending_upload() const = 0;
   // Describes an object, multipart upload or metadata entry that no log needs; empty if there is none.

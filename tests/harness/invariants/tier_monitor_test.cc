@@ -118,10 +118,14 @@ TEST_F(TierInvariants, RecordedCopyIsCompleteAndHasTheCommittedBatches) {
 TEST_F(TierInvariants, LocalDeletionNeedsAFinishedCopyOfTheSameEpoch) {
   copy(0, 2, batches(0, 2, 1));
   start_copy(0, 2, batches(0, 2));
-  tiers.relies_on_store(replica(), Offset{0}, Offset{2}, "deletes");
+  tiers.relies_on_store(replica(), Offset{0}, Offset{2}, TierMonitor::Reliance::deletes);
   expect_violation("tiered_deletes_safe", "no recorded copy has offset 0 in epoch 0");
   record(State::copy_finished);
-  tiers.relies_on_store(replica(), Offset{0}, Offset{2}, "deletes");
+  tiers.relies_on_store(replica(), Offset{0}, Offset{2}, TierMonitor::Reliance::deletes);
+  expect_none();
+  record(State::delete_started);
+  tiers.relies_on_store(replica(), Offset{0}, Offset{2}, TierMonitor::Reliance::deletes);
+  expect_violation("tiered_deletes_safe", "no recorded copy has offset 0");
 }
 
 TEST_F(TierInvariants, LastCopyStaysUntilTheLogStartHasPassedIt) {

@@ -51,14 +51,15 @@ std::optional<DestinationRead> read_committed_range(client::Consumer& consumer, 
       read.records[one.record.offset] = one.record.value ? read_payload(*one.record.value) : std::nullopt;
     }
   }
+  // Retention may have overtaken the consumer.
+  read.start = consumer.seek_to(name, client::OffsetSpec::earliest(), deadline).value_or(*start);
   return read;
 }
 
 void judge_mirrored_records(LinkRunState& link, const MirroredPartition& partition, const DestinationRead& read) {
   Invariant& check = *link.run.checks.nodes().link.transactions;
   const std::string name = partition.name.to_string();
-  const bool keeps_all =
-      !link.mirrors.may_be_compacted(partition.name.topic) && !link.run.plan.has_retention(partition.name.topic);
+  const bool keeps_all = !link.mirrors.may_be_compacted(partition.name.topic);
   for (const CommittedLog::Step& step : partition.source.path_to(partition.mirrored)) {
     for (const LoggedRecord& record : partition.source[step.index].batch.records) {
       const bool is_read = read.records.contains(record.offset);
@@ -87,7 +88,9 @@ void judge_own_records(LinkRunState& link, const MirroredPartition& partition, c
     const DestinationWrite& write = link.writes[sequence];
     if (!write.acknowledged || write.partition != partition.name) continue;
     const auto copy = found.find(sequence);
-    if (copy == found.end() && link.run.plan.has_retention(partition.name.topic)) continue;
+    // A transactional record has no known offset.
+    const bool may_be_deleted = std::max(write.offset, *partition.own_from) < read.start;
+    if (copy == found.end() && may_be_deleted && link.run.plan.has_retention(partition.name.topic)) continue;
     check.require(copy != found.end() && (write.offset == no_offset || write.offset == copy->second),
                   "the destination acknowledged a record of {} at offset {}, but does not have it there", name, write.offset);
   }

@@ -36,6 +36,31 @@ std::optional<std::pair<NodeIndex, Offset>> source_leader_of(const RunContext& r
   return std::nullopt;
 }
 
+// Whether the topic's retention lets a mirror delete the batches up to `last_deleted`. Unknown settings or clocks allow all.
+bool retention_explains(const RunContext& run, const MirroredPartition& partition, CommittedLog::Index last_deleted) {
+  const auto blurs_it = [](const FaultSpec& fault) {
+    return fault.kind == FaultKind::clock_jump || fault.kind == FaultKind::clock_drift ||
+           std::ranges::any_of(fault.step.config, [](const auto& one) { return one.first.contains("retention"); });
+  };
+  const Plan& plan = run.plan;
+  if (std::ranges::any_of(plan.faults, blurs_it) || plan.clock_skew != Duration{} ||
+      plan.broker_value("log.retention.minutes") || plan.broker_value("log.retention.hours")) {
+    return true;
+  }
+  const auto setting = [&](const std::string& key) {
+    return parse_quantity(plan.topic_value(partition.name.topic, key, "log." + key).value_or(""), Unit::count).value_or(-1);
+  };
+  const CommittedLog& source = partition.source;
+  std::int64_t kept_bytes = 0;
+  for (auto at = partition.mirrored; at != last_deleted; at = source[at].parent) kept_bytes += source[at].batch.bytes;
+  // A record's timestamp may precede its commit by a delivery timeout.
+  Duration age = run.now() - source[last_deleted].committed_at;
+  for (const WorkloadPlan& workload : plan.workloads)
+    age += workload.topic == partition.name.topic ? workload.delivery_timeout : Duration{};
+  return (setting("retention.bytes") >= 0 && kept_bytes >= setting("retention.bytes")) ||
+         (setting("retention.ms") >= 0 && to_ms(age) >= setting("retention.ms"));
+}
+
 }  // namespace
 
 Lag MirrorWatch::lag(Instant since) const {
@@ -149,6 +174,14 @@ void MirrorWatch::judge_end() {
   std::map<std::string, std::vector<ReplicaContent>> contents;
   for (const auto& [server, status] : destination_.replicas()) {
     if (!is_mirrored(status.topic) || may_be_compacted(status.topic)) continue;
+    const MirroredPartition& partition = *partition_of(status);
+    const CommittedLog::Index last_deleted = partition.source.cut(partition.mirrored, status.log_start);
+    if (!partition.own_from && status.log_start > partition.source_start && last_deleted != CommittedLog::none) {
+      run_.checks.nodes().link.prefix->require(
+          retention_explains(run_, partition, last_deleted),
+          "{} has deleted the records of {} below offset {}, which its retention and the source keep", server->name,
+          partition.name.to_string(), status.log_start);
+    }
     contents[fmt::format("{}/{}", status.topic, status.partition)].push_back(
         {.node = server->name,
          .log_start = status.log_start,

@@ -58,10 +58,7 @@ void MirrorWatch::source_event(const runtime::ProductEvent& event, MirroredParti
     partition.source_start = std::max(partition.source_start, offset);
   } else if (event.name == leader_elected) {
     const Offset log_end{event.number("log_end").value_or(0)};
-    // An unclean leader may have as many records as were committed, but others.
-    if (log_end < partition.source.end_of(partition.source.head()) || event.number("unclean") == 1) {
-      partition.source_lost_records = true;
-    }
+    if (log_end < partition.source.end_of(partition.source.head())) partition.source_lost_records = true;
   } else {
     partition.source_replicas.erase(event.node);
   }
@@ -80,7 +77,10 @@ void MirrorWatch::read_source_replica(MirroredPartition& partition, NodeIndex no
   }
   if (replica.path.empty() || until <= replica.cursor.next) return;
   const ByteBuffer batches = run_.inspector->read_log(node, replica.path, replica.cursor, until);
+  const CommittedLog::Index head = partition.source.head();
   replica.last = partition.source.add(batches, replica.last, run_.now());
+  // An unclean leader may have as many records as were committed, but others.
+  if (!partition.source.contains(partition.source.head(), head)) partition.source_lost_records = true;
 }
 
 // A replica's first high watermark has no event.

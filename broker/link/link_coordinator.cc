@@ -315,7 +315,7 @@ LinkOutcome<void> LinkCoordinator::finish_drain(Pass& pass, const std::optional<
     if (before && before->contains(topic) && before->at(topic) == seen) {
       fields["drained." + topic] = fmt::format("{}:{}", pass.mirrors.at(topic).epoch, ends.size());
     } else {
-      pass.unsettled.insert(topic);
+      pass.note(topic, "the mirror has caught up; the next pass confirms that the source is quiet");
     }
   }
   if (pass.link.state != protocol::LinkState::draining) return fields.empty() ? LinkOutcome<void>{} : report("drained", fields);

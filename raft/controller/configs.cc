@@ -274,7 +274,7 @@ Decision<protocol::IncrementalAlterConfigsResponse> decide_alter_configs(
     note(result, refusal);
     if (!refusal && !request.validate_only) std::ranges::move(records, std::back_inserter(decision.records));
   }
-  add_link_epochs(context.image, decision.response);
+  add_link_epochs(context.image, decision);
   return decision;
 }
 

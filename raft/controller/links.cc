@@ -175,10 +175,12 @@ Verdict decide(const DecisionContext& context, const std::string& name, const Ac
 }  // namespace
 }  // namespace link_actions
 
-void add_link_epochs(const MetadataImage& image, protocol::IncrementalAlterConfigsResponse& response) {
-  for (auto& result : response.responses) {
+void add_link_epochs(const MetadataImage& image, Decision<protocol::IncrementalAlterConfigsResponse>& decision) {
+  for (auto& result : decision.response.responses) {
     if (result.error_code != 0 || result.resource_type != protocol::link_resource_type) continue;
-    result.error_message = std::to_string(link_actions::next_epoch(image, result.resource_name));
+    const std::string& link = result.resource_name;
+    result.error_message =
+        std::to_string(decision.records.empty() ? link_epoch(image, link) : link_actions::next_epoch(image, link));
   }
 }
 
@@ -194,7 +196,8 @@ Verdict decide_link_request(const DecisionContext& context, const LinkRequest& r
   if (auto wrong = link_actions::parse(request, action)) return wrong;
   if (is_report) return decide_coordinator_report(context, request.resource_name, action.name, action.set, records);
   if (auto wrong = link_actions::decide(context, request.resource_name, action, records)) return wrong;
-  if (action.name != "delete") {
+  // A new epoch restarts the coordinator, so repeating a command must not raise it: a drain would never end.
+  if (action.name != "delete" && !records.empty()) {
     link_actions::store(request.resource_name, protocol::link_epoch_key,
                         std::to_string(link_actions::next_epoch(context.image, request.resource_name)), records);
   }

@@ -23,8 +23,8 @@ using LinkRequest = protocol::IncrementalAlterConfigsRequest::AlterConfigsResour
 [[nodiscard]] Verdict decide_link_request(const DecisionContext& context, const LinkRequest& request, std::size_t resources,
                                           Records& records);
 
-// Gives each accepted action's result the link's new epoch; see protocol::link_epoch_key.
-void add_link_epochs(const MetadataImage& image, protocol::IncrementalAlterConfigsResponse& response);
+// Gives each accepted action's result the link's epoch after it; see protocol::link_epoch_key.
+void add_link_epochs(const MetadataImage& image, Decision<protocol::IncrementalAlterConfigsResponse>& decision);
 
 // Rejects a client's change of a setting that a read-only mirror takes from its source.
 [[nodiscard]] Verdict check_mirror_setting(const MetadataImage& image, const std::string& topic, std::string_view key);

@@ -157,8 +157,11 @@ class PlainTest(TwoClusters):
         self.east.kill()
         eventually(lambda: self.links("list")[0]["health"], "error")
         self.assert_metrics('squall_link_healthy{link="dr"} 0')
-        self.assert_fails(self.links.run("promote", "dr", "--timeout-ms", 1500), 1, "link promote: ")
+        self.assert_fails(self.links.run("promote", "dr", "--timeout-ms", 3000), 1, "link promote: ")
         eventually(lambda: self.links.mirrors("dr"), {"orders": "draining"})
+        epoch = self.mirror.settings(LINK, "dr")["epoch"]
+        self.assertEqual(self.mirror.alter(LINK, "dr", {"action": "promote"}), 0)
+        self.assertEqual(self.mirror.settings(LINK, "dr")["epoch"], epoch, "a repeated action must not restart the drain")
         self.links("resume", "dr")
         self.assertEqual(self.links.mirrors("dr"), {"orders": "active"})
 

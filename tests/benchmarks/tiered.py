@@ -65,13 +65,17 @@ class Node(Broker):
         finally:
             self.kill()
 
-    def load(self, mode, *flags, given=None, **options):
+    def load(self, mode, *flags, **options):
+        """One round of kafka_load. It prints the latency histogram only if it is driven."""
         arguments = [str(word) for name, value in options.items() for word in (f"--{name.replace('_', '-')}", value)]
-        run = subprocess.run([BUILD / "tests/benchmarks/kafka_load", mode, "--port", str(self.port), *flags, *arguments],
-                             input=given, stdout=subprocess.PIPE, text=True, timeout=300)
-        if run.returncode:
+        command = [BUILD / "tests/benchmarks/kafka_load", mode, "--port", str(self.port), "--driven", *flags, *arguments]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+            if process.stdout.readline():
+                print("start", file=process.stdin, flush=True)
+            result = process.stdout.readline()
+        if process.returncode:
             sys.exit(f"kafka_load failed\n{self.output()[-2000:]}")
-        return json.loads(run.stdout.splitlines()[-1])
+        return json.loads(result)
 
     def count(self, event):
         return sum(event in line for line in self.said)
@@ -124,8 +128,7 @@ def measure_latency(plain, tiered, options):
         for node, other in ((plain, tiered), (tiered, plain))[::1 if number % 2 else -1]:
             other.process.send_signal(signal.SIGSTOP)
             node.process.send_signal(signal.SIGCONT)
-            result = node.load("produce", "--driven", given="start\n", connections=1, rate=2000, batch_records=4,
-                               milliseconds=options.round_ms)
+            result = node.load("produce", connections=1, rate=2000, batch_records=4, milliseconds=options.round_ms)
             histograms[node].update(dict(result["latency_ns"]))
     return p99_us(histograms[plain]), p99_us(histograms[tiered])
 

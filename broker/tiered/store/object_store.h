@@ -61,7 +61,7 @@ struct ObjectPage {
 // Fills `into` with the object's bytes from position `at`, or says why it cannot. It is called in order, exactly once for each
 // byte, with at most `source_chunk_bytes` at a time. It may wait, so it can apply a quota and compute checksums.
 using ObjectSource = std::function<std::expected<void, std::string>(MutableBytes into, std::uint64_t at)>;
-inline constexpr std::size_t source_chunk_bytes = std::size_t{256} << 10;
+inline constexpr std::size_t source_chunk_bytes = std::size_t{64} << 10;  // small, because requests wait for a chunk
 
 class ObjectStore {
  public:

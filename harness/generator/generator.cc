@@ -83,7 +83,8 @@ GeneratedScenario generate(const Recipe& recipe) {
   const Choices choices{recipe};
   Draft draft;
   draft.required = recipe.required;
-  if (recipe.required == RequiredFeature::link) {
+  if (recipe.required == RequiredFeature::link ||
+      (recipe.required == RequiredFeature::none && choices.percent("has link", 3))) {
     add_link_scenario(draft, choices, recipe.extra_faults);
   } else {
     for (const Feature& feature : features) feature.add(draft, choices.in(feature.name));

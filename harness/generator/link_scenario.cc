@@ -25,7 +25,7 @@ void add_linked_clusters(Draft& draft, const Choices& choices) {
   const std::int64_t mirrors = choices.one_of("destination brokers", {1, 2, 3, 3});
   draft.destination.number("brokers", mirrors).number("controllers", mirrors == 2 ? 1 : choices.between("dedicated", 0, 1));
   draft.wan.time("latency", milliseconds{choices.scaled("latency", 1, 150)});
-  if (choices.percent("narrow", 25)) draft.wan.number("bandwidth", choices.scaled("bandwidth", 30'000, 1'000'000));
+  if (choices.percent("narrow", 35)) draft.wan.number("bandwidth", choices.scaled("bandwidth", 8000, 200'000));
   Table settings;
   settings.number("sync.interval.ms", choices.scaled("sync", 100, 1000))
       .number("num.fetchers", choices.between("fetchers", 1, 3));
@@ -109,6 +109,15 @@ void add_link_steps(Draft& draft, const Choices& choices) {
   if (ending >= 2 && ending <= 4) add("fail_over", 71, 85);
 }
 
+// The source loses its unflushed records, and its log grows past the mirror's end before the mirror can fetch again.
+void add_hidden_truncation(Draft& draft) {
+  const Duration at = draft.duration * 15 / 100;
+  const Table cut = Table{}.word("node", "all.brokers").word("for", "100ms").number("kept", 0).number("torn", 0);
+  draft.faults.push_back(Table{}.time("at", at).table("power_cut", cut));
+  const Table outage = Table{}.word("from", "all.brokers").word("to", "destination(all.brokers)").time("for", at * 4);
+  draft.faults.push_back(Table{}.time("at", at).table("partition", outage));
+}
+
 void add_link_fault(Draft& draft, Table fault, const Choices& choices, std::string server) {
   const std::string_view action = choices.weighted<std::string_view>("action", {{"crash", 10},
                                                                                 {"restart", 6},
@@ -143,6 +152,7 @@ void add_link_scenario(Draft& draft, const Choices& choices, std::span<const Rec
   add_linked_clusters(draft, own.in("clusters"));
   add_mirrored_load(draft, own.in("load"));
   add_link_steps(draft, own.in("steps"));
+  if (own.percent("hidden truncation", 12)) add_hidden_truncation(draft);
   const std::int64_t count = own.between("faults", 1, 8);
   for (std::int64_t number = 1; number <= count; ++number) {
     const Choices one = choices.in("fault", static_cast<std::uint64_t>(number));
@@ -156,10 +166,12 @@ void add_link_scenario(Draft& draft, const Choices& choices, std::span<const Rec
     }
     add_link_fault(draft, std::move(fault), one, std::move(server));
   }
+  std::int64_t extras = 0;
   for (const Recipe::ExtraFault& one : extra) {
     const Choices its = choices.in("extra", one.seed);
     const Duration at = std::clamp<Duration>(one.at, draft.duration * 15 / 100, draft.duration - std::chrono::milliseconds{1});
-    add_link_fault(draft, Table{}.time("at", at), its, its.weighted("server", draft.servers));
+    add_link_fault(draft, Table{}.word("name", "extra-" + std::to_string(++extras)).time("at", at), its,
+                   its.weighted("server", draft.servers));
   }
 }
 

@@ -285,7 +285,7 @@ void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
   links_.follow(*image);
   mirrors_.follow(*image, change, partitions_.table());
   verifier_.follow();
-  if (tiered_ != nullptr) tiered_->follow();
+  if (tiered_ != nullptr) tiered_->follow(*before, *image, change);
 }
 
 void BrokerNode::load_acls() {

@@ -1,6 +1,7 @@
 #include "broker/tiered/tiered_storage.h"
 
 #include "broker/tiered/store/store_settings.h"
+#include "raft/shell/metadata_loader.h"
 #include "runtime/deadline.h"
 #include "runtime/metric_page.h"
 
@@ -35,7 +36,7 @@ TieredStorage::TieredStorage(runtime::World& world, const BrokerConfig& config, 
       failures_{world},
       metadata_{world, config, control, failures_,
                 [this](const RemotePartitionId& id) {
-                  if (const PartitionRef partition = context_.replica(id)) update_copied_end(partition->log());
+                  if (const PartitionRef partition = context_.replica(id)) (void)context_.update_copied_end(partition->log());
                 }},
       context_{.world = world,
                .config = config,
@@ -88,7 +89,22 @@ void TieredStorage::configure(const MetadataImage& image) {
                                       image.config_of(ConfigResource::broker, ""));
 }
 
-void TieredStorage::follow() {
+void TieredStorage::follow(const MetadataImage& before, const MetadataImage& image, const ImageChange& change) {
+  const PartitionTable& table = context_.partitions.table();
+  const auto was_tiered = [&](std::string_view topic) {
+    return has_remote_storage(before.config_of(ConfigResource::topic, topic));
+  };
+  // A snapshot can hide that remote storage was disabled and enabled again.
+  for (const PartitionRef& partition : change.all ? table.all() : std::vector<PartitionRef>{}) {
+    if (was_tiered(partition->name().topic)) doubt_copies(partition);
+  }
+  for (const std::string& name : change.topics) {
+    const MetadataImage::Topic topic = image.find(name);
+    if (topic == nullptr || !was_tiered(name) || has_remote_storage(image.config_of(ConfigResource::topic, name))) continue;
+    for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
+      doubt_copies(table.find(topic->id, static_cast<std::int32_t>(index)));
+    }
+  }
   metadata_.image_changed();
   changes_.tell();
 }
@@ -111,8 +127,9 @@ void TieredStorage::enqueue_partitions() {
     const bool is_tiered = log.config().remote_storage;
     const bool has_remote_records = log.log_start_offset() < log.local_log_start_offset();
     if (!is_tiered && !has_remote_records) continue;
-    update_copied_end(log);
-    if (partition->leads() || !is_tiered) cleanups_.add(remote_id_of(log));
+    (void)context_.update_copied_end(log);
+    if (partition->leads() || !is_tiered || context_.doubtful_copies.contains(remote_id_of(log)))
+      cleanups_.add(remote_id_of(log));
     if (partition->leads() && is_tiered && !log.config().remote_copy_disabled) uploads_.add(remote_id_of(log));
   }
   // Topics that were tiered once.
@@ -122,11 +139,10 @@ void TieredStorage::enqueue_partitions() {
   });
 }
 
-// Followers too delete only what the records prove to be a copy of their own log.
-void TieredStorage::update_copied_end(log::Log& log) const {
-  const RemotePartition* const remote = metadata_.find(remote_id_of(log));
-  const Offset start = log.local_log_start_offset();
-  log.set_copied_end(remote == nullptr ? start : remote->copied_end(start, lineage_of(log)));
+void TieredStorage::doubt_copies(const PartitionRef& partition) {
+  if (partition == nullptr || !partition->online()) return;
+  context_.doubtful_copies.insert(remote_id_of(partition->log()));
+  (void)context_.update_copied_end(partition->log());
 }
 
 void TieredStorage::collect(runtime::MetricPage& page) const {

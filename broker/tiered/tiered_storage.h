@@ -27,7 +27,7 @@ class TieredStorage {
   // Takes the dynamic settings. Never waits.
   void configure(const MetadataImage& image);
   // The partitions have new roles or settings. Never waits.
-  void follow();
+  void follow(const MetadataImage& before, const MetadataImage& image, const ImageChange& change);
 
   [[nodiscard]] ObjectStore& store() { return *store_; }
   [[nodiscard]] RemoteMetadata& metadata() { return metadata_; }
@@ -37,7 +37,7 @@ class TieredStorage {
  private:
   void watch_partitions();
   void enqueue_partitions();
-  void update_copied_end(log::Log& log) const;
+  void doubt_copies(const PartitionRef& partition);
   void collect(runtime::MetricPage& page) const;
 
   runtime::World& world_;

@@ -121,6 +121,9 @@ class Uploads(unittest.TestCase):
         self.assertEqual(self.alter({"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"}), 0)
         self.wait_for(lambda: not self.objects())
         self.assertEqual((self.offset(EARLIEST), self.offset(LATEST)), (12, 26))
+        self.assertEqual(self.alter({"remote.storage.enable": "true", "remote.log.copy.disable": "false", "local.retention.bytes": 1}), 0)
+        self.wait_for(lambda: self.offset(EARLIEST_LOCAL) == 24)
+        self.assertEqual((self.remote_starts(), self.offset(EARLIEST)), ([12, 18], 12))
 
     def test_orphans_and_deleted_topics_are_removed_and_foreign_objects_stay(self):
         self.create()

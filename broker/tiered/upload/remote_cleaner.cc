@@ -85,6 +85,12 @@ std::expected<TaskResult, std::string> RemoteCleaner::run_round(const RemotePart
     return TaskResult::done;
   }
   log::Log& log = partition->log();
+  if (log.config().remote_storage && context_.metadata.find(id) != nullptr && context_.doubtful_copies.contains(id)) {
+    reached<"tiered: a topic's remote storage is enabled again">();
+    if (auto current = context_.metadata.catch_up(id); !current) return std::unexpected(std::move(current.error()));
+    if (log.config().remote_storage) context_.doubtful_copies.erase(id);
+    (void)context_.update_copied_end(log);
+  }
   // An image is applied before it is published, so the log's own setting is checked too.
   if (is_disabled(id) && !log.config().remote_storage && log.log_start_offset() < log.local_log_start_offset()) {
     reached<"tiered: a topic's remote storage is disabled">();

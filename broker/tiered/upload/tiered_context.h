@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "broker/config/tiered_settings.h"
@@ -25,11 +26,25 @@ struct TieredContext {
   RemoteFailureLog& failures;
   // The segments that this broker is uploading. Any other unfinished copy of a partition that it leads is abandoned.
   std::map<RemotePartitionId, Uuid> uploads{};
+  // Disabling deletes copies of local segments. If the topic is enabled again, a replica relies on none of them until it has
+  // caught up with the records.
+  std::set<RemotePartitionId> doubtful_copies{};
 
   // The online replica on this broker, or null.
   [[nodiscard]] PartitionRef replica(const RemotePartitionId& id) const {
     const PartitionRef& partition = partitions.table().find(id.topic_id, id.partition);
     return partition != nullptr && partition->online() ? partition : nullptr;
+  }
+
+  // Tells local retention what it may delete: on followers too, only what the records prove to be a copy of their own log.
+  // Returns the first offset without such a copy.
+  [[nodiscard]] Offset update_copied_end(log::Log& log) const {
+    const RemotePartitionId id = remote_id_of(log);
+    const RemotePartition* const remote = metadata.find(id);
+    const Offset start = log.local_log_start_offset();
+    const Offset end = remote == nullptr ? start : remote->copied_end(start, lineage_of(log));
+    log.set_copied_end(doubtful_copies.contains(id) ? start : end);
+    return end;
   }
 };
 

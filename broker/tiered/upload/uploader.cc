@@ -134,8 +134,7 @@ std::expected<bool, SegmentUploader::Failure> SegmentUploader::try_upload(const 
   log::Log& log = leader.log();
   const RemotePartition& remote = *context_.metadata.find(id);
   if (remote.is_deleting()) return false;
-  const Offset from = remote.copied_end(log.local_log_start_offset(), lineage_of(log));
-  log.set_copied_end(from);
+  const Offset from = context_.update_copied_end(log);
   const auto closed = log::closed_segment_from(log, from);
   if (!closed) return std::unexpected(Failure{.reason = fmt::format("cannot read the log: {}", to_string(closed.error()))});
   if (!*closed) return false;

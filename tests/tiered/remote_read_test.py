@@ -49,6 +49,8 @@ class RemoteReads(unittest.TestCase):
         cls.addClassCleanup(cls.cluster.kill)
         second = cls.cluster.node(2)
         second.properties["log.dirs"] = f"{second.data},{second.directory / 'other'}"
+        second.properties["squall.log.scrub.interval.ms"] = 500
+        cls.cluster.node(1).properties["log.local.retention.bytes"] = 2000
         cls.cluster.start(60)
 
     def setUp(self):
@@ -61,10 +63,10 @@ class RemoteReads(unittest.TestCase):
     def wait_for(self, condition):
         self.assertTrue(until(condition, 60, 0.02), self.cluster.last_words(3000))
 
-    def create(self, topic, partitions=1, replicas=(1,)):
+    def create(self, topic, partitions=1, replicas=(1,), without=None):
         wanted = {"name": topic, "num_partitions": -1, "replication_factor": -1,
                   "assignments": [{"partition_index": index, "broker_ids": list(replicas)} for index in range(partitions)],
-                  "configs": [{"name": name, "value": value} for name, value in TOPIC_SETTINGS.items()]}
+                  "configs": [{"name": name, "value": value} for name, value in TOPIC_SETTINGS.items() if name != without]}
         (created,) = self.call("CreateTopics", 7, topics=[wanted], timeout_ms=30_000)["topics"]
         self.assertEqual(created["error_code"], 0, created)
         self.topic, self.topic_id = topic, created["topic_id"]
@@ -226,6 +228,17 @@ class RemoteReads(unittest.TestCase):
             path.write_bytes(content)
         self.wait_for(lambda: all(self.fetch(offset)["error_code"] == 0 for offset in starts))
         self.assertEqual(len(self.consume()), 40)
+
+    def test_the_scrubber_repairs_a_segment_that_the_peer_has_only_in_the_store(self):
+        self.create("scrubbed", replicas=(1, 2), without="local.retention.bytes")  # so the second broker keeps all segments
+        self.fill(30)
+        self.wait_until_remote(14)
+        (path,) = self.cluster.node(2).directory.glob(f"*/scrubbed-0/{0:020}.log")
+        original = path.read_bytes()
+        with path.open("r+b") as file:
+            file.seek(100)
+            file.write(b"?")
+        self.wait_for(lambda: path.read_bytes() == original)
 
     def test_the_fetch_quota_holds_back_only_remote_reads(self):
         def set_quota(operation, value):

@@ -162,7 +162,8 @@ bool LinuxFile::byte_cached(std::uint64_t at) const {
 }
 
 // A page whose read is still under way counts as cached for cachestat, but a read of it would wait: reading ahead fills in
-// order, so the last byte tells. It is probed last: a miss starts a one-page read, which ends the kernel's sequential read-ahead.
+// order, so the last byte tells. It is probed last: a miss starts a one-page read, which ends the kernel's sequential
+// read-ahead.
 bool LinuxFile::cached(std::uint64_t at, std::uint64_t length) const {
   const std::uint64_t end = at + length;
   if (length == 1) return byte_cached(at);

@@ -64,6 +64,10 @@ bool BrokerConfigSchema::is_list(ConfigResource resource, std::string_view key) 
 std::optional<std::string> BrokerConfigSchema::check(ConfigResource resource, std::string_view key,
                                                      std::string_view value) const {
   if (resource == ConfigResource::topic) return check_topic_config(key, value);
+  // A client must not make a broker send a file, or a request, to a place of its choice (CVE-2025-27817 in Kafka).
+  if (resource == raft::link_resource && key == "sasl.oauthbearer.token.endpoint.url" && config_.text(key) != value) {
+    return fmt::format("A link's {} must equal that in the server.properties of the controllers.", key);
+  }
   if (resource == raft::link_resource) return check_link_setting(key, value);
   const auto wrong = resource == ConfigResource::group ? check_value(bounded_group_key(key, config_), value)
                                                        : check_value(*find_dynamic_broker_config_key(key), value);

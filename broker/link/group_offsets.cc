@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -126,7 +127,7 @@ LinkOutcome<runtime::Endpoint> find_coordinator(ClusterReader& cluster, const st
   constexpr std::int16_t last_with_one_key = 3;
   protocol::FindCoordinatorRequest request;
   request.key = group;
-  std::string error = "the destination has no active broker";
+  std::string error = "no broker is active";
   for (const auto& [id, broker] : cluster.brokers()) {
     const auto found = cluster.call(broker, request, last_with_one_key);
     if (found && found->error_code == 0) {
@@ -174,7 +175,20 @@ LinkOutcome<void> commit(const GroupSync& sync, const std::string& group, const 
 
 LinkOutcome<void> copy_group_offsets(const GroupSync& sync) {
   if (sync.mirrored.empty() || (sync.groups.names().empty() && !sync.groups.has_pattern())) return {};
-  auto wanted = link_groups::read(sync, sync.source, [&](const std::string& group) { return sync.groups.selects(group); });
+  std::set<std::string> unlisted{sync.groups.names().begin(), sync.groups.names().end()};
+  auto wanted = link_groups::read(sync, sync.source, [&](const std::string& group) {
+    unlisted.erase(group);
+    return sync.groups.selects(group);
+  });
+  // ListGroups silently omits a group that the link may not describe. Asking for it by name gives the error.
+  for (const std::string& group : unlisted) {
+    if (!sync.groups.selects(group)) continue;
+    if (const auto coordinator = link_groups::find_coordinator(sync.source, group)) {
+      link_groups::fetch(sync, sync.source, *coordinator, {group}, wanted);
+    } else {
+      wanted.fail(coordinator.error());
+    }
+  }
   link_groups::Groups present;  // an offset that cannot be read is committed again
   if (!wanted.offsets.empty()) {
     present =

@@ -164,11 +164,11 @@ std::set<std::string> LinkCoordinator::classify_topics(Pass& pass) const {
   }
   for (const auto& [topic, source] : found) {
     if (pass.mirrors.contains(topic) || source.is_internal || topic.starts_with("__") || !topics_.selects(topic)) continue;
-    if (pass.image->find(topic) != nullptr) {
-      reached<"link: a selected topic already exists on the destination">();
-      pass.status.problems.emplace(topic, "the destination already has a topic of this name, which is left unchanged");
-    } else if (source.error == ErrorCode::unknown_topic_or_partition) {
+    if (source.error == ErrorCode::unknown_topic_or_partition) {
       pass.status.problems.emplace(topic, link_passes::source_problem(source.error));
+    } else if (pass.image->find(topic) != nullptr) {
+      reached<"link: a selected topic already exists on the destination">();
+      pass.note(topic, "the destination already has a topic of this name; delete it, or add it to topics.exclude.pattern");
     } else if (source.error != ErrorCode::none) {
       pass.note(topic, link_passes::source_problem(source.error));
     } else {

@@ -119,6 +119,9 @@ Verdict follow_settings(const Report& report, const std::string& topic, Records&
     if (wrong) return Refusal{ErrorCode::invalid_config, *wrong};
     records.emplace_back(config_record(ConfigResource::topic, topic, key, value));
   }
+  if (auto wrong = schema.check_topic_change(topic, stored, result, report.context.image)) {
+    return Refusal{ErrorCode::invalid_config, *wrong};
+  }
   return std::nullopt;
 }
 

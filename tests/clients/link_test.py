@@ -90,6 +90,12 @@ class PlainTest(TwoClusters):
         self.assertEqual([self.mirror.batches("orders", index) for index in (0, 1)], [self.source.batches("orders", index) for index in (0, 1)])
         self.assertNotIn("setting-ignored", self.west.output())
 
+        # A selected topic without a mirror holds up the promotion.
+        self.assert_fails(self.links.run("promote", "dr", "--timeout-ms", 2000), 1, "link promote: ")
+        self.assertEqual(self.links.mirrors("dr")["orders"], "draining")
+        self.links("resume", "dr")
+        self.links("alter", "dr", "--set", "topics.exclude.pattern=.*-local")
+
         self.links("pause", "dr", "--topic", "orders")
         self.assertEqual(self.source.produce("orders", batch()), 0)
         self.source.commit("billing", "orders", 6)
@@ -132,6 +138,8 @@ class PlainTest(TwoClusters):
         self.assertEqual(self.mirror.alter(TOPIC, "orders", {"unclean.leader.election.enable": "true"}), 0)
         for change in ({"state": "stopped"}, {"action": "alter", "state": "stopped"}, {"action": "alter", "bootstrap.servers": None}):
             self.assertIn(self.mirror.alter(LINK, "dr", change), (INVALID_CONFIG, INVALID_REQUEST), change)
+        token = f"sasl.oauthbearer.token.endpoint.url=file:{self.directory}/token"
+        self.assert_fails(self.links.run("alter", "dr", "--set", token), 1, "must equal that in the server.properties")
         self.assert_fails(self.links.run("delete", "dr"), 1, "still mirrors topic 'orders'")
         self.assert_fails(self.links.run("create", "dr", "--source", self.east.address, "--topic", "x"), 1, "already exists")
         self.assert_fails(self.links.run("pause", "dr", "--topic", "absent"), 1, "not a mirror of link 'dr'")
@@ -215,9 +223,11 @@ class SecuredTest(TwoClusters):
         self.assert_fails(create(login("link", "hunter2", "SASL_SSL")), 1, "certificate")
         self.assert_fails(create({**login("link", "hunter2", "SASL_SSL"), **trust, "ssl.truststore.location": "/absent"}), 1, "ssl.truststore")
         self.assert_fails(Links(west.address, "--command-config", self.properties("bad", login("operator", "x"))).run("list"), 1, "authentication")
-        created = create({**login("link", "hunter2", "SASL_SSL"), **trust, "ssl.keystore.pasword": "hunter4"})
+        created = create({**login("link", "hunter2", "SASL_SSL"), **trust, "ssl.keystore.pasword": "hunter4", "groups": "billing,unused"})
         self.assertIn("grant Read", created.stdout, created.stderr)
-        source.call("CreateAcls", 3, creations=[acl("link", "Read", "Topic"), acl("link", "Describe", "Group")])
+        source.call("CreateAcls", 3, creations=[acl("link", "Read", "Topic")])
+        eventually(lambda: "group 'billing': GROUP_AUTHORIZATION_FAILED" in (links("list")[0]["error"] or ""), True)
+        source.call("CreateAcls", 3, creations=[acl("link", "Describe", "Group")])
         eventually(lambda: mirror.committed("billing", "orders"), {0: 1})
         eventually(lambda: mirror.batches("orders"), source.batches("orders"))
 

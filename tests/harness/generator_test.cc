@@ -26,8 +26,10 @@ using ::testing::Not;
 const std::set<std::string, std::less<>>& generated_keys() {
   static const auto keys = [] {
     std::set<std::string, std::less<>> found;
-    for (std::uint64_t seed = 1; seed <= 2600; ++seed) {
-      const RequiredFeature required = seed > 2500 ? RequiredFeature::link : RequiredFeature::none;
+    for (std::uint64_t seed = 1; seed <= 2800; ++seed) {
+      const RequiredFeature required = seed > 2600   ? RequiredFeature::tiered
+                                       : seed > 2500 ? RequiredFeature::link
+                                                     : RequiredFeature::none;
       const std::string text = generate({.seed = seed, .run_seed = seed, .required = required}).text;
       for (std::size_t end = text.find(" = "); end != std::string::npos; end = text.find(" = ", end + 1)) {
         const std::size_t last = text[end - 1] == '"' ? end - 1 : end;

@@ -3,7 +3,7 @@ test('scenarios', executable('scenarios_test',
     'serve_check_test.cc', 'struck_test.cc', 'table_checks_test.cc', 'table_run_test.cc', 'timeline_test.cc', 'value_test.cc', 'znode_checks_test.cc', 'zookeeper_mode_test.cc'),
   implicit_include_directories: false, override_options: test_options, link_with: build_stamp, dependencies: [commands, gtest, gmock]),
   env: {'SQUALL_SCENARIOS': meson.project_source_root() / 'scenarios'}, suite: 'unit', timeout: 900, priority: 1)
-test('tiered scenarios', python, args: [files('tiered_test.py'), squall], suite: 'clients', timeout: 600)
+test('tiered scenarios', python, args: [files('tiered_test.py'), squall], depends: squall_broker, suite: 'clients', timeout: 600)
 subdir('application')
 subdir('language')
 subdir('faults')

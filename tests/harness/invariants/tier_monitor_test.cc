@@ -24,7 +24,13 @@ class TierInvariants : public InvariantTest {
     protocol::RegisterBrokerRecord registration;
     registration.broker_id = 1;
     registration.broker_epoch = 1;
-    registration.fenced = false;
+    registration.fenced = true;
+    protocol::BrokerRegistrationChangeRecord unfencing;
+    unfencing.broker_id = 1;
+    unfencing.broker_epoch = 1;
+    unfencing.fenced = -1;
+    EXPECT_TRUE(cluster.metadata.commit({Offset{0}, Offset{1}, LeaderEpoch{1}}, raft::Records{registration}));
+    EXPECT_TRUE(cluster.metadata.commit({Offset{1}, Offset{2}, LeaderEpoch{1}}, raft::Records{unfencing}));
     protocol::PartitionRecord partition;
     partition.topic_id = topic;
     partition.partition_id = 0;
@@ -36,8 +42,8 @@ class TierInvariants : public InvariantTest {
     tiered.resource_name = "orders";
     tiered.name = "remote.storage.enable";
     tiered.value = "true";
-    const raft::Records records{registration, protocol::TopicRecord{"orders", topic}, partition, tiered};
-    EXPECT_TRUE(cluster.metadata.commit({Offset{0}, Offset{4}, LeaderEpoch{1}}, records));
+    const raft::Records records{protocol::TopicRecord{"orders", topic}, partition, tiered};
+    EXPECT_TRUE(cluster.metadata.commit({Offset{2}, Offset{5}, LeaderEpoch{1}}, records));
     for (const RemoteBatch& batch : parse_remote_batches(as_bytes(batches(0, 4)))) {
       monitor().leader_appended(one, LeaderEpoch{0}, batch.header);
     }

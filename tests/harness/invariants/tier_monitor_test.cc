@@ -1,6 +1,7 @@
 #include "harness/invariants/tier_monitor.h"
 
 #include <string>
+#include <vector>
 
 #include "base/crc32c.h"
 #include "broker/tiered/segment_layout.h"
@@ -17,6 +18,7 @@ namespace {
 class TierInvariants : public InvariantTest {
  protected:
   using State = broker::RemoteSegmentState;
+  using Records = std::vector<protocol::MetadataRecord>;
   static constexpr Uuid topic{5, 5};
   static constexpr raft::PartitionKey key{topic, 0};
 
@@ -29,8 +31,8 @@ class TierInvariants : public InvariantTest {
     unfencing.broker_id = 1;
     unfencing.broker_epoch = 1;
     unfencing.fenced = -1;
-    EXPECT_TRUE(cluster.metadata.commit({Offset{0}, Offset{1}, LeaderEpoch{1}}, raft::Records{registration}));
-    EXPECT_TRUE(cluster.metadata.commit({Offset{1}, Offset{2}, LeaderEpoch{1}}, raft::Records{unfencing}));
+    EXPECT_TRUE(cluster.metadata.commit({Offset{0}, Offset{1}, LeaderEpoch{1}}, Records{registration}));
+    EXPECT_TRUE(cluster.metadata.commit({Offset{1}, Offset{2}, LeaderEpoch{1}}, Records{unfencing}));
     protocol::PartitionRecord partition;
     partition.topic_id = topic;
     partition.partition_id = 0;
@@ -42,7 +44,7 @@ class TierInvariants : public InvariantTest {
     tiered.resource_name = "orders";
     tiered.name = "remote.storage.enable";
     tiered.value = "true";
-    const raft::Records records{protocol::TopicRecord{"orders", topic}, partition, tiered};
+    const Records records{protocol::TopicRecord{"orders", topic}, partition, tiered};
     EXPECT_TRUE(cluster.metadata.commit({Offset{2}, Offset{5}, LeaderEpoch{1}}, records));
     for (const RemoteBatch& batch : parse_remote_batches(as_bytes(batches(0, 4)))) {
       monitor().leader_appended(one, LeaderEpoch{0}, batch.header);

@@ -1,6 +1,7 @@
 // The simulated object store: when requests take effect, its faults, and its listings.
 #include "sim/object_store.h"
 
+#include <fmt/core.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -119,9 +120,9 @@ TEST_F(SimulatedStore, ListingContinuesAfterADeletedKey) {
 TEST_F(SimulatedStore, MultipartUploadIsInvisibleUntilItCompletesOnce) {
   EXPECT_THAT(apply(store_request("POST", "/a?uploads=")).body, HasSubstr("<UploadId>upload-00000001<"));
   std::string parts;
-  for (const std::string number : {"1", "2"}) {
-    const auto stored = apply(store_request("PUT", "/a?partNumber=" + number + "&uploadId=upload-00000001", number));
-    parts += "<Part><PartNumber>" + number + "</PartNumber><ETag>" + stored.headers.at(0).second + "</ETag></Part>";
+  for (const char* number : {"1", "2"}) {
+    const auto stored = apply(store_request("PUT", fmt::format("/a?partNumber={}&uploadId=upload-00000001", number), number));
+    parts += fmt::format("<Part><PartNumber>{}</PartNumber><ETag>{}</ETag></Part>", number, stored.headers.at(0).second);
   }
   EXPECT_FALSE(has_object());
   EXPECT_THAT(apply(store_request("GET", "?uploads=")).body, HasSubstr("<Upload><Key>a</Key>"));

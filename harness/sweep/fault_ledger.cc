@@ -21,7 +21,9 @@ reports::FaultLedger ledger_of(reports::Database& results, const std::vector<Swe
   }
   ledger.kinds = asked.size();
   for (const scenarios::FaultKind kind : asked) {
-    const std::string_view name = scenarios::fault_info(kind).name;
+    // A region loss is counted as the power cuts that it consists of.
+    const bool is_region = kind == scenarios::FaultKind::lose_region;
+    const std::string_view name = scenarios::fault_info(is_region ? scenarios::FaultKind::power_cut : kind).name;
     const auto changed = [&](const scenarios::StruckKind& row) { return row.fault == name && row.changed > 0; };
     if (std::ranges::none_of(ledger.struck, changed)) ledger.never.emplace_back(name);
   }

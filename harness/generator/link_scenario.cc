@@ -65,7 +65,8 @@ void add_mirrored_load(Draft& draft, const Choices& choices) {
   Table producer =
       workload("produce", "orders").word("rate", rate("rate", 40)).number("clients", choices.between("clients", 1, 2));
   producer.word("acks", choices.one_of("acks", {"all", "all", "1"})).word("compression", "choice(none, none, lz4, zstd)");
-  draft.workloads.push_back(producer.word("linger", "choice(0s, 200ms)"));
+  // A batch must fit into the smallest segment.
+  draft.workloads.push_back(producer.word("linger", "choice(0s, 200ms)").number("batch_size", 900));
   if (choices.percent("group", 70)) {
     Table member = workload("consume", "orders").word("group", "billing").number("clients", choices.between("members", 1, 2));
     member.time("commit_interval", draft.timer(choices, "commit", 10, 100)).time("max_poll_interval", draft.unit * 5);
@@ -79,7 +80,7 @@ void add_mirrored_load(Draft& draft, const Choices& choices) {
   }
   if (choices.percent("table", 30)) {
     add_topic("users").word("cleanup.policy", "compact").number("segment.bytes", 1024).word("min.cleanable.dirty.ratio", "0.1");
-    draft.workloads.push_back(workload("table", "users").word("rate", rate("table rate", 20)));
+    draft.workloads.push_back(workload("table", "users").word("rate", rate("table rate", 20)).number("batch_size", 900));
   }
   if (choices.percent("changing topic", 35)) add_topic("audit");
 }

@@ -40,7 +40,7 @@ def lint(root: Path, build: Path, paths: list[Path]) -> str:
                 f"--cache-dir={build / 'mypy-cache' / directory}"]
         commands.append((mypy, [path for path in typed if path.parent == directory]))
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        jobs = [pool.submit(clang_tidy, root, build, unit) for unit in translation_units(written_in("c++"))]
+        jobs = [pool.submit(clang_tidy, root, build, unit) for unit in translation_units(root, written_in("c++"))]
         jobs += [pool.submit(run_linter, root, build, command, files) for command, files in commands if files]
         return "".join(job.result() for job in jobs)
 

@@ -19,12 +19,13 @@ def preprocessor_flags(build: Path) -> list[str]:
     return list(flags.values())
 
 
-def translation_units(paths: list[Path]) -> list[list[Path]]:
-    """One unit each for the tests, the programs and the libraries, and one per C file; the largest first."""
+def translation_units(root: Path, paths: list[Path]) -> list[list[Path]]:
+    """One unit each for the tests, the programs and the libraries, and one per C file or test program with its own main; the largest first."""
     units = defaultdict(list)
     for path in paths:
         group = path.parts[0] if path.parts[0] in ("tests", "tools") else "libraries"
-        units[str(path) if path.suffix == ".c" else group].append(path)
+        is_alone = path.suffix == ".c" or (group == "tests" and "\nint main(" in (root / path).read_text(errors="replace"))
+        units[str(path) if is_alone else group].append(path)
     return sorted(units.values(), key=len, reverse=True)
 
 

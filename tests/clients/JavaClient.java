@@ -18,6 +18,18 @@ public final class JavaClient {
         if (!right.equals(got)) throw new AssertionError(what + ": " + got + " instead of " + right);
     }
 
+    // As in Kafka, the broker that responds may not have applied the latest metadata yet.
+    static void expectSoon(Object right, java.util.concurrent.Callable<Object> read, String what) throws Exception {
+        for (int attempt = 0; attempt < 100; ++attempt, Thread.sleep(100)) {
+            try {
+                if (right.equals(read.call())) return;
+            } catch (java.util.concurrent.ExecutionException error) {
+                if (!(error.getCause() instanceof org.apache.kafka.common.errors.UnknownTopicOrPartitionException)) throw error;
+            }
+        }
+        expect(right, read.call(), what);
+    }
+
     // Adds each system property client.KEY as the setting KEY.
     static Map<String, Object> withSystemSettings(Map<String, Object> settings) {
         Map<String, Object> all = new HashMap<>(settings);
@@ -32,8 +44,8 @@ public final class JavaClient {
         ConfigResource topic = new ConfigResource(ConfigResource.Type.TOPIC, TOPIC);
         AlterConfigOp set = new AlterConfigOp(new ConfigEntry("retention.ms", "86400000"), AlterConfigOp.OpType.SET);
         admin.incrementalAlterConfigs(Map.of(topic, List.of(set))).all().get();
-        expect("86400000", admin.describeConfigs(List.of(topic)).all().get().get(topic).get("retention.ms").value(), "retention.ms");
-        expect(PARTITIONS, admin.describeTopics(List.of(TOPIC)).allTopicNames().get().get(TOPIC).partitions().size(), "partitions");
+        expectSoon("86400000", () -> admin.describeConfigs(List.of(topic)).all().get().get(topic).get("retention.ms").value(), "retention.ms");
+        expectSoon(PARTITIONS, () -> admin.describeTopics(List.of(TOPIC)).allTopicNames().get().get(TOPIC).partitions().size(), "partitions");
     }
 
     static void produce(String servers) throws Exception {

@@ -98,7 +98,7 @@ void judge_own_records(LinkRunState& link, const MirroredPartition& partition, c
 
 }  // namespace
 
-std::optional<GroupOffsets> fetch_group_offsets(const LinkRunState& link, client::Cluster& cluster) {
+std::optional<OffsetsByGroup> fetch_group_offsets(const LinkRunState& link, client::Cluster& cluster) {
   std::map<std::string, std::set<client::TopicPartition>> groups;
   for (const WorkloadPlan& workload : link.run.plan.workloads) {
     if (!workload.group && !workload.transactions.is_pipeline()) continue;
@@ -108,7 +108,7 @@ std::optional<GroupOffsets> fetch_group_offsets(const LinkRunState& link, client
         groups[workload.group.value_or(workload.transactions.group).name].insert(partition.name);
     }
   }
-  GroupOffsets offsets;
+  OffsetsByGroup offsets;
   for (const auto& [group, partitions] : groups) {
     client::GroupChannelOptions options;
     options.group = group;
@@ -126,7 +126,7 @@ std::optional<GroupOffsets> fetch_group_offsets(const LinkRunState& link, client
   return offsets;
 }
 
-void judge_mirrored_offsets(LinkRunState& link, const GroupOffsets& mirrored) {
+void judge_mirrored_offsets(LinkRunState& link, const OffsetsByGroup& mirrored) {
   RunContext& run = link.run;
   Invariant& check = *run.checks.nodes().link.offsets;
   for (const auto& [key, offset] : mirrored) {
@@ -148,8 +148,8 @@ void judge_mirrored_offsets(LinkRunState& link, const GroupOffsets& mirrored) {
   }
 }
 
-std::optional<std::string> find_unmirrored_offset(const LinkRunState& link, const GroupOffsets& source,
-                                                  const GroupOffsets& mirrored) {
+std::optional<std::string> find_unmirrored_offset(const LinkRunState& link, const OffsetsByGroup& source,
+                                                  const OffsetsByGroup& mirrored) {
   const auto image = link.destination.image();
   for (const auto& [key, offset] : source) {
     const auto mirror = image == nullptr ? std::nullopt : raft::find_mirror(*image, key.second.topic);

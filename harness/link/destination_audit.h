@@ -11,15 +11,15 @@
 namespace squall::scenarios {
 
 // By group and partition. A partition without a commit is left out.
-using GroupOffsets = std::map<std::pair<std::string, client::TopicPartition>, Offset>;
+using OffsetsByGroup = std::map<std::pair<std::string, client::TopicPartition>, Offset>;
 
 // The commits of the scenario's groups on the mirrored topics, in one of the clusters. Nothing if a request fails.
-[[nodiscard]] std::optional<GroupOffsets> fetch_group_offsets(const LinkRunState& link, client::Cluster& cluster);
+[[nodiscard]] std::optional<OffsetsByGroup> fetch_group_offsets(const LinkRunState& link, client::Cluster& cluster);
 // Judges the destination's offsets, before any client commits there.
-void judge_mirrored_offsets(LinkRunState& link, const GroupOffsets& mirrored);
+void judge_mirrored_offsets(LinkRunState& link, const OffsetsByGroup& mirrored);
 // Describes an offset of `source` that the destination lacks. Only mirrors that have all their source's records count.
-[[nodiscard]] std::optional<std::string> find_unmirrored_offset(const LinkRunState& link, const GroupOffsets& source,
-                                                                const GroupOffsets& mirrored);
+[[nodiscard]] std::optional<std::string> find_unmirrored_offset(const LinkRunState& link, const OffsetsByGroup& source,
+                                                                const OffsetsByGroup& mirrored);
 
 // Until the cutover or the end of the workloads: tries to write to the mirrors, and reads their group offsets.
 void probe_mirrors(LinkRunState& link, runtime::World& world);

@@ -95,7 +95,7 @@ class LinkOperator {
     return heads;
   }
 
-  [[nodiscard]] GroupOffsets await_group_offsets(client::Cluster& cluster, const std::function<bool()>& is_obsolete = {}) {
+  [[nodiscard]] OffsetsByGroup await_group_offsets(client::Cluster& cluster, const std::function<bool()>& is_obsolete = {}) {
     while (!is_obsolete || !is_obsolete()) {
       if (auto offsets = fetch_group_offsets(link_, cluster)) return *std::move(offsets);
       step_.wait("the offsets of the groups");
@@ -130,7 +130,7 @@ class LinkOperator {
     step_.wait_until("a mirror of each topic", [&] { return is_overtaken() || !any_mirror(std::logical_not{}); });
     leave_source();
     step_.wait_until("the source's clients to stop", [&] { return is_overtaken() || have_source_clients_stopped(); });
-    const GroupOffsets committed = await_group_offsets(step_.admin().cluster(), is_overtaken);
+    const OffsetsByGroup committed = await_group_offsets(step_.admin().cluster(), is_overtaken);
     const Heads heads = source_heads();
     make_writable();
     if (!has_failed()) {
@@ -143,7 +143,7 @@ class LinkOperator {
       step_.note("a mirror has failed, so the operator fails over");
       return fail_over();
     }
-    const GroupOffsets mirrored = await_cutover();
+    const OffsetsByGroup mirrored = await_cutover();
     if (is_overtaken()) return {};
     judge_promotion(heads, committed, mirrored);
     move_clients("promotion", heads, mirrored);
@@ -163,14 +163,14 @@ class LinkOperator {
   }
 
   // Returns the destination's group offsets. The destination has metadata when this returns.
-  [[nodiscard]] GroupOffsets await_cutover() {
-    GroupOffsets mirrored = await_group_offsets(admin_.cluster());
+  [[nodiscard]] OffsetsByGroup await_cutover() {
+    OffsetsByGroup mirrored = await_group_offsets(admin_.cluster());
     step_.wait_until("a leader of each partition", [this] { return link_.mirrors.find_cutover_offsets(); });
     if (!link_.has_moved) judge_mirrored_offsets(link_, mirrored);
     return mirrored;
   }
 
-  void judge_promotion(const Heads& heads, const GroupOffsets& committed, const GroupOffsets& mirrored) {
+  void judge_promotion(const Heads& heads, const OffsetsByGroup& committed, const OffsetsByGroup& mirrored) {
     Invariant& check = *run_.checks.nodes().link.promotion;
     for (const auto& [directory, head] : heads) {
       const MirroredPartition& partition = link_.mirrors.partitions().at(directory);
@@ -180,18 +180,18 @@ class LinkOperator {
                     partition.name.to_string(), end, partition.source.end_of(head));
     }
     // A commit without a response may still have been applied later.
-    GroupOffsets older = committed;
+    OffsetsByGroup older = committed;
     std::erase_if(older, [&](const auto& one) { return mirrored.contains(one.first) && mirrored.at(one.first) > one.second; });
     const auto lost = find_unmirrored_offset(link_, older, mirrored);
     check.require(!lost, "after the promotion, {}", lost.value_or(""));
   }
 
-  void count_redeliveries(const GroupOffsets& mirrored) {
-    std::set<GroupOffsets::key_type> seen;
+  void count_redeliveries(const OffsetsByGroup& mirrored) {
+    std::set<OffsetsByGroup::key_type> seen;
     for (const WorkloadPlan& workload : run_.plan.workloads) {
       for (const auto& [directory, partition] : link_.mirrors.partitions()) {
         if (!workload.group || partition.name.topic != workload.topic || !partition.own_from) continue;
-        const GroupOffsets::key_type key{workload.group->name, partition.name};
+        const OffsetsByGroup::key_type key{workload.group->name, partition.name};
         if (!seen.insert(key).second) continue;
         const PartitionId id = run_.checks.history().partition_id(workload.topic, partition.name.partition.value());
         const std::int64_t processed =
@@ -202,7 +202,7 @@ class LinkOperator {
     }
   }
 
-  void move_clients(std::string cutover, const Heads& heads, const GroupOffsets& mirrored) {
+  void move_clients(std::string cutover, const Heads& heads, const OffsetsByGroup& mirrored) {
     LinkImpact& impact = link_.impact;
     impact.cutover = std::move(cutover);
     std::set<ProducerId> aborted;

@@ -136,6 +136,8 @@ def print_report(run):
     print_table("Goals", ["Nodes", "Figure", "Measured", "Goal", "Result", "Note"],
                 [[one["nodes"], one["title"], number(one["value"], "," if isinstance(one["value"], int) else ".3g"), one["goal"] or "",
                   {True: "met", False: "MISSED", None: ""}[one["met"]], one["note"]] for one in run["goals"]])
+    if settings := run["options"]["set"]:
+        print(f"\nServer properties from --set: {', '.join(settings)}")
     for failure in run["failures"]:
         print(f"\nFAILED: {failure}")
     print(f"\nThe run took {run['seconds']:.0f} s on {run['machine']['cores']} cores.")

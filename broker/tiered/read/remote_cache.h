@@ -50,7 +50,7 @@ struct RemoteFailure {
 struct LaterAborts {
   std::vector<log::AbortedTransaction> aborted{};
   Offset decided_end{0};  // the list is complete for the records below it
-  // Of the partition and of its log. An unclean election can replace a marker.
+  // The epochs of the partition and of its log. An unclean election can replace a marker.
   LeaderEpoch leader_epoch = no_epoch;
   LeaderEpoch log_epoch = no_epoch;
 };

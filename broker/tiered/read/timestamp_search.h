@@ -15,7 +15,7 @@ namespace squall::broker {
 class TimestampSearch {
  public:
   [[nodiscard]] static TimestampSearch first_at_or_after(std::int64_t timestamp_ms) { return {timestamp_ms, std::nullopt}; }
-  // Of several records with the largest timestamp, the first wins.
+  // If several records have the largest timestamp, the first wins.
   [[nodiscard]] static TimestampSearch largest(std::optional<log::TimestampOffset> known) { return {std::nullopt, known}; }
 
   // Whether records from `offset` on, with timestamps up to `max_timestamp_ms`, can improve the result.

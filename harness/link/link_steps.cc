@@ -130,7 +130,8 @@ class LinkOperator {
     step_.wait_until("a mirror of each topic", [&] { return is_overtaken() || !any_mirror(std::logical_not{}); });
     leave_source();
     step_.wait_until("the source's clients to stop", [&] { return is_overtaken() || have_source_clients_stopped(); });
-    const OffsetsByGroup committed = await_group_offsets(step_.admin().cluster(), is_overtaken);
+    const Instant asked = run_.now();
+    OffsetsByGroup committed = await_group_offsets(step_.admin().cluster(), is_overtaken);
     const Heads heads = source_heads();
     make_writable();
     if (!has_failed()) {
@@ -145,6 +146,9 @@ class LinkOperator {
     }
     const OffsetsByGroup mirrored = await_cutover();
     if (is_overtaken()) return {};
+    // The source may have lost a group's commits during the drain, and its offset wins.
+    std::erase_if(committed,
+                  [&](const auto& one) { return run_.checks.history().group_intact_since(one.first.first) > asked; });
     judge_promotion(heads, committed, mirrored);
     move_clients("promotion", heads, mirrored);
     return {};

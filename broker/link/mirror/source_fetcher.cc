@@ -20,6 +20,8 @@ constexpr std::int16_t source_fetch_with_ids = 13;
 constexpr std::int64_t source_latest = -1;
 constexpr std::int64_t source_earliest = -2;
 constexpr std::size_t mirror_appends_at_once = 8;
+constexpr int halvings_per_timeout = 4;
+constexpr int halvings_max = 16;
 constexpr Duration source_reconnect_min = std::chrono::milliseconds{50};
 constexpr Duration source_reconnect_max = std::chrono::seconds{1};
 
@@ -137,7 +139,7 @@ client::Result<void> SourceFetcher::fetch(const std::vector<Requested>& fetches,
   protocol::FetchRequest request;
   request.max_wait_ms = static_cast<std::int32_t>(std::chrono::ceil<std::chrono::milliseconds>(wait).count());
   request.min_bytes = 1;
-  request.max_bytes = link_.limits().response_bytes;
+  request.max_bytes = std::max(link_.limits().response_bytes >> halvings_, 1);
   bool has_ids = connection_->versions().choose<protocol::FetchRequest>().value_or(0) >= source_fetch_with_ids;
   for (const auto& [replica, wanted] : fetches) {
     if (request.topics.empty() || request.topics.back().topic != replica->topic()) {
@@ -153,8 +155,15 @@ client::Result<void> SourceFetcher::fetch(const std::vector<Requested>& fetches,
     partition.last_fetched_epoch = wanted.last_epoch.value();
     partition.partition_max_bytes = link_.limits().partition_bytes;
   }
+  const Instant sent = world_.now();
   const auto response =
       connection_->call(request, body_, end_of_time, has_ids ? std::int16_t{INT16_MAX} : source_fetch_with_epochs);
+  // A response that is too large for the network's bandwidth would time out again and again.
+  if (!response && response.error().failure == client::Failure::timed_out) {
+    halvings_ = std::min(halvings_ + halvings_per_timeout, halvings_max);
+  } else if (response && halvings_ > 0 && world_.now() - sent < link_.options().connection.request_timeout / 4) {
+    --halvings_;
+  }
   if (!response) return std::unexpected(response.error());
   if (response->error_code != 0) return std::unexpected(client::refused_with(protocol::error_from_wire(response->error_code)));
   take(fetches, *response, has_ids);

@@ -55,6 +55,7 @@ class SourceFetcher : public std::enable_shared_from_this<SourceFetcher> {
   client::ResponseBody body_;
   std::vector<MirrorReplicaRef> replicas_;
   std::uint64_t turn_ = 0;
+  int halvings_ = 0;  // of fetch.max.bytes, after timeouts
   bool is_writing_ = false;
   bool is_stopped_ = false;
 };

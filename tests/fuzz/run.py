@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""Runs one libFuzzer target: run.py PROGRAM CORPUS SECONDS [--runs N]. Failing inputs are saved next to the program.
+"""Runs one libFuzzer target: run.py PROGRAM CORPUS SECONDS [--runs N] [--full-runs N]. Failing inputs are saved next to the program.
 
 With --runs it tests exactly N inputs, however slow the machine is, and fails if they take longer than SECONDS.
+--full-runs replaces that number under tools/test --full.
 """
 
 import argparse
@@ -12,7 +13,9 @@ import subprocess
 import sys
 
 
-def main(program, corpus, seconds, runs):
+def main(program, corpus, seconds, runs, full_runs):
+    if full_runs and os.environ.get("SQUALL_TEST_FULL"):
+        runs = full_runs
     program = pathlib.Path(program)
     grown = program.parent / f"{program.name}-corpus"
     shutil.rmtree(grown, ignore_errors=True)
@@ -36,4 +39,5 @@ if __name__ == "__main__":
     parser.add_argument("corpus")
     parser.add_argument("seconds", type=int)
     parser.add_argument("--runs", type=int, metavar="N")
+    parser.add_argument("--full-runs", type=int, metavar="N")
     sys.exit(main(**vars(parser.parse_args())))

@@ -1,5 +1,11 @@
 #include "broker/tiered/tiered_storage.h"
 
+#include <algorithm>
+#include <iterator>
+#include <ranges>
+#include <span>
+#include <vector>
+
 #include "broker/tiered/store/store_settings.h"
 #include "raft/shell/metadata_loader.h"
 #include "runtime/deadline.h"
@@ -90,20 +96,15 @@ void TieredStorage::configure(const MetadataImage& image) {
 }
 
 void TieredStorage::follow(const MetadataImage& before, const MetadataImage& image, const ImageChange& change) {
-  const PartitionTable& table = context_.partitions.table();
-  const auto was_tiered = [&](std::string_view topic) {
-    return has_remote_storage(before.config_of(ConfigResource::topic, topic));
+  context_.applied_end = image.end_offset;
+  // Settings are compared by identity, because one delta may disable remote storage and enable it again.
+  const auto may_have_changed = [&](const std::string& topic) {
+    return change.all || &before.config_of(ConfigResource::topic, topic) != &image.config_of(ConfigResource::topic, topic);
   };
-  // A snapshot can hide that remote storage was disabled and enabled again.
-  for (const PartitionRef& partition : change.all ? table.all() : std::vector<PartitionRef>{}) {
-    if (was_tiered(partition->name().topic)) doubt_copies(partition);
-  }
-  for (const std::string& name : change.topics) {
-    const MetadataImage::Topic topic = image.find(name);
-    if (topic == nullptr || !was_tiered(name) || has_remote_storage(image.config_of(ConfigResource::topic, name))) continue;
-    for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
-      doubt_copies(table.find(topic->id, static_cast<std::int32_t>(index)));
-    }
+  std::vector<std::string> all;
+  if (change.all) std::ranges::copy(std::views::keys(context_.tiered_since), std::back_inserter(all));
+  for (const std::string& name : change.all ? std::span<const std::string>{all} : std::span<const std::string>{change.topics}) {
+    if (may_have_changed(name) && context_.tiered_since.erase(name) > 0) distrust_copies(image.find(name));
   }
   metadata_.image_changed();
   changes_.tell();
@@ -128,8 +129,8 @@ void TieredStorage::enqueue_partitions() {
     const bool has_remote_records = log.log_start_offset() < log.local_log_start_offset();
     if (!is_tiered && !has_remote_records) continue;
     (void)context_.update_copied_end(log);
-    if (partition->leads() || !is_tiered || context_.doubtful_copies.contains(remote_id_of(log)))
-      cleanups_.add(remote_id_of(log));
+    if (partition->leads() || !is_tiered) cleanups_.add(remote_id_of(log));
+    if (context_.needs_fence(log)) cleanups_.wake(remote_id_of(log));
     if (partition->leads() && is_tiered && !log.config().remote_copy_disabled) uploads_.add(remote_id_of(log));
   }
   // Topics that were tiered once.
@@ -139,10 +140,11 @@ void TieredStorage::enqueue_partitions() {
   });
 }
 
-void TieredStorage::doubt_copies(const PartitionRef& partition) {
-  if (partition == nullptr || !partition->online()) return;
-  context_.doubtful_copies.insert(remote_id_of(partition->log()));
-  (void)context_.update_copied_end(partition->log());
+void TieredStorage::distrust_copies(const MetadataImage::Topic& topic) const {
+  for (std::size_t index = 0; topic != nullptr && index < topic->partitions.size(); ++index) {
+    const PartitionRef& partition = context_.partitions.table().find(topic->id, static_cast<std::int32_t>(index));
+    if (partition != nullptr && partition->online()) partition->log().set_copied_end(partition->log().local_log_start_offset());
+  }
 }
 
 void TieredStorage::collect(runtime::MetricPage& page) const {
@@ -155,7 +157,7 @@ void TieredStorage::collect(runtime::MetricPage& page) const {
     const RemotePartitionId id = remote_id_of(log);
     const runtime::Labels labels = runtime::Labels{}.with("topic", id.topic).with("partition", id.partition);
     const bool is_due = !log.config().remote_copy_disabled && !uploader_.is_deferred(id);
-    const log::SegmentTotals lag = is_due ? log::closed_segments_after(log, log.copied_end()) : log::SegmentTotals{};
+    const log::SegmentTotals lag = is_due ? log::closed_segments_after(log, context_.recorded_end(log)) : log::SegmentTotals{};
     page.family("squall_partition_remote_copy_lag_bytes").add(labels, lag.bytes);
     page.family("squall_partition_remote_copy_lag_segments").add(labels, lag.segments);
     page.family("squall_partition_local_log_start_offset").add(labels, log.local_log_start_offset().value());

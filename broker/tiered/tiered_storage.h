@@ -37,7 +37,7 @@ class TieredStorage {
  private:
   void watch_partitions();
   void enqueue_partitions();
-  void doubt_copies(const PartitionRef& partition);
+  void distrust_copies(const MetadataImage::Topic& topic) const;
   void collect(runtime::MetricPage& page) const;
 
   runtime::World& world_;

@@ -105,12 +105,34 @@ TEST(RemoteRecords, RoundTripAndEveryTruncationIsRejected) {
   for (const auto& change : std::vector<decltype(RemoteMetadataRecord::change)>{
            segment, RemoteSegmentUpdate{.segment = segment.id},
            RemoteSegmentUpdate{.segment = segment.id, .state = delete_started, .is_abort = true},
+           RemoteSegmentUpdate{.segment = {}, .state = delete_started, .is_abort = true, .metadata_offset = Offset{78}},
+           RemoteSegmentUpdate{.segment = segment.id, .state = delete_started, .metadata_offset = Offset{79}},
            RemotePartitionDeletion::finished}) {
     const RemoteMetadataRecord record{.partition = orders_partition(), .broker = NodeId{2}, .time_ms = 5, .change = change};
     const ByteBuffer bytes = encode_remote_record(record);
     EXPECT_TRUE(decode_remote_record(bytes) == record);
     for (std::size_t size = 0; size < bytes.size(); ++size) EXPECT_FALSE(decode_remote_record(ByteView{bytes}.first(size)));
   }
+}
+
+TEST(RemoteRecords, DeletionForADisablingIsIgnoredBelowTheFence) {
+  RemotePartition partition;
+  const auto replay = [&](const RemoteSegmentUpdate& update) {
+    replay_remote_record({.partition = orders_partition(), .change = update}, partition);
+  };
+  const auto state_after_deletion = [&](std::uint64_t id, Offset disabled_at) {
+    replay({.segment = numbered(id), .state = delete_started, .metadata_offset = disabled_at});
+    return partition.segment(numbered(id))->state;
+  };
+  add_copy(partition, segment_of(1, 0, 100, {epoch_from(1, 0)}));
+  replay({.segment = {}, .state = delete_started, .is_abort = true, .metadata_offset = Offset{20}});
+  EXPECT_EQ(state_after_deletion(1, Offset{19}), copy_finished);
+  RemoteSegment later = segment_of(2, 100, 200, {epoch_from(1, 100)});
+  later.metadata_offset = Offset{30};
+  add_copy(partition, later);
+  EXPECT_EQ(state_after_deletion(1, Offset{29}), copy_finished);
+  EXPECT_EQ(state_after_deletion(1, no_offset), delete_started);  // by retention
+  EXPECT_EQ(state_after_deletion(2, Offset{31}), delete_started);
 }
 
 // The expected values come from Apache Kafka 4.4's RemoteLogMetadataSerde and RemoteLogMetadataTopicPartitioner.

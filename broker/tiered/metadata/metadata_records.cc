@@ -1,8 +1,10 @@
 #include "broker/tiered/metadata/metadata_records.h"
 
+#include <algorithm>
 #include <array>
 
 #include "base/overloaded.h"
+#include "base/reached.h"
 #include "client/partitioner.h"
 #include "protocol/reader.h"
 #include "protocol/writer.h"
@@ -18,6 +20,7 @@ constexpr std::uint32_t remote_deletion_record = 2;
 // Squall's additions are in the field that Kafka reserves for the storage plug-in.
 constexpr std::uint32_t custom_metadata_magic = 0x53'51'4C'31;  // "SQL1"
 constexpr std::string_view abort_custom_metadata = "SQL1abort";
+constexpr std::string_view fenced_custom_metadata = "SQL1";
 
 void write_remote_uuid(protocol::Writer& writer, Uuid id) {
   writer.integer(id.most_significant);
@@ -64,7 +67,14 @@ void write_remote_update(protocol::Writer& writer, const RemoteMetadataRecord& r
   writer.unsigned_varint(0);
   writer.integer(record.broker.value());
   writer.integer(record.time_ms);
-  if (update.is_abort) {
+  if (update.metadata_offset != no_offset) {
+    const ByteView prefix = as_bytes(update.is_abort ? abort_custom_metadata : fenced_custom_metadata);
+    ByteBuffer custom;
+    custom.resize(prefix.size() + sizeof(std::int64_t));
+    std::ranges::copy(prefix, custom.data());
+    store_be(custom.data() + prefix.size(), update.metadata_offset.value());
+    writer.bytes(ByteView{custom}, true, "CustomMetadata");
+  } else if (update.is_abort) {
     writer.bytes(as_bytes(abort_custom_metadata), true, "CustomMetadata");
   } else {
     writer.unsigned_varint(0);
@@ -141,7 +151,12 @@ std::string_view read_remote_update(protocol::Reader& reader, RemoteMetadataReco
   reader.skip_tagged_fields();
   record.broker = NodeId{reader.integer<std::int32_t>()};
   reader.value(record.time_ms);
-  update.is_abort = as_text(read_custom_metadata(reader)) == abort_custom_metadata;
+  const ByteBuffer custom = read_custom_metadata(reader);
+  update.is_abort = as_text(custom).starts_with(abort_custom_metadata);
+  const std::string_view prefix = update.is_abort ? abort_custom_metadata : fenced_custom_metadata;
+  if (as_text(custom).starts_with(prefix) && custom.size() == prefix.size() + sizeof(std::int64_t)) {
+    update.metadata_offset = Offset{load_be<std::int64_t>(custom.data() + prefix.size())};
+  }
   update.state = static_cast<RemoteSegmentState>(reader.integer<std::uint8_t>());
   reader.skip_tagged_fields();
   return update.state > RemoteSegmentState::delete_finished ? "its state is unknown" : "";
@@ -198,7 +213,14 @@ std::expected<RemoteMetadataRecord, std::string_view> decode_remote_record(ByteV
 
 void replay_remote_record(const RemoteMetadataRecord& record, RemotePartition& partition) {
   const auto update = [&](const RemoteSegmentUpdate& change) {
-    change.is_abort ? partition.abort(change.segment) : partition.update(change.segment, change.state);
+    if (change.is_abort) {
+      partition.raise_fence(change.metadata_offset);
+      partition.abort(change.segment);
+    } else if (change.metadata_offset == no_offset || change.metadata_offset >= partition.fence()) {
+      partition.update(change.segment, change.state);
+    } else {
+      reached<"tiered: a deletion from before remote storage was enabled again is ignored">();
+    }
   };
   const auto deletion = [&](RemotePartitionDeletion state) {
     state == RemotePartitionDeletion::finished ? partition.finish_deletion(record.time_ms) : partition.start_deletion();

@@ -15,6 +15,9 @@ struct RemoteSegmentUpdate {
   Uuid segment;
   RemoteSegmentState state = RemoteSegmentState::copy_finished;
   bool is_abort = false;  // with delete_started: it has no effect on a finished copy
+  // The end of the writer's metadata image, if the record has to do with RemotePartition::fence. An abort raises the fence to
+  // it. Any other update has no effect if it is below the fence.
+  Offset metadata_offset = no_offset;
   bool operator==(const RemoteSegmentUpdate&) const = default;
 };
 

@@ -169,10 +169,10 @@ std::expected<void, std::string> RemoteMetadataTopic::publish(const RemotePartit
   return std::unexpected(fmt::format("cannot read {}-{} up to offset {}", remote_metadata_topic, shard, *offset));
 }
 
-std::expected<void, std::string> RemoteMetadataTopic::catch_up(const RemotePartitionId& id) {
+std::expected<void, std::string> RemoteMetadataTopic::catch_up(const RemotePartitionId& id, Offset fence) {
   // No segment has the zero id.
-  const std::array<RemoteChange, 1> barrier{
-      RemoteSegmentUpdate{.segment = {}, .state = RemoteSegmentState::delete_started, .is_abort = true}};
+  const std::array<RemoteChange, 1> barrier{RemoteSegmentUpdate{
+      .segment = {}, .state = RemoteSegmentState::delete_started, .is_abort = true, .metadata_offset = fence}};
   return publish(id, barrier);
 }
 

@@ -50,8 +50,9 @@ class RemoteMetadataTopic final : public RemoteMetadata {
   // they may still take effect later, but at most once.
   [[nodiscard]] std::expected<void, std::string> publish(const RemotePartitionId& id, std::span<const RemoteChange> changes);
   // May wait. Returns when `find(id)` reflects every record that was committed before the call. A former leader of the topic
-  // could serve a stale high watermark, so this writes a record without effect.
-  [[nodiscard]] std::expected<void, std::string> catch_up(const RemotePartitionId& id);
+  // could serve a stale high watermark, so this writes a record that changes no segment. It raises the
+  // partition's fence to `fence`.
+  [[nodiscard]] std::expected<void, std::string> catch_up(const RemotePartitionId& id, Offset fence = no_offset);
 
  private:
   struct Shard {  // one partition of the topic

@@ -30,6 +30,7 @@ Offset end_in_lineage(const RemoteSegment& segment, const Lineage& lineage) {
 void RemotePartition::add(RemoteSegment segment) {
   if (is_deleting_) return;
   metadata_offset_ = std::min(metadata_offset_, segment.metadata_offset);
+  raise_fence(segment.metadata_offset);
   segment.state = RemoteSegmentState::copy_started;
   const Uuid id = segment.id;
   segments_.try_emplace(id, std::make_shared<const RemoteSegment>(std::move(segment)));

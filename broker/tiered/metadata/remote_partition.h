@@ -7,6 +7,7 @@
 // Invariant: a segment's state only moves forwards, so every broker reaches the same state from the same records.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -45,6 +46,7 @@ class RemotePartition {
   void update(Uuid segment, RemoteSegmentState state);
   // Moves the segment to delete_started, unless its copy has finished.
   void abort(Uuid segment);
+  void raise_fence(Offset metadata_offset) { fence_ = std::max(fence_, metadata_offset); }
   // The topic was deleted. No segment is added or finished afterwards.
   void start_deletion();
   void finish_deletion(std::int64_t time_ms);
@@ -66,6 +68,9 @@ class RemotePartition {
   [[nodiscard]] const std::map<Uuid, RemoteSegmentRef>& segments() const { return segments_; }
   // The topic existed at this offset of the cluster's metadata log. So it was deleted if a later image lacks it.
   [[nodiscard]] Offset metadata_offset() const { return metadata_offset_; }
+  // The newest metadata image that a copy or a barrier has named. A leader that saw remote storage disabled in an older image
+  // can no longer delete copies for that reason.
+  [[nodiscard]] Offset fence() const { return fence_; }
   [[nodiscard]] bool is_deleting() const { return is_deleting_; }  // also once that has finished
   [[nodiscard]] std::optional<std::int64_t> deleted_at_ms() const { return deleted_at_ms_; }
 
@@ -79,6 +84,7 @@ class RemotePartition {
   std::int64_t offsets_per_segment_max_ = 0;                      // bounds a search in `finished_`
   Offset deleted_end_{0};
   Offset metadata_offset_{INT64_MAX};
+  Offset fence_{0};
   bool is_deleting_ = false;
   std::optional<std::int64_t> deleted_at_ms_;
 };

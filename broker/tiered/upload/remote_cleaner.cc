@@ -25,11 +25,12 @@ std::vector<RemoteSegmentRef> segments_to_clean(const RemotePartition* remote, R
 }
 
 std::vector<RemoteChange> updates_of(const std::vector<RemoteSegmentRef>& segments, RemoteSegmentState state,
-                                     bool is_abort = false) {
+                                     bool is_abort = false, Offset metadata_offset = no_offset) {
   std::vector<RemoteChange> changes;
   changes.reserve(segments.size());
   for (const RemoteSegmentRef& segment : segments) {
-    changes.emplace_back(RemoteSegmentUpdate{.segment = segment->id, .state = state, .is_abort = is_abort});
+    changes.emplace_back(
+        RemoteSegmentUpdate{.segment = segment->id, .state = state, .is_abort = is_abort, .metadata_offset = metadata_offset});
   }
   return changes;
 }
@@ -85,11 +86,12 @@ std::expected<TaskResult, std::string> RemoteCleaner::run_round(const RemotePart
     return TaskResult::done;
   }
   log::Log& log = partition->log();
-  if (log.config().remote_storage && context_.metadata.find(id) != nullptr && context_.doubtful_copies.contains(id)) {
-    reached<"tiered: a topic's remote storage is enabled again">();
-    if (auto current = context_.metadata.catch_up(id); !current) return std::unexpected(std::move(current.error()));
-    if (log.config().remote_storage) context_.doubtful_copies.erase(id);
-    (void)context_.update_copied_end(log);
+  // The new fence reaches the log through the metadata's callback.
+  if (context_.needs_fence(log)) {
+    reached<"tiered: a replica fences earlier deletions before it relies on copies">();
+    auto fenced = context_.metadata.catch_up(id, context_.control.image()->end_offset);
+    if (!fenced) return std::unexpected(std::move(fenced.error()));
+    if (!partition->online()) return TaskResult::done;
   }
   // An image is applied before it is published, so the log's own setting is checked too.
   if (is_disabled(id) && !log.config().remote_storage && log.log_start_offset() < log.local_log_start_offset()) {
@@ -191,6 +193,7 @@ RemoteCleaner::Step RemoteCleaner::apply_retention(const RemotePartitionId& id, 
 }
 
 RemoteCleaner::Step RemoteCleaner::start_deletions(const RemotePartitionId& id, const Leadership& leader) {
+  Offset disabled_at = no_offset;
   const auto obsolete = [&] {
     const RemotePartition* const remote = state(id, leader);
     if (remote == nullptr) return std::vector<RemoteSegmentRef>{};
@@ -199,6 +202,7 @@ RemoteCleaner::Step RemoteCleaner::start_deletions(const RemotePartitionId& id, 
     const std::int64_t now_ms = to_ms(context_.world.wall_now());
     const bool is_all_local =
         is_disabled(id) && !log.config().remote_storage && log.log_start_offset() == log.local_log_start_offset();
+    disabled_at = is_all_local ? context_.control.image()->end_offset : no_offset;
     return segments_to_clean(remote, RemoteSegmentState::copy_finished, [&](const RemoteSegment& segment) {
       return segment.leader_epoch <= leader.epoch &&
              (is_all_local || is_obsolete(segment, log.log_start_offset(), lineage, log.config(), now_ms));
@@ -210,7 +214,7 @@ RemoteCleaner::Step RemoteCleaner::start_deletions(const RemotePartitionId& id, 
   if (auto durable = move_log_start(context_.partitions, leader, leader.log().log_start_offset());
       !durable || !leader.is_current())
     return durable;
-  return context_.metadata.publish(id, updates_of(segments, RemoteSegmentState::delete_started));
+  return context_.metadata.publish(id, updates_of(segments, RemoteSegmentState::delete_started, false, disabled_at));
 }
 
 std::expected<bool, std::string> RemoteCleaner::finish_deletions(const RemotePartitionId& id, const Leadership& leader) {

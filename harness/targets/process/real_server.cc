@@ -109,7 +109,7 @@ std::expected<LaunchSteps, std::string> RealServer::prepare() {
     start.properties = cluster_.layout.localize(launch.config->given(), layout_);
     start.cluster_id = launch.cluster_id;
     start.needs_format = needs_empty_data_ && !launch.config->uses_znodes();
-    start.repairs_metadata = launch.repairs_metadata;
+    start.repairs_metadata = launch.repairs_metadata && !ran_setup_;  // a second repair would discard the fetched log
     steps = cluster_.launcher.launch_server(start);
   }
   for (const LaunchFile& file : steps.files) {
@@ -128,6 +128,7 @@ void RealServer::run_incarnation() {
     if (!status->succeeded()) return report_exit(*status);
   }
   needs_empty_data_ = false;
+  ran_setup_ = true;
   if (stop_requested_) return report_exit({});
   const std::optional<ExitStatus> status = run_command(steps->server, true);
   if (status && is_current()) report_exit(*status);
@@ -192,7 +193,9 @@ void RealServer::report_failed_start(const ExitStatus& status, const std::string
     return cluster_.abort(fmt::format("{} {} before it was ready; {}", layout_.name, status.to_string(), log_tail()));
   }
   start_failure_ = reason;
-  cluster_.setup.processes.start_failed(index_, reason, cluster_.launcher.is_corrupt_metadata_exit(status.code));
+  const bool is_corrupt = cluster_.launcher.is_corrupt_metadata_exit(status.code);
+  if (is_corrupt) ran_setup_ = false;
+  cluster_.setup.processes.start_failed(index_, reason, is_corrupt);
 }
 
 }  // namespace squall::scenarios

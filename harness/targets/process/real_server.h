@@ -77,6 +77,7 @@ class RealServer final : public RealNode {
   bool was_ever_ready_ = false;
   bool needs_empty_data_ = true;  // until the set-up commands have succeeded on it
   bool wiped_ = false;
+  bool ran_setup_ = false;  // the setup commands have completed since the last start that found corrupt metadata
   std::string start_failure_;
 };
 

@@ -172,7 +172,9 @@ class ServerProcess {
     });
     const auto started = start();
     if (!started && !stop_requested_) {
-      listener.start_failed(node_.index(), started.error().message, started.error().code == ExitCode::corrupt_metadata);
+      const bool is_corrupt = started.error().code == ExitCode::corrupt_metadata;
+      if (is_corrupt) server_.ran_repair = false;
+      listener.start_failed(node_.index(), started.error().message, is_corrupt);
       broker_.stop();
       return;
     }
@@ -199,10 +201,12 @@ class ServerProcess {
       if (auto done = broker::format_node(world_, *launch_.config, options); !done) return std::unexpected(done.error());
       server_.formatted = server_.ever_formatted = true;
     }
-    if (launch_.repairs_metadata) {
+    // A second repair would discard the log that the node has fetched since the first.
+    if (launch_.repairs_metadata && !server_.ran_repair) {
       // If the quorum has become dynamic, the start is refused again and the operator replaces the disks.
       const auto done = broker::repair_metadata(world_, *launch_.config);
       if (!done && done.error().code != ExitCode::bad_usage) return std::unexpected(done.error());
+      server_.ran_repair = true;
     }
     if (launch_.checks_directories) {
       if (auto checked = broker::prepare_directories(world_, *launch_.config); !checked) return checked;

@@ -18,6 +18,7 @@ struct SimulatedServer {
   ServerObserver* observer = nullptr;          // null if invariants are not checked
   bool formatted = false;
   bool ever_formatted = false;  // a controller that is formatted again is not an initial voter
+  bool ran_repair = false;      // repair-metadata has completed since the last start that found corrupt metadata
 };
 
 // Runs in the node's main fiber. Returns after a controlled shutdown, a failed start or a fatal error.

@@ -57,6 +57,7 @@ void QuorumObserver::note_repair(Offset flushed_end) {
   process.is_installing = false;
   process.repaired_faults = damage.faults;
   process.has_reported_repair = false;
+  if (process.moved_start > process.log.start) log_start_moved(process.moved_start);
 }
 
 // A majority has the batch, so a damaged leader's peers have an intact copy. Empty if there is none.
@@ -350,6 +351,8 @@ void QuorumObserver::event(const runtime::ProductEvent& event) {
   Process& process = *process_;
   const auto offset = [&](std::string_view field) { return Offset{event.number(field).value_or(-1)}; };
   const auto epoch = [&] { return LeaderEpoch{static_cast<std::int32_t>(event.number("epoch").value_or(-1))}; };
+  if (event.name == EventName::log_start_moved) process.moved_start = offset("offset");
+  if (event.name == EventName::log_truncated) process.moved_start = std::min(process.moved_start, offset("offset"));
   if (event.name == EventName::log_flushed && is_damaged()) note_repair(offset("offset"));
   const bool is_of_loader = event.name == EventName::metadata_loaded || event.name == EventName::metadata_replayed;
   if (!is_of_loader && is_damaged()) return;
@@ -365,14 +368,18 @@ void QuorumObserver::event(const runtime::ProductEvent& event) {
       claims_.truncated(process.files, offset("offset"));
       process.log = process.files.load(std::min(process.log.start, offset("offset")), offset("offset"));
       return check_log_start();
-    case EventName::log_start_moved:
-      process.log.start = offset("offset");
-      process.files.start_at(process.log.start);
-      return check_log_start();
+    case EventName::log_start_moved: return log_start_moved(offset("offset"));
     case EventName::metadata_loaded: return check_replay(process.replayed, {epoch(), offset("offset")});
     case EventName::metadata_replayed: return check_replay(offset("base"), {epoch(), offset("end")});
     default: return;
   }
+}
+
+// A durable snapshot must replace the records below `start`, which no flush covers from now on.
+void QuorumObserver::log_start_moved(Offset start) {
+  process_->log.start = start;
+  process_->files.start_at(start);
+  check_log_start();
 }
 
 void QuorumObserver::check_replay(Offset base, LogPrefix end) {

@@ -65,6 +65,7 @@ class QuorumObserver final : public raft::MetadataObserver {
     bool has_reported_repair = true;
     bool is_installing = false;  // a snapshot is replacing the log, whose files are in flux
     int repaired_faults = 0;     // the faults on the log before this process's files were last found intact
+    Offset moved_start{0};       // of the log on disk; the quorum learns it only after the older segments are deleted
     // The quorum's state after its last step.
     LeaderEpoch epoch{0};
     raft::ElectionState election{};
@@ -85,6 +86,7 @@ class QuorumObserver final : public raft::MetadataObserver {
   [[nodiscard]] bool is_damaged() const;
   [[nodiscard]] bool awaits_repair() const;
   void note_repair(Offset flushed_end);
+  void log_start_moved(Offset start);
   [[nodiscard]] ByteBuffer committed_batch(Offset base) const;
   [[nodiscard]] std::optional<raft::ElectionState> durable_election_state() const;
   void sent_epoch(LeaderEpoch epoch);

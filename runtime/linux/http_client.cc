@@ -20,6 +20,10 @@ namespace squall::runtime {
 namespace {
 
 constexpr long transfer_buffer_bytes = 256L << 10;
+// A fast server never lets a send block. Without pauses an upload would keep its core for milliseconds, while the logic thread
+// waits for that core. A lower priority would avoid that too, but would starve uploads on a busy machine.
+constexpr long upload_step_bytes = 64L << 10;
+constexpr Duration upload_send_pause = std::chrono::microseconds{20};
 constexpr long idle_connections_max = 32;
 
 struct CurlLibrary {
@@ -88,7 +92,7 @@ class CurlTransfer {
     set(CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));  // parallel transfers get a connection each
     set(CURLOPT_TCP_KEEPALIVE, 1L);
     if (request.response_buffer.size() > transfer_buffer_bytes) set(CURLOPT_BUFFERSIZE, transfer_buffer_bytes);
-    if (request.body.size() > transfer_buffer_bytes) set(CURLOPT_UPLOAD_BUFFERSIZE, transfer_buffer_bytes);
+    set(CURLOPT_UPLOAD_BUFFERSIZE, upload_step_bytes);
     set(CURLOPT_QUICK_EXIT, 1L);  // cleanup must not wait for a name lookup
     set(CURLOPT_CONNECTTIMEOUT_MS, to_ms(request.connect_timeout));
     set(CURLOPT_TIMEOUT_MS, to_ms(request.timeout));
@@ -306,6 +310,8 @@ void HttpClient::run_transfers() {
       call->result = call->transfer->take_result(message->data.result);
       finish(call);
     }
+    const auto is_upload = [](const Call* call) { return call->request.body.size() > upload_step_bytes; };
+    if (!active.empty() && std::ranges::all_of(active, is_upload)) std::this_thread::sleep_for(upload_send_pause);
     (void)curl.multi_poll(multi_, nullptr, 0, poll_ms_max, nullptr);
   }
 }

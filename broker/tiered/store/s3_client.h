@@ -49,6 +49,8 @@ class S3Client {
 
   [[nodiscard]] runtime::World& world() const { return world_; }
   [[nodiscard]] const StoreSettings& settings() const { return settings_; }
+  // The buffer of an earlier upload, or an empty one. A new buffer would cost the logic thread a page fault for each page.
+  [[nodiscard]] std::string& spare_body() { return spare_body_; }
 
  private:
   std::expected<S3Response, S3Failure> attempt(S3Request& request, const AwsCredentials& credentials);
@@ -59,6 +61,7 @@ class S3Client {
   StoreSettings settings_;
   AwsCredentialsProvider credentials_;
   Random random_;
+  std::string spare_body_;
   std::string certificates_;
   Instant certificates_expire_at_{};
 };

@@ -39,7 +39,14 @@ class S3Upload {
         // The signed checksum covers the body, so the much slower SHA-256 of it is omitted.
         put_{.method = "PUT",
              .key = key,
-             .headers = {{"content-type", s3_object_type}, {"x-amz-content-sha256", "UNSIGNED-PAYLOAD"}}} {}
+             .headers = {{"content-type", s3_object_type}, {"x-amz-content-sha256", "UNSIGNED-PAYLOAD"}},
+             .body = std::exchange(client.spare_body(), {})} {}
+  ~S3Upload() {
+    put_.body.clear();
+    if (put_.body.capacity() > client_.spare_body().capacity()) client_.spare_body() = std::move(put_.body);
+  }
+  S3Upload(const S3Upload&) = delete;
+  S3Upload& operator=(const S3Upload&) = delete;
 
   // Sends a range of the source as the whole object, or as the part that the query names.
   StoreResult<S3Response> put(std::uint64_t at, std::size_t bytes) {

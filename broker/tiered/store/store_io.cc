@@ -34,7 +34,7 @@ StoreError large_object_error(std::size_t bytes_max) {
 }
 
 StoreResult<void> read_source_chunk(runtime::World& world, const ObjectSource& source, MutableBytes into, std::uint64_t at) {
-  if (at > 0) world.sleep_until(world.now() + std::chrono::microseconds{20});
+  if (at > 0) world.sleep_until(world.now() + upload_step_pause);
   auto filled = source(into, at);
   if (!filled) return std::unexpected(StoreError{.kind = StoreErrorKind::source_failed, .message = std::move(filled.error())});
   return {};

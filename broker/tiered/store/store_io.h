@@ -21,6 +21,9 @@ namespace squall::broker {
 [[nodiscard]] StoreError short_object_error(std::uint64_t needed_bytes);
 [[nodiscard]] StoreError large_object_error(std::size_t bytes_max);
 
+// Between the steps of an upload. It frees the core, which a client or another thread may be waiting for.
+inline constexpr Duration upload_step_pause = std::chrono::microseconds{20};
+
 // May wait. Reads one chunk of an upload. Before each chunk but the first it lets the node serve its sockets, which a yield
 // does not guarantee.
 [[nodiscard]] StoreResult<void> read_source_chunk(runtime::World& world, const ObjectSource& source, MutableBytes into,

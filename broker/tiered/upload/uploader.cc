@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/reached.h"
+#include "broker/tiered/store/store_io.h"
 #include "broker/tiered/upload/remote_policy.h"
 #include "broker/tiered/upload/segment_scanner.h"
 #include "log/producer_snapshot.h"
@@ -52,6 +53,29 @@ class SegmentUploader::Source {
     runtime::World& world = uploader_.context_.world;
     uploader_.pace(into.size(), upload_.leader);
     world.yield();
+    for (std::size_t done = 0; done < into.size();) {
+      if (done > 0) world.sleep_until(world.now() + upload_step_pause);
+      const MutableBytes slice = into.subspan(done, std::min(slice_bytes(), into.size() - done));
+      if (auto filled = read_slice(slice, at + done); !filled) return filled;
+      done += slice.size();
+    }
+    return {};
+  }
+
+  [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
+
+ private:
+  // A request waits for at most one slice, so slices are small unless the upload lags the log by a whole segment.
+  [[nodiscard]] std::size_t slice_bytes() const {
+    constexpr std::size_t small_slice_bytes = std::size_t{16} << 10;
+    const log::ClosedSegment& local = upload_.local;
+    const bool lags =
+        upload_.leader.is_current() && upload_.leader.log().log_end_offset() - local.end >= local.end - local.base;
+    return lags ? source_chunk_bytes : small_slice_bytes;
+  }
+
+  std::expected<void, std::string> read_slice(MutableBytes into, std::uint64_t at) {
+    runtime::World& world = uploader_.context_.world;
     if (!upload_.leader.is_current()) return fail("the leadership has ended", Suspect::nothing);
     if (upload_.leader.log().config().remote_copy_disabled || !upload_.leader.log().config().remote_storage) {
       return fail("uploads were disabled for the topic", Suspect::nothing);
@@ -73,9 +97,6 @@ class SegmentUploader::Source {
     return {};
   }
 
-  [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
-
- private:
   std::unexpected<std::string> fail(std::string reason, Suspect suspect) {
     failure_ = {.reason = reason, .suspect = suspect};
     return std::unexpected(std::move(reason));

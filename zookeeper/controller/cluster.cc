@@ -78,6 +78,15 @@ Nodes Cluster::returned_since_written(const Partition& partition) const {
   return returned;
 }
 
+std::optional<Zxid> Cluster::newest_isr_epoch(const LeaderAndIsr& state) const {
+  std::optional<Zxid> newest;
+  for (const NodeId member : state.in_sync) {
+    const auto found = brokers.find(member);
+    if (found != brokers.end() && (!newest || found->second.epoch > *newest)) newest = found->second.epoch;
+  }
+  return newest;
+}
+
 bool has(const Nodes& nodes, NodeId node) { return std::ranges::find(nodes, node) != nodes.end(); }
 
 Nodes without(const Nodes& nodes, NodeId node) {

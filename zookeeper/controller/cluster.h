@@ -21,7 +21,7 @@ namespace squall::zookeeper {
 struct Partition {
   Assignment assignment;
   std::optional<LeaderAndIsr> state;  // none: it is new
-  Zxid written{};                     // the write that left the state, when it was read last
+  Zxid written{};                     // StoredState::registrations_seen, when the state was read last
 };
 
 // How far the deletion of one replica has come.
@@ -89,6 +89,9 @@ class Cluster {
   [[nodiscard]] bool is_reachable(NodeId broker, PartitionRef partition) const;
   // Members of the ISR that have begun another life since the state was written, so that no controller has decided about it.
   [[nodiscard]] Nodes returned_since_written(const Partition& partition) const;
+  // Stored with each change of a state. A member may register again before the write commits, and the zxid of the write would
+  // then hide that restart from the next controller. Empty if no member is live.
+  [[nodiscard]] std::optional<Zxid> newest_isr_epoch(const LeaderAndIsr& state) const;
   [[nodiscard]] bool has_online_leader(PartitionRef ref, const Partition& partition) const {
     return partition.state && is_online(partition.state->leader, ref);
   }

@@ -124,7 +124,9 @@ void Controller::begin(const AlterPartitionAsked& job) {
   const auto set = [this, changes](std::size_t i) -> MultiOperation {
     auto& [ref, state, result] = (*changes)[i];
     state.controller_epoch = term_->epoch;
-    return SetDataRequest{.path = state_path_of(ref), .data = encode_state(state), .version = state.partition_epoch};
+    return SetDataRequest{.path = state_path_of(ref),
+                          .data = encode_state(state, cluster_.newest_isr_epoch(state)),
+                          .version = state.partition_epoch};
   };
   const auto written = [this, changes, response, stale](std::size_t i, ErrorCode error, const MultiResult& done) {
     auto& [ref, state, result] = (*changes)[i];

@@ -208,8 +208,9 @@ void Controller::write_moves(const std::vector<PartitionRef>& partitions, const 
     if (next->state) {
       LeaderAndIsr& state = *next->state;
       state.controller_epoch = term_->epoch;
-      operations.emplace_back(
-          SetDataRequest{.path = state_path_of(ref), .data = encode_state(state), .version = state.partition_epoch});
+      operations.emplace_back(SetDataRequest{.path = state_path_of(ref),
+                                             .data = encode_state(state, cluster_.newest_isr_epoch(state)),
+                                             .version = state.partition_epoch});
       ++state.partition_epoch;  // by that write
     }
     moved->emplace(ref, std::move(*next));

@@ -97,7 +97,9 @@ void Controller::write_states(const std::shared_ptr<const Rewrite>& change) {
   }
   const auto set = [this, wanted](std::size_t i) -> MultiOperation {
     const auto& [ref, state] = (*wanted)[i];
-    return SetDataRequest{.path = state_path_of(ref), .data = encode_state(state), .version = state.partition_epoch};
+    return SetDataRequest{.path = state_path_of(ref),
+                          .data = encode_state(state, cluster_.newest_isr_epoch(state)),
+                          .version = state.partition_epoch};
   };
   const auto written = [this, change, wanted, again](std::size_t i, ErrorCode error, const MultiResult& result) {
     auto& [ref, state] = (*wanted)[i];

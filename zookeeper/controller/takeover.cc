@@ -77,12 +77,13 @@ void Controller::read_states(std::vector<PartitionRef> partitions) {
   const auto read = [this, refs](std::size_t i, ErrorCode, ZnodeResponse& response) {
     const auto* const znode = std::get_if<GetDataResponse>(&response);
     if (znode == nullptr) return;
-    auto state = decode_state(znode->data.value_or(ByteBuffer{}), znode->stat.version);
+    auto [state, registrations_seen] =
+        decode_stored_state(znode->data.value_or(ByteBuffer{}), znode->stat.version, znode->stat.modified_zxid);
     if (!state) return;
     if (state->controller_epoch > term_->epoch) return resign();
     Partition* const partition = cluster_.find((*refs)[i]);
     if (partition == nullptr) return;
-    partition->written = znode->stat.modified_zxid;
+    partition->written = registrations_seen;
     if (partition->state == state) return;
     // It may be what we wrote ourselves, and nobody was told because the answer was lost.
     if (partition->state) {

@@ -145,17 +145,22 @@ std::optional<TopicAssignment> decode_topic(ByteView bytes) {
   return fits && placed ? std::optional{std::move(topic)} : std::nullopt;
 }
 
-ByteBuffer encode_state(const LeaderAndIsr& state) {
+ByteBuffer encode_state(const LeaderAndIsr& state, std::optional<Zxid> isr_broker_epoch) {
   Json json = Json::object({{"version", 1},
                             {"leader", state.leader},
                             {"leader_epoch", state.leader_epoch},
                             {"controller_epoch", state.controller_epoch},
                             {"isr", Json::array(state.in_sync)}});
   if (state.recovery != LeaderRecovery::recovered) json.add("leader_recovery_state", static_cast<int>(state.recovery));
+  if (isr_broker_epoch) json.add("isr_broker_epoch", isr_broker_epoch->value());
   return znode_bytes(json);
 }
 
 std::optional<LeaderAndIsr> decode_state(ByteView bytes, std::int32_t version) {
+  return decode_stored_state(bytes, version, Zxid{}).state;
+}
+
+StoredState decode_stored_state(ByteView bytes, std::int32_t version, Zxid modified) {
   ZnodeReader reader{bytes};
   LeaderAndIsr state;
   state.partition_epoch = version;
@@ -166,7 +171,9 @@ std::optional<LeaderAndIsr> decode_state(ByteView bytes, std::int32_t version) {
   state.in_sync = read_ids(reader, in_sync);
   const JsonView recovery = reader["leader_recovery_state"];
   if (recovery.exists() && reader.integer<std::int64_t>(recovery) == 1) state.recovery = LeaderRecovery::recovering;
-  return reader.ok() && in_sync.exists() ? std::optional{std::move(state)} : std::nullopt;
+  if (!reader.ok() || !in_sync.exists()) return {.state = std::nullopt, .registrations_seen = modified};
+  const Zxid seen{reader["isr_broker_epoch"].integer().value_or(modified.value())};
+  return {.state = std::move(state), .registrations_seen = std::min(seen, modified)};
 }
 
 ByteBuffer encode_partitions(std::span<const PartitionName> partitions) {

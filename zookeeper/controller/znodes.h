@@ -79,8 +79,14 @@ inline constexpr std::string_view producer_ids_path = "/latest_producer_id_block
 [[nodiscard]] std::optional<TopicAssignment> decode_topic(ByteView bytes);
 
 // Without the partition epoch: that is the znode's version.
-[[nodiscard]] ByteBuffer encode_state(const LeaderAndIsr& state);
+// `isr_broker_epoch` is the newest broker epoch that the writer knew among the ISR members. Kafka ignores that key.
+[[nodiscard]] ByteBuffer encode_state(const LeaderAndIsr& state, std::optional<Zxid> isr_broker_epoch = std::nullopt);
 [[nodiscard]] std::optional<LeaderAndIsr> decode_state(ByteView bytes, std::int32_t version);
+struct StoredState {
+  std::optional<LeaderAndIsr> state;  // empty if the znode cannot be parsed
+  Zxid registrations_seen{};          // the writer did not know of an ISR member's registration after this
+};
+[[nodiscard]] StoredState decode_stored_state(ByteView bytes, std::int32_t version, Zxid modified);
 
 [[nodiscard]] ByteBuffer encode_partitions(std::span<const PartitionName> partitions);
 [[nodiscard]] std::optional<std::vector<PartitionName>> decode_partitions(ByteView bytes);

@@ -136,8 +136,10 @@ void Migration::read_states(std::vector<zookeeper::PartitionRef> partitions) {
     zookeeper::Partition& partition = *cluster_.find((*refs)[i]);
     partition.state.reset();
     if (znode != nullptr) {
-      partition.state = zookeeper::decode_state(znode->data.value_or(ByteBuffer{}), znode->stat.version);
-      partition.written = znode->stat.modified_zxid;
+      auto stored =
+          zookeeper::decode_stored_state(znode->data.value_or(ByteBuffer{}), znode->stat.version, znode->stat.modified_zxid);
+      partition.state = std::move(stored.state);
+      partition.written = stored.registrations_seen;
     }
   };
   work_.ask({.count = refs->size(), .request = path, .answer = read});

@@ -544,6 +544,29 @@ TEST(ZnodeController, NoWriteKeepsADeadBrokerInTheIsr) {
   cluster.expect_converged();
 }
 
+TEST(ZnodeController, WriteByAControllerThatMissedARestartDoesNotHideIt) {
+  ClusterModel cluster{4};
+  cluster.create_topic("orders", {ids({1, 2, 3})});
+  cluster.settle();
+  ModelNode& first = cluster.node(0);
+  ASSERT_EQ(cluster.active(), &first);
+  cluster.crash(cluster.node(3));
+  cluster.expire(cluster.node(3));
+  const auto is_about_to_write = [&] {
+    return !first.requests.empty() && std::holds_alternative<MultiRequest>(first.requests.front().request);
+  };
+  while (!is_about_to_write()) ASSERT_TRUE(cluster.deliver(first) || cluster.serve(first));
+  cluster.crash(cluster.node(2));
+  cluster.start(cluster.node(2));
+  ASSERT_TRUE(cluster.serve(first));
+  ASSERT_EQ(cluster.state("orders")->in_sync, ids({1, 2}));
+  cluster.crash(first);
+  cluster.expire(first);
+  cluster.settle();
+  EXPECT_EQ(cluster.state("orders")->in_sync, ids({1}));
+  cluster.expect_converged();
+}
+
 TEST(ZnodeController, OfAllWhoCameBackWithoutAControllerTheLastLeads) {
   Cluster3 cluster;
   cluster.create_topic("orders", {ids({1, 2})});

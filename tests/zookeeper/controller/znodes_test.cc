@@ -20,6 +20,8 @@ TEST(Znodes, AStateReadsAsKafkaWritesIt) {
                                   .partition_epoch = 9,
                                   .in_sync = {NodeId{2}, NodeId{1}}}));
   EXPECT_EQ(decode_state(encode_state(*state), 9), state);
+  EXPECT_EQ(decode_stored_state(encode_state(*state), 9, Zxid{50}).registrations_seen, Zxid{50});
+  EXPECT_EQ(decode_stored_state(encode_state(*state, Zxid{30}), 9, Zxid{50}).registrations_seen, Zxid{30});
 }
 
 TEST(Znodes, AStateThatLacksAFieldIsNone) {

@@ -129,7 +129,7 @@ std::expected<std::optional<TimestampOffset>, LogError> find_timestamp_offset(Lo
     if (!newest) return log.failed(newest.error(), "read");
     log.used(segment);
     if (*newest < timestamp_ms) continue;
-    const auto first = segment->find_timestamp(timestamp_ms);
+    const auto first = segment->find_timestamp(timestamp_ms, log.log_start);
     if (!first) return log.failed(first.error(), "read");
     if (!*first) continue;
     BatchScanner scanner{*segment->file(), (*first)->position, segment->size()};
@@ -139,7 +139,11 @@ std::expected<std::optional<TimestampOffset>, LogError> find_timestamp_offset(Lo
       if (!more) return log.failed(more.error(), "read");
       if (!*more) break;
       if (batch.base_offset >= upper_bound) return std::nullopt;
-      if (batch.max_timestamp_ms < timestamp_ms || batch.last_offset < log.log_start) continue;
+      if (batch.last_offset < log.log_start) continue;
+      if (batch.max_timestamp_ms < timestamp_ms) {
+        if (const auto intact = segment->verify(batch); !intact) return log.failed(intact.error(), "read");
+        continue;
+      }
       auto found = find_record(log, *segment, batch, [&](const protocol::RecordView& record) {
         return record.timestamp_ms >= timestamp_ms && record.offset >= log.log_start;
       });
@@ -189,7 +193,7 @@ std::expected<std::optional<TimestampOffset>, LogError> find_max_timestamp(LogSt
     best = segment;
   }
   if (best == nullptr) return std::nullopt;
-  const auto batch = best->find_timestamp(newest);
+  const auto batch = best->find_timestamp(newest, log.log_start);
   if (!batch) return log.failed(batch.error(), "read");
   if (!*batch) return std::nullopt;
   const auto found =

@@ -246,8 +246,14 @@ bool overwrite_flaw(Log& log, const ScrubFinding& finding, ByteView batches) {
   auto done = runtime::pwrite_all(file, batches, finding.flaw.position);
   finding.segment->note_overwrite();
   if (done) done = file.sync();
-  if (!done) (void)state.failed(done.error(), "repair");
-  return done.has_value();
+  if (!done) {
+    (void)state.failed(done.error(), "repair");
+    return false;
+  }
+  if (const auto corrected = finding.segment->correct_max_timestamp(batches); !corrected)
+    (void)state.failed(corrected.error(), "repair");
+  state.used(finding.segment);
+  return true;
 }
 
 bool restore_segment(Log& log, const ScrubFinding& finding, const BatchSource& source) {

@@ -197,7 +197,7 @@ SegmentResult<std::optional<OffsetIndex::Place>> Segment::locate(Offset offset) 
   return OffsetIndex::Place{(*found)->position, (*found)->bytes};
 }
 
-SegmentResult<std::optional<BatchInfo>> Segment::find_timestamp(std::int64_t timestamp_ms) {
+SegmentResult<std::optional<BatchInfo>> Segment::find_timestamp(std::int64_t timestamp_ms, Offset log_start) {
   if (auto loaded = load_indexes(); !loaded) return std::unexpected(loaded.error());
   const auto below = known_->built.times.lookup_below(timestamp_ms);
   const std::uint64_t from = below ? known_->built.offsets.lookup(below->relative_offset) : 0;
@@ -208,7 +208,39 @@ SegmentResult<std::optional<BatchInfo>> Segment::find_timestamp(std::int64_t tim
     if (!more) return std::unexpected(more.error());
     if (!*more) return std::nullopt;
     if (info.max_timestamp_ms >= timestamp_ms) return info;
+    if (info.last_offset < log_start) continue;
+    if (auto intact = verify(info); !intact) return std::unexpected(intact.error());
   }
+}
+
+SegmentResult<void> Segment::verify(const BatchInfo& batch) {
+  ByteBuffer bytes(batch.bytes);
+  const auto read = runtime::pread_full(*file_, bytes, batch.position);
+  if (!read) return segment_error(read.error());
+  if (*read == bytes.size() && protocol::RecordBatchView{bytes}.validate()) return {};
+  return std::unexpected(SegmentError{LogError::corrupt_message, runtime::IoError::io_failure});
+}
+
+SegmentResult<void> Segment::correct_max_timestamp(ByteView repaired) {
+  if (auto loaded = load_indexes(); !loaded) return std::unexpected(loaded.error());
+  const std::int64_t indexed = known_->built.max_timestamp_ms;
+  const Offset indexed_at = base_ + known_->built.max_timestamp_offset;
+  bool is_wrong = false;
+  protocol::BatchCursor cursor{repaired};
+  for (protocol::RecordBatchView view; cursor.next(view);) {
+    const BatchInfo batch = describe(view, 0);
+    const bool is_source = batch.last_offset == indexed_at;
+    is_wrong = is_wrong || batch.max_timestamp_ms > indexed || (is_source && batch.max_timestamp_ms < indexed);
+  }
+  first_known_ = false;
+  if (!is_wrong) return {};
+  auto builder = rebuilt();
+  if (!builder) return std::unexpected(builder.error());
+  if (auto loaded = load_indexes(); !loaded) return std::unexpected(loaded.error());  // they may have been evicted meanwhile
+  known_.change().built = std::move(*builder);
+  rewrite_ = true;
+  indexes_durable_ = false;
+  return {};
 }
 
 SegmentResult<std::int64_t> Segment::max_timestamp() {

@@ -94,8 +94,14 @@ class Segment {
     const auto relative = known_->built.offsets.offset_after(position);
     return relative ? std::optional{base_ + *relative} : std::nullopt;
   }
-  // The first batch that may hold a record with that timestamp or a later one.
-  SegmentResult<std::optional<BatchInfo>> find_timestamp(std::int64_t timestamp_ms);
+  // The first batch that may hold a record with that timestamp or a later one. Verifies the skipped batches from `log_start`
+  // on.
+  SegmentResult<std::optional<BatchInfo>> find_timestamp(std::int64_t timestamp_ms, Offset log_start);
+  // Fails with corrupt_message unless the batch matches its CRC, which covers the timestamps in its header.
+  SegmentResult<void> verify(const BatchInfo& batch);
+  // Rebuilds the indexes if they have taken their largest timestamp from a corrupt header that `repaired` has replaced.
+  // The caller keeps writers out.
+  SegmentResult<void> correct_max_timestamp(ByteView repaired);
   // The largest timestamp; -1 if there is none.
   SegmentResult<std::int64_t> max_timestamp();
   // The largest timestamp of the first batch, from which segment.ms counts.

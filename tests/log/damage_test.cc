@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "log/scrub.h"
 #include "runtime/deadline.h"
 #include "runtime/events.h"
 #include "runtime/task.h"
@@ -236,6 +237,57 @@ TEST_F(DamageTest, RemovedLogOnAFullDiskKeepsItsDirectoryUntilTheCheckpointIsWri
     EXPECT_TRUE(disk_.directory("/d1")->directories.empty());
   });
 }
+
+class CorruptTimestampTest : public LogFixture {
+ protected:
+  // One record per batch, with the timestamps 1000, 2000 and 3000.
+  static void fill(Log& log) {
+    for (const std::int64_t timestamp_ms : {1000, 2000, 3000})
+      ASSERT_TRUE(append(log, {.timestamp_ms = timestamp_ms}).has_value());
+  }
+  ByteBuffer& stored() { return disk_.file(path(segment_file_name(Offset{0}, log_suffix)))->cached; }
+  // Sets the second-lowest byte of the max timestamp in the batch's header. Returns the intact batch.
+  ByteBuffer corrupt(std::size_t batch, std::uint8_t value) {
+    const std::size_t size = stored().size() / 3;
+    const ByteView view = ByteView{stored()}.subspan(batch * size, size);
+    ByteBuffer intact{view.begin(), view.end()};
+    stored()[(batch * size) + 41] = value;
+    return intact;
+  }
+  void expect_repair_to_correct_the_index(std::uint8_t value) {
+    with_log(fill);
+    const ByteBuffer intact = corrupt(2, value);
+    with_log([&](Log& log) {
+      ASSERT_TRUE(log.roll().has_value());
+      (void)log.update_high_watermark(log.log_end_offset());
+      std::vector<ScrubFinding> findings;
+      scrub_log(log, {.on_read = {}, .on_finding = [&](const ScrubFinding& finding) { findings.push_back(finding); }});
+      ASSERT_EQ(findings.size(), 1U);
+      ASSERT_TRUE(overwrite_flaw(log, findings[0], intact));
+      expect_newest_record(log);
+    });
+    with_log(expect_newest_record);
+  }
+  static void expect_newest_record(Log& log) {
+    EXPECT_EQ(log.offset_for_timestamp(3000, Offset{3}).value().value_or(TimestampOffset{}).offset, Offset{2});
+    EXPECT_EQ(log.offset_of_max_timestamp().value().value_or(TimestampOffset{}).offset, Offset{2});
+  }
+};
+
+TEST_F(CorruptTimestampTest, LookupFailsInsteadOfSkippingTheBatch) {
+  with_log([&](Log& log) {
+    fill(log);
+    (void)corrupt(1, 0);
+    const auto found = log.offset_for_timestamp(2000, Offset{3});
+    ASSERT_FALSE(found.has_value());
+    EXPECT_EQ(found.error(), LogError::corrupt_message);
+    EXPECT_EQ(log.offset_for_timestamp(1000, Offset{3}).value().value_or(TimestampOffset{}).timestamp_ms, 1000);
+  });
+}
+
+TEST_F(CorruptTimestampTest, RepairCorrectsAnIndexWithALoweredTimestamp) { expect_repair_to_correct_the_index(0); }
+
+TEST_F(CorruptTimestampTest, RepairCorrectsAnIndexWithARaisedTimestamp) { expect_repair_to_correct_the_index(0xff); }
 
 }  // namespace
 }  // namespace squall::log

@@ -114,5 +114,22 @@ TEST_F(AtlasRepairTest, OnlyZooKeeperModeCannotRepairARangeThatBeginsBelowTheLog
   EXPECT_TRUE(atlas.beyond_repair().contains("orders-0"));
 }
 
+// The survey of a power cut cannot parse past a corrupt header, so it reports such a log as unchanged.
+TEST_F(AtlasRepairTest, PowerCutThatRemovesACorruptTailIsNoRepair) {
+  bool is_on_disk = true;
+  atlas.damaged_at(NodeId{3}, {.log = "orders-0", .batch_end = Offset{5}, .is_on_disk = [&] { return is_on_disk; }}, Offset{10},
+                   at(1));
+  atlas.struck(Harm::unsynced, NodeId{3}, at(2), [&] {
+    is_on_disk = false;
+    return Survivors{{id, {.end = 3, .intact = true}}};
+  });
+  atlas.look(at(3));
+  const PartitionHistory& history = checks.history().partition(id);
+  atlas.leads(id, NodeId{2}, at(4));
+  EXPECT_FALSE(history.excused(at(3), 5)) << "an intact replica leads";
+  atlas.leads(id, NodeId{3}, at(5), true);
+  EXPECT_TRUE(history.excused(at(3), 5));
+}
+
 }  // namespace
 }  // namespace squall::scenarios

@@ -100,7 +100,9 @@ bool RemoteMetadataTopic::apply(Offset fetch_offset, const protocol::FetchRespon
     }
     shard.position = std::max(Offset{data.log_start_offset}, Offset{0});
   }
-  if (error == ErrorCode::topic_authorization_failed) report(index, "the inter-broker principal may not read it; add an ACL");
+  if (error == ErrorCode::topic_authorization_failed) {
+    report(index, fmt::format("the inter-broker principal is not authorized; grant it Read on {}", remote_metadata_topic));
+  }
   if (error != ErrorCode::none) return false;
   protocol::BatchCursor cursor{data.records.bytes};
   for (protocol::RecordBatchView batch; cursor.next(batch);) {

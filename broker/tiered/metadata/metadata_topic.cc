@@ -118,7 +118,8 @@ std::expected<void, std::string> RemoteMetadataTopic::prepare(const RemotePartit
   if (find(id) != nullptr) return {};
   image_changed();
   if (wait_until_loaded(id, runtime::deadline_in(world_, remote_metadata_timeout)) != nullptr) return {};
-  return std::unexpected(fmt::format("cannot read {}; check that its partitions have leaders", remote_metadata_topic));
+  return std::unexpected(fmt::format(
+      "cannot read {}; check that its partitions have leaders, and that ACLs let brokers read it", remote_metadata_topic));
 }
 
 // Never sends the batch twice: a second start record could follow the deletion of its segment.
@@ -139,6 +140,10 @@ std::expected<Offset, std::string> RemoteMetadataTopic::produce(std::int32_t sha
   }
   const auto& result = response->responses[0].partition_responses[0];
   const protocol::ErrorCode error = protocol::error_from_wire(result.error_code);
+  if (error == protocol::ErrorCode::topic_authorization_failed) {
+    return std::unexpected(
+        fmt::format("the inter-broker principal is not authorized; grant it Write on {}", remote_metadata_topic));
+  }
   if (error != protocol::ErrorCode::none)
     return std::unexpected(fmt::format("broker {} returned {}", leader, to_string(error)));
   return Offset{result.base_offset};

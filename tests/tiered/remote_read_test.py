@@ -222,6 +222,8 @@ class RemoteReads(unittest.TestCase):
         self.assertEqual(self.list_offset(0)["error_code"], CORRUPT_MESSAGE)
         for path in originals:
             self.wait_for(lambda name=path.name: any("remote-read-failed" in line and name in line for line in self.cluster.node(1).output().splitlines()))
+        for path, end in ((first, starts[1]), (second, starts[2])):
+            self.assertRegex(self.cluster.node(1).output(), rf"{path.name}.*restore it from a backup.*DeleteRecords up to offset {end}\b")
         both = self.fetch_response({0: starts[1], 1: 0}, min_bytes=1, max_wait_ms=50_000)["responses"][0]["partitions"]
         self.assertEqual([base_offsets(one["records"]) for one in both], [[], [0]])
         for path, content in originals.items():

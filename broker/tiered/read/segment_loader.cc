@@ -15,12 +15,18 @@ namespace {
 constexpr int download_attempts = 2;
 
 // Clients retry KAFKA_STORAGE_ERROR in silence, and show CORRUPT_MESSAGE to the application.
-RemoteFailure download_failure(const std::string& key, const StoreError& error) {
+RemoteFailure download_failure(const std::string& key, const RemoteSegment& segment, const StoreError& error) {
   const bool is_corrupt = error.kind == StoreErrorKind::corrupt;
+  std::string detail = error.message;
+  if (is_corrupt || error.kind == StoreErrorKind::not_found) {
+    detail +=
+        fmt::format("; if the object is lost, restore it from a backup, or skip its records with DeleteRecords up to offset {}",
+                    segment.end_offset);
+  }
   return {.code = is_corrupt ? protocol::ErrorCode::corrupt_message : protocol::ErrorCode::kafka_storage_error,
           .object = key,
           .reason = std::string{to_string(error.kind)},
-          .detail = error.message};
+          .detail = std::move(detail)};
 }
 
 }  // namespace
@@ -48,11 +54,9 @@ Loaded<RemoteSpan> find_remote_span(const RemoteMetadata& metadata, const log::L
 RemoteFailure SegmentLoader::corrupt(const RemotePartitionId& partition, const RemoteSegment& segment, SegmentObject object,
                                      std::string_view flaw) const {
   const std::string key = object_key(cluster_id_, partition, segment, object);
-  return download_failure(
-      key, {.kind = StoreErrorKind::corrupt,
-            .message = fmt::format("object {} in {} is corrupt: {}; restore it from a backup, or skip its records with "
-                                   "DeleteRecords up to offset {}",
-                                   key, store_.location(), flaw, segment.end_offset)});
+  return download_failure(key, segment,
+                          {.kind = StoreErrorKind::corrupt,
+                           .message = fmt::format("object {} in {} is corrupt: {}", key, store_.location(), flaw)});
 }
 
 template <class Part, class Decode>
@@ -62,7 +66,7 @@ Loaded<Part> SegmentLoader::load_object(const RemotePartitionId& partition, cons
   for (int attempt = 1;; ++attempt) {
     downloads_.add();
     const auto bytes = store_.get(key, small_object_bytes_max);
-    if (!bytes) return std::unexpected{download_failure(key, bytes.error())};
+    if (!bytes) return std::unexpected{download_failure(key, segment, bytes.error())};
     downloaded_bytes_.add(bytes->size());
     auto part = decode(*bytes, segment);
     if (part) return std::move(*part);
@@ -102,7 +106,7 @@ Loaded<std::unique_ptr<std::uint8_t[]>> SegmentLoader::load_blocks(const RemoteP
     // A truncated object may still have the first block.
     const bool is_corrupt = read || read.error().kind == StoreErrorKind::corrupt;
     if (is_corrupt && attempt < download_attempts) continue;
-    if (!read) return std::unexpected{download_failure(key, read.error())};
+    if (!read) return std::unexpected{download_failure(key, segment, read.error())};
     const std::string flaw =
         fmt::format("the checksum of offsets {} to {} at byte {} does not match", run.from, run.to - 1, run.position());
     return std::unexpected{corrupt(partition, segment, SegmentObject::data, flaw)};

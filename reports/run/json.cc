@@ -50,6 +50,10 @@ Json counts_json(const RunResult& result) {
     json.add("table_keys_lost", tables->keys_lost);
     json.add("table_keys_returned", tables->keys_returned);
   }
+  if (const auto& link = result.impact.link; link && !link->cutover.empty()) {
+    json.add("link_cutovers", std::int64_t{1});
+    json.add("failover_lost", link->records_lost);
+  }
   return json;
 }
 

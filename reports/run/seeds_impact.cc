@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "base/plural.h"
+
 namespace squall::tools {
 
 void SeedsImpact::add(std::uint64_t seed, const scenarios::Impact& impact) {
@@ -16,6 +18,19 @@ void SeedsImpact::add(std::uint64_t seed, const scenarios::Impact& impact) {
   if (impact.write_outage > outage_max_) {
     outage_max_ = impact.write_outage;
     outage_max_seed_ = seed;
+  }
+  if (const auto& link = impact.link; link && !link->cutover.empty()) {
+    ++cutovers_.count;
+    cutovers_.has_failover = cutovers_.has_failover || link->cutover == "failover";
+    cutovers_.lost += link->records_lost;
+    if (link->records_lost > cutovers_.lost_max) {
+      cutovers_.lost_max = link->records_lost;
+      cutovers_.lost_max_seed = seed;
+    }
+    if (const Duration recovery = link->recovery_time.value_or(Duration{}); recovery > cutovers_.recovery_max) {
+      cutovers_.recovery_max = recovery;
+      cutovers_.recovery_max_seed = seed;
+    }
   }
   has_records_ = has_records_ || !impact.partitions.empty();
   if (const auto& run = impact.transactions) {
@@ -39,6 +54,18 @@ void SeedsImpact::add(std::uint64_t seed, const scenarios::Impact& impact) {
 }
 
 std::string SeedsImpact::summary() const {
+  if (cutovers_.count == 0) return source_summary();
+  std::string text = fmt::format("the {} lost {}", cutovers_.has_failover ? "failovers" : "promotions",
+                                 counted(cutovers_.lost, "committed record"));
+  if (cutovers_.lost > 0) text += fmt::format(" (worst: seed {})", cutovers_.lost_max_seed);
+  if (cutovers_.recovery_max > Duration{}) {
+    text += fmt::format("; longest recovery {} (seed {})", scenarios::show_rounded(cutovers_.recovery_max),
+                        cutovers_.recovery_max_seed);
+  }
+  return text + "; at the source: " + source_summary();
+}
+
+std::string SeedsImpact::source_summary() const {
   std::string text;
   if (workloads_.transactions || workloads_.tables) {
     text = summary_of(workloads_);

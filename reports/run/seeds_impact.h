@@ -15,6 +15,20 @@ class SeedsImpact {
   [[nodiscard]] std::string summary() const;
 
  private:
+  [[nodiscard]] std::string source_summary() const;
+
+  // Of the runs with a promotion or failover.
+  struct Cutovers {
+    std::int64_t count = 0;
+    std::int64_t lost = 0;
+    std::int64_t lost_max = 0;
+    std::uint64_t lost_max_seed = 0;
+    Duration recovery_max{};
+    std::uint64_t recovery_max_seed = 0;
+    bool has_failover = false;
+  };
+
+  Cutovers cutovers_;
   std::int64_t acked_ = 0;
   std::int64_t lost_ = 0;
   std::int64_t expired_ = 0;

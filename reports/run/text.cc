@@ -26,16 +26,16 @@ constexpr std::uint64_t event_lines_min = 3;  // after each phase and fault, how
 std::string headline(const RunResult& result) {
   const Impact& impact = result.impact;
   const std::string cost = impact.partitions.empty() && !impact.transactions && !impact.tables ? "" : "; " + summary_of(impact);
+  const bool has_loss = impact.records_lost > 0 || (impact.link && impact.link->records_lost > 0);
   const auto is_cleaning = [](const auto& event) { return event.first == "log-cleaned"; };
   const bool is_uncompacted =
       !result.real && impact.tables && impact.tables->complete && std::ranges::none_of(result.event_counts, is_cleaning);
   switch (result.verdict) {
     case Verdict::held:
-      return impact.records_lost > 0 || (impact.tables && impact.tables->keys_lost > 0)
+      return has_loss || (impact.tables && impact.tables->keys_lost > 0)
                  ? "passed, with permitted loss: " + summary_of(impact)
                  : "passed: no violation" + cost + (is_uncompacted ? "; nothing was compacted (see the note)" : "");
-    case Verdict::failed:
-      return fmt::format("FAILED: {}{}", result.findings.front().check, impact.records_lost > 0 ? cost : "");
+    case Verdict::failed: return fmt::format("FAILED: {}{}", result.findings.front().check, has_loss ? cost : "");
     case Verdict::did_nothing: return "INCONCLUSIVE: a minimum-activity requirement is not met" + cost;
     case Verdict::interrupted: return fmt::format("interrupted at {}, as requested", show_time(Instant{result.virtual_time}));
   }

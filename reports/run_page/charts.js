@@ -1,5 +1,5 @@
 // The time series of the run.
-/* global make, section, seriesPanels */
+/* global make, section, seriesPanels, sourceNote */
 /* exported chartsSection */
 
 // Sampling ends with the workloads, before the final read. A run that stopped earlier was sampled up to its end.
@@ -14,5 +14,5 @@ function chartsSection(run, faults) {
   const {panels, draw} = seriesPanels(run.series, samplingEnd(run), faults);
   document.addEventListener("DOMContentLoaded", draw);
   const note = `Each step is the rate or the maximum over ${run.series[0].step_s} s; the last may be partial. Shaded bands are faults.`;
-  return section("charts", "Charts", make("p", {class: "soft"}, note), panels);
+  return section("charts", "Charts", make("p", {class: "soft"}, note), sourceNote(run.impact, "All charts but the link lag"), panels);
 }

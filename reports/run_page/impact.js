@@ -1,6 +1,13 @@
 // The impact on clients: headline figures and tables.
 /* global make, plain, integer, counted, duration, clock, byteSize, section, dataTable */
-/* exported impactFigures, impactSection */
+/* exported impactFigures, impactSection, sourceNote */
+
+// In a run with a cluster link, only the link's own figures cover the destination.
+function sourceNote({link}, subject) {
+  if (!link) return "";
+  const moved = link.cutover ? ` They omit the clients that moved to the destination at the ${link.cutover}.` : "";
+  return make("p", {class: "soft source-note"}, `${subject} describe the source cluster.${moved}`);
+}
 
 function impactFigures(impact) {
   const figure = (name, value, detail, tone = "") =>
@@ -15,8 +22,7 @@ function impactFigures(impact) {
         link.records_lost ? "bad" : ""),
       figure("Time to recover", link.recovery_s === null ? "n/a" : duration(link.recovery_s), `${integer(link.records_redelivered)} redelivered`));
   }
-  return make("div", {id: "figures"},
-    ...linkFigures,
+  const figures = make("div", {id: "figures", class: "figures"},
     figure("Records lost", lowerBound(impact.records_lost), `of ${integer(impact.records_acked)} acked`, impact.records_lost ? "bad" : ""),
     figure("Duplicates in the log", lowerBound(impact.records_duplicated), `${integer(impact.records_redelivered)} redelivered`,
       impact.records_duplicated ? "warning" : ""),
@@ -24,6 +30,9 @@ function impactFigures(impact) {
     latency("Produce latency p99", impact.produce_latency),
     latency("End-to-end p99", impact.end_to_end_latency),
     figure("Max consumer lag", duration(impact.lag_s), counted(impact.lag_records, "record")));
+  if (!link) return [figures];
+  return [make("h2", {}, "Link and destination"), make("div", {id: "link-figures", class: "figures"}, ...linkFigures),
+    make("h2", {}, "Source cluster"), sourceNote(impact, "These figures"), figures];
 }
 
 // An empty table is left out.
@@ -74,7 +83,7 @@ function loadPanels(impact) {
 
 function impactSection(impact) {
   const outages = impact.outages.map(one => ({...one, seconds: one.end_s - one.begin_s})).sort((a, b) => b.seconds - a.seconds);
-  return section("impact", "Impact", ...impact.notes.map(note => make("p", {}, `Note: ${plain(note)}`)), make("div", {class: "panels"},
+  return section("impact", "Impact", sourceNote(impact, "All tables but Mirror topics"), ...impact.notes.map(note => make("p", {}, `Note: ${plain(note)}`)), make("div", {class: "panels"},
     impactPanel("mirrors", "Mirror topics", impact.link?.mirrors ?? [], [["Topic", "topic"], ["State", "state"],
       ["Mirrored", "records_mirrored", integer], ["Lost", "records_lost", integer], ["Reason", "reason"]], true),
     ...recordPanels(impact),

@@ -1,6 +1,6 @@
 // Assembles the run page: verdict, explanations and replay instructions, around the sections of the other files.
 /* global make, plain, integer, counted, duration, clock, section, dataTable */
-/* global faultIntervals, timelineSection, chartsSection, impactFigures, impactSection */
+/* global faultIntervals, timelineSection, chartsSection, impactFigures, impactSection, sourceNote */
 
 function verdictCard(run) {
   const {impact} = run;
@@ -11,8 +11,12 @@ function verdictCard(run) {
     "interrupted": `Stopped at ${clock(run.virtual_s)}`,
   }[run.verdict];
   const losses = [];
-  if (impact.records_lost) losses.push(`${impact.complete ? "" : "at least "}${counted(impact.records_lost, "acknowledged record")} lost`);
-  if (impact.records_expired) losses.push(`${counted(impact.records_expired, "record")} expired unread`);
+  const {link} = impact;
+  const where = link ? " at the source" : "";
+  // After a cutover the clients use the destination, so its loss is the headline.
+  if (link?.records_lost) losses.push(`${counted(link.records_lost, "committed record")} lost by the ${link.cutover}`);
+  else if (impact.records_lost) losses.push(`${impact.complete ? "" : "at least "}${counted(impact.records_lost, "acknowledged record")} lost${where}`);
+  if (impact.records_expired) losses.push(`${counted(impact.records_expired, "record")} expired unread${where}`);
   const passed = run.verdict === "held";
   const tone = run.verdict === "failed" ? "bad" : passed && !losses.length ? "good" : "warning";
   const details = [
@@ -20,17 +24,18 @@ function verdictCard(run) {
     ...run.gates.map(gate => `Minimum activity not met: ${gate}`),
     `Impact: ${impact.summary}.`,
   ];
-  if (passed && impact.records_lost) details.push("Kafka permits this loss with these settings and faults. To fail the run on it, set lost_max = 0 under [expect].");
+  if (passed && link?.records_lost) details.push("A link is asynchronous, so a failover may lose records. To fail the run on it, set failover_lost_max = 0 under [expect].");
+  else if (passed && impact.records_lost) details.push("Kafka permits this loss with these settings and faults. To fail the run on it, set lost_max = 0 under [expect].");
   if (!impact.complete) details.push("The run stopped before the final read, so the counts of lost and duplicated records are lower bounds.");
   if (run.replay) details.push(`Replay: ${run.replay.message}.`);
   return make("div", {id: "verdict", class: `card ${tone}`},
     make("strong", {}, losses.length ? `${verdict}, with ${losses.join(" and ")}` : verdict), ...details.map(text => make("p", {}, plain(text))));
 }
 
-function explanationsSection(explanations) {
+function explanationsSection({explanations, impact}) {
   if (!explanations.length) return "";
   const columns = [["Time", "at_s", clock], ["Step", "kind"], ["Node", "node"], ["Event", "text"]];
-  return section("explanations", "What happened", ...explanations.map((one, index) =>
+  return section("explanations", "What happened", sourceNote(impact, "Losses and outages"), ...explanations.map((one, index) =>
     make("details", {class: "card chain", ...(index < 2 && {open: ""})},
       make("summary", {}, make("strong", {}, plain(one.subject)), `: ${plain(one.summary)}`),
       dataTable(one.steps, columns, step => `step-${step.kind}`))));
@@ -94,9 +99,9 @@ function showRun() {
     make("h1", {}, title),
     summaryLine(run, seed),
     verdictCard(run),
-    impactFigures(run.impact),
+    ...impactFigures(run.impact),
     applicationSection(run.application),
-    explanationsSection(run.explanations),
+    explanationsSection(run),
     timelineSection(run, faults),
     chartsSection(run, faults),
     impactSection(run.impact),

@@ -1,6 +1,6 @@
 // The timeline: lanes of faults, outages and losses on one time axis.
 // An interval is {begin, end, text}, in virtual seconds.
-/* global make, plain, counted, duration, clock, groupBy, section, dataTable */
+/* global make, plain, counted, duration, clock, groupBy, section, dataTable, sourceNote */
 /* exported faultIntervals, timelineSection */
 
 // The timeline has an entry "name: description" per target of a fault. This merges the entries of one injection.
@@ -86,7 +86,7 @@ function timelineSection(run, faults) {
     make("div", {class: "lane ticks"}, make("span", {class: "soft"}, run.target ? "time" : "virtual time"), make("div", {class: "track"}, ...ticks)),
     make("p", {class: "key soft"}, ...legend),
     shown.length < outages.length ? make("p", {class: "soft"}, `The ${shown.length} worst of ${outages.length} outage rows are shown. See also the Outages table.`) : "");
-  return section("timeline", "Timeline", lanes.length ? picture : make("p", {class: "soft"}, "No faults and no outages."),
+  return section("timeline", "Timeline", sourceNote(run.impact, "Losses and outages"), lanes.length ? picture : make("p", {class: "soft"}, "No faults and no outages."),
     make("details", {class: "card chain"}, make("summary", {}, "Event log"),
       dataTable(run.timeline, [["Time", "at_s", clock], ["Kind", "kind"], ["Node", "node"], ["Event", "text"]], entry => `step-${entry.kind}`)));
 }

@@ -66,6 +66,7 @@ Json impact_summary(Reader& reader, std::span<const std::int64_t> runs) {
                    {"transactions_committed", "transactions_aborted", "transactions_unknown", "transactions_torn",
                     "transactions_lost", "aborted_reads", "inputs_duplicated", "inputs_skipped"});
   add_count_totals(summary, counts, {"table_keys", "table_keys_lost", "table_keys_returned"});
+  add_count_totals(summary, counts, {"link_cutovers", "failover_lost"});
   summary.add("losses",
               Json::array(select("SELECT cause, SUM(records) AS records, COUNT(DISTINCT run) AS runs FROM impact_loss",
                                  "GROUP BY cause ORDER BY 2 DESC, 1")));

@@ -39,7 +39,7 @@ constexpr std::array<ImpactColumn, 10> table_columns{{
 }};
 
 // These are counted at the final read, which a run that does not pass may not reach.
-constexpr std::array<ImpactColumn, 9> workload_columns{{
+constexpr std::array<ImpactColumn, 10> workload_columns{{
     {"transactions_committed", "committed", true, false},
     {"transactions_torn", "torn", true, false},
     {"transactions_lost", "lost txns", true, false},
@@ -49,6 +49,7 @@ constexpr std::array<ImpactColumn, 9> workload_columns{{
     {"table_keys", "keys", true, false},
     {"table_keys_lost", "keys lost", true, false},
     {"table_keys_returned", "keys returned", true, true},
+    {"failover_lost", "lost by failover", true, false},
 }};
 
 bool has_total(JsonView summary, const char* key) { return summary[key].integer().has_value(); }
@@ -158,6 +159,10 @@ std::string workload_lines(JsonView summary) {
     text += fmt::format("  table keys: {} written; {} lost their last write, {} returned after their deletion\n",
                         total("table_keys"), total("table_keys_lost"), total("table_keys_returned"));
   }
+  if (has_total(summary, "link_cutovers")) {
+    text += fmt::format("  link: {} lost in {} with a failover or promotion; the other figures describe the source\n",
+                        counted(total("failover_lost"), "committed record"), counted(total("link_cutovers"), "run"));
+  }
   if (text.empty() || total("runs_passed") == total("runs")) return text;
   return text + "  these are lower bounds: a run that did not pass may have stopped before its final read\n";
 }
@@ -186,10 +191,14 @@ std::string list_lines(JsonView summary) {
 
 std::string loss_clause(JsonView summary) {
   std::string text;
+  if (const std::int64_t lost = integer_of(summary, "failover_lost"); lost > 0) {
+    text = "; the failovers lost " + counted(lost, "committed record");
+  }
   if (const std::int64_t lost = integer_of(summary, "records_lost"); lost > 0) {
     const std::int64_t permitted = integer_of(summary, "records_lost_in_passed_runs");
-    text = fmt::format("; {} lost in {}", counted(lost, "acknowledged record"),
-                       counted(integer_of(summary, "runs_with_loss"), "run"));
+    text += fmt::format("; {} lost{} in {}", counted(lost, "acknowledged record"),
+                        has_total(summary, "link_cutovers") ? " at the source" : "",
+                        counted(integer_of(summary, "runs_with_loss"), "run"));
     if (permitted > 0) text += permitted == lost ? " (permitted loss)" : fmt::format(" ({} in runs that passed)", permitted);
   }
   if (const std::int64_t expired = integer_of(summary, "records_expired"); expired > 0) {

@@ -5,9 +5,9 @@
 const headings = {
   records_acked: "Acked", records_lost: "Lost", records_duplicated: "Duplicated", records_redelivered: "Redelivered",
   records_expired: "Expired", records_failed: "Failed sends", outage_s: "Write outage", lag_records: "Lag, records", lag_s: "Lag, time",
-  cause_text: "Description", at_s: "Time",
+  failover_lost: "Lost by failover", cause_text: "Description", at_s: "Time",
 };
-const workloadKeys = ["transactions_committed", "transactions_torn", "transactions_lost", "aborted_reads", "table_keys", "table_keys_lost"];
+const workloadKeys = ["transactions_committed", "transactions_torn", "transactions_lost", "aborted_reads", "table_keys", "table_keys_lost", "failover_lost"];
 const stepHeadings = {kind: "Step", text: "Event"};
 
 function heading(key) {
@@ -74,6 +74,7 @@ function showImpact() {
   const bases = [...new Set(data.impact.filter(one => one.variant).map(one => one.base))];
   at("impact").append(make("h2", {}, "Impact"),
     make("p", {class: "soft"}, "Record counts are totals of all runs; times and lag are the maximum of any run. Select a row to see its worst run.",
+      data.impact.some(one => one.link_cutovers) ? " With a cluster link, all figures but the loss by failover describe the source cluster." : "",
       total.runs_incomplete ? " \u2265 marks a lower bound: a run stopped early." : "",
       total.runs_measured < total.runs ? ` Impact was not measured in ${total.runs - total.runs_measured} of ${total.runs} runs.` : ""),
     make("div", {class: "columns"},

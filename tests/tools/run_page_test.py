@@ -39,6 +39,13 @@ pause = { node = "all.brokers", for = "3s" }
 [run]
 duration = "32s"
 """
+FAILOVER = """title = "t"
+topic = [{ name = "orders" }]
+workload = [{ produce = "orders", rate = "20/s" }]
+link = {}
+fault = [{ at = "1s", pause_link = {} }, { at = "2s", fail_over = {} }]
+run = { duration = "4s" }
+"""
 MARKUP = "</script><!--<script><img src=x onerror=document.title=1>&amp;@DATA@"
 RECORD_CANVAS_TEXT = """window.drawn = [];
 const fillText = CanvasRenderingContext2D.prototype.fillText;
@@ -115,6 +122,21 @@ class RunPageTest(unittest.TestCase):
         acknowledged = next(series["points"] for series in run["series"] if series["name"] == "acknowledged")
         self.assertEqual(plotted[:len(acknowledged)], acknowledged)
         self.assertIn("isolation", self.browser.execute_script("return drawn"))
+
+    def test_a_failover_reports_its_own_loss_apart_from_the_source(self):
+        lost = self.show(FAILOVER.replace('{ at = "2s", fail', '{ at = "2s", lose_region = {} }, { at = "3s", fail'))["impact"]["link"]["records_lost"]
+        self.assertEqual(self.text("#verdict strong"), f"Passed, with {lost} committed records lost by the failover")
+        self.assertIn("set failover_lost_max = 0", self.text("#verdict"))
+        self.assertNotIn("set lost_max", self.text("#verdict"))
+        self.assertIn("Time to recover", self.text("#link-figures"))
+        self.assertNotIn("outage", self.text("#link-figures"))
+        for part in ("main", "#timeline", "#charts", "#impact"):
+            self.assertIn("describe the source cluster", self.text(f"{part} > .source-note"))
+        (self.folder / "s.toml").write_text(FAILOVER)  # the source loses nothing
+        self.assertRegex(self.squall("run", "s.toml", "--brief"), r"(?s)below describe the source.*passed, with permitted loss: the failover lost [1-9]")
+        self.assertRegex(self.squall("run", "s.toml", "--seeds", "1..2"), r"the failovers lost [1-9].*longest recovery.*at the source: 0 of")
+        lost = json.loads(self.squall("run", "s.toml", "--json"))["impact"]["link"]["records_lost"]
+        self.assertIn(f"the failovers lost {lost} committed records", self.squall("sweep", "s.toml", "--seeds", "1..1"))
 
     def test_markup_stays_text_and_the_downloaded_bundle_replays(self):
         hostile = LOSSY.replace("TITLE", MARKUP + r"\n\u202e").replace("GROUP", MARKUP).replace("isolation", MARKUP)

@@ -136,6 +136,61 @@ void print_link(const LinkDescription& link) {
   }
 }
 
+// A server's message may end with a period.
+void append_clause(std::string& message, std::string_view clause) {
+  if (message.ends_with('.')) message.pop_back();
+  message += fmt::format("; {}", clause);
+}
+
+// The coordinator lists topics without a mirror only while the link creates mirrors.
+void add_named_topics(LinkDescription& link) {
+  if (link.state != protocol::LinkState::paused && link.state != protocol::LinkState::stopped) return;
+  broker::ConfigValues settings;
+  for (const auto& [key, value] : link.settings) {
+    if (value) settings[key] = *value;
+  }
+  const broker::LinkFilter filter{settings, "topics"};
+  for (const std::string& topic : filter.names()) {
+    const auto at = std::ranges::lower_bound(link.mirrors, topic, {}, &client::MirrorDescription::topic);
+    if (!filter.selects(topic) || (at != link.mirrors.end() && at->topic == topic)) continue;
+    link.mirrors.insert(at, {.topic = topic,
+                             .state = std::nullopt,
+                             .partitions = 0,
+                             .lag = std::nullopt,
+                             .reason = fmt::format("the link is {} and creates no mirrors", name_of(link.state))});
+  }
+}
+
+// Why a finished promotion or failover did less than its name promises. Success of `promote` means that nothing was lost.
+std::optional<std::string> cutover_error(const LinkArguments& arguments, const LinkDescription& link) {
+  constexpr std::string_view remedy = "correct the link's topics with `link alter`, then run `link resume` and promote again";
+  std::string failed_over;
+  std::string unmirrored;
+  bool has_mirror = false;
+  for (const client::MirrorDescription& mirror : link.mirrors) {
+    if (!arguments.topics.empty() && std::ranges::find(arguments.topics, mirror.topic) == arguments.topics.end()) continue;
+    has_mirror = has_mirror || mirror.state.has_value();
+    if (mirror.state && mirror.state != protocol::MirrorState::failed_over) continue;
+    std::string& names = mirror.state ? failed_over : unmirrored;
+    names += fmt::format("{}'{}'", names.empty() ? "" : ", ", mirror.topic);
+  }
+  if (!has_mirror) return fmt::format("link '{}' has no mirror, and is now stopped; {}", link.name, remedy);
+  if (arguments.action != "promote" || (failed_over.empty() && unmirrored.empty())) return std::nullopt;
+  std::string error;
+  if (!failed_over.empty())
+    error += fmt::format("a failover ended the mirroring of {}, so records may be missing; ", failed_over);
+  if (!unmirrored.empty()) error += fmt::format("there is no mirror of {}: {}; ", unmirrored, remedy);
+  return error + (arguments.topics.empty() ? "all mirrors of the link are writable" : "the named mirrors are writable");
+}
+
+void warn_of_unmirrored_topics(const LinkDescription& link) {
+  for (const client::MirrorDescription& mirror : link.mirrors) {
+    if (mirror.state) continue;
+    fmt::print(stderr, "squall-broker: warning: topic '{}' is not mirrored: {}\n", printable(mirror.topic),
+               printable(mirror.reason));
+  }
+}
+
 struct Command {
   runtime::World& world;
   const LinkArguments& arguments;
@@ -163,7 +218,7 @@ struct Command {
     auto link = links.wait_until_connected(arguments.name, deadline);
     if (link || existed) return link;
     const bool removed = links.remove(arguments.name, runtime::deadline_in(world, undo_timeout)).has_value();
-    link.error().message += removed ? "; the link was not created" : "; the link exists and keeps trying";
+    append_clause(link.error().message, removed ? "the link was not created" : "the link exists and keeps trying");
     return link;
   }
 
@@ -171,7 +226,7 @@ struct Command {
     if (auto altered = links.alter(arguments.name, settings, deadline); !altered) return std::unexpected(altered.error());
     if (arguments.no_wait) return links.describe(arguments.name, deadline);
     auto link = links.wait_until_connected(arguments.name, deadline);
-    if (!link) link.error().message += "; the new settings are stored";
+    if (!link) append_clause(link.error().message, "the new settings are stored");
     return link;
   }
 
@@ -183,10 +238,11 @@ struct Command {
       auto link = action == "promote" ? links.promote(arguments.name, arguments.topics, deadline)
                                       : links.fail_over(arguments.name, arguments.topics, deadline);
       if (!link && link.error().kind == LinkError::Kind::timed_out) {
-        link.error().message += action == "promote"
-                                    ? "; the promotion continues: repeat the command to wait, `link resume` cancels it, and "
-                                      "`link failover` ends it without the source"
-                                    : "; the failover continues when every partition has a leader";
+        append_clause(link.error().message,
+                      action == "promote"
+                          ? "the promotion continues: repeat the command to wait, `link resume` cancels it, and "
+                            "`link failover` ends it without the source"
+                          : "the failover continues when every partition has a leader");
       }
       return link;
     }
@@ -239,8 +295,18 @@ std::expected<Links, broker::StartError> connect_and_run(runtime::World& world, 
   client::LinkAdmin links{admin};
   auto result =
       Command{.world = world, .arguments = arguments, .settings = settings, .links = links, .deadline = deadline}.run();
-  if (result) return *std::move(result);
-  return broker::cannot_start(ExitCode::check_failed, fmt::format("link {}: {}", arguments.action, result.error().message));
+  const std::string& action = arguments.action;
+  const auto fail = [&](const std::string& why) {
+    return broker::cannot_start(ExitCode::check_failed, fmt::format("link {}: {}", action, why));
+  };
+  if (!result) return fail(result.error().message);
+  for (LinkDescription& link : *result) {
+    add_named_topics(link);
+    const bool is_cutover = action == "promote" || action == "failover";
+    if (const auto error = is_cutover ? cutover_error(arguments, link) : std::nullopt) return fail(*error);
+    if (action == "create" || action == "alter" || (is_cutover && arguments.topics.empty())) warn_of_unmirrored_topics(link);
+  }
+  return *std::move(result);
 }
 
 }  // namespace

@@ -39,6 +39,15 @@ std::string source_problem(ErrorCode code) {
   return fmt::format("the source returned {}", to_string(code));
 }
 
+std::string name_conflict(const MetadataImage& image, const std::string& topic) {
+  if (const auto mirror = raft::find_mirror(image, topic); mirror && !protocol::is_writable(mirror->state)) {
+    return fmt::format("already mirrored by link '{}'; remove it from this link's topics, or add it to topics.exclude.pattern",
+                       mirror->link);
+  }
+  return "the destination already has a topic of this name; add it to topics.exclude.pattern, or delete it if its records are "
+         "not needed";
+}
+
 raft::ConfigValues setting_fields(const raft::ConfigValues& settings) {
   raft::ConfigValues fields;
   for (const auto& [key, value] : settings) fields["setting." + key] = value;
@@ -168,7 +177,7 @@ std::set<std::string> LinkCoordinator::classify_topics(Pass& pass) const {
       pass.status.problems.emplace(topic, link_passes::source_problem(source.error));
     } else if (pass.image->find(topic) != nullptr) {
       reached<"link: a selected topic already exists on the destination">();
-      pass.note(topic, "the destination already has a topic of this name; delete it, or add it to topics.exclude.pattern");
+      pass.note(topic, link_passes::name_conflict(*pass.image, topic));
     } else if (source.error != ErrorCode::none) {
       pass.note(topic, link_passes::source_problem(source.error));
     } else {

@@ -114,6 +114,26 @@ class PlainTest(TwoClusters):
         self.assertEqual((self.mirror.produce("orders", batch()), self.mirror.grow("orders", 3)), (0, 0))
         self.assertEqual(self.west.stop(), 0)
 
+    def test_a_topic_without_a_mirror_fails_the_promotion_until_it_is_corrected(self):
+        self.assertEqual((self.source.create("payments"), self.source.produce("payments", batch())), (0, 0))
+        created = self.links.run("create", "dr", "--source", self.east.address, *FAST, "--topic", "orders", "--topic", "paymnets")
+        self.assert_fails(created, 0, "warning: topic 'paymnets' is not mirrored: the topic does not exist on the source")
+        eventually(lambda: self.mirror.ends("orders"), [4])
+        second = self.links.run("create", "second", "--source", self.east.address, "--topic", "orders")
+        self.assert_fails(second, 0, "already mirrored by link 'dr'")
+        self.assertNotIn("delete", second.stdout + second.stderr)
+        self.assert_fails(self.links.run("failover", "second"), 1, "link 'second' has no mirror")
+        self.links("create", "empty", "--source", self.east.address, *FAST, "--pattern", "nothing.*")
+        self.assert_fails(self.links.run("promote", "empty"), 1, "link 'empty' has no mirror")
+
+        self.assert_fails(self.links.run("promote", "dr"), 1, "no mirror of 'paymnets'", "link alter")
+        self.assertEqual(self.links.mirrors("dr"), {"orders": "promoted", "paymnets": "not_mirrored"})
+        self.assert_fails(self.links.run("failover", "dr"), 0, "warning: topic 'paymnets' is not mirrored")
+        self.links("alter", "dr", "--topic", "orders", "--topic", "payments")
+        self.links("resume", "dr")
+        eventually(lambda: self.links.mirrors("dr"), {"orders": "promoted", "payments": "active"})
+        self.assertEqual([one["state"] for one in self.links("promote", "dr")[0]["mirrors"]], ["promoted"] * 2)
+
     def test_offsets_are_clamped_and_an_active_group_is_left_alone(self):
         self.link("--topic", "orders", "--set", "groups.exclude.pattern=skipped")
         self.mirror.commit("busy", "orders", 1)
@@ -154,7 +174,7 @@ class PlainTest(TwoClusters):
     def test_a_wrong_source_is_reported_and_a_lost_one_is_failed_over(self):
         nobody = f"127.0.0.1:{free_port()}"
         self.assert_fails(self.links.run("create", "dr", "--source", nobody, "--topic", "orders"), 1, nobody, "unreachable", "not created")
-        self.assert_fails(self.links.run("create", "dr", "--source", self.west.address, "--topic", "orders"), 1, "cannot mirror itself")
+        self.assert_fails(self.links.run("create", "dr", "--source", self.west.address, "--topic", "orders"), 1, "cannot mirror itself; the link")
         self.assert_fails(Links(nobody).run("list"), 1, "destination", "unreachable")
         self.assertEqual(self.links("list"), [])
         self.link("--topic", "orders")
@@ -180,6 +200,7 @@ class PlainTest(TwoClusters):
         eventually(lambda: self.mirror.produce("orders", batch()), 0)
         self.assertEqual(self.mirror.batches("orders")[17:len(batch())], batch()[17:])
         self.assert_fails(self.links.run("resume", "dr", "--topic", "orders"), 1, "its state is failed_over")
+        self.assert_fails(self.links.run("promote", "dr"), 1, "a failover ended the mirroring of 'orders', so records may be missing")
         self.assertIn("event=link-failed", self.west.output())
 
     def test_a_recreated_source_topic_fails_the_mirror_until_it_is_deleted(self):

@@ -240,6 +240,7 @@ SegmentResult<void> Segment::correct_max_timestamp(ByteView repaired) {
   known_.change().built = std::move(*builder);
   rewrite_ = true;
   indexes_durable_ = false;
+  ++shape_;  // a write of the old indexes may be in flight
   return {};
 }
 

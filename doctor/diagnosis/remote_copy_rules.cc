@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "doctor/diagnosis/partition_counts.h"
 #include "doctor/diagnosis/rules.h"
 #include "doctor/model/units.h"
 
@@ -61,13 +62,27 @@ std::optional<Finding> silent_source(const ClusterView& view, std::string_view l
                  .since_ms = age < window.seconds() ? std::optional{window.to_ms - std::llround(age * 1000)} : std::nullopt};
 }
 
+// The high watermark of such a partition does not move, whatever the source delivers.
+bool is_below_min_isr(const ClusterView& view, const PartitionKey& key) {
+  const auto topic = view.cluster.topics.find(std::string{key.first});
+  if (topic == view.cluster.topics.end()) return false;
+  const auto partition = topic->second.partitions.find(key.second);
+  if (partition == topic->second.partitions.end() || partition->second.isr.empty()) return false;
+  const std::size_t in_sync = partition->second.isr.size();
+  return in_sync < partition->second.replicas.size() &&
+         static_cast<double>(in_sync) < numeric_setting(topic->second.settings, "min.insync.replicas");
+}
+
 // A backlog that drains, such as that of a new link, is no finding.
 std::optional<Finding> lagging_mirrors(const ClusterView& view, std::string_view link) {
   const Timeline& time = view.time;
   Signal lag = time.blank();
   Signal copied = time.blank();
+  std::string blocked;
   for (const auto& [key, series] : by_partition(view.metrics.select(mirror_lag_metric, {{"link", link}}))) {
-    lag.add(time.max(series));
+    const Signal one = time.max(series);
+    lag.add(one);
+    if (blocked.empty() && one.latest() > 0 && is_below_min_isr(view, key)) blocked = partition_name(key);
     if (const auto partition = view.partitions.find(key); partition != view.partitions.end()) {
       copied.add(partition->second.records_per_second);
     }
@@ -75,16 +90,20 @@ std::optional<Finding> lagging_mirrors(const ClusterView& view, std::string_view
   const double rate = copied.mean(time.recent());
   const double limit = std::max(rate * mirror_lag_seconds_max, 1.0);
   if (!is_known(rate) || !(lag.min(time.recent()) >= limit) || lag.changes().sum(time.recent()) < 0) return std::nullopt;
-  return Finding{.severity = Severity::warning,
-                 .summary = fmt::format("Link {} falls behind its source. A failover would lose the difference.", link),
-                 .evidence = {{.text = fmt::format("It is {} records behind, and copies {} per second.",
-                                                   number_text(or_zero(lag.latest())), number_text(rate)),
-                               .metric = mirror_lag_metric,
-                               .value = or_zero(lag.latest())}},
-                 .remedy =
-                     "Check the bandwidth between the clusters, and the link's fetch quota at the source. With a long "
-                     "round trip, raise the link's num.fetchers and max.partition.fetch.bytes.",
-                 .since_ms = time.onset(lag, limit)};
+  return Finding{
+      .severity = Severity::warning,
+      .summary = fmt::format("Link {} falls behind its source. A failover would lose the difference.", link),
+      .evidence = {{.text = fmt::format("It is {} records behind, and copies {} per second.",
+                                        number_text(or_zero(lag.latest())), number_text(rate)),
+                    .metric = mirror_lag_metric,
+                    .value = or_zero(lag.latest())}},
+      .remedy = blocked.empty()
+                    ? "Check the bandwidth between the clusters, and the link's fetch quota at the source. With a long "
+                      "round trip, raise the link's num.fetchers and max.partition.fetch.bytes."
+                    : fmt::format("The mirror partition {} is below min.insync.replicas on this cluster, so it cannot commit "
+                                  "what it fetches. Bring its replicas back into the ISR.",
+                                  blocked),
+      .since_ms = time.onset(lag, limit)};
 }
 
 }  // namespace

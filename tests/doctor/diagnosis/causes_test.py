@@ -499,6 +499,14 @@ class RemoteCopies(Faults):
         self.mirror(lag=total_of(changes(0, 50)))
         self.assertEqual(self.assert_finds("link-lag link:east")["evidence"][0]["value"], 50 * (END - ONSET))
 
+    def test_link_is_not_blamed_on_the_network_if_a_mirror_is_below_min_isr(self):
+        self.mirror(lag=total_of(changes(0, 50)))
+        self.drop_from_isr(3)
+        for min_isr, remedy in ((2, "Check the bandwidth"), (3, "orders/0 is below min.insync.replicas")):
+            self.cluster.setting("min.insync.replicas", min_isr)
+            (finding,) = (one for one in self.report()["findings"] if one["cause"] == "link-lag")
+            self.assertIn(remedy, finding["remedy"])
+
     def test_link_that_keeps_up_or_catches_up_is_healthy(self):
         for lag in (200, lambda t: (2 * END - t) * 1000):
             self.mirror(lag=lag)

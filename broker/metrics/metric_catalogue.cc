@@ -49,7 +49,7 @@ constexpr MetricFamily node_families[] = {
     {"squall_file_reopens_total", counter_type, "",
      "Files reopened after their descriptor was closed to stay within the limit."},
     {"squall_metrics_omitted", gauge_type, "kind",
-     "Partitions, topics, groups or group_partitions that have no series of their own because of a limit."},
+     "Partitions, topics, groups, group_partitions or mirror_partitions that have no series of their own because of a limit."},
 };
 
 constexpr MetricFamily request_families[] = {

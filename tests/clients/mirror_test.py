@@ -60,7 +60,8 @@ def partition_metrics(port):
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=30)) as connection:
         connection.request("GET", "/metrics")
         lines = connection.getresponse().read().decode().splitlines()
-    return {line.partition("{")[0]: float(line.split()[-1]) for line in lines if line.startswith("squall_mirror_partition_")}
+    return {line.partition("{")[0]: float(line.split()[-1]) for line in lines
+            if line.startswith(("squall_mirror_partition_", 'squall_metrics_omitted{kind="mirror_partitions"}'))}
 
 
 class MirrorTest(BrokerTest):
@@ -235,6 +236,7 @@ class MirrorTest(BrokerTest):
         self.assert_mirrored("table", end - 1)
         self.assertNotIn(b"old", consume(self.cluster, "table"))
         self.assertEqual(partition_metrics(metrics_port)["squall_mirror_partition_lag"], 0)
+        self.assertEqual(partition_metrics(metrics_port)["squall_metrics_omitted"], 0)
 
         self.source.kill()
         self.eventually(lambda: partition_metrics(metrics_port)["squall_mirror_partition_last_fetch_age_seconds"] > 0.5, True)

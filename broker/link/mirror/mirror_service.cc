@@ -20,6 +20,8 @@ constexpr Duration mirror_report_pause_min = std::chrono::milliseconds{20};
 constexpr Duration mirror_report_pause_max = std::chrono::milliseconds{500};
 // A report takes up to two records, and the controller commits a request in one batch.
 constexpr std::size_t mirror_reports_max = 500;
+// The same limit as for the other per-partition metrics.
+constexpr std::size_t exported_mirror_partitions_max = 20'000;
 
 MirrorReplicaRef start_mirror_replica(Instant now, const PartitionRef& partition, const raft::MirrorImage& mirror,
                                       const raft::MetadataImage& image) {
@@ -167,9 +169,11 @@ void MirrorService::stop() {
 }
 
 void MirrorService::collect(runtime::MetricPage& page) const {
+  std::size_t count = 0;
   for (const auto& [name, replicas] : topics_) {
     for (const auto& [index, replica] : replicas) {
       if (!replica->is_live() || !protocol::is_fetching(replica->core.setup().state)) continue;
+      if (++count > exported_mirror_partitions_max) continue;
       const auto labels = runtime::Labels{}.with("link", replica->link).with("topic", name).with("partition", index);
       page.family("squall_mirror_partition_last_fetch_age_seconds")
           .add(labels, Duration{world_.metrics().machine().now - replica->fetched_at});
@@ -179,6 +183,9 @@ void MirrorService::collect(runtime::MetricPage& page) const {
           .add(labels, std::max<std::int64_t>(source_end - replica->partition->high_watermark(), 0));
     }
   }
+  if (count == 0) return;
+  page.family("squall_metrics_omitted")
+      .add(runtime::Labels{}.with("kind", "mirror_partitions"), count - std::min(count, exported_mirror_partitions_max));
 }
 
 }  // namespace squall::broker

@@ -158,10 +158,11 @@ client::Result<void> SourceFetcher::fetch(const std::vector<Requested>& fetches,
   const Instant sent = world_.now();
   const auto response =
       connection_->call(request, body_, end_of_time, has_ids ? std::int16_t{INT16_MAX} : source_fetch_with_epochs);
-  // A response that is too large for the network's bandwidth would time out again and again.
+  // A response that is too large for the network's bandwidth would time out again and again. One of twice the size
+  // takes at most twice as long.
   if (!response && response.error().failure == client::Failure::timed_out) {
     halvings_ = std::min(halvings_ + halvings_per_timeout, halvings_max);
-  } else if (response && halvings_ > 0 && world_.now() - sent < link_.options().connection.request_timeout / 4) {
+  } else if (response && halvings_ > 0 && world_.now() - sent < link_.options().connection.request_timeout / 2) {
     --halvings_;
   }
   if (!response) return std::unexpected(response.error());

@@ -185,7 +185,8 @@ class Uploads(unittest.TestCase):
         other.start(60)
         source = Requests(self.enterContext(contextlib.closing(Client(other.node(1).broker_port, MESSAGES))))
         self.assertEqual(source.create("orders", 1, {"segment.bytes": "2000", "retention.ms": "-1"}), 0)
-        Links(self.cluster.bootstrap)("create", "dr", "--source", other.bootstrap, "--pattern", "orders", "--set", "sync.interval.ms=50")
+        links = Links(self.cluster.bootstrap)
+        links("create", "dr", "--source", other.bootstrap, "--pattern", "orders", "--set", "sync.interval.ms=50")
         self.wait_for(lambda: self.offset(LATEST) == 0)
         self.assertEqual(self.alter({"remote.storage.enable": "true", "local.retention.bytes": 0}), 0)
 
@@ -196,7 +197,10 @@ class Uploads(unittest.TestCase):
         append(1)
         append(2)
         self.assertEqual((self.remote_starts(), self.offset(EARLIEST)), ([0, 1], 0))
-        self.assertEqual(source.alter(TOPIC, "orders", {"retention.ms": "1"}), 0)
+        self.assertEqual(source.alter(TOPIC, "orders", {"cleanup.policy": "compact"}), 0)
+        self.wait_for(lambda: "only supports topics with cleanup.policy=delete" in (links.mirrors("dr", "reason")["orders"] or ""))
+        self.assertEqual(Requests(self.client).settings(TOPIC, "orders")["cleanup.policy"], "delete")
+        self.assertEqual(source.alter(TOPIC, "orders", {"cleanup.policy": "delete", "retention.ms": "1"}), 0)
         self.wait_for(lambda: self.offset(EARLIEST) == 2 and not self.objects())
 
     def test_the_copy_quota_delays_uploads_until_it_is_raised(self):

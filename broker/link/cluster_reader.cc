@@ -8,6 +8,7 @@
 #include "base/quote.h"
 #include "broker/link/source.h"
 #include "protocol/acl.h"
+#include "protocol/messages/fetch.h"
 #include "protocol/messages/list_offsets.h"
 
 namespace squall::broker {
@@ -198,6 +199,30 @@ LinkedOffsets ClusterReader::read_end_offsets(const std::set<std::string>& names
     }
   }
   return offsets;
+}
+
+// The request has one partition, because only the first partition of a response gets a batch regardless of the size limits.
+bool ClusterReader::has_no_batches(const client::TopicPartition& name, std::int64_t from, std::int64_t end) {
+  constexpr std::int16_t last_without_read_replicas = 10;
+  const LinkedTopic::Leader& leader = topics_.at(name.topic).leaders.at(static_cast<std::size_t>(name.partition.value()));
+  protocol::FetchRequest request;
+  request.max_wait_ms = 0;
+  request.max_bytes = 1;
+  auto& topic = request.topics.emplace_back();
+  topic.topic = name.topic;
+  auto& wanted = topic.partitions.emplace_back();
+  wanted.partition = name.partition.value();
+  wanted.current_leader_epoch = leader.epoch.value();
+  wanted.fetch_offset = from;
+  wanted.partition_max_bytes = 1;
+  const auto connection = connect(brokers_.at(leader.id));
+  if (!connection) return false;
+  client::ResponseBody body;
+  const auto response = (*connection)->call(request, body, end_of_time, last_without_read_replicas);
+  if (!response || response->error_code != 0 || response->throttle_time_ms > 0) return false;
+  if (response->responses.size() != 1 || response->responses.front().partitions.size() != 1) return false;
+  const auto& found = response->responses.front().partitions.front();
+  return found.error_code == 0 && found.high_watermark == end && found.records.bytes.empty();
 }
 
 }  // namespace squall::broker

@@ -58,6 +58,9 @@ class ClusterReader {
 
   // The high watermarks, or the last stable offsets, of topics in `topics()`.
   [[nodiscard]] LinkedOffsets read_end_offsets(const std::set<std::string>& names, client::IsolationLevel isolation);
+  // Whether the leader of a partition in `topics()` reports the high watermark `end`, and returns no batch from `from` on.
+  // A tiered topic can also respond like this while it reads from its store.
+  [[nodiscard]] bool has_no_batches(const client::TopicPartition& name, std::int64_t from, std::int64_t end);
 
   // The broker that gave the metadata.
   [[nodiscard]] const runtime::Endpoint& any_broker() const { return responder_; }

@@ -20,6 +20,8 @@ using protocol::MirrorState;
 
 constexpr int intervals_per_full_pass = 5;
 constexpr Duration urgent_interval = std::chrono::milliseconds{250};
+// A check that finds no gap transfers a batch.
+constexpr Duration gap_check_interval = std::chrono::seconds{5};
 constexpr std::string_view offsets_topic = "__consumer_offsets";
 
 client::ClusterOptions destination_options(const BrokerConfig& config, const std::string& link) {
@@ -295,15 +297,38 @@ LinkOutcome<void> LinkCoordinator::copy_offsets(const Pass& pass) {
   return copied;
 }
 
-// A mirror is drained when two passes in a row copy all group offsets, and find the same end offsets on both clusters and no
-// open transaction. The second pass covers a group that moved between the source's coordinators during the first.
+// The cleaner of older Kafka versions can remove the last batches below the high watermark (KAFKA-17076). The mirror then never
+// reaches it.
+bool LinkCoordinator::has_caught_up(const Pass& pass, const std::string& topic) {
+  const std::vector<std::int64_t> source = link_passes::ends_of(pass.source_ends, topic);
+  const std::vector<std::int64_t> mirror = link_passes::ends_of(pass.mirror_ends, topic);
+  if (source == mirror) return true;
+  // This pass has compared the settings, so the source topic is compacted too, and therefore not tiered.
+  const raft::ConfigValues& settings = pass.image->config_of(ConfigResource::topic, topic);
+  const auto policy = settings.find("cleanup.policy");
+  const bool is_compacted =
+      policy != settings.end() && policy->second.contains("compact") && follows_setting(link_, policy->first);
+  std::erase_if(next_gap_check_, [now = world_.now()](const auto& entry) { return entry.second <= now; });
+  if (!is_compacted || source.size() != mirror.size() || next_gap_check_.contains(topic)) return false;
+  for (std::size_t index = 0; index < source.size(); ++index) {
+    if (mirror[index] == source[index]) continue;
+    const client::TopicPartition name{.topic = topic, .partition = PartitionIndex{static_cast<std::int32_t>(index)}};
+    if (mirror[index] < source[index] && source_->has_no_batches(name, mirror[index], source[index])) continue;
+    next_gap_check_[topic] = world_.now() + link_passes::gap_check_interval;
+    return false;
+  }
+  return true;
+}
+
+// A mirror is drained when two passes in a row copy all group offsets, and find that it has caught up at the same offsets and
+// has no open transaction. The second pass covers a group that moved between the source's coordinators during the first.
 LinkOutcome<void> LinkCoordinator::finish_drain(Pass& pass, const std::optional<raft::ConfigValues>& before) {
   std::set<std::string> equal;
   bool is_complete = true;
   for (const auto& [topic, mirror] : pass.mirrors) {
     if (mirror.state == protocol::MirrorState::failed) is_complete = false;
     if (mirror.state != protocol::MirrorState::draining || pass.unsettled.contains(topic)) continue;
-    if (link_passes::ends_of(pass.source_ends, topic) == link_passes::ends_of(pass.mirror_ends, topic)) {
+    if (has_caught_up(pass, topic)) {
       equal.insert(topic);
     } else {
       pass.note(topic, "the mirror has not caught up; stop the source's producers");
@@ -313,7 +338,7 @@ LinkOutcome<void> LinkCoordinator::finish_drain(Pass& pass, const std::optional<
   raft::ConfigValues& drained = drained_.emplace();
   raft::ConfigValues fields;
   for (const std::string& topic : equal) {
-    const std::vector<std::int64_t> ends = link_passes::ends_of(pass.mirror_ends, topic);
+    const std::vector<std::int64_t> ends = link_passes::ends_of(pass.source_ends, topic);
     if (link_passes::ends_of(stable, topic) != ends) {
       reached<"link: a drain waits for the source's last stable offset">();
       pass.note(topic, "the source has an open transaction or new records; stop its producers");

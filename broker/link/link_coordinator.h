@@ -73,6 +73,7 @@ class LinkCoordinator {
   void update_mirror(Pass& pass, const std::string& topic, std::string_view action, raft::ConfigValues fields);
   void measure_lag(Pass& pass);
   [[nodiscard]] LinkOutcome<void> copy_offsets(const Pass& pass);
+  [[nodiscard]] bool has_caught_up(const Pass& pass, const std::string& topic);
   [[nodiscard]] LinkOutcome<void> finish_drain(Pass& pass, const std::optional<raft::ConfigValues>& before);
   [[nodiscard]] LinkOutcome<void> report(std::string_view action, const raft::ConfigValues& fields);
 
@@ -89,6 +90,7 @@ class LinkCoordinator {
   Instant next_full_pass_ = Instant::min();
   bool is_urgent_ = false;
   std::map<std::string, std::string> lasting_problems_;  // those that only a full pass sees
+  std::map<std::string, Instant> next_gap_check_;        // of compacted topics whose source had more batches
   // The end offsets of the topics that were drained in the previous pass, if that pass was complete.
   std::optional<raft::ConfigValues> drained_;
 };

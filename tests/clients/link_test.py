@@ -203,6 +203,23 @@ class PlainTest(TwoClusters):
         self.assert_fails(self.links.run("promote", "dr"), 1, "a failover ended the mirroring of 'orders', so records may be missing")
         self.assertIn("event=link-failed", self.west.output())
 
+    def test_a_compacted_source_that_ends_in_a_gap_is_promoted(self):
+        self.assertEqual(self.source.create("empty", 1, {"cleanup.policy": "compact"}), 0)
+        self.assertEqual(self.source.alter(TOPIC, "orders", {"cleanup.policy": "compact"}), 0)
+        self.assertEqual(self.east.stop(), 0)
+        for topic in ("orders", "empty"):  # an empty active segment, after a cleaner has removed the last batches
+            (self.east.data / f"{topic}-0" / f"{10:020}.log").touch()
+        self.east.start_squall()
+        self.source = self.requests(self.east)
+        eventually(lambda: self.source.ends("orders") + self.source.ends("empty"), [10, 10])
+        self.source.commit("billing", "orders", 10)
+        self.link("--topic", "orders", "--topic", "empty")
+        self.links("promote", "dr", "--timeout-ms", 60_000)
+        self.assertEqual(self.links.mirrors("dr"), {"orders": "promoted", "empty": "promoted"})
+        eventually(lambda: self.mirror.ends("orders"), [5])
+        self.assertTrue(self.mirror.batches("orders").startswith(self.source.batches("orders")))
+        self.assertEqual(self.mirror.committed("billing", "orders"), {0: 4})
+
     def test_a_recreated_source_topic_fails_the_mirror_until_it_is_deleted(self):
         self.link("--topic", "orders")
         self.assertEqual((self.source.delete("orders"), self.source.create("orders"), self.source.produce("orders", batch())), (0, 0, 0))

@@ -341,7 +341,9 @@ LinkOutcome<void> LinkCoordinator::finish_drain(Pass& pass, const std::optional<
     const std::vector<std::int64_t> ends = link_passes::ends_of(pass.source_ends, topic);
     if (link_passes::ends_of(stable, topic) != ends) {
       reached<"link: a drain waits for the source's last stable offset">();
-      pass.note(topic, "the source has an open transaction or new records; stop its producers");
+      pass.note(topic,
+                "the source has an open transaction or new records; stop its producers, and abort a hanging transaction with "
+                "kafka-transactions.sh");
       continue;
     }
     std::string& seen = drained[topic];

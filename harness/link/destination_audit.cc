@@ -98,7 +98,7 @@ void judge_own_records(LinkRunState& link, const MirroredPartition& partition, c
 
 }  // namespace
 
-std::optional<OffsetsByGroup> fetch_group_offsets(const LinkRunState& link, client::Cluster& cluster) {
+std::optional<OffsetsByGroup> fetch_group_offsets(const LinkRunState& link, client::Cluster& cluster, bool require_stable) {
   std::map<std::string, std::set<client::TopicPartition>> groups;
   for (const WorkloadPlan& workload : link.run.plan.workloads) {
     if (!workload.group && !workload.transactions.is_pipeline()) continue;
@@ -112,6 +112,7 @@ std::optional<OffsetsByGroup> fetch_group_offsets(const LinkRunState& link, clie
   for (const auto& [group, partitions] : groups) {
     client::GroupChannelOptions options;
     options.group = group;
+    options.require_stable = require_stable;
     options.request_timeout = audit_timeout;
     client::GroupChannel channel{cluster, std::move(options)};
     (void)channel.ask({.kind = client::GroupRequest::Kind::find_coordinator});

@@ -14,7 +14,8 @@ namespace squall::scenarios {
 using OffsetsByGroup = std::map<std::pair<std::string, client::TopicPartition>, Offset>;
 
 // The commits of the scenario's groups on the mirrored topics, in one of the clusters. Nothing if a request fails.
-[[nodiscard]] std::optional<OffsetsByGroup> fetch_group_offsets(const LinkRunState& link, client::Cluster& cluster);
+[[nodiscard]] std::optional<OffsetsByGroup> fetch_group_offsets(const LinkRunState& link, client::Cluster& cluster,
+                                                                bool require_stable = false);
 // Judges the destination's offsets, before any client commits there.
 void judge_mirrored_offsets(LinkRunState& link, const OffsetsByGroup& mirrored);
 // Describes an offset of `source` that the destination lacks. Only mirrors that have all their source's records count.

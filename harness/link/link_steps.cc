@@ -9,6 +9,7 @@
 
 #include "base/plural.h"
 #include "harness/checks/history/group_checks.h"
+#include "harness/checks/history/transaction_checks.h"
 #include "harness/checks/nodes/node_checks.h"
 #include "harness/link/destination_audit.h"
 #include "harness/link/moved_clients.h"
@@ -18,6 +19,7 @@ namespace squall::scenarios {
 namespace {
 
 constexpr Duration link_request_timeout = std::chrono::seconds{5};
+constexpr Duration transaction_expiry_margin = std::chrono::seconds{20};
 
 // Steps on the destination.
 class LinkOperator {
@@ -121,6 +123,23 @@ class LinkOperator {
     });
   }
 
+  // A source that has lost its coordinator's state may never end a transaction, and a drain rightly waits for it. Without a
+  // permitted loss, the promotion must finish.
+  [[nodiscard]] bool has_hanging_transaction(Instant clients_stopped) {
+    Duration timeout{};
+    for (const WorkloadPlan& workload : run_.plan.workloads) timeout = std::max(timeout, workload.transactions.timeout);
+    if (!run_.plan.has_transactions() || !run_.checks.transactions().may_hang() ||
+        run_.now() < clients_stopped + timeout + transaction_expiry_margin || link_.mirrors.lag(clients_stopped).records > 0) {
+      return false;
+    }
+    for (const auto& [directory, partition] : link_.mirrors.partitions()) {
+      const std::vector<CommittedLog::Step> path = partition.source.path_to(partition.source.head());
+      if (std::ranges::count(path, CommittedLog::Outcome::open, &CommittedLog::Step::outcome) > 0) return true;
+    }
+    client::Cluster& source = step_.admin().cluster();
+    return fetch_group_offsets(link_, source) && !fetch_group_offsets(link_, source, /*require_stable=*/true);
+  }
+
   [[nodiscard]] StepResult promote() {
     step_.begin("promote the mirrors", "destination");
     const auto is_overtaken = [this] { return link_.fails_over; };
@@ -134,14 +153,20 @@ class LinkOperator {
     OffsetsByGroup committed = await_group_offsets(step_.admin().cluster(), is_overtaken);
     const Heads heads = source_heads();
     make_writable();
+    bool hangs = false;
     if (!has_failed()) {
       // A drain takes many round trips over the WAN.
       const auto send = [&](Instant deadline) { return links_.promote(name_, {}, deadline + 5 * link_request_timeout); };
-      if (StepResult promoted = repeat("the promotion", send, has_failed); !promoted) return promoted;
+      const auto cannot_drain = [&] {
+        hangs = has_hanging_transaction(asked);
+        return hangs || has_failed();
+      };
+      if (StepResult promoted = repeat("the promotion", send, cannot_drain); !promoted) return promoted;
     }
     if (is_overtaken()) return {};
-    if (has_failed()) {
-      step_.note("a mirror has failed, so the operator fails over");
+    if (hangs || has_failed()) {
+      step_.note(hangs ? "a transaction hangs at the source, so the operator fails over"
+                       : "a mirror has failed, so the operator fails over");
       return fail_over();
     }
     const OffsetsByGroup mirrored = await_cutover();

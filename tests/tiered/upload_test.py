@@ -94,6 +94,8 @@ class Uploads(unittest.TestCase):
         stored, size = b"".join(path.read_bytes() for path in self.objects("*.log")), 16 + len(sent[0])
         self.assertEqual([stored[at + 16:at + size] for at in range(0, len(stored), size)], sent[:24])
 
+        # The local start offset moves before the files are removed, and a crash in between brings a segment back.
+        self.wait_for(lambda: len(list(self.local.glob("*.log"))) == 1)
         self.node.kill()
         self.restart()
         self.assertEqual((self.offset(EARLIEST), self.offset(EARLIEST_LOCAL)), (0, 24))

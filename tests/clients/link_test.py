@@ -205,10 +205,15 @@ class PlainTest(TwoClusters):
 
     def test_a_compacted_source_that_ends_in_a_gap_is_promoted(self):
         self.assertEqual(self.source.create("empty", 1, {"cleanup.policy": "compact"}), 0)
+        self.assertEqual(self.source.produce("empty", batch()), 0)
         self.assertEqual(self.source.alter(TOPIC, "orders", {"cleanup.policy": "compact"}), 0)
         self.assertEqual(self.east.stop(), 0)
+        for path in (self.east.data / "empty-0").glob(f"{0:020}.*"):
+            path.write_bytes(b"")
         for topic in ("orders", "empty"):  # an empty active segment, after a cleaner has removed the last batches
             (self.east.data / f"{topic}-0" / f"{10:020}.log").touch()
+        for checkpoint in ("recovery-point-offset-checkpoint", "cleaner-offset-checkpoint"):
+            (self.east.data / checkpoint).write_text("0\n2\norders 0 10\nempty 0 10\n")
         self.east.start_squall()
         self.source = self.requests(self.east)
         eventually(lambda: self.source.ends("orders") + self.source.ends("empty"), [10, 10])

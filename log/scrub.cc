@@ -78,6 +78,14 @@ std::optional<std::uint64_t> write_segment_copy(LogState& log, const std::string
   return (*file)->sync() ? std::optional{size} : std::nullopt;
 }
 
+// After a shortage, the corrected indexes stay in memory and the recovery point stays below them.
+void correct_indexes(LogState& log, const std::shared_ptr<Segment>& segment, ByteView repaired) {
+  const auto done = segment->correct_max_timestamp(repaired);
+  if (!done && done.error().io != runtime::IoError::no_space && done.error().io != runtime::IoError::too_many_open)
+    (void)log.failed(done.error(), "repair");
+  log.used(segment);
+}
+
 // A crash leaves the old file or the whole new one.
 bool install_segment_copy(LogState& log, const ScrubFinding& finding, const std::string& temporary, Offset base) {
   const std::lock_guard turn{log.writing};
@@ -96,7 +104,8 @@ bool install_segment_copy(LogState& log, const ScrubFinding& finding, const std:
   if (old == log.segments.end()) return false;
   if (replaces) {
     log.not_in_use(finding.segment);
-    *old = *std::move(segment);
+    *old = *segment;
+    correct_indexes(log, *segment, {});
   } else {
     log.segments.insert(std::next(old), *std::move(segment));
   }
@@ -250,9 +259,7 @@ bool overwrite_flaw(Log& log, const ScrubFinding& finding, ByteView batches) {
     (void)state.failed(done.error(), "repair");
     return false;
   }
-  if (const auto corrected = finding.segment->correct_max_timestamp(batches); !corrected)
-    (void)state.failed(corrected.error(), "repair");
-  state.used(finding.segment);
+  correct_indexes(state, finding.segment, batches);
   return true;
 }
 
@@ -266,7 +273,7 @@ bool restore_segment(Log& log, const ScrubFinding& finding, const BatchSource& s
                          .has_transaction_index = !is_missing};
   const std::string temporary = state.path + "/" + segment_file_name(copy.base, log_suffix) + std::string{temporary_suffix};
   const auto size = write_segment_copy(state, temporary, copy, source);
-  // The indexes stay valid, because replicas store the same batches. The old file may have lost its end.
+  // The offset index stays valid, because replicas store the same batches. The old file may have lost its end.
   const bool keeps_indexes = is_missing || size >= finding.segment->size();
   if (size && keeps_indexes && install_segment_copy(state, finding, temporary, copy.base)) {
     reached<"log: a segment is restored from a replica">();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/reached.h"
@@ -225,7 +226,7 @@ SegmentResult<void> Segment::correct_max_timestamp(ByteView repaired) {
   if (auto loaded = load_indexes(); !loaded) return std::unexpected(loaded.error());
   const std::int64_t indexed = known_->built.max_timestamp_ms;
   const Offset indexed_at = base_ + known_->built.max_timestamp_offset;
-  bool is_wrong = false;
+  bool is_wrong = repaired.empty();
   protocol::BatchCursor cursor{repaired};
   for (protocol::RecordBatchView view; cursor.next(view);) {
     const BatchInfo batch = describe(view, 0);
@@ -233,14 +234,19 @@ SegmentResult<void> Segment::correct_max_timestamp(ByteView repaired) {
     is_wrong = is_wrong || batch.max_timestamp_ms > indexed || (is_source && batch.max_timestamp_ms < indexed);
   }
   first_known_ = false;
-  if (!is_wrong) return {};
+  is_max_timestamp_suspect_ = is_max_timestamp_suspect_ || is_wrong;
+  if (!is_max_timestamp_suspect_) return {};
   auto builder = rebuilt();
   if (!builder) return std::unexpected(builder.error());
   if (auto loaded = load_indexes(); !loaded) return std::unexpected(loaded.error());  // they may have been evicted meanwhile
+  is_max_timestamp_suspect_ = false;
+  if (builder->max_timestamp_ms == known_->built.max_timestamp_ms) return {};
   known_.change().built = std::move(*builder);
   rewrite_ = true;
-  indexes_durable_ = false;
   ++shape_;  // a write of the old indexes may be in flight
+  // Indexes that were not durable keep the checkpointed recovery point below them, so a crash rebuilds them.
+  if (!std::exchange(indexes_durable_, false)) return {};
+  if (auto written = write_indexes(true); !written) return segment_error(written.error());
   return {};
 }
 
@@ -432,6 +438,7 @@ std::shared_ptr<Segment> Segment::moved_to(std::shared_ptr<runtime::File> file) 
   moved->rewrite_ = rewrite_;
   moved->indexes_durable_ = indexes_durable_;
   moved->had_index_files_ = had_index_files_;
+  moved->is_max_timestamp_suspect_ = is_max_timestamp_suspect_;
   deleted_ = true;
   return moved;
 }

@@ -100,7 +100,7 @@ class Segment {
   // Fails with corrupt_message unless the batch matches its CRC, which covers the timestamps in its header.
   SegmentResult<void> verify(const BatchInfo& batch);
   // Rebuilds the indexes if they have taken their largest timestamp from a corrupt header that `repaired` has replaced.
-  // The caller keeps writers out.
+  // Empty bytes stand for the whole file. The caller keeps writers out, and calls again after each repair of the segment.
   SegmentResult<void> correct_max_timestamp(ByteView repaired);
   // The largest timestamp; -1 if there is none.
   SegmentResult<std::int64_t> max_timestamp();
@@ -183,6 +183,7 @@ class Segment {
   bool rewrite_ = false;  // the index files hold more than, or other than, what was written here
   bool indexes_durable_ = false;
   bool had_index_files_ = false;
+  bool is_max_timestamp_suspect_ = false;  // until a scan of all headers succeeds
   bool is_staged_ = false;
   bool is_replaced_ = false;
   bool deleted_ = false;  // its names are gone: no index is written any more

@@ -246,27 +246,40 @@ class CorruptTimestampTest : public LogFixture {
       ASSERT_TRUE(append(log, {.timestamp_ms = timestamp_ms}).has_value());
   }
   ByteBuffer& stored() { return disk_.file(path(segment_file_name(Offset{0}, log_suffix)))->cached; }
-  // Sets the second-lowest byte of the max timestamp in the batch's header. Returns the intact batch.
-  ByteBuffer corrupt(std::size_t batch, std::uint8_t value) {
-    const std::size_t size = stored().size() / 3;
-    const ByteView view = ByteView{stored()}.subspan(batch * size, size);
-    ByteBuffer intact{view.begin(), view.end()};
-    stored()[(batch * size) + 41] = value;
-    return intact;
-  }
-  void expect_repair_to_correct_the_index(std::uint8_t value) {
+  // Sets the second-lowest byte of the max timestamp in the batch's header.
+  void corrupt(std::size_t batch, std::uint8_t value) { stored()[(batch * stored().size() / 3) + 41] = value; }
+  using Repair = std::function<void(Log&, const ByteBuffer& intact)>;
+  // A clean start reads the corrupt timestamp into the index, which becomes durable. The node crashes after the repair.
+  void expect_repair_to_correct_the_index(std::uint8_t value, const Repair& repair) {
     with_log(fill);
-    const ByteBuffer intact = corrupt(2, value);
-    with_log([&](Log& log) {
+    const ByteBuffer intact = stored();
+    corrupt(2, value);
+    with_log([](Log& log) {
       ASSERT_TRUE(log.roll().has_value());
-      (void)log.update_high_watermark(log.log_end_offset());
-      std::vector<ScrubFinding> findings;
-      scrub_log(log, {.on_read = {}, .on_finding = [&](const ScrubFinding& finding) { findings.push_back(finding); }});
-      ASSERT_EQ(findings.size(), 1U);
-      ASSERT_TRUE(overwrite_flaw(log, findings[0], intact));
-      expect_newest_record(log);
+      ASSERT_TRUE(append(log, {.timestamp_ms = 1}).has_value());
     });
+    with_log(
+        [&](Log& log) {
+          (void)log.update_high_watermark(log.log_end_offset());
+          ASSERT_TRUE(log.offset_for_timestamp(1000, Offset{3}).has_value());
+          repair(log, intact);
+          expect_newest_record(log);
+        },
+        End::crash);
     with_log(expect_newest_record);
+  }
+  static std::vector<ScrubFinding> scrub(Log& log) {
+    std::vector<ScrubFinding> findings;
+    scrub_log(log, {.on_read = {}, .on_finding = [&](const ScrubFinding& finding) { findings.push_back(finding); }});
+    return findings;
+  }
+  // Repairs the last range first.
+  static void overwrite(Log& log, const ByteBuffer& intact) {
+    for (auto findings = scrub(log); !findings.empty(); findings = scrub(log)) {
+      const SegmentFlaw& flaw = findings.back().flaw;
+      ASSERT_TRUE(
+          overwrite_flaw(log, findings.back(), ByteView{intact}.subspan(flaw.position, flaw.end_position - flaw.position)));
+    }
   }
   static void expect_newest_record(Log& log) {
     EXPECT_EQ(log.offset_for_timestamp(3000, Offset{3}).value().value_or(TimestampOffset{}).offset, Offset{2});
@@ -277,7 +290,7 @@ class CorruptTimestampTest : public LogFixture {
 TEST_F(CorruptTimestampTest, LookupFailsInsteadOfSkippingTheBatch) {
   with_log([&](Log& log) {
     fill(log);
-    (void)corrupt(1, 0);
+    corrupt(1, 0);
     const auto found = log.offset_for_timestamp(2000, Offset{3});
     ASSERT_FALSE(found.has_value());
     EXPECT_EQ(found.error(), LogError::corrupt_message);
@@ -285,9 +298,25 @@ TEST_F(CorruptTimestampTest, LookupFailsInsteadOfSkippingTheBatch) {
   });
 }
 
-TEST_F(CorruptTimestampTest, RepairCorrectsAnIndexWithALoweredTimestamp) { expect_repair_to_correct_the_index(0); }
+TEST_F(CorruptTimestampTest, RepairCorrectsAnIndexWithALoweredTimestamp) { expect_repair_to_correct_the_index(0, overwrite); }
 
-TEST_F(CorruptTimestampTest, RepairCorrectsAnIndexWithARaisedTimestamp) { expect_repair_to_correct_the_index(0xff); }
+TEST_F(CorruptTimestampTest, RepairCorrectsAnIndexWithARaisedTimestamp) { expect_repair_to_correct_the_index(0xff, overwrite); }
+
+TEST_F(CorruptTimestampTest, IndexIsCorrectedOnceTheSegmentsOtherCorruptionIsRepaired) {
+  expect_repair_to_correct_the_index(0xff, [&](Log& log, const ByteBuffer& intact) {
+    stored()[16] ^= 1U;  // the first batch's magic byte
+    ASSERT_EQ(scrub(log).size(), 2U);
+    overwrite(log, intact);
+  });
+}
+
+TEST_F(CorruptTimestampTest, RestoredSegmentGetsACorrectIndex) {
+  expect_repair_to_correct_the_index(0xff, [](Log& log, const ByteBuffer& intact) {
+    const std::vector<ScrubFinding> findings = scrub(log);
+    ASSERT_EQ(findings.size(), 1U);
+    ASSERT_TRUE(restore_segment(log, findings[0], [&](Offset) { return std::optional{intact}; }));
+  });
+}
 
 }  // namespace
 }  // namespace squall::log

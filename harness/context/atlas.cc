@@ -291,11 +291,11 @@ void Atlas::struck(Harm harm, NodeId server, Instant now, const std::function<Su
   }
 }
 
-// The survey does not cover the log start offset, which a power cut may also take back, or the batches after a corrupt header.
+// The survey does not cover the log start offset, which a power cut may also take back.
 bool Atlas::is_as_after_a_crash(PartitionId id, NodeId server, const Survivor& survivor) const {
   const PartitionHistory& history = checks_.history().partition(id);
-  return survivor.intact && !damaged_.contains(id) && !is_damaged(id, server) && !unclean_.contains({id, server}) &&
-         history.deletable_below() == 0 && !plan_.has_retention(history.topic());
+  return survivor.intact && !damaged_.contains(id) && !unclean_.contains({id, server}) && history.deletable_below() == 0 &&
+         !plan_.has_retention(history.topic());
 }
 
 std::int64_t Atlas::kept_by_electable(PartitionId id, const PartitionView& partition, NodeId struck) const {

@@ -21,7 +21,11 @@ PowerCutSurvey::PowerCutSurvey(RunContext& run, const ServerNode& server) : run_
     const bool is_tracked = history.find(replica.topic, replica.partition) != nullptr;
     if (!is_tracked || replica.log_end.value() - replica.log_start.value() > surveyed_records_max) continue;
     std::vector<StoredBatch> batches = run.inspector->stored_batches(node_, replica.path);
-    replicas_.push_back({history.partition_id(replica.topic, replica.partition), std::move(replica.path), std::move(batches)});
+    const std::string_view name = std::string_view{replica.path}.substr(replica.path.rfind('/') + 1);
+    const bool has_hidden_batches = run.atlas.has_damage(name, server.plan->id) &&
+                                    !covers_offsets(batches, std::max(replica.log_start, replica.local_start), replica.log_end);
+    replicas_.push_back({history.partition_id(replica.topic, replica.partition), std::move(replica.path), std::move(batches),
+                         has_hidden_batches});
   }
 }
 
@@ -29,8 +33,18 @@ Survivors PowerCutSurvey::survivors() const {
   Survivors survivors;
   for (const Replica& replica : replicas_) {
     survivors[replica.partition] = compare_logs(replica.batches, run_.inspector->stored_batches(node_, replica.path));
+    if (replica.has_hidden_batches) survivors[replica.partition].intact = false;
   }
   return survivors;
+}
+
+bool covers_offsets(const std::vector<StoredBatch>& batches, Offset start, Offset end) {
+  Offset next = start;
+  for (const StoredBatch& batch : batches) {
+    if (batch.base > next) break;
+    next = std::max(next, batch.end);
+  }
+  return next >= end;
 }
 
 Survivor compare_logs(const std::vector<StoredBatch>& before, const std::vector<StoredBatch>& after) {

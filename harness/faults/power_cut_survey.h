@@ -21,6 +21,7 @@ class PowerCutSurvey {
     PartitionId partition = 0;
     std::string path;
     std::vector<StoredBatch> batches;
+    bool has_hidden_batches = false;  // after a corrupt header, so the survey cannot tell whether they survive
   };
 
   RunContext& run_;
@@ -29,5 +30,7 @@ class PowerCutSurvey {
 };
 
 [[nodiscard]] Survivor compare_logs(const std::vector<StoredBatch>& before, const std::vector<StoredBatch>& after);
+// Whether the batches hold every offset in [start, end).
+[[nodiscard]] bool covers_offsets(const std::vector<StoredBatch>& batches, Offset start, Offset end);
 
 }  // namespace squall::scenarios

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "harness/context/atlas.h"
+#include "harness/faults/power_cut_survey.h"
 #include "tests/harness/fake_view.h"
 
 namespace squall::scenarios {
@@ -114,14 +115,35 @@ TEST_F(AtlasRepairTest, OnlyZooKeeperModeCannotRepairARangeThatBeginsBelowTheLog
   EXPECT_TRUE(atlas.beyond_repair().contains("orders-0"));
 }
 
-// The survey of a power cut cannot parse past a corrupt header, so it reports such a log as unchanged.
+TEST(PowerCutSurveyTest, OnlyACorruptHeaderHidesBatches) {
+  const auto batch = [](std::int64_t base, std::uint64_t digest = 1) {
+    return StoredBatch{Offset{base}, Offset{base + 2}, digest};
+  };
+  EXPECT_TRUE(covers_offsets({batch(0), batch(2, 9), batch(4)}, Offset{1}, Offset{6})) << "a corrupt payload";
+  EXPECT_TRUE(covers_offsets({}, Offset{6}, Offset{6}));
+  EXPECT_FALSE(covers_offsets({batch(0), batch(2)}, Offset{0}, Offset{6}));
+  EXPECT_FALSE(covers_offsets({batch(0), batch(4)}, Offset{0}, Offset{6}));
+  EXPECT_FALSE(covers_offsets({batch(2), batch(4)}, Offset{0}, Offset{6}));
+}
+
+TEST_F(AtlasRepairTest, PowerCutThatKeepsACorruptPayloadWaivesNothingAfterTheRepair) {
+  bool is_on_disk = true;
+  atlas.damaged_at(NodeId{3}, {.log = "orders-0", .batch_end = Offset{5}, .is_on_disk = [&] { return is_on_disk; }}, Offset{10},
+                   at(1));
+  atlas.struck(Harm::unsynced, NodeId{3}, at(2), [&] { return Survivors{{id, {.end = 10, .intact = true}}}; });
+  is_on_disk = false;
+  atlas.look(at(3));
+  atlas.leads(id, NodeId{3}, at(5), true);
+  EXPECT_FALSE(checks.history().partition(id).excused(at(3), 5));
+}
+
 TEST_F(AtlasRepairTest, PowerCutThatRemovesACorruptTailIsNoRepair) {
   bool is_on_disk = true;
   atlas.damaged_at(NodeId{3}, {.log = "orders-0", .batch_end = Offset{5}, .is_on_disk = [&] { return is_on_disk; }}, Offset{10},
                    at(1));
   atlas.struck(Harm::unsynced, NodeId{3}, at(2), [&] {
     is_on_disk = false;
-    return Survivors{{id, {.end = 3, .intact = true}}};
+    return Survivors{{id, {.end = 3, .intact = false}}};
   });
   atlas.look(at(3));
   const PartitionHistory& history = checks.history().partition(id);

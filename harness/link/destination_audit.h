@@ -6,12 +6,10 @@
 #include <string>
 #include <utility>
 
+#include "harness/link/cutover_rules.h"
 #include "harness/link/link_state.h"
 
 namespace squall::scenarios {
-
-// By group and partition. A partition without a commit is left out.
-using OffsetsByGroup = std::map<std::pair<std::string, client::TopicPartition>, Offset>;
 
 // The commits of the scenario's groups on the mirrored topics, in one of the clusters. Nothing if a request fails.
 [[nodiscard]] std::optional<OffsetsByGroup> fetch_group_offsets(const LinkRunState& link, client::Cluster& cluster,

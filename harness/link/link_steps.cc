@@ -128,8 +128,13 @@ class LinkOperator {
   [[nodiscard]] bool has_hanging_transaction(Instant clients_stopped) {
     Duration timeout{};
     for (const WorkloadPlan& workload : run_.plan.workloads) timeout = std::max(timeout, workload.transactions.timeout);
+    const auto lags = [](const auto& entry) {
+      const MirroredPartition& one = entry.second;
+      return !one.source_lost_records && one.source.end_of(one.source.head()) > std::max(one.mirror_end, one.source_start);
+    };
     if (!run_.plan.has_transactions() || !run_.checks.transactions().may_hang() ||
-        run_.now() < clients_stopped + timeout + transaction_expiry_margin || link_.mirrors.lag(clients_stopped).records > 0) {
+        run_.now() < clients_stopped + timeout + transaction_expiry_margin ||
+        std::ranges::any_of(link_.mirrors.partitions(), lags)) {
       return false;
     }
     for (const auto& [directory, partition] : link_.mirrors.partitions()) {
@@ -171,11 +176,11 @@ class LinkOperator {
     }
     const OffsetsByGroup mirrored = await_cutover();
     if (is_overtaken()) return {};
-    // The source may have lost a group's commits during the drain, and its offset wins.
-    std::erase_if(committed,
-                  [&](const auto& one) { return run_.checks.history().group_intact_since(one.first.first) > asked; });
-    judge_promotion(heads, committed, mirrored);
+    const bool may_have_lost_commits = std::ranges::any_of(
+        committed, [&](const auto& one) { return run_.checks.history().group_intact_since(one.first.first) > asked; });
     move_clients("promotion", heads, mirrored);
+    if (may_have_lost_commits) committed = surviving_offsets(committed, await_group_offsets(step_.admin().cluster()));
+    judge_promotion(heads, committed, mirrored);
     return {};
   }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "harness/checks/nodes/node_checks.h"
+#include "harness/link/cutover_rules.h"
 #include "log/topic_partition.h"
 #include "raft/metadata/metadata_image.h"
 #include "runtime/events.h"
@@ -108,11 +109,13 @@ CommittedLog::Comparison MirrorWatch::compare_replica(MirroredPartition& partiti
   check.require(!found.problem, "{} {}", name, found.problem.value_or(""));
   check.require(!found.first_local || (allows_local_batches_ && found.first_local >= partition.own_from),
                 "{} has a batch at offset {} that the source never committed", name, found.first_local.value_or(no_offset));
-  // An isolated replica may still have an uncommitted tail, which it truncates when it returns.
-  check.require(
-      !partition.own_from || std::min(partition.source.end_of(found.last), status.high_watermark) <= *partition.own_from,
-      "{} has the source's records up to offset {}, but the mirror stopped at {}", name, partition.source.end_of(found.last),
-      partition.own_from.value_or(no_offset));
+  const auto view = destination_.view().partition(status.topic, status.partition);
+  const MirroredRecords records{.end = partition.source.end_of(found.last),
+                                .high_watermark = status.high_watermark,
+                                .is_current_leader = status.leads && view && view->leader_epoch == status.leader_epoch};
+  check.require(!partition.own_from || ends_by_cutover(records, *partition.own_from),
+                "{} has the source's records up to offset {}, but the mirror stopped at {}", name,
+                partition.source.end_of(found.last), partition.own_from.value_or(no_offset));
   check.require(status.log_start <= partition.source_start || run_.plan.has_retention(status.topic),
                 "{} starts at offset {}, but the source has deleted only the records below {}", name, status.log_start,
                 partition.source_start);

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "harness/link/cutover_rules.h"
 #include "protocol/record_batch_builder.h"
 
 namespace squall::scenarios {
@@ -94,6 +95,23 @@ TEST_F(CommittedLogTest, ATransactionIsLostIfItsCommitWasNotMirrored) {
   EXPECT_EQ(source.records_missing(head, head), 0);
   EXPECT_EQ(source.records_missing(head, source.cut(head, Offset{4})), 1);
   EXPECT_EQ(source.records_missing(head, CommittedLog::none), 2);
+}
+
+TEST(CutoverRules, OnlyAnUncommittedTailOfANonLeaderMayPassTheCutover) {
+  const Offset cutover{14};
+  EXPECT_TRUE(ends_by_cutover({.end = cutover, .high_watermark = Offset{20}, .is_current_leader = true}, cutover));
+  EXPECT_TRUE(ends_by_cutover({.end = Offset{18}, .high_watermark = cutover, .is_current_leader = false}, cutover));
+  EXPECT_FALSE(ends_by_cutover({.end = Offset{18}, .high_watermark = cutover, .is_current_leader = true}, cutover));
+  EXPECT_FALSE(ends_by_cutover({.end = Offset{18}, .high_watermark = Offset{15}, .is_current_leader = false}, cutover));
+}
+
+TEST(CutoverRules, ALossAtTheSourceWaivesOnlyTheLostCommits) {
+  const auto at = [](int partition, int offset) {
+    return OffsetsByGroup::value_type{{"billing", {.topic = "orders", .partition = PartitionIndex{partition}}}, Offset{offset}};
+  };
+  const OffsetsByGroup before{at(0, 26), at(1, 26), at(2, 26), at(3, 26)};
+  const OffsetsByGroup after{at(0, 26), at(1, 12), at(3, 30), at(4, 1)};
+  EXPECT_TRUE(surviving_offsets(before, after) == (OffsetsByGroup{at(0, 26), at(1, 12), at(3, 26)}));
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "broker/tiered/read/remote_cache.h"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -39,7 +40,9 @@ void RemoteCache::add(const CacheRef& entry, std::uint64_t bytes, Urgency urgenc
   entry->charged_bytes_ = bytes;
   entry->urgency_ = urgency;
   entry->wanted_at_ = now;
-  (urgency == Urgency::demanded ? demanded_ : ahead_).push_back(entry);
+  std::deque<CacheRef>& queue = urgency == Urgency::demanded ? demanded_ : ahead_;
+  const auto needs_room = [](const CacheRef& one) { return one->key.part != CachedPart::later_aborts; };
+  queue.insert(needs_room(entry) ? queue.end() : std::ranges::find_if(queue, needs_room), entry);
 }
 
 void RemoteCache::want(const CacheRef& entry, Urgency urgency, Instant now) {
@@ -50,6 +53,23 @@ void RemoteCache::want(const CacheRef& entry, Urgency urgency, Instant now) {
   if (entry->place_ != Place::queued) return;
   std::erase(ahead_, entry);
   demanded_.push_back(entry);
+}
+
+void RemoteCache::reserve_until_ended(CacheEntry& blocks, const CacheRef& awaited, Instant now) {
+  if (blocks.place_ != Place::reserved && blocks.place_ != Place::idle) return;
+  blocks.awaited_ = awaited;
+  blocks.wanted_at_ = now;
+  move(blocks, Place::reserved);
+}
+
+void RemoteCache::expire_oldest(Instant now) {
+  CacheEntry& entry = *reserved_.front();
+  const CacheRef awaited = entry.awaited_.lock();
+  if (awaited == nullptr || (awaited->has_ended && now - awaited->ended_at_ >= contested_reservation)) {
+    release(entry);
+    return;
+  }
+  reserve_until_ended(entry, awaited, now);
 }
 
 void RemoteCache::release(CacheEntry& entry) {
@@ -77,14 +97,14 @@ CacheRef RemoteCache::first_queued(std::deque<CacheRef>& queue, Instant now) {
 }
 
 CacheRef RemoteCache::start_next(Instant now) {
-  while (!reserved_.empty() && now - reserved_.front()->wanted_at_ >= reservation) release(*reserved_.front());
+  while (!reserved_.empty() && now - reserved_.front()->wanted_at_ >= reservation) expire_oldest(now);
   CacheRef ahead = first_queued(ahead_, now);
   CacheRef entry = first_queued(demanded_, now);
   if (entry == nullptr) entry = std::move(ahead);
   if (entry == nullptr) return nullptr;
   while (entry->is_demanded() && !has_room_for(*entry) && now >= next_start().value_or(end_of_time)) {
     reached<"tiered: a download takes the room of unread data">();
-    release(*reserved_.front());
+    expire_oldest(now);
   }
   if (!has_room_for(*entry)) {
     if (entry->is_demanded()) reached<"tiered: a download waits for room in the cache">();

@@ -5,6 +5,9 @@
 // ends when its reader has been away for `reservation`, or for `contested_reservation` if a demanded download needs the room.
 // All other entries are evicted in LRU order.
 //
+// A read_committed reader needs blocks and their later aborts at the same time. So later aborts need no room and go first in
+// the queue, and the blocks stay reserved meanwhile. Otherwise two readers could evict each other's halves forever.
+//
 // Invariant: the cache holds at most its capacity, or one entry that is larger. An index counts with an estimate while it
 // loads.
 #pragma once
@@ -82,6 +85,7 @@ struct CacheEntry : RemoteDownload {
   std::uint64_t charged_bytes_ = 0;
   Instant wanted_at_{};
   Instant ended_at_{};
+  std::weak_ptr<CacheEntry> awaited_;  // the later aborts that a reader of these blocks waits for
   std::list<CacheEntry*>::iterator position_;
 };
 
@@ -106,6 +110,8 @@ class RemoteCache {
   void add(const CacheRef& entry, std::uint64_t bytes, Urgency urgency, Instant now);
   // A reader needs the entry, or will soon: this renews its reservation or its place in the queue.
   void want(const CacheRef& entry, Urgency urgency, Instant now);
+  // Keeps downloaded blocks reserved until their reader has had time to return for `awaited`.
+  void reserve_until_ended(CacheEntry& blocks, const CacheRef& awaited, Instant now);
   // Its reader is done with it.
   void release(CacheEntry& entry);
   // Only for an entry whose download has ended.
@@ -126,6 +132,8 @@ class RemoteCache {
   [[nodiscard]] CacheRef unless_outdated(CacheRef entry, Instant now);
   [[nodiscard]] CacheRef first_queued(std::deque<CacheRef>& queue, Instant now);
   [[nodiscard]] bool has_room_for(const CacheEntry& entry) const;
+  // Ends the oldest reservation, or renews it if its reader waits for later aborts.
+  void expire_oldest(Instant now);
   void move(CacheEntry& entry, Place place);
   void evict();
 

@@ -109,7 +109,7 @@ bool RemoteReader::gather_next(const PartitionRef& partition, Gathering& read) {
   const Offset next = std::min(slice.next, span->to);
   if (!slice.bytes.empty()) {
     const Offset end = std::min(next, limits.upper_bound);
-    if (read.read_committed && !gather_aborted(partition, *span, entry->run, end, read)) return false;
+    if (read.read_committed && !gather_aborted(partition, *span, *entry, end, read)) return false;
     read.pieces.push_back({entry, slice.bytes});
     read.planned_bytes = entry->planned_bytes;
     read.records.range.bytes += slice.bytes.size();
@@ -123,12 +123,14 @@ bool RemoteReader::gather_next(const PartitionRef& partition, Gathering& read) {
 }
 
 // Adds the aborted transactions that overlap the records from `read.next` up to `end`. False if they are not known yet.
-bool RemoteReader::gather_aborted(const PartitionRef& partition, const RemoteSpan& span, const BlockRun& run, Offset end,
+bool RemoteReader::gather_aborted(const PartitionRef& partition, const RemoteSpan& span, CacheEntry& blocks, Offset end,
                                   Gathering& read) {
+  const BlockRun& run = blocks.run;
   std::vector<log::AbortedTransaction> aborted;
   const bool is_complete = add_aborted(run.aborted, read.next, span.to, end, aborted);
   if (!is_complete && !(span.reaches_segment_end() && run.first_open_offset >= end)) {
     const CacheRef entry = downloader_.later_aborts(partition, span, end);
+    if (!entry->has_ended) downloader_.cache().reserve_until_ended(blocks, entry, world_.now());
     if (!read.may_use(entry)) return false;
     for (const log::AbortedTransaction& one : entry->later.aborted) {
       if (one.first_offset < end) aborted.push_back(one);

@@ -46,7 +46,7 @@ class RemoteReader final : public RemoteTier {
 
   // ---- remote_reader.cc ----
   [[nodiscard]] bool gather_next(const PartitionRef& partition, Gathering& read);
-  [[nodiscard]] bool gather_aborted(const PartitionRef& partition, const RemoteSpan& span, const BlockRun& run, Offset end,
+  [[nodiscard]] bool gather_aborted(const PartitionRef& partition, const RemoteSpan& span, CacheEntry& blocks, Offset end,
                                     Gathering& read);
   void read_ahead(const PartitionRef& partition, Offset from, std::uint64_t last_bytes);
   [[nodiscard]] std::uint64_t download_bytes_max() const;

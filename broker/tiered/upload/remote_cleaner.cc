@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/reached.h"
+#include "broker/partition/topic_lookup.h"
 #include "broker/tiered/segment_layout.h"
 #include "broker/tiered/upload/remote_policy.h"
 #include "log/tiering.h"
@@ -42,12 +43,18 @@ std::optional<OffsetGap> remote_gap(const RemotePartition* remote, const log::Lo
   return first_gap(remote->spans(from, to, lineage_of(log)), from, to);
 }
 
-// Like local retention, it acts on the log, so it also works for a read-only mirror. A new leader's high watermark may still be
-// below the offset.
-std::expected<void, std::string> move_log_start(const LocalPartitions& partitions, const Leadership& leader, Offset offset) {
+// It goes through the partition, so that a change of role waits for it. A new leader's high watermark may still be below the
+// offset.
+std::expected<void, std::string> move_log_start(const Leadership& leader, Offset offset) {
   if (!leader.is_current()) return {};
-  const auto moved = leader.log().delete_records_before(std::min(offset, leader.log().high_watermark()));
-  if (moved) partitions.log_start_moved(leader.partition->name());
+  Partition& partition = *leader.partition;
+  const Offset start = std::min(offset, partition.high_watermark());
+  std::expected<void, protocol::ErrorCode> moved;
+  if (!partition.is_mirror()) {
+    moved = partition.delete_records_before(start);
+  } else if (const auto advanced = partition.advance_mirror_start(start); !advanced) {
+    moved = std::unexpected(error_code_of(advanced.error()));
+  }
   if (moved || !leader.is_current()) return {};
   return std::unexpected(fmt::format("cannot move the log start offset to {}: {}", offset, to_string(moved.error())));
 }
@@ -173,7 +180,7 @@ RemoteCleaner::Step RemoteCleaner::skip_deleted_offsets(const RemotePartitionId&
   const auto start = first_stored();
   if (!start) return {};
   reached<"tiered: a new leader skips offsets that its predecessor deleted">();
-  return move_log_start(context_.partitions, leader, *start);
+  return move_log_start(leader, *start);
 }
 
 RemoteCleaner::Step RemoteCleaner::apply_retention(const RemotePartitionId& id, const Leadership& leader) {
@@ -189,7 +196,7 @@ RemoteCleaner::Step RemoteCleaner::apply_retention(const RemotePartitionId& id, 
   const auto start = expired_end();
   if (!start) return {};
   reached<"tiered: retention deletes remote segments">();
-  return move_log_start(context_.partitions, leader, *start);
+  return move_log_start(leader, *start);
 }
 
 RemoteCleaner::Step RemoteCleaner::start_deletions(const RemotePartitionId& id, const Leadership& leader) {
@@ -211,9 +218,7 @@ RemoteCleaner::Step RemoteCleaner::start_deletions(const RemotePartitionId& id, 
   if (obsolete().empty() || !confirm(leader)) return {};
   const std::vector<RemoteSegmentRef> segments = obsolete();
   // Waits until a concurrent DeleteRecords has made the log start offset durable.
-  if (auto durable = move_log_start(context_.partitions, leader, leader.log().log_start_offset());
-      !durable || !leader.is_current())
-    return durable;
+  if (auto durable = move_log_start(leader, leader.log().log_start_offset()); !durable || !leader.is_current()) return durable;
   return context_.metadata.publish(id, updates_of(segments, RemoteSegmentState::delete_started, false, disabled_at));
 }
 

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/random.h"
 #include "broker/config/tiered_settings.h"
 #include "broker/tiered/metadata/remote_segment.h"
 #include "runtime/news.h"

@@ -70,6 +70,7 @@ std::expected<std::size_t, LogError> Log::delete_old_segments() {
   if (const auto usable = log.usable(); !usable) return std::unexpected(usable.error());
   if (log.config->remote_storage && !log.config->remote_copy_disabled)
     return delete_copied_segments(*this, below_log_start(log));
+  const LogConfigRef config = log.config;
   const auto old = too_old(log, to_ms(log.world.wall_now()));
   if (!old) return log.failed(old.error(), "retention");
   const std::size_t count = std::max({*old, too_much(log), below_log_start(log)});
@@ -85,6 +86,7 @@ std::expected<std::size_t, LogError> Log::delete_old_segments() {
   const Offset start = log.segments[count]->base_offset();
   if (auto synced = log.sync_snapshots_below(start); !synced) return std::unexpected(synced.error());
   if (start > log.log_start) {
+    if (log.config != config) return 0;  // changed during the disk writes: the next pass decides again
     log.log_start = start;
     log.producers.on_log_start(start);
     log.world.emit(runtime::EventName::log_start_moved, {{"partition", log.name()}, {"offset", start.value()}});

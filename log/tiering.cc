@@ -92,12 +92,19 @@ std::expected<void, LogError> ensure_snapshot(Log& self, Offset at) {
   return {};
 }
 
-std::expected<void, LogError> move_local_start(Log& self, Offset start) {
+// Leaves the start where it is if `config`, by which the segments have expired, is replaced during the disk writes.
+std::expected<void, LogError> move_local_start(Log& self, Offset start, const LogConfigRef& config) {
   LogState& log = self.state();
   if (auto stored = ensure_snapshot(self, start); !stored) return stored;
   const Offset log_start = log.first_offset();
   if (log_start == log.log_start || log.epochs.at(start - 1) != log.epochs.at(log.log_start - 1)) {
     if (auto written = write_remote_checkpoint(log, log_start, start, log.epochs); !written) return written;
+  }
+  if (log.config != config) {
+    if (log_start < log.log_start) return {};
+    // After a later move of the log start, recovery would take the unused checkpoint for proof of remote records.
+    log.remote_start = log_start;
+    return forget_remote_records(log);
   }
   reached<"tiered: local retention deletes a copied segment">();
   log.remote_start = log_start;
@@ -176,6 +183,7 @@ std::expected<void, LogError> advance_remote_start(LogState& log, Offset offset)
 std::expected<std::size_t, LogError> delete_copied_segments(Log& self, std::size_t at_least) {
   LogState& log = self.state();
   if (log.segments.empty()) return 0;
+  const LogConfigRef config = log.config;
   const auto expiry = find_local_expiry(self, at_least);
   if (!expiry) return log.failed(expiry.error(), "retention");
   if (expiry->rolls_active) {
@@ -184,8 +192,9 @@ std::expected<std::size_t, LogError> delete_copied_segments(Log& self, std::size
   }
   if (expiry->count == 0) return 0;
   const Offset start = log.segments[expiry->count]->base_offset();
-  const auto moved = start > log.log_start ? move_local_start(self, start) : log.sync_snapshots_below(start);
+  const auto moved = start > log.log_start ? move_local_start(self, start, config) : log.sync_snapshots_below(start);
   if (!moved) return std::unexpected(moved.error());
+  if (start > log.log_start) return 0;  // the next pass applies the new configuration
   if (auto deleted = log.delete_segments(0, expiry->count); !deleted) return std::unexpected(deleted.error());
   return expiry->count;
 }

@@ -132,7 +132,16 @@ void look_up_for(const Lookup& lookup, Partition& partition, std::int64_t timest
   // An open transaction holds the last stable offset back however far the leader has committed.
   // The high watermark is read together with `end`, because it can rise while the lookup waits for the disk.
   const Offset committed = std::max(end, partition.log().high_watermark());
+  const LeaderEpoch epoch = partition.leader_epoch();
+  const PartitionRef held = partition.shared_from_this();
+  const Offset log_start = partition.log().log_start_offset();
   const Found found = look_up(lookup, partition, timestamp, end);
+  if (!found && found.error() == ErrorCode::offset_out_of_range) {
+    if (!partition.online() || partition.leader_epoch() != epoch)
+      return answer_with(std::unexpected{ErrorCode::not_leader_or_follower}, version, answer);
+    // A remote segment was deleted during its download. The result is among the remaining records.
+    if (partition.log().log_start_offset() > log_start) return look_up_for(lookup, partition, timestamp, answer);
+  }
   if (reader == Reader::replica || is_available(found, timestamp, committed, epoch_start))
     return answer_with(found, version, answer);
   answer.error_code =

@@ -58,7 +58,8 @@ class RemoteReader final : public RemoteTier {
                                  Instant deadline);
   RemoteResult<void> search_block(const PartitionRef& partition, const RemoteSpan& part, TimestampSearch& search,
                                   Instant deadline);
-  RemoteResult<void> await(const Partition& partition, const CacheRef& entry, Instant deadline);
+  // Returns OFFSET_OUT_OF_RANGE if the download failed and the records of `span` were deleted in the meantime.
+  RemoteResult<void> await(const Partition& partition, const RemoteSpan& span, const CacheRef& entry, Instant deadline);
 
   runtime::World& world_;
   RemoteMetadata& metadata_;

@@ -51,7 +51,7 @@ RemoteResult<std::optional<log::TimestampOffset>> RemoteReader::run_search(const
 RemoteResult<void> RemoteReader::search_span(const PartitionRef& partition, const RemoteSpan& span, TimestampSearch& search,
                                              Instant deadline) {
   const CacheRef table = downloader_.index(partition, span.segment, Urgency::demanded);
-  if (const auto loaded = await(*partition, table, deadline); !loaded) return loaded;
+  if (const auto loaded = await(*partition, span, table, deadline); !loaded) return loaded;
   downloader_.cache().release(*table);
   const std::vector<SegmentBlock>& blocks = table->index.blocks;
   const std::size_t first = table->index.block_of(span.from);
@@ -75,7 +75,7 @@ RemoteResult<void> RemoteReader::search_block(const PartitionRef& partition, con
   CacheRef entry;
   while (entry == nullptr || entry->key.part != CachedPart::blocks || part.from >= entry->run.to) {
     entry = downloader_.blocks(partition, part, part.from, 0, Urgency::demanded);
-    if (const auto loaded = await(*partition, entry, deadline); !loaded) return loaded;
+    if (const auto loaded = await(*partition, part, entry, deadline); !loaded) return loaded;
   }
   downloader_.cache().release(*entry);
   downloader_.start_downloads();
@@ -86,14 +86,16 @@ RemoteResult<void> RemoteReader::search_block(const PartitionRef& partition, con
   return loader_.report(partition->name(), loader_.corrupt(id, *part.segment, SegmentObject::data, to_string(scanned.error())));
 }
 
-RemoteResult<void> RemoteReader::await(const Partition& partition, const CacheRef& entry, Instant deadline) {
+RemoteResult<void> RemoteReader::await(const Partition& partition, const RemoteSpan& span, const CacheRef& entry,
+                                       Instant deadline) {
   if (!downloader_.wait_for(entry, deadline)) {
     reached<"tiered: a search by timestamp times out">();
     return std::unexpected{protocol::ErrorCode::request_timed_out};
   }
-  if (entry->failure) return loader_.report(partition.name(), *entry->failure);
   if (!partition.online()) return std::unexpected{protocol::ErrorCode::not_leader_or_follower};
-  return {};
+  if (!entry->failure) return {};
+  if (span.to <= partition.log().log_start_offset()) return std::unexpected{protocol::ErrorCode::offset_out_of_range};
+  return loader_.report(partition.name(), *entry->failure);
 }
 
 }  // namespace squall::broker

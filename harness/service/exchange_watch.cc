@@ -110,6 +110,14 @@ Duration store_read_time(const Plan& plan) {
   return round_trips * std::min(Duration{plan.store->latency.greatest()}, longest);
 }
 
+// Null in a program without a broker.
+const ReachedPoint* find_cache_wait_probe() {
+  const std::vector<ReachedPoint*>& probes = reached_points();
+  const auto found =
+      std::ranges::find(probes, std::string_view{"tiered: a download waits for room in the cache"}, &ReachedPoint::name);
+  return found == probes.end() ? nullptr : *found;
+}
+
 }  // namespace
 
 ExchangeWatch::ExchangeWatch(RunContext& run)
@@ -117,6 +125,9 @@ ExchangeWatch::ExchangeWatch(RunContext& run)
       checks_{run.checks.service()},
       committed_(run.servers.size()),
       appended_(run.servers.size()),
+      remote_read_at_(run.servers.size()),
+      cache_wait_probe_{find_cache_wait_probe()},
+      cache_waits_{cache_wait_probe_ == nullptr ? 0 : cache_wait_probe_->times()},
       may_compact_{settings_mention(run.plan, "compact")},
       may_throttle_{settings_mention(run.plan, "throttled")} {}
 
@@ -136,6 +147,7 @@ void ExchangeWatch::event(const runtime::ProductEvent& event) {
   switch (event.name) {
     case high_watermark_moved: return note_progress(committed_, event, 0);
     case records_appended: return note_progress(appended_, event, 1);
+    case remote_read: return note_remote_read(event);
     case log_truncated:
     case log_recovered:
     case log_removed:
@@ -163,7 +175,25 @@ void ExchangeWatch::note_progress(std::vector<ProgressByPartition>& servers, con
   progress.older = std::exchange(progress.newer, {.at = event.at, .end = *offset + past});
 }
 
+void ExchangeWatch::note_remote_read(const runtime::ProductEvent& event) {
+  const auto* partition = std::get_if<std::string_view>(&event.fields.front().value);
+  if (partition != nullptr) remote_read_at_[event.node][*partition] = event.at;
+}
+
+void ExchangeWatch::note_cache_waits() {
+  if (cache_wait_probe_ == nullptr) return;
+  const std::uint64_t waits = cache_wait_probe_->times();
+  if (waits > std::exchange(cache_waits_, waits)) cache_wait_seen_at_ = run_.now();
+}
+
+// Readers take turns in a full cache, so the other readers determine how long such a Fetch waits.
+bool ExchangeWatch::may_have_queued_for_cache(const Exchange& exchange, const std::string& partition) const {
+  const Instant* const read_at = remote_read_at_[exchange.server].find(partition);
+  return read_at != nullptr && *read_at >= exchange.first_in_line && cache_wait_seen_at_ >= exchange.first_in_line;
+}
+
 void ExchangeWatch::answered(const Exchange& exchange) {
+  note_cache_waits();
   if (involves_destination(run_, exchange)) return;
   if (is_group_api(exchange.api) || !exchange.awaited || exchange.injected) return;
   const auto api = static_cast<std::uint16_t>(exchange.api);
@@ -308,9 +338,10 @@ void ExchangeWatch::judge_fetch_wait(const Exchange& exchange, const ResponseSum
   if (run_.plan.store && now - exchange.first_in_line <= allowed) return;
   for (const FetchedRecords& records : summary.records) {
     const auto topic = image->find(records.topic);
-    const Progress* const found =
-        topic == nullptr ? nullptr : partitions.find(fmt::format("{}-{}", topic->name, records.partition));
-    if (found == nullptr) continue;
+    if (topic == nullptr) continue;
+    const std::string partition = fmt::format("{}-{}", topic->name, records.partition);
+    const Progress* const found = partitions.find(partition);
+    if (found == nullptr || may_have_queued_for_cache(exchange, partition)) continue;
     for (const Mark& mark : {found->older, found->newer}) {
       const bool was_late = mark.end > records.last_offset && mark.at < now - allowed;
       checks_.timely->expect(!was_late, now, [&] {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/name_map.h"
+#include "base/reached.h"
 #include "harness/context/context.h"
 #include "harness/service/error_rules.h"
 #include "harness/service/response_reader.h"
@@ -61,6 +62,10 @@ class ExchangeWatch final : public ExchangeListener {
   [[nodiscard]] Duration confirmation_wait(const Exchange& exchange, const ResponseSummary* summary) const;
   void judge_duration(const Exchange& exchange, const ResponseSummary* summary);
   void judge_fetch_wait(const Exchange& exchange, const ResponseSummary& summary);
+  // Whether the Fetch read `partition` from remote storage, and a download waited for room in a cache in the meantime.
+  [[nodiscard]] bool may_have_queued_for_cache(const Exchange& exchange, const std::string& partition) const;
+  void note_cache_waits();
+  void note_remote_read(const runtime::ProductEvent& event);
   void judge_repetition(const Exchange& exchange, const ResponseSummary* summary, Route& route);
   [[nodiscard]] Duration least_period(const Exchange& exchange) const;
   void note_progress(std::vector<ProgressByPartition>& servers, const runtime::ProductEvent& event, std::int64_t past);
@@ -73,6 +78,10 @@ class ExchangeWatch final : public ExchangeListener {
   std::map<std::int64_t, std::int64_t> producer_id_blocks_;
   std::vector<ProgressByPartition> committed_;  // by server
   std::vector<ProgressByPartition> appended_;
+  std::vector<NameMap<Instant>> remote_read_at_;  // by server and partition
+  const ReachedPoint* cache_wait_probe_;
+  std::uint64_t cache_waits_ = 0;
+  Instant cache_wait_seen_at_{};
   Instant metadata_changed_{};
   bool may_compact_;
   bool may_throttle_;

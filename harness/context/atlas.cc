@@ -57,8 +57,17 @@ const PartitionView* Atlas::seen(PartitionId id) {
   const PartitionHistory& history = checks_.history().partition(id);
   if (id >= last_seen_.size()) last_seen_.resize(checks_.history().size());
   std::optional<PartitionView>& last = last_seen_[id];
-  if (auto now = view_ == nullptr ? std::nullopt : view_->partition(history.topic(), history.partition()))
-    last = std::move(now);
+  auto now = view_ == nullptr ? std::nullopt : view_->partition(history.topic(), history.partition());
+  if (now && last &&
+      std::pair{now->leader_epoch, now->partition_epoch} < std::pair{last->leader_epoch, last->partition_epoch}) {
+    // Only servers with old metadata are up. A harmed replica is in that ISR because it has not left it yet, not because it has
+    // caught up. It is down, or its own image would be newer, so `recovered` is called again.
+    for (const NodeId replica : now->in_sync) {
+      const auto harmed = unclean_.find({id, replica});
+      if (harmed != unclean_.end() && std::ranges::count(last->in_sync, replica) == 0) harmed->second.served.reset();
+    }
+  }
+  if (now) last = std::move(now);
   return last ? &*last : nullptr;
 }
 
@@ -240,7 +249,7 @@ void Atlas::look(Instant now) {
     if (!unclean.served) return false;
     // It left the ISR when it registered anew, unless it was the last one there: beside another leader it is in it by merit.
     const auto partition = seen(replica.first);
-    if (partition == nullptr) return false;
+    if (partition == nullptr || !unclean.served) return false;  // `seen` may have reset it
     // While the controllers are down, the newest image may predate an election, and still list the replica.
     if (checks_.history().partition(replica.first).superseded_at(partition->leader_epoch.value()) != end_of_time) return false;
     return partition->leader != no_node && partition->leader != replica.second &&

@@ -125,9 +125,10 @@ void final_read(ActiveRun& run) {
   if (run.stopped() || !context.plan.has_brokers()) return;
   final_read_committed(run);
   if (run.stopped()) return;
+  // With a slow store and small blocks, each batch takes several round trips. A read that stalls still ends early.
+  const Duration limit = context.scenario.store ? 20 * final_read_limit : final_read_limit;
   const bool finished = run.driver.run_control_task(
-      "final read", final_read_limit,
-      [&context](runtime::World& world, Instant deadline) { sweep_partitions(context, world, deadline); });
+      "final read", limit, [&context](runtime::World& world, Instant deadline) { sweep_partitions(context, world, deadline); });
   if (!finished && !run.stopped() && !context.partitions.empty()) {
     context.checks.availability().never_worked(context.checks.history().partition(context.partitions.front()), context.now());
   }

@@ -9,7 +9,9 @@
 #include "client/consumer.h"
 #include "client/producer.h"
 #include "harness/checks/history/payload.h"
+#include "harness/checks/nodes/tier_inspector.h"
 #include "harness/impact/meter.h"
+#include "harness/targets/node_inspector.h"
 #include "harness/workloads/reader.h"
 #include "harness/workloads/workloads.h"
 #include "protocol/error_code.h"
@@ -20,6 +22,7 @@ namespace {
 
 constexpr Duration try_for = std::chrono::seconds{2};
 constexpr Duration rest = std::chrono::milliseconds{50};
+constexpr Duration final_read_stall_max = std::chrono::seconds{120};
 
 client::TopicPartition named(const PartitionHistory& history) { return {history.topic(), PartitionIndex{history.partition()}}; }
 
@@ -115,15 +118,35 @@ void allow_retention(const RunContext& run, PartitionHistory& history, Offset lo
   if (run.plan.has_retention(history.topic())) history.allow_deletion_below(log_start.value());
 }
 
-// Returns the offset from which it read everything up to `end`; nothing if the deadline came first.
+// If __remote_log_metadata has lost committed records, no broker finds their segments. The read continues at the local start.
+bool skip_unrecorded_segments(const RunContext& run, client::Admin& admin, client::Consumer& consumer,
+                              PartitionHistory& history, Instant deadline) {
+  const TierInspector* const tiers = run.inspector == nullptr ? nullptr : run.inspector->tiers();
+  if (tiers == nullptr || tiers->is_checked()) return false;
+  constexpr client::OffsetSpec earliest_local{-4};
+  const client::TopicPartition partition = named(history);
+  const auto local = admin.list_offset(partition, earliest_local, deadline);
+  const auto position = consumer.position(partition);
+  if (!local || !position || local->offset <= *position || !consumer.seek(partition, local->offset)) return false;
+  history.allow_deletion_below(local->offset.value());
+  return true;
+}
+
+// Returns the offset from which it read everything up to `end`; nothing if it stalled, or the deadline came first.
 std::optional<Offset> sweep_one(RunContext& run, runtime::World& world, client::Consumer& consumer, Reader& reader,
                                 PartitionHistory& history, Offset end, Instant deadline) {
   const client::TopicPartition partition = named(history);
   std::optional<Offset> from = consumer.position(partition);
   bool met_corruption = false;
-  while (world.now() < deadline) {
+  std::optional<Offset> furthest = from;
+  Instant progressed_at = world.now();
+  while (world.now() < std::min(deadline, progressed_at + final_read_stall_max)) {
     const auto position = consumer.position(partition);
     if (position && *position >= end) return from;
+    if (position > furthest) {
+      furthest = position;
+      progressed_at = world.now();
+    }
     const auto polled = consumer.poll(std::min(deadline, world.now() + try_for));
     if (polled) {
       reader.observe(*polled);
@@ -193,14 +216,19 @@ void sweep(RunContext& run, runtime::World& world, Partitions share, Instant dea
     if (run.checks.tables().has_partition(id)) continue;     // it has a final restore instead
     PartitionHistory& history = run.checks.history().partition(id);
     const client::TopicPartition partition = named(history);
-    const auto begin = admin.list_offset(partition, client::OffsetSpec::earliest(), deadline);
-    const auto end = admin.list_offset(partition, client::OffsetSpec::latest(), deadline);
+    const auto step_deadline = [&] { return std::min(deadline, world.now() + final_read_stall_max); };
+    const auto begin = admin.list_offset(partition, client::OffsetSpec::earliest(), step_deadline());
+    const auto end = admin.list_offset(partition, client::OffsetSpec::latest(), step_deadline());
     if (!begin || !end) continue;  // then everything in it counts as gone
     allow_retention(run, history, begin->offset);
     reader.watch(partition, id);
     consumer.assign(std::array{partition});
     if (!consumer.seek(partition, begin->offset)) continue;
     const auto from = sweep_one(run, world, consumer, reader, history, end->offset, deadline);
+    if (!from && skip_unrecorded_segments(run, admin, consumer, history, step_deadline())) {
+      reader.moved(partition);
+      static_cast<void>(sweep_one(run, world, consumer, reader, history, end->offset, deadline));
+    }
     if (from) run.impact->fully_read(id, from->value(), end->offset.value());
   }
   admin.close();
@@ -253,6 +281,7 @@ void probe_partitions(RunContext& run, runtime::World& world, std::span<const Pa
 
 void sweep_partitions(RunContext& run, runtime::World& world, Instant deadline) {
   share_out(run.partitions, world, "sweep", [&](Partitions share) { sweep(run, world, share, deadline); });
+  deadline = std::min(deadline, world.now() + final_read_stall_max);
   client::Admin admin{world, run.cluster_options("sweep", try_for)};
   auto listed = admin.list_topics(deadline);
   // A broker's metadata fetch can hang for its whole request timeout after the controller lost power.

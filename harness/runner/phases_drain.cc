@@ -1,5 +1,7 @@
 // The phases that end the workloads and read back everything that they wrote.
 #include <algorithm>
+#include <map>
+#include <utility>
 
 #include "harness/impact/meter.h"
 #include "harness/runner/phases.h"
@@ -12,15 +14,18 @@ constexpr Duration final_read_limit = std::chrono::seconds{120};
 constexpr Duration replication_wait = std::chrono::seconds{1};
 constexpr Duration longest_awaited_interval = std::chrono::seconds{10};  // a slower producer is not waited for
 
-// Waits until no client is `pending`. A client that still is at the time limit violates `stays_available`.
+// Waits until no client is `pending`. A client that still is at the time limit violates `stays_available`,
+// unless `may_continue` starts the limit again.
 void wait_for_clients(ActiveRun& run, std::string_view phase, std::string_view problem,
-                      const std::function<bool(const ClientNode&)>& pending) {
+                      const std::function<bool(const ClientNode&)>& pending,
+                      const std::function<bool()>& may_continue = nullptr) {
   RunContext& context = run.context;
   if (!context.atlas.lost_partitions().empty()) return;
-  const Instant limit = context.now() + stop_limit;
+  Instant limit = context.now() + stop_limit;
   const auto any = [&] { return std::ranges::any_of(context.clients, [&](const auto& client) { return pending(*client); }); };
   while (!run.stopped() && context.now() < limit && any()) {
     run.driver.run_until(phase, std::min(limit, context.now() + RunDriver::step), nullptr);
+    if (context.now() >= limit && may_continue && may_continue()) limit = context.now() + stop_limit;
   }
   for (const auto& client : context.clients) {
     if (!run.stopped() && pending(*client)) context.checks.availability().stands_still(client->name, problem, context.now());
@@ -71,10 +76,25 @@ void drain_groups(ActiveRun& run) {
   if (!run.stopped()) run.groups.judge_end();
 }
 
-// For consumers that are not in a group.
+// For consumers that are not in a group. A backlog in a slow object store can take a download for each batch, so with a store
+// the time limit starts again if every consumer that is still behind has advanced.
 void drain_consumers(ActiveRun& run) {
-  wait_for_clients(run, "consumers catch up", "it does not read the remaining records",
-                   [](const ClientNode& client) { return client.behind && client.behind() > 0; });
+  const RunContext& context = run.context;
+  const auto backlog = [](const ClientNode& client) -> std::int64_t { return client.behind ? client.behind() : 0; };
+  std::map<const ClientNode*, std::int64_t> before;
+  const auto all_advanced = [&] {
+    bool advanced = context.plan.store.has_value();
+    for (const auto& client : context.clients) {
+      const std::int64_t left = backlog(*client);
+      const std::int64_t earlier = std::exchange(before[&*client], left);
+      if (left > 0 && left >= earlier) advanced = false;
+    }
+    return advanced;
+  };
+  for (const auto& client : context.clients) before[&*client] = backlog(*client);
+  wait_for_clients(
+      run, "consumers catch up", "it does not read the remaining records",
+      [&](const ClientNode& client) { return backlog(client) > 0; }, all_advanced);
 }
 
 }  // namespace

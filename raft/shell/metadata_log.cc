@@ -196,6 +196,8 @@ MetadataLogResult<void> MetadataLog::truncate(Offset end) {
   const auto cut = state.log->truncate_to(end);
   if (cut == end) return {};
   if (!cut && cut.error() != log::LogError::corrupt_message) return state.failed("truncate", cut.error());
+  // If this write fails, the next start reaches the same truncation and tries again.
+  if (!cut) (void)log::write_file_atomically(state.world, fmt::format("{}/{}", state.options.dir, failed_truncation_name), {});
   return std::unexpected(fmt::format(
       "{}: cannot truncate the metadata log to offset {}, which is inside a batch or near a corrupt one; {}", state.options.dir,
       end, "restore the directory from a backup, or see `squall-broker repair-metadata --help`"));

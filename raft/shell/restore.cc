@@ -68,6 +68,11 @@ MetadataLogResult<std::vector<OffsetAndEpoch>> tidy(runtime::World& world, const
   for (const auto& entry : *entries) {
     if (entry.is_directory) continue;
     const std::string path = dir + "/" + entry.name;
+    if (entry.name == failed_truncation_name) {
+      reached<"metadata: a start finds that corruption blocked a truncation">();
+      return std::unexpected(fmt::format("{}: corruption keeps the metadata log from being truncated to the leader's; {}", path,
+                                         restore_or_format));
+    }
     is_repairing = is_repairing || entry.name == repair_marker_name;
     const bool unfinished = entry.name.ends_with(part_suffix) ||
                             entry.name.ends_with(std::string{checkpoint_suffix} + std::string{log::deleted_suffix});

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "log/log.h"
@@ -15,6 +16,10 @@
 #include "runtime/world.h"
 
 namespace squall::raft {
+
+// An empty file that says that corruption kept the log from being truncated. A start does not read what a snapshot covers, so
+// without it the node would start and fail in the same way for ever.
+inline constexpr std::string_view failed_truncation_name = "truncation-failed";
 
 struct StoredSnapshot {
   Snapshot snapshot;

@@ -149,6 +149,9 @@ TEST_F(MetadataLogTest, CorruptBaseOffsetNeverMakesATruncationRemoveEarlierRecor
     EXPECT_EQ(log.log_end(), Offset{80});
     EXPECT_EQ(file->cached, before);
   });
+  const std::string error = refusal();
+  EXPECT_THAT(error, HasSubstr("truncation-failed"));
+  EXPECT_TRUE(reports_corruption(error)) << "so that the start sets the log aside";
 }
 
 TEST_F(MetadataLogTest, ScrubFindsACorruptBaseOffsetBelowTheLogStartThatHidesLaterRecords) {

@@ -59,6 +59,10 @@ class Tiered(unittest.TestCase):
         for config, gates in (('"segment.bytes" = 2048', [uploads, reads]), (TIERED, [reads])):
             self.assertEqual(json.loads(self.run_text(scenario(config=config), "--json", code=1))["gates"], gates)
 
+    def test_a_consumer_that_stands_still_gets_no_more_time(self):
+        text = (SCENARIOS / "slow_backlog.toml").read_text().replace('consume = "orders"', 'consume = "orders"\nthink = "1000s"')
+        self.assertIn("it does not read the remaining records", self.run_text(text, "--seed", "1", code=1))
+
     def test_errors_name_the_key_and_the_remedy(self):
         for text, error in (
             (scenario(""), 'topic "orders".config.remote.storage.enable: needs a [store] table'),

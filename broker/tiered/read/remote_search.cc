@@ -94,7 +94,11 @@ RemoteResult<void> RemoteReader::await(const Partition& partition, const RemoteS
   }
   if (!partition.online()) return std::unexpected{protocol::ErrorCode::not_leader_or_follower};
   if (!entry->failure) return {};
-  if (span.to <= partition.log().log_start_offset()) return std::unexpected{protocol::ErrorCode::offset_out_of_range};
+  if (span.to <= partition.log().log_start_offset()) {
+    downloader_.cache().release(*entry);  // or the next attempt waits for its room
+    downloader_.start_downloads();
+    return std::unexpected{protocol::ErrorCode::offset_out_of_range};
+  }
   return loader_.report(partition.name(), *entry->failure);
 }
 

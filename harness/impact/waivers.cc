@@ -8,9 +8,7 @@
 #include "base/plural.h"
 #include "harness/checks/history/transaction_checks.h"
 #include "harness/checks/nodes/invariant_checks.h"
-#include "harness/checks/nodes/tier_inspector.h"
 #include "harness/context/context.h"
-#include "harness/targets/node_inspector.h"
 #include "protocol/internal_topics.h"
 #include "raft/metadata/metadata_topic.h"
 
@@ -71,13 +69,9 @@ void waive_for_partitions(RunContext& run, std::vector<Waiver>& into) {
     if (history.partition(id).deletable_below() > 0) deleted.push_back(id);
   }
   if (deleted.empty()) return;
-  const TierInspector* const tiers = run.inspector == nullptr ? nullptr : run.inspector->tiers();
-  const bool may_lack_segments = tiers != nullptr && !tiers->is_checked();
   into.push_back({{"acknowledged_survive", "delivered_at_least_once"},
                   partition_list(history, deleted),
-                  may_lack_segments
-                      ? "retention or DeleteRecords removed old records, or the metadata of their segments is lost"
-                      : "retention or DeleteRecords removed the records below the log start offset"});
+                  "retention or DeleteRecords removed the records below the log start offset"});
 }
 
 void waive_for_tables(RunContext& run, std::vector<Waiver>& into) {

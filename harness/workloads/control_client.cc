@@ -9,9 +9,7 @@
 #include "client/consumer.h"
 #include "client/producer.h"
 #include "harness/checks/history/payload.h"
-#include "harness/checks/nodes/tier_inspector.h"
 #include "harness/impact/meter.h"
-#include "harness/targets/node_inspector.h"
 #include "harness/workloads/reader.h"
 #include "harness/workloads/workloads.h"
 #include "protocol/error_code.h"
@@ -118,20 +116,6 @@ void allow_retention(const RunContext& run, PartitionHistory& history, Offset lo
   if (run.plan.has_retention(history.topic())) history.allow_deletion_below(log_start.value());
 }
 
-// If __remote_log_metadata has lost committed records, no broker finds their segments. The read continues at the local start.
-bool skip_unrecorded_segments(const RunContext& run, client::Admin& admin, client::Consumer& consumer,
-                              PartitionHistory& history, Instant deadline) {
-  const TierInspector* const tiers = run.inspector == nullptr ? nullptr : run.inspector->tiers();
-  if (tiers == nullptr || tiers->is_checked()) return false;
-  constexpr client::OffsetSpec earliest_local{-4};
-  const client::TopicPartition partition = named(history);
-  const auto local = admin.list_offset(partition, earliest_local, deadline);
-  const auto position = consumer.position(partition);
-  if (!local || !position || local->offset <= *position || !consumer.seek(partition, local->offset)) return false;
-  history.allow_deletion_below(local->offset.value());
-  return true;
-}
-
 // Returns the offset from which it read everything up to `end`; nothing if it stalled, or the deadline came first.
 std::optional<Offset> sweep_one(RunContext& run, runtime::World& world, client::Consumer& consumer, Reader& reader,
                                 PartitionHistory& history, Offset end, Instant deadline) {
@@ -225,10 +209,6 @@ void sweep(RunContext& run, runtime::World& world, Partitions share, Instant dea
     consumer.assign(std::array{partition});
     if (!consumer.seek(partition, begin->offset)) continue;
     const auto from = sweep_one(run, world, consumer, reader, history, end->offset, deadline);
-    if (!from && skip_unrecorded_segments(run, admin, consumer, history, step_deadline())) {
-      reader.moved(partition);
-      static_cast<void>(sweep_one(run, world, consumer, reader, history, end->offset, deadline));
-    }
     if (from) run.impact->fully_read(id, from->value(), end->offset.value());
   }
   admin.close();

@@ -73,6 +73,7 @@ std::expected<std::size_t, LogError> Log::delete_old_segments() {
   const LogConfigRef config = log.config;
   const auto old = too_old(log, to_ms(log.world.wall_now()));
   if (!old) return log.failed(old.error(), "retention");
+  if (log.config != config) return 0;  // changed while the indexes were loaded
   const std::size_t count = std::max({*old, too_much(log), below_log_start(log)});
   if (count == 0) return 0;
   // Remote records are older than the local ones that expire.

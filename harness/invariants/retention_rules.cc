@@ -32,7 +32,7 @@ bool are_batches_expired(const StoredLog& files, const LogStartMove& expiry, std
 // Local retention, like Kafka, deletes by size and then by age in one pass. Timestamps need not rise with the offsets, so the
 // segments that it deletes by size may be younger than the rest. Returns the part of `expiry` that the size does not explain.
 LogStartMove without_excess_segments(const StoredLog& files, const log::LogConfig& config, LogStartMove expiry) {
-  if (!config.remote_storage || config.retention_bytes < 0) return expiry;
+  if (!config.remote_storage || config.remote_copy_disabled || config.retention_bytes < 0) return expiry;
   for (const std::string& entry : entries_of(files.disk(), files.path())) {
     const auto name = log::parse_segment_file_name(entry);
     if (!name || name->suffix != ".log" || name->base <= expiry.from || name->base >= expiry.to) continue;

@@ -145,7 +145,8 @@ std::optional<Offset> sweep_one(RunContext& run, runtime::World& world, client::
       continue;
     }
     if (polled.error().failure == client::Failure::out_of_range) {
-      static_cast<void>(consumer.seek_to(partition, client::OffsetSpec::earliest(), deadline));
+      const Instant stalled_at = std::min(deadline, progressed_at + final_read_stall_max);
+      static_cast<void>(consumer.seek_to(partition, client::OffsetSpec::earliest(), stalled_at));
       if (const auto start = consumer.position(partition)) allow_retention(run, history, *start);  // it goes on meanwhile
       from = consumer.position(partition);
       reader.moved(partition);

@@ -17,7 +17,7 @@ class SeedsImpact {
  private:
   [[nodiscard]] std::string source_summary() const;
 
-  // Of the runs with a promotion or failover.
+  // Totals and maxima for runs that promote a link or fail over.
   struct Cutovers {
     std::int64_t count = 0;
     std::int64_t lost = 0;

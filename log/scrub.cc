@@ -290,6 +290,8 @@ bool needs_whole_log(const Log& log, const ScrubFinding& finding) {
           finding.flaw.from < log.local_log_start_offset());
 }
 
+bool rejects_appends(const Log& log) { return log.state().needs_replay; }
+
 std::optional<Damage> damage_blocking_appends(const Log& log) {
   const LogState& state = log.state();
   if ((!state.needs_replay && state.blocked_truncation == no_offset) || !state.usable()) return std::nullopt;

@@ -49,6 +49,9 @@ using BatchSource = std::function<std::optional<ByteBuffer>(Offset from)>;
 // differently, a missing segment has lost its transaction index, and no peer serves batches below the log start.
 [[nodiscard]] bool needs_whole_log(const Log& log, const ScrubFinding& finding);
 
+// A truncation has kept a corrupt batch, so the producer state is unknown until a scrub has repaired that batch.
+[[nodiscard]] bool rejects_appends(const Log& log);
+
 // The log's range, if a truncation has met a corrupt batch and the log still accepts no records.
 [[nodiscard]] std::optional<Damage> damage_blocking_appends(const Log& log);
 

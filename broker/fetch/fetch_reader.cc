@@ -138,7 +138,8 @@ void read_for_replica(FetchService& fetch, const FetchPartition& wanted, const F
                                             .broker_epoch = limits.replica_epoch,
                                             .stated_high_watermark = wanted.follower_high_watermark,
                                             .leader_end = leader_end,
-                                            .leader_start = read.log_start});
+                                            .leader_start = read.log_start,
+                                            .awaits_repair = wanted.follower_awaits_repair});
   } else if (!partition.leads() || partition.leader_epoch() != read.epoch) {
     read.error = ErrorCode::not_leader_or_follower;
   }
@@ -277,11 +278,11 @@ bool is_settled(const FetchItem& item, const FetchLimits& limits) {
   if (!limits.from_replica()) return true;
   // A leader that may take the follower into the ISR looks at each of its fetches.
   const LeaderState* leader = read.partition->core().leader();
-  if (leader == nullptr || !leader->in_maximal(limits.replica)) return false;
+  if (leader == nullptr || !leader->in_maximal(limits.replica) || item.wanted.follower_awaits_repair) return false;
   // A delayed fetch of an earlier connection may have replaced what this session reported.
   const ReplicaProgress* progress = leader->follower(limits.replica);
   return progress != nullptr && progress->log_end() == item.wanted.fetch_offset &&
-         progress->broker_epoch() == limits.replica_epoch;
+         progress->broker_epoch() == limits.replica_epoch && !progress->awaits_repair();
 }
 
 bool has_news(const PartitionRead& read, const FetchLimits& limits) {

@@ -48,6 +48,7 @@ struct FetchPartition {
   Offset follower_log_start = no_offset;
   std::int32_t max_bytes = 0;
   Offset follower_high_watermark = no_offset;  // what a follower knows of (v18); no_offset: not told
+  bool follower_awaits_repair = false;         // see FollowerPosition
 };
 
 // What is to be told of a partition now.

@@ -61,6 +61,7 @@ void list_partitions(const protocol::FetchRequest& request, std::vector<FetchPar
       one.follower_log_start = Offset{partition.log_start_offset};
       one.max_bytes = partition.partition_max_bytes;
       one.follower_high_watermark = stated_high_watermark(partition);
+      one.follower_awaits_repair = partition.replica_directory_id == awaits_repair_directory;
     }
   }
 }
@@ -323,7 +324,8 @@ bool settle(FetchCall& call, const FetchItem& item) {
                                                           .has_error = must_be_told(read)});
   if (read.range.bytes > 0) call.pass.session->serve_last(*item.state);
   call.pass.session->settle(*item.state, is_settled(item, call.limits));
-  return news || !call.incremental;
+  // Only a response makes a follower check whether its repair is complete, and an idle partition has no news.
+  return news || !call.incremental || item.wanted.follower_awaits_repair;
 }
 
 // In a session, partitions are told of in its order, however they became due.

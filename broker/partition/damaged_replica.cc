@@ -6,6 +6,7 @@
 
 #include "log/damage.h"
 #include "log/files.h"
+#include "log/scrub.h"
 #include "runtime/events.h"
 
 namespace squall::broker {
@@ -24,7 +25,8 @@ void complete_repair(runtime::World& world, log::Log& log, const log::Damage& da
 DamageAction decide_on_damage(runtime::World& world, log::Log& log, const DamagedReplicaRole& role) {
   const auto damage = log::damage_of(log);
   if (!damage || !role.has_leader) return DamageAction::none;
-  // A replica can catch up, join the ISR and be elected before the fetch response that would complete its repair.
+  // Under a leader that ignores `awaits_repair`, a replica can catch up, join the ISR and be elected before the fetch response
+  // that would complete its repair.
   if (damage->is_at_end() && !log.quarantined() && (role.has_rejoined || log.log_end_offset() >= damage->to)) {
     complete_repair(world, log, *damage);
     return DamageAction::none;
@@ -51,6 +53,8 @@ DamageAction decide_on_damage(runtime::World& world, log::Log& log, const Damage
   log::forget_damage(log);
   return DamageAction::none;
 }
+
+bool awaits_repair(const log::Log& log) { return log::rejects_appends(log) || log::damage_of(log).has_value(); }
 
 void note_repair_progress(runtime::World& world, log::Log& log, Offset leader_high_watermark) {
   const auto damage = log::damage_of(log);

@@ -25,6 +25,10 @@ enum class DamageAction : std::uint8_t {
 // Reports a loss that no peer can repair, and forgets one that is repaired or accepted. May wait if the log is damaged.
 [[nodiscard]] DamageAction decide_on_damage(runtime::World& world, log::Log& log, const DamagedReplicaRole& role);
 
+// Whether the replica would be offline as a leader, or accept no records. A follower says so in its fetches, and a Squall
+// leader then keeps it out of the ISR.
+[[nodiscard]] bool awaits_repair(const log::Log& log);
+
 // A follower has applied a fetch response with this high watermark. May wait if that completes a repair.
 void note_repair_progress(runtime::World& world, log::Log& log, Offset leader_high_watermark);
 

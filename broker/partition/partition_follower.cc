@@ -25,7 +25,9 @@ std::expected<void, log::LogError> done_or_error(const std::expected<Offset, log
 
 std::optional<FollowerPosition> Partition::position() const {
   if (changing_ || !online() || core_.follower() == nullptr) return std::nullopt;
-  return core_.follower()->position();
+  auto position = core_.follower()->position();
+  if (position) position->awaits_repair = awaits_repair(*log_);
+  return position;
 }
 
 NodeId Partition::fetches_from() const { return core_.follower() == nullptr ? no_node : core_.follower()->leader(); }
@@ -98,7 +100,10 @@ FollowerEffects Partition::obey(const LogOrder& order, MutableBytes records) {
 FollowerEffects Partition::order_ended(const LogOrder& order, const std::expected<void, log::LogError>& done) {
   FollowerState& follower = *core_.follower();
   watchers_.notify();
-  if (!done) return follower.step(world_.now(), OrderFailed{order.tag, failure_of(done.error())});
+  // A truncation also reports corruption in the records that it has kept. The log has a new end then, and awaits its repair.
+  const bool has_failed = !done && (failure_of(done.error()) == OrderFailure::storage || order.kind != LogOrderKind::truncate ||
+                                    log_->log_end_offset() == follower.log_end());
+  if (has_failed) return follower.step(world_.now(), OrderFailed{order.tag, failure_of(done.error())});
   const LocalLog log = local_log();
   return follower.step(
       world_.now(),

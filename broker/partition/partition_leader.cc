@@ -97,8 +97,9 @@ ErrorCode Partition::admit_fetch(NodeId replica, LeaderEpoch leader_epoch, Broke
 ErrorCode Partition::replica_fetched(LeaderEpoch leader_epoch, NodeId replica, const FollowerFetch& fetch) {
   if (!leads_) return ErrorCode::not_leader_or_follower;
   const ReplicaProgress* known = core_.leader()->follower(replica);
-  const bool may_be_stale = known != nullptr && (fetch.fetch_offset < known->log_end() ||
-                                                 known->broker_epoch().value_or(fetch.broker_epoch) != fetch.broker_epoch);
+  const bool may_be_stale =
+      known != nullptr && (fetch.fetch_offset < known->log_end() || fetch.awaits_repair != known->awaits_repair() ||
+                           known->broker_epoch().value_or(fetch.broker_epoch) != fetch.broker_epoch);
   const LeaderEffects effects = core_.leader()->step(world_.now(), ReplicaFetched{leader_epoch, replica, fetch});
   // The follower's current session must report its position again, even if the partition is idle.
   if (may_be_stale) replica_watchers_.note();

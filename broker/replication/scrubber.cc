@@ -34,6 +34,12 @@ protocol::FetchRequest scrub_fetch_request(const log::Log& log, Offset from, std
   return request;
 }
 
+// A listed log is replaced, or repaired by `repair_leaders`. Replication restores a lost end, unless corruption blocks it.
+bool is_repaired_elsewhere(const log::Log& log) {
+  const auto damage = log::damage_of(log);
+  return damage && !(damage->is_at_end() && log::damage_blocking_appends(log));
+}
+
 // Ends at the peer's segment boundary, and may end inside a batch.
 std::optional<ByteBuffer> fetch_from_peer(client::Connection& peer, const log::Log& log, Offset from, std::size_t bytes) {
   client::ResponseBody body;
@@ -111,8 +117,7 @@ void Scrubber::scrub_all() {
   std::ranges::rotate(queue, queue.begin() + static_cast<std::ptrdiff_t>(first));
   for (const auto& entry : queue) {
     const std::shared_ptr<log::Log> log = entry.lock();
-    // A listed log is replaced, or repaired by `repair_leaders`.
-    if (log == nullptr || log::damage_of(*log)) continue;
+    if (log == nullptr || is_repaired_elsewhere(*log)) continue;
     const log::RelinkResult relinked = log::relink_segments(*log);
     findings_.add(relinked.found);
     repairs_.add(relinked.restored);

@@ -28,6 +28,10 @@ namespace squall::broker {
 
 inline constexpr Duration behind_backoff_min = std::chrono::milliseconds{20};
 
+// Kafka's DirectoryId.LOST. A Fetch request (v17) with it as a partition's ReplicaDirectoryId reports `awaits_repair`. Kafka
+// reads that field only for the metadata log.
+inline constexpr Uuid awaits_repair_directory{0, 2};
+
 // The error of a broker whose metadata may be older than that of who asks it for an epoch that it leads.
 [[nodiscard]] bool leader_is_behind(protocol::ErrorCode error);
 
@@ -46,6 +50,8 @@ struct FollowerPosition {
   Offset log_start = no_offset;
   Offset high_watermark = no_offset;
   Instant ready_at{};  // not before: it backs off from an error
+  // The log cannot lead yet (broker/partition/damaged_replica.h), so the leader must keep it out of the ISR. Set by the shell.
+  bool awaits_repair = false;
   bool operator==(const FollowerPosition&) const = default;
 };
 

@@ -10,6 +10,8 @@ namespace squall::broker {
 using protocol::ErrorCode;
 
 bool LeaderState::may_join(const ReplicaProgress& replica) const {
+  // As a leader it would be offline, or accept no records.
+  if (replica.awaits_repair()) return false;
   // As a leader it would serve records that may have diverged. The response to this fetch makes it delete them.
   if (replica.has_unverified_records()) return false;
   const BrokerStanding* standing = brokers_->find(replica.id());
@@ -155,7 +157,9 @@ LeaderEffects LeaderState::step(Instant now, const Tick&) {
 }
 
 bool LeaderState::needs_isr_check() const {
-  const auto lacks = [&](const ReplicaProgress& replica) { return replica.log_end() != log_.log_end; };
+  const auto lacks = [&](const ReplicaProgress& replica) {
+    return replica.log_end() != log_.log_end || replica.awaits_repair();
+  };
   const auto is_unknown = [&](NodeId id) { return id != self_ && follower(id) == nullptr; };
   return std::ranges::any_of(followers_, lacks) || std::ranges::any_of(in_sync_, is_unknown);
 }

@@ -21,6 +21,7 @@ void ReplicaProgress::left_isr() {
 }
 
 void ReplicaProgress::fetched(Instant now, const FollowerFetch& fetch) {
+  awaits_repair_ = fetch.awaits_repair;
   std::optional<Instant> caught_up;
   if (fetch.fetch_offset >= fetch.leader_end) {
     caught_up = now;
@@ -49,6 +50,7 @@ void ReplicaProgress::seen(Instant round) {
 }
 
 bool ReplicaProgress::is_caught_up(Instant now, Offset leader_end, Duration lag_max) const {
+  if (awaits_repair_) return false;
   return log_end_ == leader_end || (last_caught_up_ && now - *last_caught_up_ <= lag_max);
 }
 

@@ -18,6 +18,7 @@ struct FollowerFetch {
   Offset stated_high_watermark = no_offset;  // Fetch v18; no_offset if it was not told
   Offset leader_end = no_offset;             // the leader's log end when it read for this fetch
   Offset leader_start = no_offset;           // and its log start
+  bool awaits_repair = false;                // see FollowerPosition
 };
 
 class ReplicaProgress {
@@ -30,6 +31,8 @@ class ReplicaProgress {
   [[nodiscard]] Offset stated_high_watermark() const { return stated_high_watermark_; }
   // It has records, and the leader has deleted all of their offsets, so their epochs could not be compared.
   [[nodiscard]] bool has_unverified_records() const { return has_unverified_records_; }
+  // Its last fetch said that its log cannot lead yet. It is not caught up then, wherever its log ends.
+  [[nodiscard]] bool awaits_repair() const { return awaits_repair_; }
   // Empty until its first fetch; no_broker_epoch if it fetches without one.
   [[nodiscard]] std::optional<BrokerEpoch> broker_epoch() const { return broker_epoch_; }
   // Empty: not within memory.
@@ -57,6 +60,7 @@ class ReplicaProgress {
   Offset log_start_ = no_offset;
   Offset stated_high_watermark_ = no_offset;
   bool has_unverified_records_ = false;
+  bool awaits_repair_ = false;
   std::optional<BrokerEpoch> broker_epoch_;
   Offset leader_end_at_fetch_ = no_offset;
   std::optional<Instant> last_fetch_;

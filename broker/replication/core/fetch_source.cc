@@ -28,7 +28,7 @@ void empty_list(std::vector<Element>& list) {
 bool FetchSource::reads_alike(const FollowerPosition& left, const FollowerPosition& right) const {
   return left.tag.leader_epoch == right.tag.leader_epoch && left.tag.fetch_offset == right.tag.fetch_offset &&
          left.last_fetched_epoch == right.last_fetched_epoch && left.log_start == right.log_start &&
-         (!states_high_watermarks_ || left.high_watermark == right.high_watermark);
+         left.awaits_repair == right.awaits_repair && (!states_high_watermarks_ || left.high_watermark == right.high_watermark);
 }
 
 void FetchSource::put(const ReplicaKey& key, const FetchWish& wish) {

@@ -28,6 +28,7 @@ void write_fetch(protocol::FetchRequest& request, const FetchPlan& plan, const R
     partition.last_fetched_epoch = fetch.position.last_fetched_epoch.value();
     partition.log_start_offset = fetch.position.log_start.value();
     partition.partition_max_bytes = limits.partition_max_bytes;
+    if (fetch.position.awaits_repair) partition.replica_directory_id = awaits_repair_directory;
     if (limits.state_high_watermark) partition.high_watermark = fetch.position.high_watermark.value();
   }
   request.topics.resize(topics);

@@ -36,6 +36,29 @@ TEST_F(LeaderIsr, AFollowerJoinsOnceItHasAllThatEarlierLeadersMayHaveCommitted) 
   EXPECT_EQ(effects.ask->tag.partition_epoch, PartitionEpoch{7});
 }
 
+TEST_F(LeaderIsr, FollowerIsOutOfTheIsrWhileItAwaitsRepair) {
+  lead_alone();
+  const auto fetch_awaiting_repair = [&] {
+    const FollowerFetch request{.fetch_offset = Offset{10},
+                                .log_start = Offset{0},
+                                .broker_epoch = BrokerEpoch{12},
+                                .leader_end = Offset{10},
+                                .awaits_repair = true};
+    return leader().step(at_ms(0), ReplicaFetched{leader().leader_epoch(), NodeId{2}, request});
+  };
+  EXPECT_FALSE(fetch_awaiting_repair().ask);
+  (void)answer(ask_to_add(2), nodes({1, 2}));
+  registration.replicas = registration.in_sync = nodes({1, 2});
+  registration.partition_epoch = leader().partition_epoch() + 1;
+  (void)metadata();
+  EXPECT_FALSE(leader().needs_isr_check());
+
+  (void)fetch_awaiting_repair();
+  EXPECT_TRUE(leader().needs_isr_check());
+  const AlterPartitionAsk shrink = leader().step(at_ms(1), IsrCheck{}).ask.value_or(AlterPartitionAsk{});
+  EXPECT_EQ(shrink.in_sync, (std::vector<IsrMember>{{NodeId{1}, BrokerEpoch{11}}}));
+}
+
 TEST_F(LeaderIsr, FollowerJoinsOnlyAfterItDeletesRecordsThatTheLeaderCannotCompare) {
   lead_alone();
   const auto fetch_with_log_start = [&](std::int64_t start) {

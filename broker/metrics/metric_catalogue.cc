@@ -416,6 +416,7 @@ constexpr MetricFamily maintenance_families[] = {
     {"squall_broker_remote_downloads_total", counter_type, "", "Downloads of blocks, indexes and end states, including read-ahead."},
     {"squall_broker_remote_downloaded_bytes_total", counter_type, "", "Bytes of those downloads. Far more than the fetched bytes means that the cache is too small."},
     {"squall_broker_remote_cache_bytes", gauge_type, "", "Blocks and indexes in the remote read cache, including downloads in flight."},
+    {"squall_broker_remote_cache_waits_total", counter_type, "", "Failed attempts to start a download that a reader needs, because the remote read cache had no room."},
     {"squall_broker_remote_restores_total", counter_type, "", "Followers that restarted from the state of a remote segment.",
      "kafka.server:type=BrokerTopicMetrics,name=BuildRemoteLogAuxStateRequestsPerSec"},
     {"squall_broker_remote_restore_errors_total", counter_type, "", "Failed attempts to do so.",

@@ -16,6 +16,7 @@
 #include "raft/metadata/metadata_image.h"
 #include "raft/quorum/config.h"
 #include "runtime/events.h"
+#include "runtime/metrics.h"
 
 namespace squall::scenarios {
 namespace {
@@ -110,14 +111,6 @@ Duration store_read_time(const Plan& plan) {
   return round_trips * std::min(Duration{plan.store->latency.greatest()}, longest);
 }
 
-// Null in a program without a broker.
-const ReachedPoint* find_cache_wait_probe() {
-  const std::vector<ReachedPoint*>& probes = reached_points();
-  const auto found =
-      std::ranges::find(probes, std::string_view{"tiered: a download waits for room in the cache"}, &ReachedPoint::name);
-  return found == probes.end() ? nullptr : *found;
-}
-
 }  // namespace
 
 ExchangeWatch::ExchangeWatch(RunContext& run)
@@ -126,8 +119,7 @@ ExchangeWatch::ExchangeWatch(RunContext& run)
       committed_(run.servers.size()),
       appended_(run.servers.size()),
       remote_read_at_(run.servers.size()),
-      cache_wait_probe_{find_cache_wait_probe()},
-      cache_waits_{cache_wait_probe_ == nullptr ? 0 : cache_wait_probe_->times()},
+      cache_waits_(run.servers.size()),
       may_compact_{settings_mention(run.plan, "compact")},
       may_throttle_{settings_mention(run.plan, "throttled")} {}
 
@@ -180,16 +172,24 @@ void ExchangeWatch::note_remote_read(const runtime::ProductEvent& event) {
   if (partition != nullptr) remote_read_at_[event.node][*partition] = event.at;
 }
 
+// Only the simulator provides a store, and it has a `World` for each running server too.
 void ExchangeWatch::note_cache_waits() {
-  if (cache_wait_probe_ == nullptr) return;
-  const std::uint64_t waits = cache_wait_probe_->times();
-  if (waits > std::exchange(cache_waits_, waits)) cache_wait_seen_at_ = run_.now();
+  if (!run_.plan.store) return;
+  for (const ServerNode& server : run_.servers) {
+    if (run_.inspector->server(server.node) == nullptr) continue;
+    const auto& counters = run_.target.world(server.node).metrics().counters();
+    const auto found = counters.find("squall_broker_remote_cache_waits_total");
+    const std::uint64_t count = found == counters.end() ? 0 : found->second.value;
+    CacheWaits& waits = cache_waits_[server.node];
+    if (count > std::exchange(waits.count, count)) waits.rose_at = run_.now();
+  }
 }
 
 // Readers take turns in a full cache, so the other readers determine how long such a Fetch waits.
 bool ExchangeWatch::may_have_queued_for_cache(const Exchange& exchange, const std::string& partition) const {
   const Instant* const read_at = remote_read_at_[exchange.server].find(partition);
-  return read_at != nullptr && *read_at >= exchange.first_in_line && cache_wait_seen_at_ >= exchange.first_in_line;
+  return read_at != nullptr && *read_at >= exchange.first_in_line &&
+         cache_waits_[exchange.server].rose_at >= exchange.first_in_line;
 }
 
 void ExchangeWatch::answered(const Exchange& exchange) {

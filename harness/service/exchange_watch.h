@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "base/name_map.h"
-#include "base/reached.h"
 #include "harness/context/context.h"
 #include "harness/service/error_rules.h"
 #include "harness/service/response_reader.h"
@@ -50,6 +49,11 @@ class ExchangeWatch final : public ExchangeListener {
     Mark newer;
   };
   using ProgressByPartition = NameMap<Progress>;
+  // One server's squall_broker_remote_cache_waits_total.
+  struct CacheWaits {
+    std::uint64_t count = 0;
+    Instant rose_at{};
+  };
 
   // Whether a client may have sent the request to test the API. `api_conforms` then validates the response.
   [[nodiscard]] bool may_be_invalid(const Exchange& exchange) const;
@@ -62,7 +66,7 @@ class ExchangeWatch final : public ExchangeListener {
   [[nodiscard]] Duration confirmation_wait(const Exchange& exchange, const ResponseSummary* summary) const;
   void judge_duration(const Exchange& exchange, const ResponseSummary* summary);
   void judge_fetch_wait(const Exchange& exchange, const ResponseSummary& summary);
-  // Whether the Fetch read `partition` from remote storage, and a download waited for room in a cache in the meantime.
+  // Whether the Fetch read `partition` from remote storage, and a download waited for room in its server's cache.
   [[nodiscard]] bool may_have_queued_for_cache(const Exchange& exchange, const std::string& partition) const;
   void note_cache_waits();
   void note_remote_read(const runtime::ProductEvent& event);
@@ -79,9 +83,7 @@ class ExchangeWatch final : public ExchangeListener {
   std::vector<ProgressByPartition> committed_;  // by server
   std::vector<ProgressByPartition> appended_;
   std::vector<NameMap<Instant>> remote_read_at_;  // by server and partition
-  const ReachedPoint* cache_wait_probe_;
-  std::uint64_t cache_waits_ = 0;
-  Instant cache_wait_seen_at_{};
+  std::vector<CacheWaits> cache_waits_;           // by server
   Instant metadata_changed_{};
   bool may_compact_;
   bool may_throttle_;

@@ -89,6 +89,7 @@ void Downloader::start_downloads() {
   while (!is_stopped_ && running_ < settings_.readers) {
     CacheRef entry = cache_.start_next(world_.now());
     if (entry == nullptr) {
+      if (cache_.has_queued_demand()) cache_waits_.add();
       if (const auto time = cache_.next_start()) start_again_at(*time);
       break;
     }

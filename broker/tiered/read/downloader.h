@@ -52,6 +52,7 @@ class Downloader {
   RemoteCache cache_;
   runtime::Condition ended_;
   runtime::Gauge& cache_bytes_ = world_.metrics().gauge("squall_broker_remote_cache_bytes");
+  runtime::Counter& cache_waits_ = world_.metrics().counter("squall_broker_remote_cache_waits_total");
   std::int64_t running_ = 0;
   bool has_timer_ = false;
   bool is_stopped_ = false;

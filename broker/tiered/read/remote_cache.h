@@ -122,6 +122,8 @@ class RemoteCache {
   void finish(CacheEntry& entry, std::uint64_t bytes, Instant now);
   // After `start_next` has returned null: when time alone may let a demanded download start.
   [[nodiscard]] std::optional<Instant> next_start() const;
+  // After `start_next` has returned null: whether a demanded download waits for room.
+  [[nodiscard]] bool has_queued_demand() const { return !demanded_.empty(); }
 
   [[nodiscard]] std::uint64_t capacity() const { return capacity_; }
   [[nodiscard]] std::uint64_t bytes() const { return reserved_bytes_ + idle_bytes_; }

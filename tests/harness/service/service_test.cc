@@ -22,6 +22,7 @@
 #include "protocol/writer.h"
 #include "raft/metadata/metadata_image.h"
 #include "runtime/events.h"
+#include "runtime/metrics.h"
 
 namespace squall::scenarios {
 namespace {
@@ -219,6 +220,32 @@ TEST_F(ServiceTest, FetchMustNotWaitWhileRecordsAreAvailable) {
   pass(milliseconds{500});
   respond(response, milliseconds{500});
   EXPECT_THAT(findings(), HasSubstr("although offset 0 of orders/0 was available"));
+}
+
+TEST_F(ServiceTest, RemoteFetchMayWaitOnlyForTheCacheOfItsOwnServer) {
+  protocol::RecordBatchBuilder builder;
+  builder.start({});
+  builder.append(0, std::nullopt, std::nullopt);
+  protocol::FetchResponse response;
+  response.responses.emplace_back().topic_id = context.newest_image()->find("orders")->id;
+  response.responses.front().partitions.emplace_back().records = protocol::Records::of(builder.finish());
+  const std::array<runtime::EventField, 2> fields{{{"partition", std::string_view{"orders-0"}}, {"offset", std::int64_t{1}}}};
+  pass(milliseconds{500});
+  watch.event(event(runtime::EventName::high_watermark_moved, fields));
+  const auto is_violation = [&](std::optional<NodeIndex> full_cache_on, bool is_remote) {
+    pass(std::chrono::seconds{3});
+    if (full_cache_on) target.world(*full_cache_on).metrics().counter("squall_broker_remote_cache_waits_total").add();
+    if (is_remote) watch.event(event(runtime::EventName::remote_read, fields));
+    const auto before = context.checks.named("timely_when_quiet").violations();
+    context.plan.store.emplace();
+    respond(response, std::chrono::seconds{2});
+    context.plan.store.reset();
+    return context.checks.named("timely_when_quiet").violations() > before;
+  };
+  EXPECT_FALSE(is_violation(0, true));
+  EXPECT_TRUE(is_violation(std::nullopt, true)) << "the wait for room ended before this Fetch";
+  EXPECT_TRUE(is_violation(1, true)) << "the full cache is on another server";
+  EXPECT_TRUE(is_violation(0, false)) << "the records are local";
 }
 
 TEST_F(ServiceTest, RetryWithoutBackoffIsAViolationEvenDuringAFault) {

@@ -63,8 +63,9 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config, NodeObserver*
   if (settings->enabled) authorizer_ = std::make_unique<Authorizer>(world_, std::move(*settings));
   if (config_.object_store != nullptr) {
     tiered_ = std::make_unique<TieredStorage>(world_, config_, status_, identity_.cluster_id, *control_, partitions_);
-    remote_reader_ = std::make_unique<RemoteReader>(world_, tiered_->store(), tiered_->metadata(), identity_.cluster_id,
-                                                    tiered_->settings());
+    remote_reader_ =
+        std::make_unique<RemoteReader>(world_, tiered_->store(), tiered_->metadata(), identity_.cluster_id, tiered_->settings(),
+                                       [this](const PartitionRef& partition) { return tiered_->fence_deletions(partition); });
     fetch_.remote = remote_reader_.get();
   }
   build_api_tables();

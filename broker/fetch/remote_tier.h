@@ -37,7 +37,8 @@ struct RestorePoint {
 
 struct RestoreRequest {
   Offset own_end = no_offset;
-  Offset leader_start = no_offset;  // from here on the leader has its records locally
+  Offset leader_local_start = no_offset;  // from here on the leader has its records locally
+  Offset leader_start = no_offset;        // where the follower would like to continue; not below `leader_local_start`
   // Whether the leader's log has `epoch` just below `end`. May wait.
   std::function<RemoteResult<bool>(LeaderEpoch epoch, Offset end)> leader_has{};
 };
@@ -65,7 +66,8 @@ class RemoteTier {
   virtual RemoteResult<std::optional<log::TimestampOffset>> offset_of_max_timestamp(const PartitionRef& partition,
                                                                                     std::optional<log::TimestampOffset> local,
                                                                                     Offset end, Instant deadline) = 0;
-  // The first point of the leader's history at or above `leader_start`, or else the last one above `own_end`.
+  // The first point of the leader's history at or above `leader_start`, or else the last one above `own_end`. A point above
+  // `leader_local_start` is returned only if the records in between have copies that no earlier disabling can delete.
   virtual RemoteResult<RestorePoint> find_restore_point(const PartitionRef& partition, const RestoreRequest& request) = 0;
 
  protected:

@@ -97,13 +97,14 @@ RemoteResult<ReplicaRestorer::Found> ReplicaRestorer::find(const PartitionRef& p
 
   const LeaderQuery query{options.self, partition->name(), tag.leader_epoch, options.socket_timeout};
   const auto log_start = query_offset(world, **leader, query, LeaderOffset::earliest);
-  auto start = log_start ? query_offset(world, **leader, query, LeaderOffset::earliest_local) : log_start;
+  const auto local_start = log_start ? query_offset(world, **leader, query, LeaderOffset::earliest_local) : log_start;
+  if (!local_start) return std::unexpected{query_error(local_start.error())};
+  Offset start = *local_start;
   const bool is_empty = tag.fetch_offset == partition->log().log_start_offset();
-  if (start && is_empty && remote->follower_starts_at_tiered()) {
+  if (is_empty && remote->follower_starts_at_tiered()) {
     const auto pending = query_offset(world, **leader, query, LeaderOffset::earliest_pending_upload);
-    if (pending) start = std::max(*start, *pending);
+    if (pending) start = std::max(start, *pending);
   }
-  if (!start) return std::unexpected{query_error(start.error())};
 
   const auto leader_has = [&](LeaderEpoch epoch, Offset end) -> RemoteResult<bool> {
     const auto known = query_epoch_end(world, **leader, query, epoch);
@@ -111,7 +112,8 @@ RemoteResult<ReplicaRestorer::Found> ReplicaRestorer::find(const PartitionRef& p
     return known->epoch == epoch && known->end_offset >= end;
   };
   const Offset own_end = std::max(tag.fetch_offset, *log_start);
-  auto point = remote->find_restore_point(partition, {.own_end = own_end, .leader_start = *start, .leader_has = leader_has});
+  auto point = remote->find_restore_point(
+      partition, {.own_end = own_end, .leader_local_start = *local_start, .leader_start = start, .leader_has = leader_has});
   if (!point) return std::unexpected{point.error()};
   // An earlier leader may have deleted records that this one does not know to be gone.
   const Offset first_known = point->epochs.empty() ? *log_start : point->epochs.front().start;

@@ -6,6 +6,7 @@
 #include <span>
 #include <vector>
 
+#include "base/reached.h"
 #include "broker/tiered/store/store_settings.h"
 #include "raft/shell/metadata_loader.h"
 #include "runtime/deadline.h"
@@ -110,6 +111,16 @@ void TieredStorage::follow(const MetadataImage& before, const MetadataImage& ima
   changes_.tell();
 }
 
+bool TieredStorage::fence_deletions(const PartitionRef& partition) {
+  if (!partition->online()) return false;
+  if (context_.is_fenced(partition->log())) return true;
+  const RemotePartitionId id = remote_id_of(partition->log());
+  if (!context_.tiered_since.contains(id.topic)) return false;
+  reached<"tiered: a follower fences earlier deletions before it restores">();
+  if (!metadata_.catch_up(id, context_.control.image()->end_offset)) return false;
+  return partition->online() && context_.is_fenced(partition->log());
+}
+
 // A pass visits every replica, so a burst of images gets one. The pause also lets the last image be published.
 void TieredStorage::watch_partitions() {
   constexpr Duration pause = std::chrono::milliseconds{100};
@@ -129,8 +140,9 @@ void TieredStorage::enqueue_partitions() {
     const bool has_remote_records = log.log_start_offset() < log.local_log_start_offset();
     if (!is_tiered && !has_remote_records) continue;
     (void)context_.update_copied_end(log);
-    if (partition->leads() || !is_tiered) cleanups_.add(remote_id_of(log));
-    if (context_.needs_fence(log)) cleanups_.wake(remote_id_of(log));
+    if (partition->leads()) cleanups_.add(remote_id_of(log));
+    // After a disabling, a new follower may find no restore point until its leader has moved the log start offset.
+    if (!is_tiered || context_.needs_fence(log)) cleanups_.wake(remote_id_of(log));
     if (partition->leads() && is_tiered && !log.config().remote_copy_disabled) uploads_.add(remote_id_of(log));
   }
   // Topics that were tiered once.

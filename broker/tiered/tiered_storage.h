@@ -28,6 +28,9 @@ class TieredStorage {
   void configure(const MetadataImage& image);
   // The partitions have new roles or settings. Never waits.
   void follow(const MetadataImage& before, const MetadataImage& image, const ImageChange& change);
+  // May wait, to write a barrier. Returns true if the replica is online, and `metadata()` shows every deletion that an earlier
+  // disabling of its topic's remote storage can still cause. Returns false while it is disabled.
+  [[nodiscard]] bool fence_deletions(const PartitionRef& partition);
 
   [[nodiscard]] ObjectStore& store() { return *store_; }
   [[nodiscard]] RemoteMetadata& metadata() { return metadata_; }

@@ -45,10 +45,11 @@ struct RemoteReader::Gathering {
 };
 
 RemoteReader::RemoteReader(runtime::World& world, ObjectStore& store, RemoteMetadata& metadata, const std::string& cluster_id,
-                           const TieredSettings& settings)
+                           const TieredSettings& settings, FenceDeletions fence_deletions)
     : world_{world},
       metadata_{metadata},
       settings_{settings},
+      fence_deletions_{std::move(fence_deletions)},
       loader_{world, store, cluster_id},
       quota_{ThrottleWindow::unlimited, fetch_quota_samples, settings.fetch_quota.window / fetch_quota_samples},
       downloader_{world, loader_, metadata, settings} {}

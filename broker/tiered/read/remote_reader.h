@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -18,9 +19,12 @@ namespace squall::broker {
 
 class RemoteReader final : public RemoteTier {
  public:
+  // May wait. See TieredStorage::fence_deletions.
+  using FenceDeletions = std::function<bool(const PartitionRef&)>;
+
   // All must outlive it. `cluster_id` may be set later, and `settings` may change.
   RemoteReader(runtime::World& world, ObjectStore& store, RemoteMetadata& metadata, const std::string& cluster_id,
-               const TieredSettings& settings);
+               const TieredSettings& settings, FenceDeletions fence_deletions);
 
   // May wait. Cancels the downloads; later reads get only what is cached.
   void stop() { downloader_.stop(); }
@@ -61,9 +65,14 @@ class RemoteReader final : public RemoteTier {
   // Returns OFFSET_OUT_OF_RANGE if the download failed and the records of `span` were deleted in the meantime.
   RemoteResult<void> await(const Partition& partition, const RemoteSpan& span, const CacheRef& entry, Instant deadline);
 
+  // ---- remote_restore.cc ----
+  // May wait. The offset up to which a follower may skip the leader's local records, which begin at `from`.
+  [[nodiscard]] Offset skippable_end(const PartitionRef& partition, Offset from, const Lineage& lineage);
+
   runtime::World& world_;
   RemoteMetadata& metadata_;
   const TieredSettings& settings_;
+  FenceDeletions fence_deletions_;
   SegmentLoader loader_;
   ThrottleWindow quota_;
   runtime::Counter& fetches_ = world_.metrics().counter("squall_broker_remote_fetch_requests_total");

@@ -5,6 +5,7 @@
 
 #include "base/reached.h"
 #include "broker/tiered/read/remote_reader.h"
+#include "broker/tiered/upload/remote_policy.h"
 #include "runtime/deadline.h"
 
 namespace squall::broker {
@@ -37,6 +38,16 @@ bool RemoteReader::has_restore_point(const log::Log& log, Offset offset) const {
   return std::ranges::any_of(segments->spans(offset, log.log_end_offset(), lineage_of(log)), &RemoteSpan::reaches_segment_end);
 }
 
+// Skipping a record is like deleting it locally, so it needs the same proof of a copy. A disabling can leave deletions in
+// flight, and gaps between the copies that remain.
+Offset RemoteReader::skippable_end(const PartitionRef& partition, Offset from, const Lineage& lineage) {
+  if (!fence_deletions_(partition)) return from;
+  const RemotePartition* const segments = metadata_.find(remote_id_of(partition->log()));
+  if (segments == nullptr) return from;
+  const auto gap = first_gap(segments->spans(from, lineage.end, lineage), from, lineage.end);
+  return gap ? gap->from : lineage.end;
+}
+
 RemoteResult<RestorePoint> RemoteReader::find_restore_point(const PartitionRef& partition, const RestoreRequest& request) {
   constexpr Duration metadata_wait = std::chrono::seconds{2};
   constexpr int unusable_states_max = 3;
@@ -45,7 +56,9 @@ RemoteResult<RestorePoint> RemoteReader::find_restore_point(const PartitionRef& 
   const RemotePartition* const segments = metadata_.wait_until_loaded(id, runtime::deadline_in(world_, metadata_wait));
   if (segments == nullptr) return loader_.report(partition->name(), remote_metadata_missing());
   int unusable_states = 0;
+  Offset end_max{INT64_MAX};
   for (const RemoteSegmentRef& segment : restore_candidates(*segments, request)) {
+    if (segment->end_offset > end_max) continue;
     const auto is_shared = request.leader_has(epoch_of_last_record(*segment), segment->end_offset);
     if (!is_shared) return std::unexpected{is_shared.error()};
     if (!*is_shared) {
@@ -53,6 +66,13 @@ RemoteResult<RestorePoint> RemoteReader::find_restore_point(const PartitionRef& 
       continue;
     }
     auto state = loader_.load_end_state(id, *segment);
+    if (state && segment->end_offset > request.leader_local_start) {
+      end_max = skippable_end(partition, request.leader_local_start, {.epochs = state->epochs, .end = segment->end_offset});
+      if (segment->end_offset > end_max) {
+        reached<"tiered: a follower rejects a restore point after records without a lasting copy">();
+        continue;
+      }
+    }
     if (state) return RestorePoint{segment->end_offset, std::move(state->epochs), std::move(state->producer_snapshot)};
     // If only this object is missing or corrupt, the next segment serves as well.
     const auto error = loader_.report(partition->name(), state.error());

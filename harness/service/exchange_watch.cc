@@ -140,6 +140,7 @@ void ExchangeWatch::event(const runtime::ProductEvent& event) {
     case high_watermark_moved: return note_progress(committed_, event, 0);
     case records_appended: return note_progress(appended_, event, 1);
     case remote_read: return note_remote_read(event);
+    case remote_read_failed: return note_remote_read_failure(event);
     case log_truncated:
     case log_recovered:
     case log_removed:
@@ -170,6 +171,20 @@ void ExchangeWatch::note_progress(std::vector<ProgressByPartition>& servers, con
 void ExchangeWatch::note_remote_read(const runtime::ProductEvent& event) {
   const auto* partition = std::get_if<std::string_view>(&event.fields.front().value);
   if (partition != nullptr) remote_read_at_[event.node][*partition] = event.at;
+}
+
+void ExchangeWatch::note_remote_read_failure(const runtime::ProductEvent& event) {
+  const auto* detail = std::get_if<std::string_view>(&event.fields.back().value);
+  if (detail != nullptr && detail->contains("the request timed out")) store_timed_out_at_[event.node] = event.at;
+}
+
+// A request to a healthy store times out if a fault pauses or starves the broker for long enough.
+bool ExchangeWatch::follows_store_timeout(const Exchange& exchange, KafkaError code) const {
+  constexpr Duration report_period = std::chrono::seconds{30};  // a broker logs the same failure only once in this time
+  const bool reads = exchange.api == ApiKey::fetch || exchange.api == ApiKey::list_offsets;
+  if (!reads || code != KafkaError::kafka_storage_error || run_.quiet.covers(exchange.sent)) return false;
+  const auto found = store_timed_out_at_.find(exchange.server);
+  return found != store_timed_out_at_.end() && exchange.sent <= found->second + report_period;
 }
 
 // Only the simulator provides a store, and it has a `World` for each running server too.
@@ -229,7 +244,7 @@ bool ExchangeWatch::wants_large_response(const Exchange& exchange) const {
 
 bool ExchangeWatch::is_explained(const Exchange& exchange, ErrorCause cause, KafkaError code) const {
   if (cause == ErrorCause::request || cause == ErrorCause::change) return true;
-  if (is_store_failure(run_, exchange, code)) return true;
+  if (is_store_failure(run_, exchange, code) || follows_store_timeout(exchange, code)) return true;
   if (is_transaction_outcome(exchange.api, code) && is_from_transactional_client(run_, exchange)) return true;
   if (code == KafkaError::invalid_record && may_compact_) return true;  // a compacted topic rejects records without a key
   // Other requests may be forwarded, and fail on the controller's disk.

@@ -69,6 +69,8 @@ class ExchangeWatch final : public ExchangeListener {
   // Whether the Fetch read `partition` from remote storage, and a download waited for room in its server's cache.
   [[nodiscard]] bool may_have_queued_for_cache(const Exchange& exchange, const std::string& partition) const;
   void note_cache_waits();
+  void note_remote_read_failure(const runtime::ProductEvent& event);
+  [[nodiscard]] bool follows_store_timeout(const Exchange& exchange, protocol::ErrorCode code) const;
   void note_remote_read(const runtime::ProductEvent& event);
   void judge_repetition(const Exchange& exchange, const ResponseSummary* summary, Route& route);
   [[nodiscard]] Duration least_period(const Exchange& exchange) const;
@@ -84,6 +86,7 @@ class ExchangeWatch final : public ExchangeListener {
   std::vector<ProgressByPartition> appended_;
   std::vector<NameMap<Instant>> remote_read_at_;  // by server and partition
   std::vector<CacheWaits> cache_waits_;           // by server
+  std::map<NodeIndex, Instant> store_timed_out_at_;
   Instant metadata_changed_{};
   bool may_compact_;
   bool may_throttle_;

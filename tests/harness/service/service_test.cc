@@ -147,6 +147,29 @@ TEST_F(ServiceTest, StorageErrorNeedsADiskFault) {
   EXPECT_EQ(context.checks.named("responses_valid").violations(), 3U);
 }
 
+TEST_F(ServiceTest, StoreTimeoutExplainsOnlyReadsOfItsServerDuringAFault) {
+  context.checks.on_first_finding(nullptr);
+  protocol::FetchResponse response;
+  response.responses.emplace_back().partitions.emplace_back().error_code =
+      protocol::to_wire(protocol::ErrorCode::kafka_storage_error);
+  const auto violations_after = [&](NodeIndex server, std::string_view detail) {
+    const std::array<runtime::EventField, 1> fields{{{"detail", detail}}};
+    runtime::ProductEvent failure = event(runtime::EventName::remote_read_failed, fields);
+    failure.node = server;
+    watch.event(failure);
+    respond(response);
+    return context.checks.named("responses_valid").violations();
+  };
+  EXPECT_EQ(violations_after(0, "the request timed out"), 1U) << "no fault is active";
+  context.quiet.fault(FaultKind::pause, context.now(), std::chrono::minutes{1});
+  EXPECT_EQ(violations_after(0, "the request timed out"), 1U);
+  fail_produce(protocol::ErrorCode::kafka_storage_error);
+  EXPECT_EQ(context.checks.named("responses_valid").violations(), 2U);
+  pass(std::chrono::seconds{31});
+  EXPECT_EQ(violations_after(0, "the object is missing"), 3U);
+  EXPECT_EQ(violations_after(1, "the request timed out"), 4U);
+}
+
 TEST_F(ServiceTest, DamageExplainsOnlyErrorsOfItsServer) {
   const auto damage = [this](NodeId server) {
     context.quiet.fault(FaultKind::lose_file, context.now(), {});
@@ -223,6 +246,7 @@ TEST_F(ServiceTest, FetchMustNotWaitWhileRecordsAreAvailable) {
 }
 
 TEST_F(ServiceTest, RemoteFetchMayWaitOnlyForTheCacheOfItsOwnServer) {
+  context.checks.on_first_finding(nullptr);
   protocol::RecordBatchBuilder builder;
   builder.start({});
   builder.append(0, std::nullopt, std::nullopt);

@@ -392,6 +392,8 @@ constexpr MetricFamily tiered_upload_families[] = {
     {"squall_broker_remote_delete_errors_total", counter_type, "", "Failed attempts to expire, delete or list remote segments.",
      "kafka.server:type=BrokerTopicMetrics,name=RemoteDeleteErrorsPerSec"},
     {"squall_broker_remote_orphans_deleted_total", counter_type, "", "Objects deleted because they belonged to no segment."},
+    {"squall_broker_remote_segments_adopted_total", counter_type, "",
+     "Segments recorded again from their objects, because `__remote_log_metadata` had lost them."},
 };
 
 constexpr MetricFamily maintenance_families[] = {

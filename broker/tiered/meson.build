@@ -8,7 +8,9 @@ broker_sources += files(
   'upload/orphan_sweep.cc',
   'upload/remote_cleaner.cc',
   'upload/remote_policy.cc',
+  'upload/segment_adoption.cc',
   'upload/segment_scanner.cc',
+  'upload/stored_segment.cc',
   'upload/task_queue.cc',
   'upload/uploader.cc',
 )

@@ -181,6 +181,26 @@ class Uploads(unittest.TestCase):
         grown = self.client.call("CreatePartitions", 3, topics=[{"name": name, "count": 2, "assignments": None}], timeout_ms=30_000)
         self.assertEqual(grown["results"][0]["error_code"], INVALID_PARTITIONS)
 
+    def test_segments_are_recorded_again_after_the_metadata_topic_is_deleted(self):
+        self.create()
+        self.produce(3)
+        self.wait_for(lambda: self.offset(EARLIEST_LOCAL) == 18)
+        stored = self.objects()
+        index = self.objects("*.index")[1]
+        intact = index.read_bytes()
+        index.write_bytes(intact[:-1])
+        deleted = self.client.call("DeleteTopics", 5, topic_names=["__remote_log_metadata"], timeout_ms=30_000)
+        self.assertEqual(deleted["responses"][0]["error_code"], 0)
+        self.wait_for(lambda: "operation=adopt" in self.node.output() and "the offsets 6 to 11" in self.node.output())
+        time.sleep(0.5)  # two orphan sweeps would be due
+        self.assertEqual(self.objects(), stored)
+
+        # Retention deletes only recorded segments, and counts their sizes.
+        index.write_bytes(intact)
+        self.assertEqual(self.alter({"retention.bytes": 2 * self.objects("*.log")[0].stat().st_size}), 0)
+        self.wait_for(lambda: self.remote_starts() == [6, 12])
+        self.assertEqual(self.offset(EARLIEST), 6)
+
     def test_a_mirror_is_uploaded_and_expires(self):
         other = Cluster(self.cluster.directory / "source", combined=1, **{"min.insync.replicas": 1, "broker.session.timeout.ms": 6000})
         self.addCleanup(other.kill)

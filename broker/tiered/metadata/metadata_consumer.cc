@@ -24,7 +24,7 @@ MetadataImage::Topic RemoteMetadataTopic::current_topic() {
   MetadataImage::Topic topic = control_.image()->find(remote_metadata_topic);
   const Uuid id = topic == nullptr ? Uuid{} : topic->id;
   if (id == topic_id_) return topic;
-  if (!topic_id_.is_zero()) report(0, "the topic was deleted, so the records that are only in remote storage are unreadable");
+  if (!topic_id_.is_zero()) report(0, "the topic was deleted; leaders record their segments again from the object store");
   topic_id_ = id;
   shards_.assign(topic == nullptr ? 0 : topic->partitions.size(), Shard{});
   return topic;
@@ -66,6 +66,10 @@ void RemoteMetadataTopic::fetch_from(NodeId broker) {
       partition.partition = static_cast<std::int32_t>(shard);
       partition.current_leader_epoch = topic->partitions[shard].leader_epoch.value();
       partition.fetch_offset = shards_[shard].position.value();
+      // A new leader may have lost records, and have others at their offsets by now.
+      if (shards_[shard].checked_epoch != topic->partitions[shard].leader_epoch) {
+        partition.last_fetched_epoch = shards_[shard].last_epoch.value();
+      }
       partition.partition_max_bytes = remote_metadata_fetch_bytes;
       if (!shards_[shard].is_loaded) request.max_wait_ms = 0;
     }
@@ -77,14 +81,25 @@ void RemoteMetadataTopic::fetch_from(NodeId broker) {
       const auto& data = response->responses[0].partitions[i];
       const auto asked =
           std::ranges::find(wanted.partitions, data.partition_index, [](const auto& one) { return one.partition; });
-      if (asked == wanted.partitions.end() || !apply(Offset{asked->fetch_offset}, data)) succeeded = false;
+      if (asked == wanted.partitions.end() ||
+          !apply(Offset{asked->fetch_offset}, LeaderEpoch{asked->current_leader_epoch}, data)) {
+        succeeded = false;
+      }
     }
     progress_.tell();
     if (!succeeded && !stopped_) runtime::sleep_for(world_, remote_metadata_backoff);
   }
 }
 
-bool RemoteMetadataTopic::apply(Offset fetch_offset, const protocol::FetchResponse::PartitionData& data) {
+void RemoteMetadataTopic::reload(std::int32_t index) {
+  reached<"tiered: the metadata topic has lost records">();
+  report(index, "it has lost committed records; leaders record their segments again from the object store");
+  const Shard lost = std::exchange(shards_[static_cast<std::size_t>(index)], {});
+  for (const auto& [id, partition] : lost.partitions) on_change_(id);
+}
+
+bool RemoteMetadataTopic::apply(Offset fetch_offset, LeaderEpoch leader_epoch,
+                                const protocol::FetchResponse::PartitionData& data) {
   using protocol::ErrorCode;
   const std::int32_t index = data.partition_index;
   Shard& shard = shards_[static_cast<std::size_t>(index)];
@@ -92,18 +107,22 @@ bool RemoteMetadataTopic::apply(Offset fetch_offset, const protocol::FetchRespon
   const ErrorCode error = protocol::error_from_wire(data.error_code);
   if (error == ErrorCode::offset_out_of_range) {
     if (Offset{data.log_start_offset} <= shard.position && shard.position > Offset{0}) {
-      reached<"tiered: the metadata topic has lost records">();
-      report(index, "it has lost committed records, so some remote segments may be unreadable");
-      shard = {};
+      reload(index);
     } else if (data.log_start_offset > 0 && config_.integer("rlmm.config.remote.log.metadata.topic.retention.ms") < 0) {
-      report(index, "its first records were deleted, so some remote segments may be unreadable");
+      report(index, "its first records were deleted; leaders record their segments again from the object store");
     }
     shard.position = std::max(Offset{data.log_start_offset}, Offset{0});
+    shard.last_epoch = no_epoch;
   }
   if (error == ErrorCode::topic_authorization_failed) {
     report(index, fmt::format("the inter-broker principal is not authorized; grant it Read on {}", remote_metadata_topic));
   }
   if (error != ErrorCode::none) return false;
+  if (data.diverging_epoch.end_offset >= 0) {
+    reload(index);
+    return false;
+  }
+  shard.checked_epoch = leader_epoch;
   protocol::BatchCursor cursor{data.records.bytes};
   for (protocol::RecordBatchView batch; cursor.next(batch);) {
     if (!replay(index, batch)) return false;
@@ -137,6 +156,7 @@ bool RemoteMetadataTopic::replay(std::int32_t index, const protocol::RecordBatch
     if (shard.is_loaded) on_change_(record->partition);
   }
   shard.position = std::max(shard.position, batch.next_offset());
+  shard.last_epoch = batch.partition_leader_epoch();
   return true;
 }
 

@@ -163,11 +163,14 @@ std::expected<void, std::string> RemoteMetadataTopic::publish(const RemotePartit
         encode_remote_record({.partition = id, .broker = config_.node_id, .time_ms = now_ms, .change = change});
     builder.append(now_ms, std::nullopt, ByteView{value});
   }
+  const Offset replayed = shard_of(id)->position;
   const auto offset = produce(shard, builder.finish());
   if (!offset) {
     reached<"tiered: a metadata record has an unknown outcome">();
     return std::unexpected(fmt::format("cannot write to {}-{}: {}", remote_metadata_topic, shard, offset.error()));
   }
+  // The leader has reused a replayed offset, and the consumer has not noticed yet.
+  if (*offset < replayed && topic_id_ == topic_id && shard_of(id)->position >= replayed) reload(shard);
   const auto is_replayed = [&] { return topic_id_ == topic_id && find(id) != nullptr && shard_of(id)->position > *offset; };
   (void)progress_.wait_until(runtime::deadline_in(world_, remote_metadata_timeout), [&] { return stopped_ || is_replayed(); });
   if (is_replayed()) return {};

@@ -57,6 +57,8 @@ class RemoteMetadataTopic final : public RemoteMetadata {
  private:
   struct Shard {  // one partition of the topic
     Offset position{0};
+    LeaderEpoch last_epoch = no_epoch;     // of the batch before `position`
+    LeaderEpoch checked_epoch = no_epoch;  // the leader of this epoch has the records below `position`
     bool is_loaded = false;
     std::map<RemotePartitionId, RemotePartition> partitions{};
   };
@@ -67,7 +69,9 @@ class RemoteMetadataTopic final : public RemoteMetadata {
   [[nodiscard]] NodeId leader_of(std::int32_t shard) const;
   void fetch_from(NodeId broker);
   // Whether the partition had no error.
-  bool apply(Offset fetch_offset, const protocol::FetchResponse::PartitionData& data);
+  bool apply(Offset fetch_offset, LeaderEpoch leader_epoch, const protocol::FetchResponse::PartitionData& data);
+  // Discards the state of a partition that has lost records, so that it is replayed from its start.
+  void reload(std::int32_t index);
   bool replay(std::int32_t index, const protocol::RecordBatchView& batch);
   void report(std::int32_t shard, std::string_view reason);
   [[nodiscard]] std::expected<Offset, std::string> produce(std::int32_t shard, ByteView batch);

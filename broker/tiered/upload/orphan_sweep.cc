@@ -6,6 +6,7 @@
 #include "base/reached.h"
 #include "broker/tiered/segment_layout.h"
 #include "broker/tiered/upload/remote_cleaner.h"
+#include "log/tiering.h"
 #include "runtime/deadline.h"
 
 namespace squall::broker {
@@ -43,6 +44,19 @@ bool RemoteCleaner::is_sweep_due(const RemotePartitionId& id) {
   return at->second <= now;
 }
 
+Offset RemoteCleaner::pending_upload_start(const Leadership& leader) {
+  constexpr Offset none{INT64_MAX};
+  if (!leader.is_current()) return none;
+  log::Log& log = leader.log();
+  if (!log.config().remote_storage || log.config().remote_copy_disabled) return none;
+  const Offset from = context_.recorded_end(log);
+  const auto closed = log::closed_segment_from(log, from);
+  if (!closed) return from;
+  const std::optional<log::ClosedSegment>& next = *closed;
+  if (!next) return none;
+  return is_upload_due(log.config(), to_ms(context_.world.wall_now()) - next->newest_ms, next->bytes_after) ? from : none;
+}
+
 RemoteCleaner::Step RemoteCleaner::sweep(const RemotePartitionId& id, const Leadership& leader) {
   const std::string prefix = partition_prefix(context_.cluster_id, id);
   const auto is_orphan = [&](std::string_view name) {
@@ -52,7 +66,15 @@ RemoteCleaner::Step RemoteCleaner::sweep(const RemotePartitionId& id, const Lead
   };
   const auto remove_orphans = [&](std::vector<std::string>& keys) -> Step {
     if (auto current = context_.metadata.catch_up(id); !current) return current;
-    std::erase_if(keys, [&](std::string_view key) { return !is_orphan(key.substr(prefix.size())); });
+    // The records may have been lost, also during the listing. A follower may then rely on a copy that this log still has
+    // locally, so that copy stays until it is uploaded again.
+    const Offset pending = pending_upload_start(leader);
+    if (lost_offsets(id, leader, Offset{0})) return {};
+    std::erase_if(keys, [&](std::string_view key) {
+      const std::string_view name = key.substr(prefix.size());
+      const auto object = parse_object_name(name);
+      return !object || object->start_offset >= pending || !is_orphan(name);
+    });
     if (!keys.empty()) reached<"tiered: the sweep finds an orphan">();
     deleted_orphans_.add(keys.size());
     return remove_objects(id, keys, "orphan");

@@ -66,6 +66,7 @@ RemoteCleaner::RemoteCleaner(TieredContext& context)
       sweep_jitter_{context.world.fork_random("remote-orphans")},
       deleted_segments_{context.world.metrics().counter("squall_broker_remote_delete_segments_total")},
       deleted_orphans_{context.world.metrics().counter("squall_broker_remote_orphans_deleted_total")},
+      adopted_segments_{context.world.metrics().counter("squall_broker_remote_segments_adopted_total")},
       errors_{context.world.metrics().counter("squall_broker_remote_delete_errors_total")} {}
 
 TaskResult RemoteCleaner::clean(const RemotePartitionId& id) {
@@ -115,6 +116,7 @@ std::expected<TaskResult, std::string> RemoteCleaner::run_round(const RemotePart
 std::expected<TaskResult, std::string> RemoteCleaner::clean_as_leader(const RemotePartitionId& id, const Leadership& leader) {
   Step done = abort_abandoned(id, leader);
   if (done) done = skip_deleted_offsets(id, leader);
+  if (done) done = adopt_segments(id, leader);
   if (done) done = apply_retention(id, leader);
   if (done) done = start_deletions(id, leader);
   if (!done) return std::unexpected(std::move(done.error()));
@@ -126,9 +128,9 @@ std::expected<TaskResult, std::string> RemoteCleaner::clean_as_leader(const Remo
   if (const auto gap = remote_gap(state(id, leader), leader.log())) {
     reached<"tiered: a leader finds offsets in neither tier">();
     context_.failures.report("check", partition_name(id),
-                             fmt::format("no remote segment is recorded for the offsets {} to {}; if that lasts, restore {} or "
+                             fmt::format("no remote segment has the offsets {} to {}; if that lasts, restore their objects or "
                                          "remove the offsets with DeleteRecords",
-                                         gap->from, gap->to - 1, remote_metadata_topic));
+                                         gap->from, gap->to - 1));
   } else if (state(id, leader) != nullptr && is_sweep_due(id)) {
     if (auto swept = sweep(id, leader); !swept) return std::unexpected(std::move(swept.error()));
   }
@@ -149,6 +151,8 @@ RemoteCleaner::Step RemoteCleaner::abort_abandoned(const RemotePartitionId& id, 
   const auto upload = context_.uploads.find(id);
   const Uuid in_flight = upload == context_.uploads.end() ? Uuid{} : upload->second;
   const auto abandoned = segments_to_clean(state(id, leader), RemoteSegmentState::copy_started, [&](const RemoteSegment& one) {
+    // The record that finished this copy may be lost.
+    if (const auto lost = lost_offsets(id, leader, one.start_offset); lost && lost->from < one.end_offset) return false;
     return one.leader_epoch <= leader.epoch && one.id != in_flight;
   });
   if (auto done = context_.metadata.publish(id, updates_of(abandoned, RemoteSegmentState::delete_started, true)); !done) {

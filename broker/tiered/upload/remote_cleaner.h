@@ -4,15 +4,17 @@
 //
 // Invariant: the log start offset durably passes a segment before DELETE_SEGMENT_STARTED is recorded, and objects are deleted
 // only after that record has been read back. An object without a record is deleted only if a listing showed it before this
-// broker caught up with the records.
+// broker caught up with the records, and every retained offset is local or has a recorded copy.
 #pragma once
 
 #include <cstdint>
 #include <expected>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "broker/tiered/upload/remote_policy.h"
 #include "broker/tiered/upload/task_queue.h"
 #include "broker/tiered/upload/tiered_context.h"
 
@@ -45,7 +47,15 @@ class RemoteCleaner {
   // Returns whether more may be left.
   [[nodiscard]] std::expected<bool, std::string> finish_deletions(const RemotePartitionId& id, const Leadership& leader);
 
+  // ---- segment_adoption.cc ----
+  // The first retained offsets, at or after `from`, that are in neither tier and were not deleted.
+  [[nodiscard]] std::optional<OffsetGap> lost_offsets(const RemotePartitionId& id, const Leadership& leader, Offset from) const;
+  [[nodiscard]] Step adopt_segments(const RemotePartitionId& id, const Leadership& leader);
+  [[nodiscard]] Step adopt(const RemotePartitionId& id, const Leadership& leader, RemoteSegment segment);
+
   // ---- orphan_sweep.cc ----
+  // May wait. The first offset that is due for its upload, or the highest offset if there is none.
+  [[nodiscard]] Offset pending_upload_start(const Leadership& leader);
   [[nodiscard]] bool is_sweep_due(const RemotePartitionId& id);
   [[nodiscard]] Step sweep(const RemotePartitionId& id, const Leadership& leader);
   [[nodiscard]] Step remove_partition(const RemotePartitionId& id);
@@ -56,6 +66,7 @@ class RemoteCleaner {
   std::map<RemotePartitionId, Instant> sweeps_due_;
   runtime::Counter& deleted_segments_;
   runtime::Counter& deleted_orphans_;
+  runtime::Counter& adopted_segments_;
   runtime::Counter& errors_;
 };
 

@@ -1,0 +1,67 @@
+#include "broker/tiered/upload/stored_segment.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/crc32c.h"
+#include "broker/tiered/upload/remote_policy.h"
+#include "protocol/record_batch.h"
+
+namespace squall::broker {
+namespace {
+
+std::unexpected<StoreError> corrupt_stored_object(std::string_view key, std::string_view flaw) {
+  return std::unexpected(
+      StoreError{.kind = StoreErrorKind::corrupt, .message = fmt::format("object {} is corrupt: {}", key, flaw)});
+}
+
+StoreResult<Offset> read_block_end(ObjectStore& store, const std::string& key, const SegmentBlock& block) {
+  ByteBuffer bytes;
+  bytes.resize(block.bytes);
+  if (auto read = store.read(key, block.position, bytes); !read) return std::unexpected(std::move(read.error()));
+  if (crc32c(bytes) != block.crc) return corrupt_stored_object(key, "the checksum of its last block is wrong");
+  Offset end = no_offset;
+  protocol::BatchCursor cursor{bytes};
+  for (protocol::RecordBatchView batch; cursor.next(batch);) end = batch.next_offset();
+  if (end <= block.base_offset) return corrupt_stored_object(key, "its last block has no records");
+  return end;
+}
+
+}  // namespace
+
+StoreResult<RemoteSegment> read_stored_segment(ObjectStore& store, std::string_view cluster_id,
+                                               const RemotePartitionId& partition, const ObjectName& name,
+                                               const ObjectInfo& data) {
+  RemoteSegment segment{.id = name.segment,
+                        .start_offset = name.start_offset,
+                        .end_offset = Offset{INT64_MAX},
+                        .size_bytes = data.size,
+                        .leader_epoch = name.leader_epoch};
+  const std::string index_key = object_key(cluster_id, partition, segment, SegmentObject::index);
+  const auto index_bytes = store.get(index_key, small_object_bytes_max);
+  if (!index_bytes) return std::unexpected(index_bytes.error());
+  const auto index = decode_segment_index(*index_bytes, segment);
+  if (!index) return corrupt_stored_object(index_key, index.error());
+
+  const auto records_end = read_block_end(store, data.key, index->blocks.back());
+  if (!records_end) return std::unexpected(records_end.error());
+  // A segment that was compacted before its upload can end after its last record.
+  segment.end_offset = std::max(*records_end, index->first_open_offset);
+  segment.has_aborted_transactions = !index->aborted.empty();
+  for (const SegmentBlock& block : index->blocks) {
+    segment.max_timestamp_ms = std::max(segment.max_timestamp_ms, block.max_timestamp_ms);
+  }
+  if (segment.max_timestamp_ms < 0) segment.max_timestamp_ms = to_ms(data.modified_at);
+
+  const std::string state_key = object_key(cluster_id, partition, segment, SegmentObject::state);
+  const auto state_bytes = store.get(state_key, small_object_bytes_max);
+  if (!state_bytes) return std::unexpected(state_bytes.error());
+  const auto state = decode_segment_end_state(*state_bytes, segment);
+  if (!state) return corrupt_stored_object(state_key, state.error());
+  segment.epochs = epochs_between(state->epochs, segment.start_offset, segment.end_offset);
+  return segment;
+}
+
+}  // namespace squall::broker

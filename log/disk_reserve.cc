@@ -46,6 +46,7 @@ void ManagerState::restore_reserves() {
     const auto space = world.space(dir->path());
     if (!space) continue;
     const std::uint64_t wanted = reserve_size(*space, options.reserve_bytes);
+    dir->space_guard.set_reserve(wanted);
     const std::uint64_t size = std::min(wanted, (space->usable_bytes + dir->reserved_bytes) / 8 * 7);
     if (size > dir->reserved_bytes) {
       const auto file = world.open(reserve_path(*dir), runtime::OpenMode::create);

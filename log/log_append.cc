@@ -198,6 +198,11 @@ std::expected<AppendInfo, AppendError> append_validated(Log& self, MutableBytes 
     if (!producer_batches.empty()) emit_refusal(log, checked.error());
     return std::unexpected(std::move(checked.error()));
   }
+  // Transaction markers are exempt: uploads stop at the last stable offset.
+  if (log.config->remote_storage && origin != AppendOrigin::coordinator &&
+      !log.dir->space_guard.admit(*log.dir, bytes.size(), origin == AppendOrigin::client)) {
+    return refuse(LogError::no_space);
+  }
   if (origin == AppendOrigin::client || origin == AppendOrigin::coordinator) {
     assign_offsets(bytes, log.log_end, epoch, batches);
   }

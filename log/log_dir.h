@@ -18,6 +18,7 @@
 #include "base/uuid.h"
 #include "log/damage.h"
 #include "log/log_error.h"
+#include "log/space_guard.h"
 #include "log/topic_partition.h"
 #include "protocol/compression.h"
 #include "runtime/condition.h"
@@ -133,6 +134,7 @@ class LogDir {
   std::unique_ptr<runtime::FileLock> lock;
   std::size_t quarantined_logs = 0;
   std::uint64_t reserved_bytes = 0;  // by this process; see disk_reserve.cc
+  SpaceGuard space_guard;
   bool started_full = false;
   bool short_of_space = false;  // the reserve is incomplete
   bool was_clean = false;

@@ -85,6 +85,14 @@ void ManagerState::start() {
     start_reclaiming();
     restore_reserves();
     every("log-reserves", 1'000, [](ManagerState& self) { self.restore_reserves(); });
+    // Rejected writers must not wait for the retention check and file.delete.delay.ms.
+    for (const auto& dir : dirs) {
+      every("log-space", 1'000, [dir](ManagerState& self) {
+        if (!dir->space_guard.take_rejection()) return;
+        self.run_retention(dir.get());
+        dir->expedite_deletions();
+      });
+    }
   }
   // `on_tick` shares the checkpoint's fiber, unless that runs too rarely.
   constexpr std::int64_t tick_interval_ms_max = 5'000;

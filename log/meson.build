@@ -5,7 +5,7 @@ log_lib = static_library('squall_log',
         'log_truncate.cc', 'manager_damage.cc', 'manager_open.cc', 'meta_properties.cc', 'producer_snapshot.cc', 'producer_state.cc',
         'recovery.cc', 'recovery_check.cc', 'recovery_replay.cc', 'replaced_logs.cc', 'retention.cc', 'scrub.cc', 'segment.cc',
         'segment_check.cc', 'topic_partition.cc', 'transaction_check.cc', 'truncation_point.cc', 'validation.cc', 'verify.cc', 'verify_log.cc',
-        'log_move.cc', 'log_move_switch.cc', 'manager_moves.cc', 'segment_relink.cc', 'tiering.cc', 'tiering_segments.cc'),
+        'log_move.cc', 'log_move_switch.cc', 'manager_moves.cc', 'segment_relink.cc', 'space_guard.cc', 'tiering.cc', 'tiering_segments.cc'),
   files('cleaner/batch_filter.cc', 'cleaner/batch_rewrite.cc', 'cleaner/cleaner.cc', 'cleaner/offset_map.cc', 'cleaner/pass.cc',
         'cleaner/plan.cc', 'cleaner/segment_io.cc', 'cleaner/swap.cc', 'cleaner/swap_recovery.cc'),
   implicit_include_directories: false, include_directories: root, dependencies: [base, protocol, runtime, xxhash])

@@ -12,8 +12,8 @@ namespace {
 
 // What failed with the log itself ends the following; what failed with the records is tried again.
 OrderFailure failure_of(log::LogError error) {
-  const bool storage = error == log::LogError::storage_error || error == log::LogError::no_space;
-  return storage ? OrderFailure::storage : OrderFailure::corrupt;
+  // After `no_space` the log is still online (log/space_guard.h).
+  return error == log::LogError::storage_error ? OrderFailure::storage : OrderFailure::corrupt;
 }
 
 std::expected<void, log::LogError> done_or_error(const std::expected<Offset, log::LogError>& truncated) {

@@ -174,5 +174,46 @@ TEST_F(TieredLog, PowerCutInARestartNeverLeavesTheNewStartWithoutItsHistory) {
   });
 }
 
+TEST_F(TieredLog, NearlyFullDiskStopsProducersThenReplicationButNoMarkers) {
+  constexpr std::uint64_t reserve = 1000;
+  world_ = std::make_unique<tests::MemoryWorld>(disk_, 1);
+  ASSERT_TRUE(world_->run([&] {
+    LogManagerOptions with_reserve = options();
+    with_reserve.reserve_bytes = reserve;
+    LogManager manager{*world_, with_reserve};
+    ASSERT_TRUE(manager.open());
+    manager.start();
+    Log& log = *manager.create_log(orders, orders_id).value();
+    const auto accepts = [&](AppendOrigin origin) {
+      const Offset end = log.log_end_offset();
+      const auto appended = append(log, {.base_offset = end, .leader_epoch = LeaderEpoch{0}}, origin);
+      if (!appended) {
+        EXPECT_EQ(appended.error().code, LogError::no_space);
+        EXPECT_EQ(log.log_end_offset(), end);
+      }
+      return appended.has_value();
+    };
+
+    world_->usable_bytes = (2 * reserve) - 1;
+    EXPECT_FALSE(accepts(AppendOrigin::client));
+    EXPECT_TRUE(accepts(AppendOrigin::replication));
+    world_->usable_bytes = reserve;
+    for (int i = 0; i < 4; ++i) (void)accepts(AppendOrigin::replication);  // uses up the last reading
+    EXPECT_FALSE(accepts(AppendOrigin::replication));
+    EXPECT_TRUE(append_marker(log, ProducerId{5}, false));
+
+    // A rejection starts local retention long before its interval has passed.
+    log.update_high_watermark(log.log_end_offset());
+    log.set_copied_end(log.log_end_offset());
+    runtime::sleep_for(*world_, std::chrono::seconds{2});
+    EXPECT_GT(log.local_log_start_offset(), Offset{0});
+
+    world_->usable_bytes = 2 * reserve;
+    EXPECT_TRUE(accepts(AppendOrigin::client));
+    EXPECT_TRUE(failed_dirs_.empty());
+    manager.shutdown(7);
+  }));
+}
+
 }  // namespace
 }  // namespace squall::log

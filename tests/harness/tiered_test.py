@@ -63,6 +63,11 @@ class Tiered(unittest.TestCase):
         text = (SCENARIOS / "slow_backlog.toml").read_text().replace('consume = "orders"', 'consume = "orders"\nthink = "1000s"')
         self.assertIn("it does not read the remaining records", self.run_text(text, "--seed", "1", code=1))
 
+    def test_a_broker_notices_lost_metadata_after_the_new_log_has_passed_its_position(self):
+        text = (SCENARIOS / "lost_metadata.toml").read_text().replace("uniform(6s, 7s)", "3s")
+        text += '[[fault]]\nat = "3s"\nclog = { from = "broker.3", to = "broker.1", one_way = true, for = "9s" }\n'
+        self.assertRegex(self.run_text(text, "--seed", "1", "--verbose"), r"broker-3 .*=it has lost committed records")
+
     def test_errors_name_the_key_and_the_remedy(self):
         for text, error in (
             (scenario(""), 'topic "orders".config.remote.storage.enable: needs a [store] table'),

@@ -147,27 +147,29 @@ TEST_F(ServiceTest, StorageErrorNeedsADiskFault) {
   EXPECT_EQ(context.checks.named("responses_valid").violations(), 3U);
 }
 
-TEST_F(ServiceTest, StoreTimeoutExplainsOnlyReadsOfItsServerDuringAFault) {
+TEST_F(ServiceTest, StoreTimeoutOrDeletedObjectExplainsOnlyReadsOfItsServerDuringAFault) {
   context.checks.on_first_finding(nullptr);
   protocol::FetchResponse response;
   response.responses.emplace_back().partitions.emplace_back().error_code =
       protocol::to_wire(protocol::ErrorCode::kafka_storage_error);
-  const auto violations_after = [&](NodeIndex server, std::string_view detail) {
-    const std::array<runtime::EventField, 1> fields{{{"detail", detail}}};
+  const auto violations_after = [&](NodeIndex server, std::string_view reason, std::string_view detail = {}) {
+    const std::array<runtime::EventField, 2> fields{{{"reason", reason}, {"detail", detail}}};
     runtime::ProductEvent failure = event(runtime::EventName::remote_read_failed, fields);
     failure.node = server;
     watch.event(failure);
     respond(response);
     return context.checks.named("responses_valid").violations();
   };
-  EXPECT_EQ(violations_after(0, "the request timed out"), 1U) << "no fault is active";
+  EXPECT_EQ(violations_after(0, "unavailable", "the request timed out"), 1U) << "no fault is active";
   context.quiet.fault(FaultKind::pause, context.now(), std::chrono::minutes{1});
-  EXPECT_EQ(violations_after(0, "the request timed out"), 1U);
+  EXPECT_EQ(violations_after(0, "unavailable", "the request timed out"), 1U);
   fail_produce(protocol::ErrorCode::kafka_storage_error);
   EXPECT_EQ(context.checks.named("responses_valid").violations(), 2U);
   pass(std::chrono::seconds{31});
-  EXPECT_EQ(violations_after(0, "the object is missing"), 3U);
-  EXPECT_EQ(violations_after(1, "the request timed out"), 4U);
+  EXPECT_EQ(violations_after(0, "unavailable", "connection refused"), 3U);
+  EXPECT_EQ(violations_after(1, "unavailable", "the request timed out"), 4U);
+  EXPECT_EQ(violations_after(1, "not_found"), 5U);
+  EXPECT_EQ(violations_after(0, "not_found"), 5U);
 }
 
 TEST_F(ServiceTest, DamageExplainsOnlyErrorsOfItsServer) {

@@ -14,6 +14,7 @@ namespace {
 using protocol::ErrorCode;
 
 Offset readable_end(const Partition& partition, const FetchLimits& limits) {
+  if (limits.reads_to_log_end) return partition.log().log_end_offset();
   return limits.read_committed ? partition.log().last_stable_offset() : partition.log().high_watermark();
 }
 

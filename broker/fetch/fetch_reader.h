@@ -22,10 +22,14 @@
 
 namespace squall::broker {
 
+// A consumer with this replica id reads up to the log end, as in Kafka, where a replica that moves between directories uses it.
+inline constexpr std::int32_t log_end_replica_id = -3;
+
 struct FetchLimits {
   TopicNaming naming = TopicNaming::by_name;
   std::int64_t max_bytes = 0;  // of the response
   bool read_committed = false;
+  bool reads_to_log_end = false;
   bool followers_serve = false;  // the consumer may be served by a follower, or sent to one
   std::string_view rack;         // of the consumer; empty: none
   // The follower that fetches; no_node: a consumer does.

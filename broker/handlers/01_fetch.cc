@@ -410,8 +410,11 @@ Disposition handle(RequestContext& context, FetchService& fetch, NodeStatus& sta
   call.limits.max_bytes =
       std::min({static_cast<std::int64_t>(call.request.max_bytes), fetch.response_bytes_max, response_bytes_max});
   call.limits.naming = context.version >= first_with_topic_ids ? TopicNaming::by_id : TopicNaming::by_name;
-  call.limits.read_committed = call.request.isolation_level == 1;
-  call.limits.followers_serve = context.version >= first_with_racks || call.request.replica_id == debugging_replica_id;
+  call.limits.reads_to_log_end =
+      call.request.replica_id == log_end_replica_id || call.request.replica_state.replica_id == log_end_replica_id;
+  call.limits.read_committed = call.request.isolation_level == 1 && !call.limits.reads_to_log_end;
+  call.limits.followers_serve =
+      context.version >= first_with_racks || call.request.replica_id == debugging_replica_id || call.limits.reads_to_log_end;
   call.limits.rack = call.request.rack_id;
   call.limits.replica = NodeId{std::max({call.request.replica_id, call.request.replica_state.replica_id, -1})};
   call.limits.replica_epoch = BrokerEpoch{call.request.replica_state.replica_epoch};

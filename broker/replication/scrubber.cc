@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "broker/fetch/fetch_reader.h"
 #include "broker/partition/topic_lookup.h"
 #include "client/connection.h"
 #include "log/damage.h"
@@ -19,9 +20,12 @@ namespace {
 constexpr std::uint64_t repair_bytes_max = std::uint64_t{64} << 20U;
 constexpr std::size_t copy_piece_bytes = std::size_t{1} << 20U;
 
-// A consumer's request, which followers serve too (KIP-392).
+// Followers serve this request too. It reads above the high watermark, which may be waiting for a follower that needs the
+// corrupt batch. A copy with the same offsets and leader epoch has the same records, committed or not.
 protocol::FetchRequest scrub_fetch_request(const log::Log& log, Offset from, std::size_t bytes) {
   protocol::FetchRequest request;
+  request.replica_id = log_end_replica_id;
+  request.replica_state.replica_id = log_end_replica_id;
   request.max_wait_ms = 0;
   request.max_bytes = static_cast<std::int32_t>(bytes);
   auto& topic = request.topics.emplace_back();

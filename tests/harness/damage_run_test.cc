@@ -35,6 +35,20 @@ TEST(DamageRun, CorruptFollowerIsCheckedAgainAfterItsRepair) {
   EXPECT_GT(10 * comparisons_of(damaged, "logs_never_diverge"), 8 * comparisons_of(intact, "logs_never_diverge"));
 }
 
+TEST(DamageRun, LeaderRepairsUncommittedBatchesThatAFollowerNeeds) {
+  // The high watermark stops with the follower, and cannot move again until that follower has copied the corrupt batches.
+  const Played run{
+      {.cluster = kraft_mode + "\nconfig.squall.log.scrub.interval.ms = 500\nconfig.replica.lag.time.max.ms = 1000",
+       .topic = "replication = 3\nconfig.min.insync.replicas = 3",
+       .producer = "rate = '20/s'\nacks = '1'",
+       .rest = fault_at("500ms", "restart = { node = 'follower(orders/0)', for = '3s' }") +
+               fault_at("3s", "bit_rot = { node = 'leader(orders/0)', file = 'segment', field = 'records', flips = 4 }"),
+       .seconds = 7}};
+  const auto count = [&](runtime::EventName name) { return std::ranges::count(run.traced, name, &TracedEvent::name); };
+  EXPECT_GE(count(runtime::EventName::log_damaged), 3);
+  EXPECT_EQ(count(runtime::EventName::log_repaired), count(runtime::EventName::log_damaged));
+}
+
 TEST(DamageRun, PhantomWriteWaivesOnlyTheReplicaThatItHits) {
   const Played run{{.cluster = kraft_mode + "\nconfig.metadata.max.idle.interval.ms = 0",
                     .rest = "[[topic]]\nname = 'idle'\nreplication = 3\npartitions = 3\n" +

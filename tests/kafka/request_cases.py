@@ -69,7 +69,7 @@ ALL = [
     Cases("AlterReplicaLogDirs", {"path": ["$log_dir", "/nowhere", "relative", ""]}),
     Cases("DescribeProducers"),
     Cases("ListConfigResources", {"resource_types": [2, 4, 8, 16, 32, 0, 3]}),
-    Cases("Fetch", {"replica_id": [-1, -2, 5], "max_bytes": [1 << 20, 1, 0], "partition_max_bytes": [1 << 20, 1, 0],
+    Cases("Fetch", {"replica_id": [-1, -2, -3, 5], "max_bytes": [1 << 20, 1, 0], "partition_max_bytes": [1 << 20, 1, 0],
                     "isolation_level": [0, 1], "session_id": [0, 12345], "session_epoch": [-1, 3], "fetch_offset": [0, 3, 4, 5, -1],
                     "last_fetched_epoch": [-1, 0, 3], "forgotten_topics_data": [[]], "replica_state": [{}]}),
     Cases("ListOffsets", {"replica_id": [-1, -2, 5], "isolation_level": [0, 1],

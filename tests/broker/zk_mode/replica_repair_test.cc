@@ -80,8 +80,9 @@ TEST(ReplicaRepair, ReplicaThatLostOnlyUncommittedRecordsLeadsRightAfterItRejoin
   cluster.simulation.run_for(2s);
   damaged.crash();
   (void)damaged.disk("/data").lose("/data/orders-0");
-  cluster.simulation.network().heal_all();
   cluster.run_until([&] { return cluster.isr_size() == 1; }, "the other replica leads alone");
+  cluster.simulation.network().heal_all();
+  ASSERT_EQ(cluster.replica(cluster.leader())->log().log_end_offset(), Offset{0});
 
   damaged.restart();
   cluster.run_until([&] { return cluster.replica(cluster.first) != nullptr; }, "the replica opens");

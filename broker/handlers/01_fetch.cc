@@ -148,7 +148,8 @@ ErrorCode enter_session(FetchCall& call) {
   list_partitions(call.request, wanted);
   if (epoch == FetchSessionCache::final_epoch || epoch == FetchSessionCache::initial_epoch) {
     if (id != 0) sessions.close(id);
-    const bool opens = epoch == FetchSessionCache::initial_epoch;
+    // A consumer's session is not told of appends.
+    const bool opens = epoch == FetchSessionCache::initial_epoch && !call.limits.reads_to_log_end;
     auto session = opens ? sessions.open(by_topic_id, wanted, now, call.limits.from_replica()) : nullptr;
     if (session != nullptr) {
       enter_session(call, std::move(session));

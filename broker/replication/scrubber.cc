@@ -8,6 +8,7 @@
 #include "broker/partition/topic_lookup.h"
 #include "client/connection.h"
 #include "log/damage.h"
+#include "log/leader_epochs.h"
 #include "log/segment_relink.h"
 #include "protocol/messages/fetch.h"
 #include "runtime/deadline.h"
@@ -22,10 +23,10 @@ constexpr std::size_t copy_piece_bytes = std::size_t{1} << 20U;
 
 // Followers serve this request too. It reads above the high watermark, which may be waiting for a follower that needs the
 // corrupt batch. A copy with the same offsets and leader epoch has the same records, committed or not.
-protocol::FetchRequest scrub_fetch_request(const log::Log& log, Offset from, std::size_t bytes) {
+protocol::FetchRequest scrub_fetch_request(const log::Log& log, Offset from, std::size_t bytes, std::int16_t version) {
+  constexpr std::int16_t first_with_replica_state = 15;
   protocol::FetchRequest request;
-  request.replica_id = log_end_replica_id;
-  request.replica_state.replica_id = log_end_replica_id;
+  (version < first_with_replica_state ? request.replica_id : request.replica_state.replica_id) = log_end_replica_id;
   request.max_wait_ms = 0;
   request.max_bytes = static_cast<std::int32_t>(bytes);
   auto& topic = request.topics.emplace_back();
@@ -47,7 +48,9 @@ bool is_repaired_elsewhere(const log::Log& log) {
 // Ends at the peer's segment boundary, and may end inside a batch.
 std::optional<ByteBuffer> fetch_from_peer(client::Connection& peer, const log::Log& log, Offset from, std::size_t bytes) {
   client::ResponseBody body;
-  const auto response = peer.call(scrub_fetch_request(log, from, bytes), body);
+  const std::optional<std::int16_t> version = peer.versions().choose<protocol::FetchRequest>(INT16_MAX);
+  if (!version) return std::nullopt;
+  const auto response = peer.call(scrub_fetch_request(log, from, bytes, *version), body);
   if (!response || response->responses.size() != 1 || response->responses[0].partitions.size() != 1) return std::nullopt;
   const ByteView records = response->responses[0].partitions[0].records.bytes;
   return ByteBuffer{records.begin(), records.end()};
@@ -180,6 +183,9 @@ bool Scrubber::repair(log::Log& log, const log::ScrubFinding& finding) {
 bool Scrubber::has_intact_range(NodeId peer, const log::Log& log, const log::SegmentFlaw& flaw) {
   const std::shared_ptr<client::Connection> connection = connect(peer);
   if (connection == nullptr) return false;
+  // A replica's uncommitted records may have diverged from this log.
+  log::LeaderEpochs epochs;
+  for (const log::EpochStart& entry : log.leader_epochs()) epochs.assign(entry.epoch, entry.start);
   for (Offset next = std::max(flaw.from, log.local_log_start_offset()); next < flaw.to;) {
     const auto records = fetch_from_peer(*connection, log, next, copy_piece_bytes);
     if (!records) return false;
@@ -188,7 +194,8 @@ bool Scrubber::has_intact_range(NodeId peer, const log::Log& log, const log::Seg
     for (protocol::RecordBatchView batch; next < flaw.to && cursor.next(batch); next = batch.next_offset()) {
       // A gap that the peer has too is no loss.
       const bool shares_gap = flaw.kind == log::FlawKind::offsets_missing && batch.base_offset() >= flaw.to;
-      if (shares_gap || !batch.validate() || batch.next_offset() <= next) return false;
+      if (shares_gap || !batch.validate() || batch.next_offset() <= next || !log::has_expected_epoch(batch, epochs))
+        return false;
     }
     if (next == before) return false;
   }

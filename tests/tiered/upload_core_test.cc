@@ -269,6 +269,37 @@ TEST(RemotePolicy, DivergedSegmentStaysUntilTheLogStartOrRetentionPassesIt) {
   EXPECT_FALSE(obsolete(100, epoch_from(3, 300), 0)) << "epochs were lost";
 }
 
+TEST(RemotePolicy, UnrecordedCopyStaysUntilSettledCopiesCoverIt) {
+  const RemoteSegment copy = segment_of(1, 50, 100, {epoch_from(1, 50)});
+  RemotePartition partition;
+  const auto needed = [&](std::int64_t log_start, std::int64_t settled_ms, const Lineage& lineage = one_epoch()) {
+    return is_unrecorded_copy_needed(copy, partition, Offset{log_start}, lineage, settled_ms);
+  };
+  add_copy(partition, segment_of(2, 0, 80, {epoch_from(1, 0)}));
+  EXPECT_TRUE(needed(0, 1)) << "a follower may lack 80 to 99";
+  EXPECT_TRUE(needed(99, 1));
+  EXPECT_FALSE(needed(100, 1));
+  EXPECT_FALSE(needed(0, 1, {.epochs = {epoch_from(1, 0), epoch_from(2, 80)}, .end = Offset{200}})) << "the rest has diverged";
+  add_copy(partition, segment_of(3, 80, 160, {epoch_from(1, 80)}));
+  EXPECT_TRUE(needed(0, 0)) << "the other copies are too new";
+  EXPECT_FALSE(needed(0, 1));
+}
+
+TEST(RemotePolicy, AbortedCopyIsNotNeededEvenIfItsUploaderCompletesIt) {
+  const RemoteSegment copy = segment_of(1, 50, 100, {epoch_from(1, 50)});
+  RemotePartition partition;
+  partition.add(copy);
+  partition.abort(copy.id);
+  partition.update(copy.id, delete_finished);
+  EXPECT_FALSE(is_unrecorded_copy_needed(copy, partition, Offset{0}, one_epoch(), 0));
+  for (std::uint64_t id = 2; id <= 257; ++id) {
+    EXPECT_TRUE(partition.was_aborted(copy.id));
+    partition.add(segment_of(id, 50, 100, {epoch_from(1, 50)}));
+    partition.abort(numbered(id));
+  }
+  EXPECT_FALSE(partition.was_aborted(copy.id));
+}
+
 TEST(RemotePolicy, EitherCopyLagMakesAnUploadDue) {
   const log::LogConfig lags{.remote_copy_lag_ms = 100, .remote_copy_lag_bytes = 1000};
   EXPECT_FALSE(is_upload_due(lags, 99, 999));

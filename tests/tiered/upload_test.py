@@ -2,6 +2,7 @@
 """Uploads, retention and deletion on a real broker with the directory store."""
 
 import contextlib
+import os
 import pathlib
 import sys
 import tempfile
@@ -12,7 +13,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
 
 from cluster_harness import Cluster, until
 from link_support import Links, Requests
-from wire_batches import batch, record
+from wire_batches import batch, crc32c, record
 from wire_codec import Client, squall_messages
 
 INVALID_PARTITIONS, INVALID_CONFIG = 37, 40
@@ -28,6 +29,20 @@ SETTINGS = {
     "squall.remote.orphan.check.interval.ms": 200, "rlmm.config.remote.log.metadata.topic.num.partitions": 2,
     "min.insync.replicas": 1, "broker.session.timeout.ms": 6000,
 }
+
+
+def clone_segment(data, *, state_of=None, first_open_offset=None):
+    """Stores the segment of the object `data` again, under the id that sorts first. Returns the new data object."""
+    clone = data.with_name(data.stem[:-22] + "-" * 20 + "-A.log")
+    segment_id = bytes.fromhex("fbefbe" * 5 + "f8")
+    for suffix, source in [(".index", data), (".state", state_of or data)]:
+        content = bytearray(source.with_suffix(suffix).read_bytes()[:-4])
+        content[6:22] = segment_id
+        if suffix == ".index" and first_open_offset is not None:
+            content[22:30] = first_open_offset.to_bytes(8, "big")
+        clone.with_suffix(suffix).write_bytes(content + crc32c(content).to_bytes(4, "big"))
+    clone.write_bytes(data.read_bytes())
+    return clone
 
 
 class Uploads(unittest.TestCase):
@@ -85,6 +100,16 @@ class Uploads(unittest.TestCase):
 
     def remote_starts(self):
         return [int(path.name[:20]) for path in self.objects("*.log")]
+
+    def delete_metadata_topic(self):
+        deleted = self.client.call("DeleteTopics", 5, topic_names=["__remote_log_metadata"], timeout_ms=30_000)
+        self.assertEqual(deleted["responses"][0]["error_code"], 0)
+
+    def wait_for_sweep(self):
+        """Waits until a sweep that started after this call has deleted an incomplete copy."""
+        orphan = self.objects()[0].with_name("00000000000000000999-0-" + "Q" * 22 + ".log")
+        orphan.write_bytes(b"x")
+        self.wait_for(lambda: not orphan.exists())
 
     def test_segments_are_copied_survive_a_crash_and_expire(self):
         self.create()
@@ -189,8 +214,7 @@ class Uploads(unittest.TestCase):
         index = self.objects("*.index")[1]
         intact = index.read_bytes()
         index.write_bytes(intact[:-1])
-        deleted = self.client.call("DeleteTopics", 5, topic_names=["__remote_log_metadata"], timeout_ms=30_000)
-        self.assertEqual(deleted["responses"][0]["error_code"], 0)
+        self.delete_metadata_topic()
         self.wait_for(lambda: "operation=adopt" in self.node.output() and "the offsets 6 to 11" in self.node.output())
         time.sleep(0.5)  # two orphan sweeps would be due
         self.assertEqual(self.objects(), stored)
@@ -200,6 +224,51 @@ class Uploads(unittest.TestCase):
         self.assertEqual(self.alter({"retention.bytes": 2 * self.objects("*.log")[0].stat().st_size}), 0)
         self.wait_for(lambda: self.remote_starts() == [6, 12])
         self.assertEqual(self.offset(EARLIEST), 6)
+
+    def test_an_unrecorded_copy_of_local_offsets_stays_until_the_log_start_passes_it(self):
+        self.create(**{"local.retention.bytes": "-2"})
+        self.produce(2)
+        self.wait_for(lambda: self.node.output().count("event=remote-copy-finished") == 2)
+        self.assertEqual(self.alter({"remote.log.copy.disable": "true"}), 0)
+        self.delete_metadata_topic()
+        self.assertEqual(self.alter({"remote.log.copy.disable": "false", "remote.copy.lag.bytes": 2000, "remote.copy.lag.ms": -1}), 0)
+        self.wait_for(lambda: self.node.output().count("event=remote-copy-finished") == 3)
+        self.wait_for_sweep()
+        self.assertEqual(self.remote_starts(), [0, 0, 6])
+        topics = [{"name": "orders", "partitions": [{"partition_index": 0, "offset": 6}]}]
+        self.client.call("DeleteRecords", 2, topics=topics, timeout_ms=30_000)
+        self.wait_for(lambda: self.remote_starts() == [6])
+
+    def test_the_newest_duplicate_is_recorded_again_even_if_uploads_are_disabled(self):
+        self.create()
+        self.produce(1)
+        self.wait_for(lambda: self.offset(EARLIEST_LOCAL) == 6)
+        self.assertEqual(self.alter({"remote.log.copy.disable": "true", "local.retention.bytes": -2}), 0)
+        (newest,) = self.objects("*.log")
+        older = clone_segment(newest)
+        os.utime(older, (1, 1))
+        self.delete_metadata_topic()
+        self.wait_for_sweep()
+        self.assertEqual(self.objects("*.log"), [older, newest])
+        older.unlink()  # a deletion that takes effect late
+        self.wait_for(lambda: not older.with_suffix(".state").exists())
+        self.assertEqual(len(self.objects(newest.stem + ".*")), 3)
+
+    def test_an_epoch_that_starts_in_a_compacted_tail_is_not_corruption(self):
+        self.create()
+        self.produce(1)
+        self.assertEqual(self.node.stop(), 0)
+        self.restart()  # the new epoch starts at offset 7
+        self.wait_for(lambda: self.offset(LATEST) == 7)
+        self.produce(1)
+        self.wait_for(lambda: self.offset(EARLIEST_LOCAL) == 12)
+        originals, data = self.objects(), self.objects("*.log")
+        clone_segment(data[0], state_of=data[-1], first_open_offset=0)  # offsets 0 to 11, without the records from 6 on
+        for path in originals:
+            path.unlink()
+        self.delete_metadata_topic()
+        self.wait_for(lambda: "no remote segment has the offsets" in self.node.output())
+        self.assertIn("the offsets 8 to 11", self.node.output())
 
     def test_a_mirror_is_uploaded_and_expires(self):
         other = Cluster(self.cluster.directory / "source", combined=1, **{"min.insync.replicas": 1, "broker.session.timeout.ms": 6000})

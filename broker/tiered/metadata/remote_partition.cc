@@ -61,6 +61,9 @@ void RemotePartition::abort(Uuid segment) {
   const auto at = segments_.find(segment);
   if (at == segments_.end() || at->second->state != RemoteSegmentState::copy_started) return;
   update(segment, RemoteSegmentState::delete_started);
+  constexpr std::size_t aborted_max = 256;
+  if (aborted_.size() == aborted_max) aborted_.erase(aborted_.begin());
+  aborted_.push_back(segment);
 }
 
 void RemotePartition::start_deletion() { is_deleting_ = true; }
@@ -70,6 +73,7 @@ void RemotePartition::finish_deletion(std::int64_t time_ms) {
   if (!deleted_at_ms_) deleted_at_ms_ = time_ms;
   segments_.clear();
   finished_.clear();
+  aborted_ = std::vector<Uuid>{};
 }
 
 RemoteSegmentRef RemotePartition::segment(Uuid id) const {

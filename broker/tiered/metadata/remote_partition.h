@@ -63,6 +63,9 @@ class RemotePartition {
   // The highest end offset of a finished copy that was deleted later.
   [[nodiscard]] Offset deleted_end() const { return deleted_end_; }
 
+  // Whether this is one of the most recently aborted copies. Its uploader may still write all of its objects.
+  [[nodiscard]] bool was_aborted(Uuid id) const { return std::ranges::find(aborted_, id) != aborted_.end(); }
+
   // ---- all segments that are not yet deleted ----
   [[nodiscard]] RemoteSegmentRef segment(Uuid id) const;  // null if there is none
   [[nodiscard]] const std::map<Uuid, RemoteSegmentRef>& segments() const { return segments_; }
@@ -82,6 +85,7 @@ class RemotePartition {
   std::map<Uuid, RemoteSegmentRef> segments_;
   std::map<std::pair<Offset, Uuid>, RemoteSegmentRef> finished_;  // by end offset
   std::int64_t offsets_per_segment_max_ = 0;                      // bounds a search in `finished_`
+  std::vector<Uuid> aborted_;                                     // oldest first
   Offset deleted_end_{0};
   Offset metadata_offset_{INT64_MAX};
   Offset fence_{0};

@@ -43,12 +43,13 @@ Loaded<RemoteSpan> find_remote_span(const RemoteMetadata& metadata, const log::L
   if (partition == nullptr) return std::unexpected{remote_metadata_missing()};
   if (auto span = partition->find(offset, lineage_of(log))) return std::move(*span);
   reached<"tiered: a read finds no remote segment for its offset">();
-  return std::unexpected{RemoteFailure{
-      .code = protocol::ErrorCode::replica_not_available,
-      .reason = "no-segment",
-      .detail = fmt::format("__remote_log_metadata has no segment with offset {} of this log; if this persists, the records "
-                            "are lost, and DeleteRecords lets consumers skip them",
-                            offset)}};
+  return std::unexpected{
+      RemoteFailure{.code = protocol::ErrorCode::replica_not_available,
+                    .reason = "no-segment",
+                    .detail = fmt::format("__remote_log_metadata has no segment with offset {} of this log; if that topic "
+                                          "lost records, the leader may still be recording them again from the store; use "
+                                          "DeleteRecords only if the leader keeps logging these offsets with operation=check",
+                                          offset)}};
 }
 
 RemoteFailure SegmentLoader::corrupt(const RemotePartitionId& partition, const RemoteSegment& segment, SegmentObject object,

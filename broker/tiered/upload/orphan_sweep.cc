@@ -2,17 +2,18 @@
 // and a crash leaves the parts of a multipart upload. Listings never leave the prefix of one partition of this cluster.
 #include <algorithm>
 #include <array>
+#include <set>
 
 #include "base/reached.h"
 #include "broker/tiered/segment_layout.h"
 #include "broker/tiered/upload/remote_cleaner.h"
-#include "log/tiering.h"
+#include "broker/tiered/upload/stored_segment.h"
 #include "runtime/deadline.h"
 
 namespace squall::broker {
 namespace {
 
-// For so long after a topic's deletion, its prefixes are still swept.
+// A request that timed out is assumed to take effect within this time. A deleted topic's prefixes are swept for so long.
 constexpr std::chrono::hours late_write_window{24};
 
 // Calls `visit` with the keys of each page that name a segment for which `is_wanted` is true. Other objects are not Squall's.
@@ -44,17 +45,28 @@ bool RemoteCleaner::is_sweep_due(const RemotePartitionId& id) {
   return at->second <= now;
 }
 
-Offset RemoteCleaner::pending_upload_start(const Leadership& leader) {
-  constexpr Offset none{INT64_MAX};
-  if (!leader.is_current()) return none;
-  log::Log& log = leader.log();
-  if (!log.config().remote_storage || log.config().remote_copy_disabled) return none;
-  const Offset from = context_.recorded_end(log);
-  const auto closed = log::closed_segment_from(log, from);
-  if (!closed) return from;
-  const std::optional<log::ClosedSegment>& next = *closed;
-  if (!next) return none;
-  return is_upload_due(log.config(), to_ms(context_.world.wall_now()) - next->newest_ms, next->bytes_after) ? from : none;
+std::expected<RemoteCleaner::StoredCopies, std::string> RemoteCleaner::read_complete_copies(
+    const RemotePartitionId& id, const std::vector<std::string>& keys) {
+  const std::size_t prefix_size = partition_prefix(context_.cluster_id, id).size();
+  StoredCopies copies;
+  std::set<Uuid> seen;
+  for (const std::string& key : keys) {
+    const auto name = parse_object_name(std::string_view{key}.substr(prefix_size));
+    if (!name || !seen.insert(name->segment).second) continue;
+    if (const RemotePartition* const remote = context_.metadata.find(id);
+        remote != nullptr && remote->was_aborted(name->segment))
+      continue;
+    auto copy = find_stored_segment(context_.store, context_.cluster_id, id, *name);
+    if (copy) {
+      copies.emplace(name->segment, *std::move(copy));
+    } else if (copy.error().kind == StoreErrorKind::corrupt) {
+      context_.failures.report("adopt", partition_name(id), copy.error().message);
+      copies.emplace(name->segment, std::nullopt);
+    } else if (copy.error().kind != StoreErrorKind::not_found) {
+      return std::unexpected(std::move(copy.error().message));
+    }
+  }
+  return copies;
 }
 
 RemoteCleaner::Step RemoteCleaner::sweep(const RemotePartitionId& id, const Leadership& leader) {
@@ -65,15 +77,28 @@ RemoteCleaner::Step RemoteCleaner::sweep(const RemotePartitionId& id, const Lead
     return remote != nullptr && object && remote->segment(object->segment) == nullptr;
   };
   const auto remove_orphans = [&](std::vector<std::string>& keys) -> Step {
+    const auto copies = read_complete_copies(id, keys);
+    if (!copies) return std::unexpected(copies.error());
     if (auto current = context_.metadata.catch_up(id); !current) return current;
-    // The records may have been lost, also during the listing. A follower may then rely on a copy that this log still has
-    // locally, so that copy stays until it is uploaded again.
-    const Offset pending = pending_upload_start(leader);
-    if (lost_offsets(id, leader, Offset{0})) return {};
+    // The records may have been lost, also during the listing. A follower may then rely on a copy that this log has locally.
+    const RemotePartition* const remote = state(id, leader);
+    if (remote == nullptr || lost_offsets(id, leader, Offset{0})) return {};
+    const log::Log& log = leader.log();
+    const Lineage lineage = lineage_of(log);
+    const std::int64_t settled_ms = to_ms(context_.world.wall_now() - late_write_window);
+    const auto is_needed = [&](const ObjectName& object) {
+      const auto copy = copies->find(object.segment);
+      if (copy == copies->end()) return false;
+      if (object.leader_epoch > leader.epoch) return true;  // this log's lineage is outdated
+      if (!log.config().remote_storage) return false;
+      const std::optional<RemoteSegment>& segment = copy->second;
+      if (!segment) return object.start_offset >= log.log_start_offset();
+      return is_unrecorded_copy_needed(*segment, *remote, log.log_start_offset(), lineage, settled_ms);
+    };
     std::erase_if(keys, [&](std::string_view key) {
       const std::string_view name = key.substr(prefix.size());
       const auto object = parse_object_name(name);
-      return !object || object->start_offset >= pending || !is_orphan(name);
+      return !object || !is_orphan(name) || is_needed(*object);
     });
     if (!keys.empty()) reached<"tiered: the sweep finds an orphan">();
     deleted_orphans_.add(keys.size());

@@ -114,6 +114,12 @@ std::expected<TaskResult, std::string> RemoteCleaner::run_round(const RemotePart
 }
 
 std::expected<TaskResult, std::string> RemoteCleaner::clean_as_leader(const RemotePartitionId& id, const Leadership& leader) {
+  // The uploader creates __remote_log_metadata again after its deletion, unless uploads are disabled.
+  if (const log::Log& log = leader.log(); log.config().remote_storage && log.config().remote_copy_disabled &&
+                                          log.log_start_offset() < log.local_log_start_offset() &&
+                                          context_.metadata.find(id) == nullptr) {
+    if (auto ready = context_.metadata.prepare(id); !ready) return std::unexpected(std::move(ready.error()));
+  }
   Step done = abort_abandoned(id, leader);
   if (done) done = skip_deleted_offsets(id, leader);
   if (done) done = adopt_segments(id, leader);
@@ -230,6 +236,10 @@ std::expected<bool, std::string> RemoteCleaner::finish_deletions(const RemotePar
   const auto segments =
       segments_to_clean(state(id, leader), RemoteSegmentState::delete_started, [](const RemoteSegment&) { return true; });
   for (const RemoteSegmentRef& segment : segments) {
+    // The record may have been lost during an earlier deletion, and the segment adopted since.
+    const RemotePartition* const remote = state(id, leader);
+    const RemoteSegmentRef recorded = remote == nullptr ? nullptr : remote->segment(segment->id);
+    if (recorded == nullptr || recorded->state != RemoteSegmentState::delete_started) return true;
     for (const SegmentObject object : segment_objects) {
       auto removed = context_.store.remove(object_key(context_.cluster_id, id, *segment, object));
       if (!removed) return std::unexpected(std::move(removed.error().message));

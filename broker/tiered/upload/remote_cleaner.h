@@ -4,7 +4,7 @@
 //
 // Invariant: the log start offset durably passes a segment before DELETE_SEGMENT_STARTED is recorded, and objects are deleted
 // only after that record has been read back. An object without a record is deleted only if a listing showed it before this
-// broker caught up with the records, and every retained offset is local or has a recorded copy.
+// broker caught up with the records, every retained offset is local or has a recorded copy, and no replica can rely on it.
 #pragma once
 
 #include <cstdint>
@@ -54,8 +54,10 @@ class RemoteCleaner {
   [[nodiscard]] Step adopt(const RemotePartitionId& id, const Leadership& leader, RemoteSegment segment);
 
   // ---- orphan_sweep.cc ----
-  // May wait. The first offset that is due for its upload, or the highest offset if there is none.
-  [[nodiscard]] Offset pending_upload_start(const Leadership& leader);
+  // May wait. Reads the segments of the objects `keys`, and returns the complete ones. A corrupt one has no value.
+  using StoredCopies = std::map<Uuid, std::optional<RemoteSegment>>;
+  [[nodiscard]] std::expected<StoredCopies, std::string> read_complete_copies(const RemotePartitionId& id,
+                                                                              const std::vector<std::string>& keys);
   [[nodiscard]] bool is_sweep_due(const RemotePartitionId& id);
   [[nodiscard]] Step sweep(const RemotePartitionId& id, const Leadership& leader);
   [[nodiscard]] Step remove_partition(const RemotePartitionId& id);

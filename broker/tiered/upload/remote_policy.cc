@@ -73,4 +73,14 @@ bool is_obsolete(const RemoteSegment& segment, Offset log_start, const Lineage& 
   return segment.epochs.back().epoch < lineage.epochs.front().epoch;
 }
 
+bool is_unrecorded_copy_needed(const RemoteSegment& copy, const RemotePartition& remote, Offset log_start,
+                               const Lineage& lineage, std::int64_t settled_ms) {
+  if (remote.was_aborted(copy.id)) return false;
+  const Offset from = std::max(copy.start_offset, log_start);
+  const Offset to = end_in_lineage(copy, lineage);
+  const std::vector<RemoteSpan> spans = remote.spans(from, to, lineage);
+  return first_gap(spans, from, to).has_value() ||
+         std::ranges::any_of(spans, [&](const RemoteSpan& span) { return span.segment->created_ms >= settled_ms; });
+}
+
 }  // namespace squall::broker

@@ -36,4 +36,10 @@ struct OffsetGap {
 [[nodiscard]] bool is_obsolete(const RemoteSegment& segment, Offset log_start, const Lineage& lineage,
                                const log::LogConfig& config, std::int64_t now_ms);
 
+// Whether a complete copy without a record must stay. Its record was lost, so a replica may still rely on it. It stays until
+// its retained offsets have other copies that were recorded before `settled_ms`: a newer one may have been adopted with its
+// deletion in flight.
+[[nodiscard]] bool is_unrecorded_copy_needed(const RemoteSegment& copy, const RemotePartition& remote, Offset log_start,
+                                             const Lineage& lineage, std::int64_t settled_ms);
+
 }  // namespace squall::broker

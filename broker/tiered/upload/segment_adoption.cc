@@ -4,6 +4,8 @@
 // have a deletion in flight, so no replica may come to rely on it.
 #include <algorithm>
 #include <array>
+#include <functional>
+#include <tuple>
 #include <utility>
 
 #include "base/reached.h"
@@ -11,6 +13,20 @@
 #include "broker/tiered/upload/stored_segment.h"
 
 namespace squall::broker {
+namespace {
+
+struct AdoptionCandidate {
+  ObjectName name;
+  ObjectInfo data;
+  bool was_aborted = false;
+
+  // Offsets are uploaded again when their copy is aborted or deleted, so an older copy may have a deletion in flight.
+  [[nodiscard]] auto preference() const {
+    return std::tuple{!was_aborted, name.leader_epoch, data.modified_at, std::string_view{data.key}};
+  }
+};
+
+}  // namespace
 
 // Offsets below `deleted_end` were deleted on purpose; see `skip_deleted_offsets`.
 std::optional<OffsetGap> RemoteCleaner::lost_offsets(const RemotePartitionId& id, const Leadership& leader, Offset from) const {
@@ -22,7 +38,6 @@ std::optional<OffsetGap> RemoteCleaner::lost_offsets(const RemotePartitionId& id
   return first_gap(remote->spans(from, to, lineage_of(log)), from, to);
 }
 
-// Keys sort by start offset, so consumers can read the oldest segments while the later ones are still being adopted.
 RemoteCleaner::Step RemoteCleaner::adopt_segments(const RemotePartitionId& id, const Leadership& leader) {
   const std::string prefix = partition_prefix(context_.cluster_id, id);
   const auto is_candidate = [&](const ObjectName& name) {
@@ -30,30 +45,34 @@ RemoteCleaner::Step RemoteCleaner::adopt_segments(const RemotePartitionId& id, c
     const RemoteSegmentRef recorded = state(id, leader)->segment(name.segment);
     return recorded == nullptr || recorded->state == RemoteSegmentState::copy_started;
   };
-  bool has_caught_up = false;
+  std::vector<AdoptionCandidate> candidates;
   for (std::string next; lost_offsets(id, leader, Offset{0});) {
     auto page = context_.store.list(prefix, next);
     if (!page) return std::unexpected(std::move(page.error().message));
-    for (const ObjectInfo& object : page->objects) {
+    for (ObjectInfo& object : page->objects) {
       if (!object.key.starts_with(prefix) || !object.key.ends_with(".log")) continue;
       const auto name = parse_object_name(std::string_view{object.key}.substr(prefix.size()));
       if (!name || !is_candidate(*name)) continue;
-      // This broker's view of the records may only be lagging.
-      if (!std::exchange(has_caught_up, true)) {
-        if (auto current = context_.metadata.catch_up(id); !current) return current;
-        if (!is_candidate(*name)) continue;
-      }
-      auto segment = read_stored_segment(context_.store, context_.cluster_id, id, *name, object);
-      if (segment) {
-        if (auto adopted = adopt(id, leader, *std::move(segment)); !adopted) return adopted;
-      } else if (segment.error().kind == StoreErrorKind::corrupt) {
-        context_.failures.report("adopt", partition_name(id), segment.error().message);
-      } else if (segment.error().kind != StoreErrorKind::not_found) {
-        return std::unexpected(std::move(segment.error().message));
-      }
+      candidates.push_back(
+          {.name = *name, .data = std::move(object), .was_aborted = state(id, leader)->was_aborted(name->segment)});
     }
     if (page->next.empty()) break;
     next = std::move(page->next);
+  }
+  if (candidates.empty()) return {};
+  // This broker's view of the records may only be lagging.
+  if (auto current = context_.metadata.catch_up(id); !current) return current;
+  std::ranges::sort(candidates, std::greater{}, &AdoptionCandidate::preference);
+  for (const AdoptionCandidate& candidate : candidates) {
+    if (!is_candidate(candidate.name)) continue;
+    auto segment = read_stored_segment(context_.store, context_.cluster_id, id, candidate.name, candidate.data);
+    if (segment) {
+      if (auto adopted = adopt(id, leader, *std::move(segment)); !adopted) return adopted;
+    } else if (segment.error().kind == StoreErrorKind::corrupt) {
+      context_.failures.report("adopt", partition_name(id), segment.error().message);
+    } else if (segment.error().kind != StoreErrorKind::not_found) {
+      return std::unexpected(std::move(segment.error().message));
+    }
   }
   return {};
 }

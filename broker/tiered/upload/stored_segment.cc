@@ -47,8 +47,6 @@ StoreResult<RemoteSegment> read_stored_segment(ObjectStore& store, std::string_v
 
   const auto records_end = read_block_end(store, data.key, index->blocks.back());
   if (!records_end) return std::unexpected(records_end.error());
-  // A segment that was compacted before its upload can end after its last record.
-  segment.end_offset = std::max(*records_end, index->first_open_offset);
   segment.has_aborted_transactions = !index->aborted.empty();
   for (const SegmentBlock& block : index->blocks) {
     segment.max_timestamp_ms = std::max(segment.max_timestamp_ms, block.max_timestamp_ms);
@@ -60,8 +58,27 @@ StoreResult<RemoteSegment> read_stored_segment(ObjectStore& store, std::string_v
   if (!state_bytes) return std::unexpected(state_bytes.error());
   const auto state = decode_segment_end_state(*state_bytes, segment);
   if (!state) return corrupt_stored_object(state_key, state.error());
+  // A segment that was compacted before its upload can end after its last record. If a transaction is also open at its end,
+  // this is only a lower bound. The next copy's start is not used, because that would hide a copy that is missing.
+  segment.end_offset = std::max({*records_end, index->first_open_offset, state->epochs.back().start + 1});
   segment.epochs = epochs_between(state->epochs, segment.start_offset, segment.end_offset);
   return segment;
+}
+
+StoreResult<RemoteSegment> find_stored_segment(ObjectStore& store, std::string_view cluster_id,
+                                               const RemotePartitionId& partition, const ObjectName& name) {
+  const RemoteSegment segment{.id = name.segment, .start_offset = name.start_offset, .leader_epoch = name.leader_epoch};
+  const std::string key = object_key(cluster_id, partition, segment, SegmentObject::data);
+  for (std::string next;;) {
+    auto page = store.list(key, next);
+    if (!page) return std::unexpected(std::move(page.error()));
+    const auto data = std::ranges::find(page->objects, key, &ObjectInfo::key);
+    if (data != page->objects.end()) return read_stored_segment(store, cluster_id, partition, name, *data);
+    if (page->next.empty()) break;
+    next = std::move(page->next);
+  }
+  return std::unexpected(
+      StoreError{.kind = StoreErrorKind::not_found, .message = fmt::format("object {} does not exist", key)});
 }
 
 }  // namespace squall::broker

@@ -15,4 +15,8 @@ namespace squall::broker {
                                                              const RemotePartitionId& partition, const ObjectName& name,
                                                              const ObjectInfo& data);
 
+// May wait. The same, but it lists the data object first.
+[[nodiscard]] StoreResult<RemoteSegment> find_stored_segment(ObjectStore& store, std::string_view cluster_id,
+                                                             const RemotePartitionId& partition, const ObjectName& name);
+
 }  // namespace squall::broker

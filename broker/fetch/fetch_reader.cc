@@ -47,7 +47,7 @@ bool is_only_remote(const log::Log& log, Offset offset) {
 }
 
 // A follower skips the remote records if it can. After an unclean election, the segment that has them may end with others.
-bool must_restore(const FetchService& fetch, const log::Log& log, Offset offset) {
+bool can_restore(const FetchService& fetch, const log::Log& log, Offset offset) {
   if (!is_only_remote(log, offset)) return false;
   if (fetch.remote == nullptr || fetch.remote->has_restore_point(log, offset)) return true;
   reached<"tiered: a follower is served from remote storage">();
@@ -121,15 +121,33 @@ bool is_held_back(FetchService& fetch, const FetchLimits& limits, PartitionRead&
   return is_throttled(read.listed, in_sync, fetch.leader_throttle, fetch.world.now());
 }
 
+// Returns false if the follower must restore its replica instead.
+bool read_unless_restoring(FetchService& fetch, const FetchPartition& wanted, const FetchLimits& limits, std::int64_t left,
+                           FetchPass& pass, PartitionRead& read) {
+  const Partition& partition = *read.partition;
+  const RestoreGrace::Follower follower{partition.key(), limits.replica};
+  if (wanted.fetch_offset >= read.high_watermark) fetch.restore_grace.caught_up(follower);
+  const Offset local_start = partition.log().local_log_start_offset();
+  const bool is_restorable = can_restore(fetch, partition.log(), wanted.fetch_offset);
+  if (!is_restorable || fetch.restore_grace.admit(fetch.world.now(), follower, wanted.fetch_offset, local_start)) {
+    if (is_restorable) reached<"tiered: local retention passes a follower that has just restored">();
+    if (!is_held_back(fetch, limits, read)) read_records(fetch, wanted, limits, left, pass, read);
+    // A restore skips an object that cannot be read.
+    if (!is_restorable || !read.is_remote || read.error == ErrorCode::none) return true;
+    read.is_remote = false;
+  }
+  fetch.restore_grace.restore_requested(fetch.world.now(), follower, wanted.fetch_offset);
+  return false;
+}
+
 void read_for_replica(FetchService& fetch, const FetchPartition& wanted, const FetchLimits& limits, std::int64_t left,
                       FetchPass& pass, PartitionRead& read) {
   Partition& partition = *read.partition;
   const Offset leader_end = read.seen_end;
-  if (must_restore(fetch, partition.log(), wanted.fetch_offset)) {
+  if (!read_unless_restoring(fetch, wanted, limits, left, pass, read)) {
     read.error = ErrorCode::offset_moved_to_tiered_storage;
     return;
   }
-  if (!is_held_back(fetch, limits, read)) read_records(fetch, wanted, limits, left, pass, read);
   if (read.error != ErrorCode::none) return;
   if (limits.counts) {
     // Reading may have waited: the core judges whether the leadership is still the one that admitted the fetch.

@@ -6,6 +6,7 @@
 #include "broker/config/config.h"
 #include "broker/fetch/fetch_session.h"
 #include "broker/fetch/remote_tier.h"
+#include "broker/fetch/restore_grace.h"
 #include "broker/partition/core/throttle.h"
 #include "broker/partition/topic_lookup.h"
 #include "runtime/world.h"
@@ -37,6 +38,7 @@ struct FetchService {
   FetchSessionCache sessions;
   ThrottleWindow leader_throttle;  // KIP-73: limits what followers fetch of throttled replicas
   RemoteTier* remote = nullptr;    // null without tiered storage; outlives all requests
+  RestoreGrace restore_grace;
 };
 
 }  // namespace squall::broker

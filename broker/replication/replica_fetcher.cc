@@ -20,6 +20,7 @@ namespace {
 constexpr std::int16_t first_with_topic_ids = 13;
 constexpr std::int16_t first_with_replica_states = 15;
 constexpr std::int16_t first_with_high_watermarks = 18;
+constexpr std::int32_t wait_during_restore_ms = 50;
 constexpr std::size_t kept_partitions = 1024;  // messages with more are given up after the answer was taken
 
 }  // namespace
@@ -64,6 +65,8 @@ bool ReplicaFetcher::fetch(const FetchPlan& plan) {
   ReplicaFetchLimits limits = manager_.options_.limits;
   limits.state_high_watermark = limits.state_high_watermark && *version >= first_with_high_watermarks;
   write_fetch(request_, plan, limits, manager_.options_.self, manager_.options_.broker_epoch());
+  // A restored partition joins only the next request, and the leader's local retention does not wait for it.
+  if (manager_.restorer_.is_busy()) request_.max_wait_ms = std::min(request_.max_wait_ms, wait_during_restore_ms);
   if (*version >= first_with_replica_states) {
     request_.replica_id = no_node.value();
   } else {

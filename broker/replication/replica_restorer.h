@@ -27,6 +27,7 @@ class ReplicaRestorer {
   void add(PartitionRef partition, const FetchTag& tag);
   // Cancels the fibers that are not writing to a log. The others end after that.
   void stop();
+  [[nodiscard]] bool is_busy() const { return fibers_ > 0; }
 
  private:
   struct Found {

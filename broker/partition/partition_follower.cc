@@ -39,7 +39,18 @@ std::optional<FetchTag> Partition::fetch_answered(FetchAnswered answer, MutableB
     const log::EpochEnd own = log_->end_offset_for_epoch(answer.diverging->epoch);
     answer.own_epoch_end = {own.epoch, own.end_offset};
   }
-  const auto tag = carry_out(core_.follower()->step(world_.now(), answer), records);
+  FollowerEffects effects = core_.follower()->step(world_.now(), answer);
+  if (const std::optional<LogOrder> order = effects.order; order && order->kind == LogOrderKind::append) {
+    const auto appended = append_fetched(records, order->tag.leader_epoch);
+    effects = order_ended(*order, appended);
+    // The leader's high watermark and log start free space, so they apply without the records. They do not after an invalid
+    // batch, which may come from a log that has diverged from this one.
+    if (!appended && appended.error() == log::LogError::no_space && !effects.order) {
+      answer.has_records = false;
+      effects = core_.follower()->step(world_.now(), answer);
+    }
+  }
+  const auto tag = carry_out(effects, records);
   if (answer.error == protocol::ErrorCode::none && !answer.diverging)
     note_repair_progress(world_, *log_, answer.high_watermark);
   return tag;

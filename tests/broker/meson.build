@@ -8,7 +8,8 @@ test('broker', executable('broker_test',
   env: {'SQUALL_SOURCE_DIR': meson.project_source_root()})
 test('replicas', executable('replicas_test',
   files('controller_listener_test.cc', 'follower_retention_test.cc', 'forwarding_test.cc', 'pipelining_test.cc', 'replica_fixture.cc',
-        'replica_manager_test.cc', 'transaction_markers_test.cc', 'transactional_writes_test.cc', 'waiting_produce_test.cc'),
+        'full_follower_test.cc', 'replica_manager_test.cc', 'transaction_markers_test.cc',
+        'transactional_writes_test.cc', 'waiting_produce_test.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [broker, client, sim, gtest, gmock]), suite: 'unit', timeout: 600)
 test('damaged_replica', executable('damaged_replica_test',
   files('../support/memory_disk.cc', '../support/memory_world.cc', 'damaged_replica_test.cc'),

@@ -49,6 +49,10 @@ ConfigValues ReplicaCluster::values_of(std::size_t index) const {
     values["node.id"] = std::to_string(controller_id);
     values["listeners"] = "CONTROLLER://controller:9093";
     values["auto.leader.rebalance.enable"] = "false";
+    // The controller validates tiered topics against its own settings.
+    for (const auto& [name, value] : values_) {
+      if (name.starts_with("remote.log.") || name.starts_with("rsm.config.")) values[name] = value;
+    }
     return values;
   }
   values["process.roles"] = "broker";

@@ -39,7 +39,10 @@ std::string MirrorReplica::apply(MirrorContext& context, const MirrorEffects& ef
     done = partition->restart_mirror_at(*effects.restart_at);
   }
   if (effects.append_bytes > 0) done = partition->append_mirrored(records.first(effects.append_bytes));
-  if (done && effects.log_start && is_live()) done = partition->advance_mirror_start(*effects.log_start);
+  // The source's log start frees space on a nearly full disk.
+  if ((done || done.error() == log::LogError::no_space) && effects.log_start && is_live()) {
+    if (const auto advanced = partition->advance_mirror_start(*effects.log_start); !advanced) done = advanced;
+  }
   if (done) return effects.problem;
   core.write_failed(context.world.now());
   return fmt::format("the source's batches from offset {} cannot be stored: {}", end.value(), to_string(done.error()));

@@ -184,6 +184,14 @@ void list_producer_batches(LogState& log, AppendOrigin origin) {
   }
 }
 
+// An unknown producer's next batch must not overtake the rejected one. The state of a verification holds the lowest attempted
+// sequence, and ends with the producer's first append or after ten minutes without an attempt.
+void note_rejected_sequences(LogState& log, std::int64_t now_ms) {
+  for (const ProducerBatch& batch : log.appending->producer_batches) {
+    if (log.producers.find(batch.producer_id) == nullptr) (void)log.producers.begin_verification(batch, false, now_ms);
+  }
+}
+
 // Appends the validated `log.appending->batches`, whose bytes are `bytes`. The caller holds `writing`.
 std::expected<AppendInfo, AppendError> append_validated(Log& self, MutableBytes bytes, LeaderEpoch epoch, AppendOrigin origin,
                                                         const TransactionRules& rules, std::int64_t now_ms) {
@@ -201,6 +209,7 @@ std::expected<AppendInfo, AppendError> append_validated(Log& self, MutableBytes 
   // Transaction markers are exempt: uploads stop at the last stable offset.
   if (log.config->remote_storage && origin != AppendOrigin::coordinator &&
       !log.dir->space_guard.admit(*log.dir, bytes.size(), origin == AppendOrigin::client)) {
+    note_rejected_sequences(log, now_ms);
     return refuse(LogError::no_space);
   }
   if (origin == AppendOrigin::client || origin == AppendOrigin::coordinator) {

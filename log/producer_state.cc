@@ -93,6 +93,15 @@ std::expected<void, AppendError> ProducerStateManager::check(std::span<const Pro
                known.in_transaction || batches[before].transactional};
     }
     if (auto checked = check_one(batch, known, origin); !checked) return checked;
+    if (origin != AppendOrigin::client || known.epoch != no_producer_epoch) continue;
+    // An unknown producer may start at any sequence, but must not overtake a batch that it will retry.
+    const auto attempt = verifications_->find(batch.producer_id);
+    if (attempt != verifications_->end() && attempt->second.epoch == batch.producer_epoch &&
+        batch.first_sequence > attempt->second.lowest_sequence) {
+      return std::unexpected(refused(LogError::out_of_order_sequence,
+                                     fmt::format("producer {} epoch {}: sequence {} is next, and {} came", batch.producer_id,
+                                                 batch.producer_epoch, attempt->second.lowest_sequence, batch.first_sequence)));
+    }
   }
   return {};
 }
@@ -176,6 +185,7 @@ std::expected<void, AppendError> ProducerStateManager::check_verified(const Prod
 void ProducerStateManager::update(const ProducerBatch& batch, std::int64_t now_ms) {
   SQUALL_ASSERT(batch.producer_id > no_producer && batch.last_offset >= batch.first_offset, "a producer's batch has offsets");
   ProducerEntry& entry = producers_.change()[batch.producer_id];
+  const bool was_unknown = entry.producer_id == no_producer;
   entry.producer_id = batch.producer_id;
   if (entry.producer_epoch != batch.producer_epoch) {
     entry.producer_epoch = batch.producer_epoch;
@@ -185,7 +195,7 @@ void ProducerStateManager::update(const ProducerBatch& batch, std::int64_t now_m
               batch.timestamp_ms});
   entry.last_timestamp_ms = batch.timestamp_ms;
   entry.last_seen_ms = now_ms;
-  if (batch.transactional && !verifications_->empty()) verifications_.change().erase(batch.producer_id);
+  if ((batch.transactional || was_unknown) && !verifications_->empty()) verifications_.change().erase(batch.producer_id);
   if (batch.transactional && entry.current_txn_first_offset == no_offset) {
     entry.current_txn_first_offset = batch.first_offset;
     entry.txn_began_ms = now_ms;

@@ -194,7 +194,10 @@ TEST_F(TieredLog, NearlyFullDiskStopsProducersThenReplicationButNoMarkers) {
       return appended.has_value();
     };
 
+    const auto send = [&](std::int32_t sequence) { return append(log, {.producer = ProducerId{9}, .sequence = sequence}); };
+
     world_->usable_bytes = (2 * reserve) - 1;
+    EXPECT_EQ(send(0).error().code, LogError::no_space);
     EXPECT_FALSE(accepts(AppendOrigin::client));
     EXPECT_TRUE(accepts(AppendOrigin::replication));
     world_->usable_bytes = reserve;
@@ -210,6 +213,15 @@ TEST_F(TieredLog, NearlyFullDiskStopsProducersThenReplicationButNoMarkers) {
 
     world_->usable_bytes = 2 * reserve;
     EXPECT_TRUE(accepts(AppendOrigin::client));
+
+    // A new producer's second batch must not overtake the retry of its first.
+    world_->usable_bytes = 3 * reserve;
+    runtime::sleep_for(*world_, std::chrono::seconds{1});
+    const auto early = send(1);
+    ASSERT_FALSE(early);
+    EXPECT_EQ(early.error().code, LogError::out_of_order_sequence);
+    EXPECT_TRUE(send(0));
+    EXPECT_TRUE(send(1));
     EXPECT_TRUE(failed_dirs_.empty());
     manager.shutdown(7);
   }));

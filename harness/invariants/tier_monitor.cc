@@ -59,6 +59,14 @@ const RemoteCopies& TierMonitor::copies_of(raft::PartitionKey key) const {
 void TierMonitor::event(const runtime::ProductEvent& event) {
   if (event.name == runtime::EventName::remote_read) ++measures_.remote_reads;
   if (event.name == runtime::EventName::replica_restored) ++measures_.replicas_restored;
+  if (event.name != runtime::EventName::remote_read_failed || !is_checked() || event.text("reason") != "not_found") return;
+  const std::string_view key = event.text("object").value_or("");
+  // A store fault can hide an object that exists.
+  if (std::ranges::any_of(store_.bucket().objects(), [key](const auto& one) { return one.first.ends_with(key); })) return;
+  const auto name = broker::parse_object_name(key.substr(key.rfind('/') + 1));
+  cluster_.checks.tiered_deletes->require(name && segment_partitions_.contains(name->segment) && owner_of(key) == nullptr,
+                                          "{} does not find the object {}, whose deletion is not recorded", event.node_name,
+                                          key);
 }
 
 // ---- __remote_log_metadata ----

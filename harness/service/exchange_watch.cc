@@ -140,7 +140,7 @@ void ExchangeWatch::event(const runtime::ProductEvent& event) {
     case high_watermark_moved: return note_progress(committed_, event, 0);
     case records_appended: return note_progress(appended_, event, 1);
     case remote_read: return note_remote_read(event);
-    case remote_read_failed: return note_remote_read_failure(event);
+    case remote_read_failed: return remote_read_failures_.note(run_, event);
     case log_truncated:
     case log_recovered:
     case log_removed:
@@ -171,25 +171,6 @@ void ExchangeWatch::note_progress(std::vector<ProgressByPartition>& servers, con
 void ExchangeWatch::note_remote_read(const runtime::ProductEvent& event) {
   const auto* partition = std::get_if<std::string_view>(&event.fields.front().value);
   if (partition != nullptr) remote_read_at_[event.node][*partition] = event.at;
-}
-
-// A fault on a broker can fail its reads from a healthy store in two ways. A pause makes a request time out. An isolated
-// broker misses the deletion of a segment; tiered_deletes_safe checks that no other object is deleted.
-void ExchangeWatch::note_remote_read_failure(const runtime::ProductEvent& event) {
-  for (const runtime::EventField& field : event.fields) {
-    const auto* text = std::get_if<std::string_view>(&field.value);
-    if (text == nullptr) continue;
-    const bool timed_out = field.key == "detail" && text->contains("the request timed out");
-    if (timed_out || (field.key == "reason" && *text == "not_found")) excused_read_failure_at_[event.node] = event.at;
-  }
-}
-
-bool ExchangeWatch::follows_excused_read_failure(const Exchange& exchange, KafkaError code) const {
-  constexpr Duration report_period = std::chrono::seconds{30};  // a broker logs the same failure only once in this time
-  const bool reads = exchange.api == ApiKey::fetch || exchange.api == ApiKey::list_offsets;
-  if (!reads || code != KafkaError::kafka_storage_error || run_.quiet.covers(exchange.sent)) return false;
-  const auto found = excused_read_failure_at_.find(exchange.server);
-  return found != excused_read_failure_at_.end() && exchange.sent <= found->second + report_period;
 }
 
 // Only the simulator provides a store, and it has a `World` for each running server too.
@@ -249,7 +230,8 @@ bool ExchangeWatch::wants_large_response(const Exchange& exchange) const {
 
 bool ExchangeWatch::is_explained(const Exchange& exchange, ErrorCause cause, KafkaError code) const {
   if (cause == ErrorCause::request || cause == ErrorCause::change) return true;
-  if (is_store_failure(run_, exchange, code) || follows_excused_read_failure(exchange, code)) return true;
+  if (is_store_failure(run_, exchange, code)) return true;
+  if (code == KafkaError::kafka_storage_error && remote_read_failures_.explain(run_, exchange)) return true;
   if (is_transaction_outcome(exchange.api, code) && is_from_transactional_client(run_, exchange)) return true;
   if (code == KafkaError::invalid_record && may_compact_) return true;  // a compacted topic rejects records without a key
   // Other requests may be forwarded, and fail on the controller's disk.

@@ -10,6 +10,7 @@
 #include "base/name_map.h"
 #include "harness/context/context.h"
 #include "harness/service/error_rules.h"
+#include "harness/service/remote_read_failures.h"
 #include "harness/service/response_reader.h"
 
 namespace squall::scenarios {
@@ -69,8 +70,6 @@ class ExchangeWatch final : public ExchangeListener {
   // Whether the Fetch read `partition` from remote storage, and a download waited for room in its server's cache.
   [[nodiscard]] bool may_have_queued_for_cache(const Exchange& exchange, const std::string& partition) const;
   void note_cache_waits();
-  void note_remote_read_failure(const runtime::ProductEvent& event);
-  [[nodiscard]] bool follows_excused_read_failure(const Exchange& exchange, protocol::ErrorCode code) const;
   void note_remote_read(const runtime::ProductEvent& event);
   void judge_repetition(const Exchange& exchange, const ResponseSummary* summary, Route& route);
   [[nodiscard]] Duration least_period(const Exchange& exchange) const;
@@ -86,7 +85,7 @@ class ExchangeWatch final : public ExchangeListener {
   std::vector<ProgressByPartition> appended_;
   std::vector<NameMap<Instant>> remote_read_at_;  // by server and partition
   std::vector<CacheWaits> cache_waits_;           // by server
-  std::map<NodeIndex, Instant> excused_read_failure_at_;
+  RemoteReadFailures remote_read_failures_;
   Instant metadata_changed_{};
   bool may_compact_;
   bool may_throttle_;

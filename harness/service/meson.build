@@ -4,6 +4,7 @@ harness_sources += files(
   'exchange_watch.cc',
   'handover_watch.cc',
   'quiet_watch.cc',
+  'remote_read_failures.cc',
   'response_reader.cc',
   'stability_watch.cc',
 )

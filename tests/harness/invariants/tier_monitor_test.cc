@@ -1,5 +1,6 @@
 #include "harness/invariants/tier_monitor.h"
 
+#include <array>
 #include <string>
 #include <vector>
 
@@ -7,6 +8,7 @@
 #include "broker/tiered/segment_layout.h"
 #include "harness/invariants/cluster_state.h"
 #include "protocol/record_batch.h"
+#include "runtime/events.h"
 #include "sim/object_store.h"
 #include "sim/simulation.h"
 #include "tests/harness/invariants/fixture.h"
@@ -134,6 +136,22 @@ TEST_F(TierInvariants, LocalDeletionNeedsAFinishedCopyOfTheSameEpoch) {
   record(State::delete_started);
   tiers.relies_on_store(replica(), Offset{0}, Offset{2}, TierMonitor::Reliance::deletes);
   expect_violation("tiered_deletes_safe", "no recorded copy has offset 0");
+}
+
+TEST_F(TierInvariants, ReaderMayMissOnlyAnObjectWhoseDeletionIsRecorded) {
+  copy(0, 2, batches(0, 2));
+  const std::string data = object(broker::SegmentObject::data);
+  const std::array<runtime::EventField, 2> fields{{{"object", std::string_view{data}}, {"reason", "not_found"}}};
+  const runtime::ProductEvent missing{
+      .at = {}, .node_name = "broker-1", .name = runtime::EventName::remote_read_failed, .fields = fields};
+  tiers.event(missing);
+  expect_none();  // a store fault hides it
+  store.bucket().objects().erase(data);
+  tiers.event(missing);
+  expect_violation("tiered_deletes_safe", "whose deletion is not recorded");
+  record(State::delete_started);
+  tiers.event(missing);
+  expect_none();
 }
 
 TEST_F(TierInvariants, LastCopyStaysUntilTheLogStartHasPassedIt) {

@@ -147,29 +147,49 @@ TEST_F(ServiceTest, StorageErrorNeedsADiskFault) {
   EXPECT_EQ(context.checks.named("responses_valid").violations(), 3U);
 }
 
-TEST_F(ServiceTest, StoreTimeoutOrDeletedObjectExplainsOnlyReadsOfItsServerDuringAFault) {
+TEST_F(ServiceTest, StoreTimeoutOrDeletedObjectExplainsOnlyReadsOfItsPartitionDuringAFault) {
   context.checks.on_first_finding(nullptr);
-  protocol::FetchResponse response;
-  response.responses.emplace_back().partitions.emplace_back().error_code =
-      protocol::to_wire(protocol::ErrorCode::kafka_storage_error);
-  const auto violations_after = [&](NodeIndex server, std::string_view reason, std::string_view detail = {}) {
-    const std::array<runtime::EventField, 2> fields{{{"reason", reason}, {"detail", detail}}};
+  const Uuid topic{5, 5};
+  const std::string object = "c/topic=t/" + topic.to_string() + "-0/x";
+  const auto fail_read = [&](NodeIndex server, std::string_view reason, std::string_view detail = {}) {
+    const std::array<runtime::EventField, 4> fields{
+        {{"partition", "t-0"}, {"object", std::string_view{object}}, {"reason", reason}, {"detail", detail}}};
     runtime::ProductEvent failure = event(runtime::EventName::remote_read_failed, fields);
     failure.node = server;
     watch.event(failure);
-    respond(response);
-    return context.checks.named("responses_valid").violations();
   };
-  EXPECT_EQ(violations_after(0, "unavailable", "the request timed out"), 1U) << "no fault is active";
-  context.quiet.fault(FaultKind::pause, context.now(), std::chrono::minutes{1});
-  EXPECT_EQ(violations_after(0, "unavailable", "the request timed out"), 1U);
+  const auto violations = [&] { return context.checks.named("responses_valid").violations(); };
+  const auto accepts = [&](Uuid id, std::int32_t index = 0) {
+    protocol::FetchResponse response;
+    response.responses.emplace_back().topic_id = id;
+    auto& partition = response.responses.back().partitions.emplace_back();
+    partition.partition_index = index;
+    partition.error_code = protocol::to_wire(protocol::ErrorCode::kafka_storage_error);
+    const auto before = violations();
+    respond(response);
+    return violations() == before;
+  };
+  fail_read(0, "not_found");
+  EXPECT_FALSE(accepts(topic)) << "no fault is active";
+  context.quiet.fault(FaultKind::partition, context.now(), std::chrono::minutes{1});
+  EXPECT_TRUE(accepts(topic));
+  EXPECT_FALSE(accepts(topic, 1));
+  EXPECT_FALSE(accepts(Uuid{6, 6}));
+  const auto before = violations();
   fail_produce(protocol::ErrorCode::kafka_storage_error);
-  EXPECT_EQ(context.checks.named("responses_valid").violations(), 2U);
+  EXPECT_EQ(violations(), before + 1);
+
   pass(std::chrono::seconds{31});
-  EXPECT_EQ(violations_after(0, "unavailable", "connection refused"), 3U);
-  EXPECT_EQ(violations_after(1, "unavailable", "the request timed out"), 4U);
-  EXPECT_EQ(violations_after(1, "not_found"), 5U);
-  EXPECT_EQ(violations_after(0, "not_found"), 5U);
+  fail_read(1, "not_found");
+  (void)target.fault_statistics().inject("pause", "broker-2", context.now());
+  (void)target.fault_statistics().inject("partition", "broker-1", context.now());
+  fail_read(0, "unavailable", "the request timed out");
+  EXPECT_FALSE(accepts(topic)) << "no fault has delayed broker-1";
+  (void)target.fault_statistics().inject("pause", "broker-1", context.now());
+  fail_read(0, "unavailable", "connection refused");
+  EXPECT_FALSE(accepts(topic));
+  fail_read(0, "unavailable", "the request timed out");
+  EXPECT_TRUE(accepts(topic));
 }
 
 TEST_F(ServiceTest, DamageExplainsOnlyErrorsOfItsServer) {

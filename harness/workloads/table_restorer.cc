@@ -23,6 +23,23 @@ client::ConsumerOptions restore_options(const WorkloadPlan& workload) {
   return options;
 }
 
+// Whether the log has no record in [from, end).
+bool is_offset_gap(RunContext& run, runtime::World& world, const WorkloadPlan& workload,
+                   const client::TopicPartition& partition, Offset from, Offset end) {
+  client::ConsumerOptions options = restore_options(workload);
+  options.isolation = client::IsolationLevel::read_uncommitted;
+  client::Consumer consumer{world, run.cluster_options("restore", workload.request_timeout), std::move(options)};
+  consumer.assign(std::array{partition});
+  bool is_gap = false;
+  if (consumer.seek(partition, from)) {
+    const auto polled = consumer.poll(world.now() + workload.request_timeout);
+    is_gap =
+        polled && (polled->empty() ? consumer.position(partition).value_or(no_offset) : polled->front().record.offset) >= end;
+  }
+  consumer.close();
+  return is_gap;
+}
+
 std::optional<RestoredRecord> restored_record_of(const protocol::RecordView& record) {
   protocol::HeaderReader headers = record.headers();
   protocol::RecordHeader header;
@@ -80,9 +97,14 @@ bool TableRestorer::restore(PartitionId id, bool is_final, Instant deadline) {
   const auto start = consumer_.seek_to(partition, client::OffsetSpec::earliest(), deadline);
   bool is_complete = start.has_value();
   while (is_complete && consumer_.position(partition).value_or(no_offset) < *end) {
+    const Offset from = consumer_.position(partition).value_or(no_offset);
     const auto polled = consumer_.poll(world_.now() + restore_poll_time);
     if (!polled && polled.error().failure == client::Failure::corrupt) check_corruption(restore);
     is_complete = polled && world_.now() < deadline && (is_final || run_.sending);
+    // A transaction that has lost its marker may start right after compacted offsets. No read_committed fetch crosses those.
+    const bool may_face_gap = is_complete && is_final && polled->empty() && consumer_.position(partition) == from &&
+                              !run_.checks.tables().are_transactions_reliable(id);
+    if (may_face_gap && is_offset_gap(run_, world_, workload_, partition, from, *end)) break;
     if (!polled || polled->empty()) continue;
     for (const client::ConsumedRecord& record : *polled) {
       if (auto restored = restored_record_of(record.record)) restore.records.push_back(std::move(*restored));

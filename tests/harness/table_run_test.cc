@@ -57,6 +57,54 @@ TEST(TableRun, KeysThatAWipeDestroysAreImpactAndNoViolation) {
   EXPECT_EQ(summary_of(result.impact), "5 of 5 table keys lost their last write");
 }
 
+// The last replica loses a part of the compacted log that it has just copied, and with it a transaction's marker.
+constexpr std::string_view lost_marker = R"toml(
+title = "t"
+[run]
+duration = "4s"
+[cluster]
+brokers = 2
+controllers = 1
+[cluster.config]
+"log.cleaner.backoff.ms" = 100
+"transaction.state.log.num.partitions" = 1
+"transaction.state.log.replication.factor" = 2
+"transaction.state.log.min.isr" = 1
+"broker.session.timeout.ms" = 300
+"broker.heartbeat.interval.ms" = 50
+[[topic]]
+name = "users"
+replication = 2
+config = { "cleanup.policy" = "compact", "segment.bytes" = 8192, "unclean.leader.election.enable" = true, "delete.retention.ms" = 100, "min.cleanable.dirty.ratio" = "0.01" }
+[[workload]]
+table = "users"
+keys = "uniform(1, 50)"
+rate = "300/s"
+batch_size = 256
+transaction_size = 3
+stop = "1s"
+[[fault]]
+at = "1500ms"
+wipe = { node = "broker.2", for = "100ms" }
+[[fault]]
+on = { event = "isr-expanded", where = { partition = "users-0" } }
+power_cut = { node = "broker.2", for = "100ms" }
+[[fault]]
+on = { event = "isr-expanded", where = { partition = "users-0" } }
+wipe = { node = "broker.1", for = "2s" }
+)toml";
+
+TEST(TableRun, FinalRestoreEndsAtACompactionGapBeforeAHangingTransaction) {
+  const Scenario scenario = parse_scenario(std::string{lost_marker}, "x.toml", "x").value();
+  // About one seed in thirty cuts the log after such a gap.
+  for (const std::uint64_t seed : {3U, 8U}) {
+    RunOptions options;
+    options.seed = seed;
+    const RunResult result = run_scenario(scenario, options).value();
+    EXPECT_EQ(result.verdict, Verdict::held) << (result.findings.empty() ? "" : result.findings.front().what);
+  }
+}
+
 // The writers stop at 3 s. The run has a follower down for two seconds from `at`.
 RunResult run_with_follower_restart(std::string_view at) {
   std::string text{small_table};

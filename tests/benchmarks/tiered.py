@@ -1,11 +1,12 @@
 #!/usr/bin/python3
-"""Tiered storage against SeaweedFS on loopback, in about 100 seconds. Exits with 1 if a goal is missed.
+"""Tiered storage against SeaweedFS on loopback, in about five minutes. Exits with 1 if a goal is missed.
 
 Reads    One consumer reads a topic that is three times the read cache from the store. curl downloads the same objects in turn.
 Memory   The broker's peak resident size after it has uploaded and read that topic, with small and with large segments.
 Latency  An open-loop producer writes 8 MB/s, in turn to a broker without tiered storage and to one that uploads 8 MiB segments or
-         finds the store killed. The other broker is frozen meanwhile. The store runs at idle priority in this part, because a
-         real one has its own machine. The p99 is that of all requests of all rounds.
+         finds the store killed. The other brokers are frozen meanwhile. The store runs at idle priority in this part, because a
+         real one has its own machine. A third broker uploads to a server that discards the data, which shows the
+         broker's own share. The p99 is that of all requests of all rounds.
 """
 
 import argparse
@@ -26,7 +27,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tiered"))
 from s3_server import S3Server  # noqa: E402
 
 # isort: split
-from harness import BUILD, Broker  # noqa: E402
+from harness import BUILD, Broker, free_port  # noqa: E402
 from node_process import until  # noqa: E402
 from wire_codec import Client, squall_messages  # noqa: E402
 
@@ -44,9 +45,9 @@ TIERING = {
 class Node(Broker):
     """A broker with one topic, `load`."""
 
-    def __init__(self, directory, s3, name, segment_mib, tiered=True):
+    def __init__(self, directory, s3, name, segment_mib, tiered=True, overrides=None):
         (directory / name).mkdir()
-        settings = {**TIERING, **s3.properties(), "rsm.config.key.prefix": name} if tiered else {}
+        settings = {**TIERING, **s3.properties(), "rsm.config.key.prefix": name, **(overrides or {})} if tiered else {}
         super().__init__(directory / name, log_segment_delete_delay_ms=0, **settings)
         self.s3, self.name = s3, name
         self.topic = {"segment.bytes": segment_mib << 20, **({"remote.storage.enable": "true"} if tiered else {})}
@@ -121,16 +122,17 @@ def p99_us(histogram):
             return bound_ns / 1000
 
 
-def measure_latency(plain, tiered, options):
+def measure_latency(nodes, options):
     """The p99 of each broker, in microseconds."""
-    histograms = {plain: collections.Counter(), tiered: collections.Counter()}
+    histograms = {node: collections.Counter() for node in nodes}
     for number in range(options.rounds * 2):
-        for node, other in ((plain, tiered), (tiered, plain))[::1 if number % 2 else -1]:
-            other.process.send_signal(signal.SIGSTOP)
+        first = number % len(nodes)
+        for node in nodes[first:] + nodes[:first]:
             node.process.send_signal(signal.SIGCONT)
             result = node.load("produce", connections=1, rate=2000, batch_records=4, milliseconds=options.round_ms)
+            node.process.send_signal(signal.SIGSTOP)
             histograms[node].update(dict(result["latency_ns"]))
-    return p99_us(histograms[plain]), p99_us(histograms[tiered])
+    return [p99_us(histograms[node]) for node in nodes]
 
 
 def report(text, ratio, goal, is_met):
@@ -149,20 +151,41 @@ def compare_reads(directory, s3, options):
                  ratio <= MEMORY_GOAL)
 
 
+@contextlib.contextmanager
+def discarding_store():
+    """Yields the settings that send a broker's uploads to it."""
+    port = free_port()
+    script = pathlib.Path(__file__).with_name("discarding_store.py")
+    with subprocess.Popen(["chrt", "--idle", "0", "setpriv", "--pdeathsig", "KILL", sys.executable, script, str(port)]) as process:
+        try:
+            yield {"rsm.config.storage.s3.endpoint.url": f"http://127.0.0.1:{port}"}
+        finally:
+            process.kill()
+
+
+def compare_phase(plain, phases, event, options):
+    """`phases` maps a description to a broker, which must log `event` during the measurement."""
+    before = {node: node.count(event) for node in phases.values()}
+    base, *loaded = measure_latency([plain, *phases.values()], options)
+    for (phase, node), p99 in zip(phases.items(), loaded, strict=True):
+        if node.count(event) == before[node]:
+            sys.exit(f"there was no {event} event, so the latency during {phase} proves nothing")
+        yield report(f"produce p99 during {phase}: {p99:.0f} µs, without tiered storage {base:.0f} µs", p99 / base,
+                     f"≤ {LATENCY_GOAL}", p99 / base <= LATENCY_GOAL)
+
+
 def compare_latency(directory, s3, options):
     os.sync()
     for thread in os.listdir(f"/proc/{s3.process.pid}/task"):
         with contextlib.suppress(ProcessLookupError):
             os.sched_setscheduler(int(thread), os.SCHED_IDLE, os.sched_param(0))
-    with Node(directory, s3, "plain", 8, tiered=False).running() as plain, Node(directory, s3, "tiered", 8).running() as tiered:
-        for phase, event in (("uploads", "remote-copy-finished"), ("a store outage", "remote-storage-failed")):
-            before = tiered.count(event)
-            base, loaded = measure_latency(plain, tiered, options)
-            if tiered.count(event) == before:
-                sys.exit(f"there was no {event} event, so the latency during {phase} proves nothing")
-            yield report(f"produce p99 during {phase}: {loaded:.0f} µs, without tiered storage {base:.0f} µs", loaded / base,
-                         f"≤ {LATENCY_GOAL}", loaded / base <= LATENCY_GOAL)
-            s3.kill()
+    with (discarding_store() as discard, Node(directory, s3, "plain", 8, tiered=False).running() as plain,
+          Node(directory, s3, "tiered", 8).running() as tiered, Node(directory, s3, "control", 8, overrides=discard).running() as control):
+        for node in (plain, tiered, control):
+            node.process.send_signal(signal.SIGSTOP)
+        yield from compare_phase(plain, {"uploads": tiered, "uploads that are discarded": control}, "remote-copy-finished", options)
+        s3.kill()
+        yield from compare_phase(plain, {"a store outage": tiered}, "remote-storage-failed", options)
 
 
 def main():

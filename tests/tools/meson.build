@@ -34,7 +34,7 @@ test('doctor score', python, args: [files('doctor_score_test.py'), squall], suit
 test('squall fuzz', python, args: [files('fuzz_test.py'), squall], suite: ['unit', 'commands'], timeout: 900)
 test('squall compare', python, args: [files('compare_test.py'), squall], suite: ['unit', 'commands'], timeout: 600)
 test('squall calibrate', python, args: [files('calibrate_test.py'), squall], suite: 'clients', timeout: 600)
-test('simulated and real', python, args: [files('fidelity_test.py'), squall], depends: [squall_broker], suite: 'clients', timeout: 600)
+test('simulated and real', python, args: [files('fidelity_test.py'), squall], depends: [squall_broker], suite: ['clients', 'long'], timeout: 600)
 test('squall sweep on slurm', python, args: [files('slurm_test.py'), squall], suite: 'clients', timeout: 300, is_parallel: false)
 test('results in a browser', python, args: [files('page_test.py'), squall], suite: 'clients', timeout: 300)
 if is_variable('squall') and cpp.get_id() == 'gcc' and not meson.is_cross_build()

@@ -11,6 +11,7 @@ import time
 import unittest
 
 from cluster_harness import HOST, Cluster, Node, free_ports, kafka_frames, random_id, until
+from harness import copy_while_frozen
 
 BAD_USAGE, STORAGE_FAILED, CORRUPT_METADATA, NOT_ADMITTED = 2, 4, 5, 6
 BROKER, CONTROLLER = 3, 103
@@ -44,7 +45,8 @@ def lose_records_and_snapshots(cluster, node):
 def take_anothers_directory(cluster, node):
     """Of a node of the same role, as if two disks had been swapped."""
     wipe(cluster, node)
-    shutil.copytree(cluster.node(node.id - 1).data, node.data)
+    other = cluster.node(node.id - 1)
+    copy_while_frozen(other.process, other.data, node.data)
 
 
 def spoil(name):

@@ -157,6 +157,16 @@ class BrokerTest(unittest.TestCase):
         self.assertEqual(answer[:6], struct.pack(">ih", 7, 0))
 
 
+def copy_while_frozen(process, source, target):
+    """Copies the directory of a running process, which may rename or delete files at any time."""
+    process.send_signal(signal.SIGSTOP)
+    try:
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)  # until every thread has stopped
+        shutil.copytree(source, target)
+    finally:
+        process.send_signal(signal.SIGCONT)
+
+
 # ---- kcat ----
 
 def kcat(broker, *arguments, given=None, seconds=120, check=True):

@@ -151,11 +151,18 @@ class Files(WireTest):
     def test_the_reserve_shrinks_and_goes_with_its_setting(self):
         node = self.start()
         reserve = node.log_dir / ".squall_reserve"
+
+        def reserved():
+            try:
+                return reserve.stat().st_blocks // 2048 << 20
+            except FileNotFoundError:
+                return 0
+
         for size in (4 << 20, 1 << 20, 0):
             self.assertEqual(node.stop(), 0)
             node.properties["squall.log.reserve.bytes"] = size
             node.start()
-            self.wait_for(lambda size=size: (reserve.stat().st_blocks // 2048 << 20 if reserve.exists() else 0) == size)
+            self.wait_for(lambda size=size: reserved() == size)
         self.assertFalse(reserve.exists())
 
     def test_metadata_segments_that_kafka_deleted_are_not_lost(self):

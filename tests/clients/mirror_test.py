@@ -4,12 +4,11 @@
 import contextlib
 import http.client
 import shutil
-import signal
 import time
 import unittest
 
 from cluster_harness import Cluster
-from harness import Broker, BrokerTest, consume
+from harness import Broker, BrokerTest, consume, copy_while_frozen
 from ports import free_port
 from wire_batches import TRANSACTIONAL, batch, record
 from wire_codec import Client, squall_messages
@@ -181,9 +180,7 @@ class MirrorTest(BrokerTest):
         for topic in topics:
             self.assertEqual(create(source, topic), 0)
             self.write(source, topic, [b"kept"])
-        self.source.process.send_signal(signal.SIGSTOP)
-        shutil.copytree(self.source.log_dir, self.directory / "backup")
-        self.source.process.send_signal(signal.SIGCONT)
+        copy_while_frozen(self.source.process, self.source.log_dir, self.directory / "backup")
         self.write(source, "truncated", [b"lost at the source"])
         self.start_destination(1, ",".join(topics))
         before = {topic: self.assert_mirrored(topic) for topic in topics}

@@ -29,11 +29,9 @@ StoreResult<Offset> read_block_end(ObjectStore& store, const std::string& key, c
   return end;
 }
 
-}  // namespace
-
-StoreResult<RemoteSegment> read_stored_segment(ObjectStore& store, std::string_view cluster_id,
-                                               const RemotePartitionId& partition, const ObjectName& name,
-                                               const ObjectInfo& data) {
+StoreResult<RemoteSegment> read_stored_segment_once(ObjectStore& store, std::string_view cluster_id,
+                                                    const RemotePartitionId& partition, const ObjectName& name,
+                                                    const ObjectInfo& data) {
   RemoteSegment segment{.id = name.segment,
                         .start_offset = name.start_offset,
                         .end_offset = Offset{INT64_MAX},
@@ -63,6 +61,19 @@ StoreResult<RemoteSegment> read_stored_segment(ObjectStore& store, std::string_v
   segment.end_offset = std::max({*records_end, index->first_open_offset, state->epochs.back().start + 1});
   segment.epochs = epochs_between(state->epochs, segment.start_offset, segment.end_offset);
   return segment;
+}
+
+}  // namespace
+
+StoreResult<RemoteSegment> read_stored_segment(ObjectStore& store, std::string_view cluster_id,
+                                               const RemotePartitionId& partition, const ObjectName& name,
+                                               const ObjectInfo& data) {
+  // The orphan sweep may delete a corrupt copy, so one bad download is not enough evidence.
+  constexpr int attempts_max = 3;
+  for (int attempt = 1;; ++attempt) {
+    auto segment = read_stored_segment_once(store, cluster_id, partition, name, data);
+    if (segment || segment.error().kind != StoreErrorKind::corrupt || attempt == attempts_max) return segment;
+  }
 }
 
 StoreResult<RemoteSegment> find_stored_segment(ObjectStore& store, std::string_view cluster_id,

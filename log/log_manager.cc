@@ -234,6 +234,7 @@ class ManagerState::CreationTurn {
 std::expected<std::shared_ptr<Log>, LogError> ManagerState::create_log(const TopicPartition& partition, Uuid topic_id,
                                                                        PartitionAge age, std::string_view only_in,
                                                                        LogFiles files) {
+  if (is_partition_log(partition)) online_dirs_.store();
   if (std::shared_ptr<Log> log = find(partition); log != nullptr && log->topic_id() == topic_id) return log;
   const CreationTurn turn{shared_from_this(), partition};
   if (std::shared_ptr<Log> log = find(partition)) {

@@ -11,6 +11,7 @@
 #include "log/files.h"
 #include "log/log_state.h"
 #include "log/manager_state.h"
+#include "log/online_dirs.h"
 #include "log/recovery.h"
 #include "log/replaced_logs.h"
 #include "runtime/cost.h"
@@ -210,10 +211,11 @@ std::expected<void, OpenError> ManagerState::take_clean_mark(LogDir& dir) {
 }
 
 // A directory that failed while a log was made in it keeps an empty one; its partition may have been made in another directory
-// since. It may also keep the log of a topic that was deleted and created again.
+// since. It may also keep a log that was removed and created again (log/replaced_logs.h).
 void ManagerState::resolve_duplicates(bool are_switches_resolved) {
   std::map<std::string, std::vector<LogDir*>> places;
   std::vector<std::pair<LogDir*, std::string>> markers;
+  std::set<std::string> new_logs;
   std::vector<std::pair<LogDir*, std::string>> switches;
   for (const auto& dir : dirs) {
     if (dirs.size() == 1 || !dir->online()) continue;
@@ -224,7 +226,10 @@ void ManagerState::resolve_duplicates(bool are_switches_resolved) {
     }
     for (const auto& entry : *entries) {
       if (entry.is_directory && parse_directory_name(entry.name)) places[entry.name].push_back(dir.get());
-      if (entry.name.ends_with(new_log_suffix)) markers.emplace_back(dir.get(), dir->path() + "/" + entry.name);
+      if (entry.name.ends_with(new_log_suffix)) new_logs.insert(entry.name);
+      if (entry.name.ends_with(new_log_suffix) || entry.name == online_dirs_name) {
+        markers.emplace_back(dir.get(), dir->path() + "/" + entry.name);
+      }
       if (is_move_marker(entry) && !are_switches_resolved) switches.emplace_back(dir.get(), entry.name);
     }
   }
@@ -234,17 +239,25 @@ void ManagerState::resolve_duplicates(bool are_switches_resolved) {
     const auto files = world.list(path);
     return files && std::ranges::none_of(*files, [](const auto& file) { return file.name.ends_with(log_suffix); });
   };
+  bool are_resolved = true;
   for (const auto& [name, places_of_one] : places) {
-    std::size_t left = places_of_one.size();
+    std::vector<LogDir*> left = places_of_one;
     for (LogDir* dir : places_of_one) {
       const std::string path = dir->path() + "/" + name;
-      if (left == 1 || !is_empty(path)) continue;
-      --left;
+      if (left.size() == 1 || !is_empty(path)) continue;
+      std::erase(left, dir);
       if (auto removed = remove_directory(world, path); !removed) (void)dir->fail(removed.error(), "remove half-made log");
     }
-    if (left > 1) set_replaced_logs_aside(world, places_of_one, *parse_directory_name(name), ids_);
+    if (left.size() > 1 && !set_replaced_logs_aside(world, left, *parse_directory_name(name), new_logs, ids_)) {
+      are_resolved = false;
+    }
   }
-  if (!std::ranges::all_of(dirs, [](const auto& dir) { return dir->online(); })) return;
+  // The last process may have died between setting a copy aside and the sync. That copy must not outlast the markers.
+  for (const auto& dir : dirs) {
+    if (markers.empty() || !dir->online()) continue;
+    if (auto synced = dir->sync_names(); !synced) (void)dir->fail(synced.error(), "set log aside");
+  }
+  if (!are_resolved || !std::ranges::all_of(dirs, [](const auto& dir) { return dir->online(); })) return;
   for (const auto& [dir, path] : markers) {
     auto removed = world.remove(path);
     if (removed) removed = world.sync_dir(dir->path());
@@ -380,6 +393,7 @@ std::expected<void, OpenError> ManagerState::open() {
   for (const auto& dir : dirs) (void)dir->store_damage(Shortage::keeps_old);
   for (const auto& dir : dirs) (void)dir->list_new_logs();
   if (!online()) return std::unexpected(none_usable());
+  online_dirs_.prepare(dirs);
   return {};
 }
 

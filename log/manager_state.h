@@ -15,6 +15,7 @@
 #include "log/log_manager.h"
 #include "log/log_move.h"
 #include "log/meta_properties.h"
+#include "log/online_dirs.h"
 #include "runtime/condition.h"
 #include "runtime/gate.h"
 
@@ -108,6 +109,7 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   std::vector<AbsentLog> absent_logs_;                                    // while opening
   std::vector<std::pair<std::shared_ptr<LogDir>, std::string>> futures_;  // likewise
   std::set<TopicPartition> creating_;                                     // each by one fiber at a time
+  OnlineDirsRecord online_dirs_{world};
   runtime::Condition created_;
   runtime::Condition stopped_;
   runtime::Gate gate_;

@@ -8,6 +8,7 @@
 
 #include "log/checkpoint_text.h"
 #include "log/files.h"
+#include "log/online_dirs.h"
 
 namespace squall::log {
 namespace {
@@ -18,8 +19,12 @@ struct LogCopy {
   bool is_marked = false;
 };
 
+std::string new_log_marker_name(const TopicPartition& partition, Uuid topic_id) {
+  return fmt::format("{}-{}{}", topic_id.to_string(), partition.partition, new_log_suffix);
+}
+
 std::string new_log_marker_path(const LogDir& dir, const TopicPartition& partition, Uuid topic_id) {
-  return fmt::format("{}/{}-{}{}", dir.path(), topic_id.to_string(), partition.partition, new_log_suffix);
+  return fmt::format("{}/{}", dir.path(), new_log_marker_name(partition, topic_id));
 }
 
 // Nothing if the log has no readable topic id.
@@ -65,29 +70,44 @@ std::expected<void, LogError> mark_new_log(runtime::World& world, LogDir& dir, c
   return {};
 }
 
-void set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> copies, const TopicPartition& partition,
-                             Random& ids) {
+bool set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> copies, const TopicPartition& partition,
+                             const std::set<std::string>& markers, Random& ids) {
   std::vector<LogCopy> found;
   for (LogDir* const dir : copies) {
     if (const auto copy = inspect_copy(world, *dir, partition)) found.push_back(*copy);
   }
-  const bool all_read = std::ranges::all_of(copies, [](const LogDir* dir) { return dir->online(); });
-  if (!all_read) return;
+  std::vector<LogDir*> kept{copies.begin(), copies.end()};
+  const auto set_aside_if = [&](const auto& is_replaced) {
+    for (LogDir* const dir : std::vector{kept}) {
+      // A read error leaves the comparison incomplete.
+      if (!is_replaced(*dir) || !std::ranges::all_of(kept, &LogDir::online)) continue;
+      rename_copy_to_stray(world, *dir, partition, ids);
+      std::erase(kept, dir);
+      std::erase_if(found, [&](const LogCopy& copy) { return copy.dir == dir; });
+    }
+  };
   // A directory that failed while it created the log keeps an empty copy, possibly without a topic id.
-  for (LogDir* const dir : copies) {
-    const auto own = std::ranges::find(found, dir, &LogCopy::dir);
+  set_aside_if([&](LogDir& dir) {
+    const auto own = std::ranges::find(found, &dir, &LogCopy::dir);
     const auto replaces_it = [&](const LogCopy& other) {
-      return other.dir != dir && other.is_marked && (own == found.end() || own->topic_id == other.topic_id);
+      return other.dir != &dir && other.is_marked && (own == found.end() || own->topic_id == other.topic_id);
     };
-    if (std::ranges::none_of(found, replaces_it) || !never_had_records(world, *dir, partition)) continue;
-    rename_copy_to_stray(world, *dir, partition, ids);
-    if (own != found.end()) found.erase(own);
+    return std::ranges::any_of(found, replaces_it) && never_had_records(world, dir, partition);
+  });
+  // A marker alone does not prove that its log is the current one: a later start without its directory uses the old copy.
+  set_aside_if([&](LogDir& dir) {
+    return std::ranges::any_of(found, [&](const LogCopy& other) {
+      return other.dir != &dir && markers.contains(new_log_marker_name(partition, other.topic_id)) &&
+             may_have_run_without(*other.dir, dir) && !may_have_run_without(dir, *other.dir);
+    });
+  });
+  if (std::ranges::count(found, true, &LogCopy::is_marked) == 1) {
+    const Uuid current = std::ranges::find(found, true, &LogCopy::is_marked)->topic_id;
+    set_aside_if([&](LogDir& dir) {
+      return std::ranges::any_of(found, [&](const LogCopy& copy) { return copy.dir == &dir && copy.topic_id != current; });
+    });
   }
-  if (std::ranges::count(found, true, &LogCopy::is_marked) != 1) return;
-  const Uuid current = std::ranges::find(found, true, &LogCopy::is_marked)->topic_id;
-  for (const LogCopy& copy : found) {
-    if (copy.topic_id != current) rename_copy_to_stray(world, *copy.dir, partition, ids);
-  }
+  return kept.size() == 1;
 }
 
 std::string retired_directory_name(const TopicPartition& partition, Uuid id, std::string_view kind) {

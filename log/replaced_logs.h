@@ -1,9 +1,11 @@
-// Resolves two copies of one partition's log. They arise if a topic is deleted and created again while the log directory with
-// the old copy is offline. A log that is created while any directory is offline therefore gets a marker file.
+// Resolves two copies of one partition's log. They arise if the log directory with the old copy is offline while the topic is
+// deleted and created again, or while the replica is reassigned to another broker and back. A log that is created while any
+// directory is offline therefore gets a marker file.
 #pragma once
 
 #include <expected>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -22,10 +24,14 @@ inline constexpr std::string_view new_log_suffix = ".new-log";
 [[nodiscard]] std::expected<void, LogError> mark_new_log(runtime::World& world, LogDir& dir, const TopicPartition& partition,
                                                          Uuid topic_id);
 
-// `copies` are the directories that hold a log of `partition`. If exactly one of those logs is marked, the others that have
-// another topic id become strays. So does an empty copy of a marked log. An I/O error fails the directory.
-void set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> copies, const TopicPartition& partition,
-                             Random& ids);
+// `copies` are the directories that hold a log of `partition`. `markers` are the names of the marker files in all online
+// directories, because a move leaves the marker in its source. These copies become strays, in this order:
+//   1. An empty copy of a marked log.
+//   2. A copy whose directory was offline while a marked log was in use, unless the reverse is also true (log/online_dirs.h).
+//   3. A copy with another topic id than the only marked log.
+// Returns whether one copy is left. An I/O error fails the directory.
+[[nodiscard]] bool set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> copies,
+                                           const TopicPartition& partition, const std::set<std::string>& markers, Random& ids);
 
 // `<name>.<id>-<kind>`, shortened to fit a file name.
 [[nodiscard]] std::string retired_directory_name(const TopicPartition& partition, Uuid id, std::string_view kind);

@@ -1,17 +1,62 @@
 // A log directory fails, and the broker creates the same partition's log in another one.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "log/log_manager.h"
+#include "log/log_move.h"
+#include "runtime/task.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::log {
 namespace {
 
-using ReplacedLogsTest = LogFixture;
+class ReplacedLogsTest : public LogFixture {
+ protected:
+  void boot_without(const std::vector<std::string>& offline, const std::function<void(LogManager&)>& work) {
+    boot(work, End::clean, 1, [&](tests::MemoryWorld& world) {
+      world.fault = [&](std::string_view, const std::string& file) {
+        const bool fails = std::ranges::any_of(offline, [&](const std::string& dir) { return file.starts_with(dir); });
+        return fails ? std::optional{runtime::IoError::io_failure} : std::nullopt;
+      };
+    });
+  }
+
+  static void create_in(LogManager& manager, std::string_view dir, int records) {
+    const auto created = manager.create_log(orders, orders_id, PartitionAge::made_now, dir);
+    ASSERT_TRUE(created.has_value());
+    ASSERT_TRUE(append(**created, {.records = records}).has_value());
+  }
+
+  // The old copy in /d1 has 5 records. The new one in /d2 has 3.
+  void reassign_away_and_back() {
+    disk_ = {};
+    boot([&](LogManager& manager) { create_in(manager, "/d1", 5); });
+    boot_without({"/d1"}, [&](LogManager& manager) { create_in(manager, "/d2", 3); });
+  }
+
+  void expect_log(std::string_view path, Offset end) {
+    boot([&](LogManager& manager) {
+      ASSERT_NE(manager.find(orders), nullptr);
+      EXPECT_EQ(manager.find(orders)->path(), path);
+      EXPECT_EQ(manager.find(orders)->log_end_offset(), end);
+      EXPECT_EQ(manager.lost_below(orders), std::nullopt);
+    });
+    EXPECT_EQ(open_error_.value_or(OpenError{}).reason, "");
+  }
+
+  void expect_rejected_start() {
+    for (int start = 0; start < 2; ++start) boot([](LogManager&) { FAIL() << "the start must be rejected"; });
+    EXPECT_NE(disk_.directory("/d1/orders-0"), nullptr);
+    EXPECT_NE(disk_.directory("/d2/orders-0"), nullptr);
+  }
+};
 
 TEST_F(ReplacedLogsTest, EmptyCopiesOfFailedCreationsDoNotPreventAStart) {
   dirs_ = {"/d1", "/d2", "/d3"};
@@ -37,18 +82,93 @@ TEST_F(ReplacedLogsTest, EmptyCopiesOfFailedCreationsDoNotPreventAStart) {
   EXPECT_EQ(loaded, "/d3/orders-0");
 }
 
-TEST_F(ReplacedLogsTest, ACopyWithRecordsIsLeftToTheOperator) {
+TEST_F(ReplacedLogsTest, ReplicaReassignedAwayAndBackReplacesItsOldLog) {
   dirs_ = {"/d1", "/d2"};
-  boot([&](LogManager& manager) { ASSERT_TRUE(append(*manager.create_log(orders, orders_id).value()).has_value()); });
-  boot([&](LogManager& manager) { ASSERT_TRUE(manager.create_log(orders, orders_id, PartitionAge::made_now).has_value()); },
-       End::crash, 1,
-       [](tests::MemoryWorld& world) {
-         world.fault = [](std::string_view, const std::string& file) {
-           return file.starts_with("/d1") ? std::optional{runtime::IoError::io_failure} : std::nullopt;
-         };
-       });
-  boot([](LogManager&) { FAIL() << "the start must be rejected"; });
-  EXPECT_NE(disk_.directory("/d1/orders-0"), nullptr);
+  reassign_away_and_back();
+  expect_log("/d2/orders-0", Offset{3});
+  ASSERT_EQ(disk_.directory("/d1")->directories.size(), 1U);
+  EXPECT_TRUE(disk_.directory("/d1")->directories.begin()->first.ends_with("-stray"));
+  EXPECT_EQ(disk_.file("/d2/.squall_online_dirs"), nullptr);
+  expect_log("/d2/orders-0", Offset{3});
+}
+
+TEST_F(ReplacedLogsTest, NewLogSurvivesAPowerCutAtEveryStepOfTheStart) {
+  dirs_ = {"/d1", "/d2"};
+  for (std::uint64_t call = 1;; ++call) {
+    SCOPED_TRACE(call);
+    reassign_away_and_back();
+    if (boot([](LogManager&) {}, End::crash, 1, [&](tests::MemoryWorld& world) { world.cut_after = call; })) break;
+    Random random{call};
+    disk_.cut_power(random);
+    expect_log("/d2/orders-0", Offset{3});
+  }
+}
+
+TEST_F(ReplacedLogsTest, LatestOfTwoMarkedCopiesIsKept) {
+  dirs_ = {"/d1", "/d2", "/d3"};
+  reassign_away_and_back();
+  boot_without({"/d1", "/d2"}, [&](LogManager& manager) { create_in(manager, "/d3", 2); });
+  expect_log("/d3/orders-0", Offset{2});
+}
+
+TEST_F(ReplacedLogsTest, NewLogIsKeptAfterAMoveToAnotherDirectory) {
+  dirs_ = {"/d1", "/d2", "/d3"};
+  reassign_away_and_back();
+  boot_without({"/d1"}, [&](LogManager& manager) {
+    const auto move = manager.move_log(manager.find(orders), "/d3");
+    ASSERT_TRUE(move->begin());
+    LogMove::State state = LogMove::State::copying;
+    while (state == LogMove::State::copying) state = move->step(1'000);
+    EXPECT_EQ(state, LogMove::State::moved);
+  });
+  expect_log("/d3/orders-0", Offset{3});
+}
+
+TEST_F(ReplacedLogsTest, StartThatUsesNoPartitionDoesNotCountForTheOldCopy) {
+  dirs_ = {"/d1", "/d2"};
+  reassign_away_and_back();
+  boot_without({"/d2"}, [](LogManager& manager) { EXPECT_NE(manager.find(orders), nullptr); });
+  expect_log("/d2/orders-0", Offset{3});
+}
+
+TEST_F(ReplacedLogsTest, CopiesThatWereBothUsedAloneAreLeftToTheOperator) {
+  dirs_ = {"/d1", "/d2"};
+  reassign_away_and_back();
+  boot_without({"/d2"}, [&](LogManager& manager) { create_in(manager, "/d1", 1); });
+  expect_rejected_start();
+}
+
+TEST_F(ReplacedLogsTest, CopyWithoutAMarkerIsLeftToTheOperator) {
+  dirs_ = {"/d1", "/d2"};
+  reassign_away_and_back();
+  disk_.erase("/d2/" + orders_id.to_string() + "-0.new-log");
+  expect_rejected_start();
+}
+
+TEST_F(ReplacedLogsTest, ConcurrentCreationsWaitForOneRecordOfTheOnlineDirectories) {
+  dirs_ = {"/d1", "/d2"};
+  boot_without({"/d1"}, [&](LogManager& manager) {
+    int writes = 0;
+    world_->fault = [&](std::string_view call, const std::string& file) -> std::optional<runtime::IoError> {
+      if (call == "open" && file == "/d2/.squall_online_dirs.tmp") ++writes;
+      if (call == "create_dir") {
+        EXPECT_NE(disk_.file("/d2/.squall_online_dirs"), nullptr);
+      }
+      return std::nullopt;
+    };
+    std::vector<runtime::Task<void>> fibers;
+    fibers.reserve(4);
+    for (int i = 0; i < 4; ++i) {
+      fibers.push_back(runtime::start_task(*world_, "opener", [&manager, i] {
+        EXPECT_TRUE(manager.create_log({"t", PartitionIndex{i}}, orders_id, PartitionAge::made_now).has_value());
+      }));
+    }
+    for (auto& fiber : fibers) EXPECT_TRUE(fiber.join().has_value());
+    world_->fault = {};
+    EXPECT_EQ(writes, 1);
+    EXPECT_EQ(as_text(disk_.file("/d2/.squall_online_dirs")->durable),
+              "0\n1\n" + manager.dirs()[1].directory_id.to_string() + "\n");
+  });
 }
 
 }  // namespace

@@ -97,6 +97,28 @@ TEST(RareStates, DirectoryThatFailsAtTheHealComesBack) {
   EXPECT_GT(failed_directories, 0);
 }
 
+// Replicas leave the broker and return while the directory with their old logs is offline. The heal brings it back.
+TEST(RareStates, BrokerStartsWithOldLogsOfReassignedReplicas) {
+  const std::string rest = "[[workload]]\nadmin = 'orders'\noperations = ['reassign']\nrate = '10/s'\nstop = '8s'\n" +
+                           fault_at("1s", "name = 'crash'\ncrash = { node = 'broker-2', for = '33ms' }") +
+                           "[[fault]]\nafter = 'crash'\ndisk_eio = { node = 'broker-2', op = 'sync', one_in = 1, times = 1 }\n";
+  const std::string cluster =
+      kraft_mode + "\ndisks = 2\nconfig.broker.session.timeout.ms = 1000\nconfig.broker.heartbeat.interval.ms = 200";
+  const auto scenario = Incident{.cluster = cluster, .topic = "partitions = 4\nreplication = 2", .rest = rest}.parse();
+  ASSERT_TRUE(scenario);
+  std::int64_t failed_directories = 0;
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    RunOptions options;
+    options.seed = seed;
+    options.keep_events = true;
+    const auto run = run_scenario(*scenario, options);
+    ASSERT_TRUE(run);
+    EXPECT_TRUE(run->findings.empty()) << run->findings.front().what;
+    failed_directories += std::ranges::count(run->traced, runtime::EventName::log_dir_failed, &TracedEvent::name);
+  }
+  EXPECT_GT(failed_directories, 0);
+}
+
 // In some seeds a broker sends heartbeats between the failure and its exit.
 TEST(RareStates, DirectoryThatFailsDuringShutdownIsReported) {
   const std::string cluster = kraft_mode +

@@ -157,6 +157,8 @@ bool LogMove::retire_original(const std::string& original) {
   auto renamed = log.world.rename(original, deleted);
   if (renamed) renamed = source->sync_names();
   if (!renamed) return source_failed(renamed.error());
+  // Invariant: an offline log stays offline until a restart. Another fiber may have failed the directory during the sync.
+  if (!source->online()) return fail("the log is offline");
   source->remove(log);
   source->delete_later({deleted}, log.config->file_delete_delay_ms);
   log.dir = target_;

@@ -203,6 +203,34 @@ TEST_F(MoveTest, AnIoErrorAtAnyStepLosesNothing) {
   }
 }
 
+// The broker has failed the replica by then, so the replica must not take writes in the target.
+TEST_F(MoveTest, ALogStaysOfflineIfItsSourceFailsAtAnyStep) {
+  bool has_failed = true;
+  for (std::uint64_t call = 1; has_failed && !HasFailure(); ++call) {
+    SCOPED_TRACE(call);
+    create();
+    Offset flushed{10};
+    std::uint64_t calls = 0;
+    boot([&](LogManager& manager) {
+      const std::shared_ptr<Log> log = manager.find(orders);
+      const std::shared_ptr<LogDir> source = log->state().dir;
+      bool was_offline = false;
+      world_->fault = [&](std::string_view, const std::string&) -> std::optional<runtime::IoError> {
+        if (++calls != call) return std::nullopt;
+        (void)source->fail(runtime::IoError::io_failure, "another log's write");
+        was_offline = log->is_offline();
+        return std::nullopt;
+      };
+      move_and_append(manager, flushed);
+      world_->fault = {};
+      EXPECT_EQ(log->is_offline(), was_offline);
+      EXPECT_EQ(log->log_end_offset(), was_offline ? Offset{10} : Offset{11});
+    });
+    has_failed = calls >= call;
+    expect_recovery(flushed);
+  }
+}
+
 TEST_F(MoveTest, AFullTargetFailsOnlyTheMove) {
   create();
   boot([&](LogManager& manager) {

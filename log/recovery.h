@@ -12,7 +12,7 @@
 //    1 a file marked `.deleted`                           removed
 //    2 a `.cleaned` or `.tmp` file                        removed, and the swaps of the same cleaning with it
 //    3 a `.log.swap`                                      the segments it covers are removed, then it takes their place
-//    4 an index without its segment                       removed
+//    4 an index without its segment                       removed, durably, before the log is used
 //    5 no segment at all                                  an empty one at the log start
 //    6 clean mark, the active segment is a chain          trusted: nothing is checked but its end
 //    7 no clean mark                                      segments from the recovery point's on are checked, every batch;
@@ -47,6 +47,8 @@
 #include <cstdint>
 #include <expected>
 #include <optional>
+#include <span>
+#include <string>
 #include <vector>
 
 #include "base/types.h"
@@ -104,6 +106,8 @@ struct RecoveryReport {
   // The last batches, if each follows a gap or a gap skips the recovery point. Only compaction or corruption causes that.
   std::optional<Damage> tail_gap;
   std::vector<Damage> vanished;  // segments of row 4 that no deletion explains, and that a later one follows
+  // The index files of those segments. They are the only evidence, so the caller removes them after it has stored the damage.
+  std::vector<std::string> vanished_indexes;
 
   void note(RecoveryCase found);
   [[nodiscard]] bool has(RecoveryCase found) const;
@@ -114,6 +118,9 @@ std::expected<RecoveryReport, LogError> load_log(LogState& log, const LoadInput&
 
 // Lists the log as damaged in its directory if the load found less than `input` says.
 void note_load_damage(LogState& log, const LoadInput& input, const RecoveryReport& report);
+
+// Removes files from the log's directory, and syncs it unless `names` is empty. May wait.
+std::expected<void, LogError> remove_files_durably(LogState& log, std::span<const std::string> names);
 
 // ---- the steps ----
 

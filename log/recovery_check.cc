@@ -207,7 +207,42 @@ std::optional<Damage> vanished_segment(std::span<const runtime::DirectoryEntry> 
       .kind = next == bases.begin() ? DamageKind::start_missing : DamageKind::segment_missing, .from = base, .to = *next};
 }
 
+std::vector<Offset> segment_bases(std::span<const runtime::DirectoryEntry> entries) {
+  std::vector<Offset> bases;
+  for (const auto& entry : entries) {
+    const auto name = parse_segment_file_name(entry.name);
+    if (!entry.is_directory && name && name->suffix == log_suffix) bases.push_back(name->base);
+  }
+  return bases;
+}
+
+// Row 4. Returns the indexes that can be removed at once, and adds those of vanished segments to `report`.
+std::vector<std::string> find_orphan_indexes(std::span<const runtime::DirectoryEntry> entries, std::span<const Offset> bases,
+                                             RecoveryReport& report) {
+  std::vector<std::string> orphans;
+  for (const auto& entry : entries) {
+    if (entry.is_directory || !ends_with_any(entry.name, {index_suffix, time_index_suffix, transaction_index_suffix})) continue;
+    const auto name = parse_segment_file_name(entry.name);
+    if (!name || std::ranges::binary_search(bases, name->base)) continue;
+    reached<"log: a start finds an index without its segment">();
+    report.note(RecoveryCase::orphan_index);
+    const auto lost = vanished_segment(entries, bases, name->base);
+    if (lost && (report.vanished.empty() || report.vanished.back() != *lost)) report.vanished.push_back(*lost);
+    (lost ? report.vanished_indexes : orphans).push_back(entry.name);
+  }
+  return orphans;
+}
+
 }  // namespace
+
+std::expected<void, LogError> remove_files_durably(LogState& log, std::span<const std::string> names) {
+  if (names.empty()) return {};
+  for (const std::string& name : names) {
+    if (auto removed = remove(log, name); !removed) return removed;
+  }
+  if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "load");
+  return {};
+}
 
 std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, RecoveryReport& report) {
   auto entries = log.world.list(log.path);
@@ -217,12 +252,13 @@ std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, Recov
   if (*has_changed) entries = log.world.list(log.path);
   if (!entries) return log.failed(entries.error(), "load");
   const bool has_segment = std::ranges::any_of(*entries, [](const auto& entry) { return entry.name.ends_with(log_suffix); });
-  std::vector<Offset> bases;
-  std::vector<std::pair<Offset, std::string>> indexes;
+  std::vector<Offset> bases = segment_bases(*entries);
+  // The indexes go first: without its `.log.deleted` file, a deleted segment would look lost to the next start.
+  const std::vector<std::string> orphans = find_orphan_indexes(*entries, bases, report);
+  if (auto removed = remove_files_durably(log, orphans); !removed) return std::unexpected(removed.error());
   for (const auto& entry : *entries) {
     if (entry.is_directory) continue;
     if (entry.name == remote_checkpoint_name) report.has_remote_checkpoint = true;
-    const auto name = parse_segment_file_name(entry.name);
     if (entry.name.ends_with(deleted_suffix)) {
       // See LogDir::delete_path.
       if (!report.has(RecoveryCase::deleted_file)) {
@@ -237,22 +273,7 @@ std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, Recov
     } else if (ends_with_any(entry.name, {cleaned_suffix, temporary_suffix})) {
       report.note(RecoveryCase::unfinished_file);
       if (auto removed = remove(log, entry.name); !removed) return std::unexpected(removed.error());
-    } else if (name && name->suffix == log_suffix) {
-      bases.push_back(name->base);
-    } else if (name && ends_with_any(entry.name, {index_suffix, time_index_suffix, transaction_index_suffix})) {
-      indexes.emplace_back(name->base, entry.name);
     }
-  }
-  for (const auto& [base, name] : indexes) {
-    if (std::ranges::find(bases, base) != bases.end()) continue;
-    reached<"log: a start finds an index without its segment">();
-    report.note(RecoveryCase::orphan_index);
-    if (const auto lost = vanished_segment(*entries, bases, base)) {
-      if (report.vanished.empty() || report.vanished.back() != *lost) report.vanished.push_back(*lost);
-      log.dir->delete_later({log.path + "/" + name}, 0);  // after the damage has been stored
-      continue;
-    }
-    if (auto removed = remove(log, name); !removed) return std::unexpected(removed.error());
   }
   return bases;
 }

@@ -1,0 +1,82 @@
+// Index files whose segment is gone: when a start removes them, and when they count as damage.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "log/damage.h"
+#include "log/log_dir.h"
+#include "tests/log/log_fixture.h"
+
+namespace squall::log {
+namespace {
+
+class OrphanIndexTest : public LogFixture {
+ protected:
+  // Segments 0, 6 and 12.
+  static void fill(Log& log) {
+    for (int i = 0; i < 3; ++i) {
+      ASSERT_TRUE(log.roll().has_value());
+      ASSERT_TRUE(append(log, {.records = 6}).has_value());
+    }
+  }
+  [[nodiscard]] bool has_durable_index(std::int64_t base) const {
+    const auto& files = disk_.directory("/d1/orders-0")->durable_files;
+    return files.contains(segment_file_name(Offset{base}, index_suffix)) ||
+           files.contains(segment_file_name(Offset{base}, time_index_suffix));
+  }
+};
+
+// A background deletion could run after a repair, and remove the indexes of the new segment.
+TEST_F(OrphanIndexTest, StartRemovesTheIndexesOfAVanishedSegmentOnlyAfterStoringTheDamage) {
+  bool was_cut = true;
+  for (std::uint64_t call = 1; was_cut && !HasFailure(); ++call) {
+    SCOPED_TRACE(call);
+    disk_ = {};
+    with_log(fill);
+    disk_.erase(path(segment_file_name(Offset{6}, log_suffix)));
+    was_cut = !boot([&](LogManager&) { EXPECT_FALSE(has_durable_index(6)); }, End::crash, 1,
+                    [&](tests::MemoryWorld& world) { world.cut_after = call; });
+    Random random{call};
+    disk_.cut_power(random);
+    with_log([&](Log& log) {
+      EXPECT_EQ(damage_of(log), (Damage{.kind = DamageKind::segment_missing, .from = Offset{6}, .to = Offset{12}}));
+    });
+  }
+}
+
+// The log grows past offset 6 again, and the old indexes would then look like those of a lost, flushed segment.
+TEST_F(OrphanIndexTest, StartDurablyRemovesTheIndexesOfALostUnflushedSegment) {
+  with_log(fill, End::crash);
+  disk_.erase(path(segment_file_name(Offset{6}, log_suffix)));
+  for (const std::string_view suffix : {index_suffix, time_index_suffix})
+    disk_.put(path(segment_file_name(Offset{6}, suffix)), {});
+  disk_.put("/d1/" + std::string{recovery_point_checkpoint_name}, as_bytes("0\n1\norders 0 0\n"));
+  boot([&](LogManager& manager) {
+    EXPECT_FALSE(has_durable_index(6));
+    const std::shared_ptr<Log> log = manager.find(orders);
+    EXPECT_EQ(log->log_end_offset(), Offset{6});
+    EXPECT_EQ(damage_of(*log), std::nullopt);
+  });
+}
+
+// A power cut has kept the rename of a deleted segment and has undone the renames of its indexes.
+TEST_F(OrphanIndexTest, InterruptedStartDoesNotTurnADeletedSegmentIntoDamage) {
+  bool was_cut = true;
+  for (std::uint64_t call = 1; was_cut && !HasFailure(); ++call) {
+    SCOPED_TRACE(call);
+    disk_ = {};
+    with_log(fill);
+    for (const std::string_view suffix : {".index", ".timeindex", ".log.deleted"}) {
+      disk_.put(path(segment_file_name(Offset{4}, suffix)), {});  // the cleaner has merged it into segment 0
+    }
+    was_cut = !boot([](LogManager&) {}, End::crash, 1, [&](tests::MemoryWorld& world) { world.cut_after = call; });
+    with_log([&](Log& log) { EXPECT_EQ(damage_of(log), std::nullopt); });
+  }
+}
+
+}  // namespace
+}  // namespace squall::log

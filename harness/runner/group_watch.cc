@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
 
 #include "broker/config/config_keys.h"
 #include "client/group_consumer.h"
@@ -139,11 +140,7 @@ std::optional<std::string> GroupWatch::unrest(const Group& group) const {
 void GroupWatch::sample() {
   const Duration passed = last_ ? run_.now() - *last_ : Duration{};
   last_ = run_.now();
-  // The recovery of an ISR has its own bound, so the groups' default bound does not count that time.
-  const auto cannot_write = [this](const Group& group) { return offsets_below_min_isr(run_, group.measures.name); };
-  if (healed_ && !run_.scenario.expect.groups_settle_after_heal && std::ranges::any_of(groups_, cannot_write)) {
-    settle_by_ += passed;
-  }
+  if (healed_ && !run_.scenario.expect.groups_settle_after_heal) adjust_default_deadline(passed);
   if (healed_ || passed.count() == 0) return;
   for (Group& group : groups_) measure(group, passed);
   if (run_.now() < last_lag_ + lag_step) return;
@@ -210,15 +207,52 @@ void GroupWatch::healed() {
           return client->workload == workload.index && client->member != nullptr && client->member->is_joining();
         });
     const Duration unheard = may_be_lost ? workload.group->max_poll_interval : Duration{};
-    bound = std::max(bound, workload.group->session_timeout + 2 * workload.request_timeout + rest_grace + news + unheard +
-                                stopped_static_member_delay(run_.plan, workload) + duplicate_member_delay(run_, workload));
+    const Duration own = workload.group->session_timeout + 2 * workload.request_timeout + rest_grace + news +
+                         stopped_static_member_delay(run_.plan, workload) + duplicate_member_delay(run_, workload);
+    restart_bound_ = std::max(restart_bound_, own);
+    bound = std::max(bound, own + unheard);
   }
   const auto& expected = run_.scenario.expect.groups_settle_after_heal;
-  settle_by_ = run_.now() + (expected ? Duration{expected->least()} : bound);
+  deadline_ = SettleDeadline{run_.now() + (expected ? Duration{expected->least()} : bound)};
+  for (Group& group : groups_) {
+    std::ignore = track_coordinator_move(group);
+    std::ignore = track_static_session_renewal(group);
+  }
+}
+
+// As in Kafka, a new coordinator gives every member that it loads a full session. The election of the preferred leader moves
+// a coordinator without any fault.
+bool GroupWatch::track_coordinator_move(Group& group) const {
+  const auto partition = run_.view().partition(offsets_topic, run_.plan.offsets_partition_of(group.measures.name));
+  const NodeId leader = partition ? partition->leader : no_node;
+  return std::exchange(group.coordinator, leader) != leader && leader != no_node;
+}
+
+// Every new generation renews the session of a stopped static member that is still in the group.
+bool GroupWatch::track_static_session_renewal(Group& group) const {
+  const std::int32_t before = group.generation;
+  bool outlasts_rebalance = false;
+  for (const std::size_t at : clients_of(group)) {
+    const ClientNode& client = *run_.clients[at];
+    outlasts_rebalance |= stopped_static_member_delay(run_.plan, run_.plan.workloads[client.workload]) > Duration{};
+    if (client.member != nullptr) group.generation = std::max(group.generation, client.member->membership().generation);
+  }
+  return outlasts_rebalance && group.generation > before;
+}
+
+void GroupWatch::adjust_default_deadline(Duration passed) {
+  // The recovery of an ISR has its own bound, so the groups' default bound does not count that time.
+  const auto cannot_write = [this](const Group& group) { return offsets_below_min_isr(run_, group.measures.name); };
+  if (std::ranges::any_of(groups_, cannot_write)) deadline_.postpone(passed);
+  for (Group& group : groups_) {
+    const bool moved = track_coordinator_move(group);
+    const bool renewed = track_static_session_renewal(group);
+    if (moved || renewed) deadline_.restart(run_.now(), restart_bound_);
+  }
 }
 
 void GroupWatch::waited_for_repairs(Duration time) {
-  if (!run_.scenario.expect.groups_settle_after_heal) settle_by_ += time;
+  if (!run_.scenario.expect.groups_settle_after_heal) deadline_.postpone(time);
 }
 
 bool GroupWatch::settled() const {

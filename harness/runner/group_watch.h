@@ -10,6 +10,7 @@
 
 #include "harness/context/context.h"
 #include "harness/runner/group_measures.h"
+#include "harness/runner/settle_deadline.h"
 
 namespace squall::scenarios {
 
@@ -27,7 +28,9 @@ class GroupWatch {
   void healed();
   // A coordinator cannot load a corrupt log, so the default bound does not count the wait for the scrubber.
   void waited_for_repairs(Duration time);
-  [[nodiscard]] Instant settle_by() const { return settle_by_; }
+  [[nodiscard]] Instant settle_by() const { return deadline_.at(); }
+  // How often `settle_by` has been restarted because the sessions of dead members were renewed.
+  [[nodiscard]] int deadline_restarts() const { return deadline_.restarts(); }
   [[nodiscard]] bool settled() const;
   // The time is over, or all are settled.
   void judge_rest();
@@ -53,6 +56,9 @@ class GroupWatch {
     std::vector<const TopicPlan*> topics;
     std::vector<Waiting> partitions;
     std::int64_t unowned_ns = 0;  // of all partitions together
+    // The last ones seen since the heal.
+    NodeId coordinator = no_node;
+    std::int32_t generation = -1;
   };
 
   // Those that read the topic of `one` began at its beginning, and some of them stay.
@@ -62,6 +68,10 @@ class GroupWatch {
   [[nodiscard]] std::size_t partitions_of(const Group& group) const;
   // Nothing: it is at rest. Else what is missing.
   [[nodiscard]] std::optional<std::string> unrest(const Group& group) const;
+  // Each updates `group`, and returns true if the event has happened since the last call.
+  [[nodiscard]] bool track_coordinator_move(Group& group) const;
+  [[nodiscard]] bool track_static_session_renewal(Group& group) const;
+  void adjust_default_deadline(Duration passed);
   void measure(Group& group, Duration passed);
   void measure_lag(Group& group);
   [[nodiscard]] bool is_drained(const Group& group) const;
@@ -70,7 +80,8 @@ class GroupWatch {
   std::vector<Group> groups_;
   std::optional<Instant> last_;
   Instant last_lag_{};
-  Instant settle_by_ = end_of_time;
+  SettleDeadline deadline_;
+  Duration restart_bound_{};  // the default bound without the wait for requests that a fault has lost
   Instant ended_at_{};
   bool healed_ = false;
 };

@@ -103,6 +103,16 @@ void await_repairs(ActiveRun& run) {
   if (const auto left = unrepaired_batch(context)) context.checks.report({"recovers", *left, context.now()});
 }
 
+void await_stable_groups(ActiveRun& run) {
+  GroupWatch& groups = run.groups;
+  int restarts = 0;
+  do {
+    restarts = groups.deadline_restarts();
+    run.driver.run_until("groups stabilise", groups.settle_by(), [&] { return groups.settled(); });
+  } while (groups.deadline_restarts() != restarts);
+  if (!run.stopped()) groups.judge_rest();
+}
+
 }  // namespace
 
 void recover_core(ActiveRun& run) {
@@ -161,8 +171,7 @@ void recover_cluster(ActiveRun& run) {
   await_repairs(run);
   run.groups.waited_for_repairs(context.now() - repairs_from);
   if (run.stopped() || !run.groups.has_groups() || !context.atlas.lost_partitions().empty()) return;
-  run.driver.run_until("groups stabilise", run.groups.settle_by(), [&] { return run.groups.settled(); });
-  if (!run.stopped()) run.groups.judge_rest();
+  await_stable_groups(run);
 }
 
 }  // namespace squall::scenarios

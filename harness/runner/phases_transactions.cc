@@ -22,14 +22,8 @@ Duration transaction_limit(const RunContext& context) {
     longest = std::max(longest, own.timeout + own.group.session_timeout + own.group.max_poll_interval +
                                     workload.delivery_timeout + 2 * Duration{workload.interval_ns});
   }
-  // A transaction that started on a clock that was ahead times out later.
-  for (const FaultSpec& fault : context.plan.faults) {
-    if (fault.kind != FaultKind::clock_jump) continue;
-    longest += Duration{std::max(fault.value("by").greatest(), -fault.value("by").least())};
-  }
   const broker::BrokerConfig& config = *context.servers.front().config;
-  return stop_limit + longest + 2 * std::chrono::abs(context.plan.clock_skew) +
-         config.milliseconds("transaction.abort.timed.out.transaction.cleanup.interval.ms");
+  return stop_limit + longest + config.milliseconds("transaction.abort.timed.out.transaction.cleanup.interval.ms");
 }
 
 // A fault can make a replica lag for longer than the cleaner keeps markers.

@@ -64,6 +64,7 @@ TransactionEffects TransactionCoordinator::loaded(const TransactionMoment& at) {
   for (auto& [id, entry] : entries_) {
     if (!entry.metadata.is_open()) continue;
     ++open_count_;
+    entry.ongoing_since = at.now;
     const TransactionState state = entry.metadata.state;
     if (state == TransactionState::ongoing) reached<"transactions: an ongoing transaction is loaded">();
     if (state == TransactionState::prepare_commit) reached<"transactions: a prepared commit is loaded">();
@@ -128,7 +129,10 @@ TransactionCoordinator::Decision TransactionCoordinator::handle(Step& step, cons
   }
   next.state = TransactionState::ongoing;
   next.client_version = request.client_version;
-  if (begins) next.start_ms = step.at.wall_ms;
+  if (begins) {
+    next.start_ms = step.at.wall_ms;
+    step.entry->ongoing_since = step.at.now;
+  }
   store(step, std::move(next));
   return TransactionResponse{};
 }
@@ -223,7 +227,11 @@ void TransactionCoordinator::reject_overdue(const TransactionMoment& at, Transac
 void TransactionCoordinator::abort_timed_out(const TransactionMoment& at, TransactionEffects& effects) {
   for (auto& [id, entry] : entries_) {
     const TransactionMetadata& current = entry.metadata;
-    if (current.state != TransactionState::ongoing || current.start_ms >= at.wall_ms - current.timeout_ms) continue;
+    if (current.state != TransactionState::ongoing) continue;
+    // The stored start survives a failover, but may come from a wall clock that was ahead. The monotonic clock limits the
+    // delay.
+    const bool is_overdue_by_wall_clock = current.start_ms < at.wall_ms - current.timeout_ms;
+    if (!is_overdue_by_wall_clock && to_ms(at.now - entry.ongoing_since) <= current.timeout_ms) continue;
     reached<"transactions: a transaction times out">();
     Step step{.at = at, .effects = effects, .id = id, .entry = &entry};
     abort_and_fence(step, Cause::timed_out);

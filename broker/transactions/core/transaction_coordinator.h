@@ -57,6 +57,7 @@ class TransactionCoordinator {
     TransactionMetadata metadata;
     CoordinatorPosition position = loaded_position;  // of its last record
     std::vector<Held> held;                          // in order of arrival
+    Instant ongoing_since{};                         // when this coordinator began or loaded the transaction
   };
   // The context of a step for one transactional id.
   struct Step {

@@ -331,6 +331,33 @@ TEST_F(Transactions, ATimeoutAbortsAndOnlyTheNewProtocolLetsTheProducerResume) {
   }
 }
 
+TEST_F(Transactions, AWallClockThatStepsBackDoesNotDelayTheTimeout) {
+  for (const bool fails_over : {false, true}) {
+    pass(1h);
+    at.wall_ms += to_ms(24h);
+    const TransactionalProducer self = begin(old_protocol);
+    at.wall_ms -= to_ms(24h);
+    if (fails_over) {
+      pass(30s);
+      reload();
+    }
+    pass(std::chrono::milliseconds{timeout_ms});
+    ASSERT_EQ(stored().state, State::ongoing);
+    EXPECT_EQ(ask(AddToTransaction{self, orders({2}), old_protocol}).error, ErrorCode::none);  // does not extend the timeout
+    pass(config.timeout_check_interval);
+    ASSERT_EQ(stored().state, State::prepare_abort);
+    write_markers();
+  }
+}
+
+TEST_F(Transactions, AFailoverDoesNotRestartTheTimeout) {
+  begin(old_protocol);
+  pass(std::chrono::milliseconds{timeout_ms});
+  reload();
+  pass(config.timeout_check_interval);
+  EXPECT_EQ(stored().state, State::prepare_abort);
+}
+
 TEST_F(Transactions, TheFinalEpochFencesAnExhaustedProducerAndIsNeverHandedOut) {
   start_at_epoch(32'766);
   for (const bool resumes_by_abort : {true, false}) {

@@ -128,6 +128,18 @@ request_delay = { node = "client.1", api = "Produce", rate = 1, by = "3s", for =
   EXPECT_THAT(first_violation(run_with("false")), HasSubstr("no_hanging_transaction: the last stable offset of orders/"));
 }
 
+// The heal sets the coordinator's clock back by 40 minutes, while an abandoned transaction is open.
+TEST(TransactionRun, AnAbandonedTransactionTimesOutAfterTheClockIsCorrected) {
+  const RunResult result = run_orders("", R"(clients = 8
+rate = "2/s"
+abandon = "50%"
+transaction_timeout = "5s"
+[[fault]]
+every = "1s"
+clock_jump = { node = "any.broker", by = "5m" })");
+  EXPECT_EQ(result.verdict, Verdict::held) << first_violation(result);
+}
+
 TEST(TransactionRun, ARunWithTooFewCommitsIsInconclusive) {
   const RunResult result = run_orders("", "abort = 1\n[expect]\ncommitted_min = 20");
   EXPECT_EQ(result.verdict, Verdict::did_nothing) << first_violation(result);

@@ -95,6 +95,7 @@ void ClusterWatch::event(const runtime::ProductEvent& event) {
       return checks_.never_truncated->recovered(event.node_name, offset(event, "end"));
     case EventName::leader_elected:
       note_leader(run_.checks.history(), *checks_.high_watermarks, event);
+      checks_.high_watermarks->leader_started(event.text("partition").value_or(""), epoch(event), offset(event, "log_end"));
       if (is_unclean_beside_old_leader(run_, event)) {
         checks_.high_watermarks->stale_leader_started(event.text("partition").value_or(""));
       }
@@ -311,15 +312,18 @@ struct ClusterWatch::Found {
 
 void ClusterWatch::compare_files(const std::string& partition, const std::vector<Found>& replicas) {
   const ReplicaStatus& first = replicas.front().standing;
-  if (cleaned_.contains(fmt::format("{}-{}", first.topic, first.partition))) {
+  if (const std::string name = fmt::format("{}-{}", first.topic, first.partition); cleaned_.contains(name)) {
     const PartitionHistory* const history = run_.checks.history().find(first.topic, first.partition);
+    // For a partition without a history, such as an internal one, isr_has_committed decides whether a loss was permitted.
+    const bool follows_loss =
+        history != nullptr ? history->excused_until() != Instant{} : checks_.high_watermarks->has_lost_commits(name);
     std::vector<CompactedReplica> contents;
     for (const Found& one : replicas) {
       contents.push_back({.node = one.server->name,
                           .log_start = one.standing.log_start,
                           .high_watermark = one.standing.high_watermark,
                           .batches = run_.inspector->logged_batches(one.server->node, one.standing.path),
-                          .follows_loss = history != nullptr && history->excused_until() != Instant{}});
+                          .follows_loss = follows_loss});
     }
     // A clock may be ahead by hours.
     const auto times = compaction_times(run_.plan, first.topic);

@@ -313,6 +313,16 @@ TEST_F(EndedWaiverTest, StaleLeaderMayLoseWhatItCommitsLater) {
   EXPECT_THAT(broken(), IsEmpty());
 }
 
+TEST_F(ClusterChecksTest, CommitsAreLostOnlyIfALaterLeaderLacksThem) {
+  checks.high_watermarks->moved(0, "a", "users-0", Offset{9}, now);
+  checks.high_watermarks->leader_started("users-0", LeaderEpoch{1}, Offset{9});
+  checks.high_watermarks->leader_started("users-0", LeaderEpoch{0}, Offset{0});
+  EXPECT_FALSE(checks.high_watermarks->has_lost_commits("users-0"));
+  checks.high_watermarks->leader_started("users-0", LeaderEpoch{2}, Offset{8});
+  EXPECT_TRUE(checks.high_watermarks->has_lost_commits("users-0"));
+  EXPECT_FALSE(checks.high_watermarks->has_lost_commits("users-1"));
+}
+
 TEST_F(ClusterChecksTest, TruncationBelowTheHighWatermarkMayCoverOnlyAGap) {
   Truncation cut{.end = Offset{1}, .high_watermark = Offset{5}, .log_start = Offset{0}, .gap_end = Offset{5}};
   checks.high_watermarks->truncated(0, "a", "users-0", cut, now);

@@ -40,6 +40,18 @@ void HighWatermarkMonotonic::truncated(std::uint32_t node, std::string_view node
                            cut.high_watermark));
 }
 
+void HighWatermarkMonotonic::leader_started(std::string_view partition, LeaderEpoch epoch, Offset log_end) {
+  Commits& commits = commits_[std::string{partition}];
+  // In the first epoch, any earlier commits are those of a deleted topic with the same name.
+  if (epoch != LeaderEpoch{0} && !commits.peaks.empty() && log_end < commits.peaks.back().second)
+    commits.had_short_leader = true;
+}
+
+bool HighWatermarkMonotonic::has_lost_commits(std::string_view partition) const {
+  const auto commits = commits_.find(std::string{partition});
+  return commits != commits_.end() && (commits->second.had_short_leader || commits->second.had_stale_leader);
+}
+
 void HighWatermarkMonotonic::removed(std::uint32_t node, std::string_view partition) {
   if (node < nodes_.size()) nodes_[node].erase(partition);
 }

@@ -41,6 +41,9 @@ class HighWatermarkMonotonic final : public Check {
   void truncated(std::uint32_t node, std::string_view node_name, std::string_view partition, const Truncation& cut, Instant at);
   // A broker began to lead after its successor had. It may commit records of its own although every waiver has ended.
   void stale_leader_started(std::string_view partition) { commits_[std::string{partition}].had_stale_leader = true; }
+  void leader_started(std::string_view partition, LeaderEpoch epoch, Offset log_end);
+  // Whether some leader lacked offsets that had been committed, or could commit offsets that its successor lacks.
+  [[nodiscard]] bool has_lost_commits(std::string_view partition) const;
   // The replica went from the node; one that comes later is another.
   void removed(std::uint32_t node, std::string_view partition);
   // A process begins with the high watermarks of its checkpoint.
@@ -51,6 +54,7 @@ class HighWatermarkMonotonic final : public Check {
   struct Commits {
     std::vector<std::pair<Instant, Offset>> peaks;  // each new maximum of the high watermarks
     bool had_stale_leader = false;
+    bool had_short_leader = false;
   };
   struct Mark {
     Offset offset;

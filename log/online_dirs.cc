@@ -27,7 +27,11 @@ void OnlineDirsRecord::store() {
   for (const auto& dir : unwritten_) text.append(dir->directory_id.to_string()).append(1, '\n');
   for (const auto& dir : unwritten_) {
     if (!dir->online()) continue;
-    const auto written = write_file_atomically(dir->world(), online_dirs_path(*dir), as_bytes(text));
+    auto written = write_file_atomically(dir->world(), online_dirs_path(*dir), as_bytes(text));
+    // An empty file needs no data block. It lacks every directory, so rule 2 in replaced_logs.h keeps the logs in `dir`.
+    if (!written && written.error() == runtime::IoError::no_space) {
+      written = write_file_atomically(dir->world(), online_dirs_path(*dir), {});
+    }
     if (!written) (void)dir->fail(written.error(), online_dirs_name);
   }
   unwritten_.clear();

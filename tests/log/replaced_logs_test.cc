@@ -138,6 +138,21 @@ TEST_F(ReplacedLogsTest, CopiesThatWereBothUsedAloneAreLeftToTheOperator) {
   expect_rejected_start();
 }
 
+TEST_F(ReplacedLogsTest, FullDirectoryStaysOnlineAndStillRecordsThatItWasUsedAlone) {
+  dirs_ = {"/d1", "/d2"};
+  reassign_away_and_back();
+  boot_without({"/d2"}, [&](LogManager& manager) {
+    world_->fault = [](std::string_view call, const std::string&) {
+      return call == "pwritev" ? std::optional{runtime::IoError::no_space} : std::nullopt;
+    };
+    const auto log = manager.create_log(orders, orders_id);
+    world_->fault = {};
+    ASSERT_TRUE(log.has_value());
+    EXPECT_TRUE(append(**log).has_value());
+  });
+  expect_rejected_start();
+}
+
 TEST_F(ReplacedLogsTest, CopyWithoutAMarkerIsLeftToTheOperator) {
   dirs_ = {"/d1", "/d2"};
   reassign_away_and_back();

@@ -99,8 +99,10 @@ void ManagerState::revise_damage(LogDir& dir) const {
 void ManagerState::remove_vanished_indexes() {
   for (const auto& [partition, names] : std::exchange(vanished_indexes_, {})) {
     const std::shared_ptr<Log> log = find(partition);
-    // An error takes the directory offline.
-    if (log != nullptr && log->state().dir->online()) (void)remove_files_durably(log->state(), names);
+    if (log == nullptr || !log->state().dir->online()) continue;
+    // If a full disk has no room for the damage list, the indexes are the only evidence of the loss.
+    if (damage_of(*log) && !log->state().dir->store_damage(Shortage::returns_error)) continue;
+    (void)remove_files_durably(log->state(), names);  // an error takes the directory offline
   }
 }
 

@@ -48,6 +48,24 @@ TEST_F(OrphanIndexTest, StartRemovesTheIndexesOfAVanishedSegmentOnlyAfterStoring
   }
 }
 
+TEST_F(OrphanIndexTest, VanishedSegmentIsReportedAgainIfAFullDiskCouldNotStoreTheDamage) {
+  const Damage hole{.kind = DamageKind::segment_missing, .from = Offset{6}, .to = Offset{12}};
+  with_log([](Log& log) {
+    fill(log);
+    ASSERT_TRUE(log.roll().has_value());
+  });
+  disk_.erase(path(segment_file_name(Offset{6}, log_suffix)));
+  const auto fill_disk = [](tests::MemoryWorld& world) {
+    world.fault = [](std::string_view call, const std::string&) {
+      return call == "pwritev" ? std::optional{runtime::IoError::no_space} : std::nullopt;
+    };
+  };
+  boot([&](LogManager& manager) { EXPECT_EQ(damage_of(*manager.find(orders)), hole); }, End::crash, 1, fill_disk);
+  ASSERT_FALSE(open_error_) << open_error_->reason;
+  with_log([&](Log& log) { EXPECT_EQ(damage_of(log), hole); });
+  EXPECT_FALSE(has_durable_index(6));
+}
+
 // The log grows past offset 6 again, and the old indexes would then look like those of a lost, flushed segment.
 TEST_F(OrphanIndexTest, StartDurablyRemovesTheIndexesOfALostUnflushedSegment) {
   with_log(fill, End::crash);

@@ -4,10 +4,13 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <tuple>
+#include <type_traits>
 #include <utility>
 
 #include "base/assert.h"
 #include "raft/metadata/image_builder.h"
+#include "raft/metadata/image_records.h"
 
 namespace squall::broker {
 namespace {
@@ -55,6 +58,28 @@ bool is_news(const raft::PartitionImage* known, const PartitionRecord& record) {
   return std::pair{record.leader_epoch, record.partition_epoch} > before;
 }
 
+// Whether a LeaderAndIsr repeats the known state, and adds the fields that an UpdateMetadata lacks.
+bool completes_known_state(const raft::PartitionImage* known, const PartitionRecord& record) {
+  if (known == nullptr) return false;
+  const PartitionRecord before = raft::partition_record(record.topic_id, record.partition_id, *known);
+  const auto state = [](const PartitionRecord& one) {
+    return std::tie(one.leader_epoch, one.partition_epoch, one.leader, one.isr, one.replicas);
+  };
+  const auto details = [](const PartitionRecord& one) {
+    return std::tie(one.adding_replicas, one.removing_replicas, one.leader_recovery_state);
+  };
+  return state(record) == state(before) && details(record) != details(before);
+}
+
+// An UpdateMetadata does not end a reassignment: the replicas get a LeaderAndIsr for that.
+void keep_reassignment(const raft::PartitionImage* known, PartitionRecord& record) {
+  if (known == nullptr || (known->adding_replicas().empty() && known->removing_replicas().empty())) return;
+  PartitionRecord before = raft::partition_record(record.topic_id, record.partition_id, *known);
+  if (record.leader_epoch != before.leader_epoch || record.replicas != before.replicas) return;
+  record.adding_replicas = std::move(before.adding_replicas);
+  record.removing_replicas = std::move(before.removing_replicas);
+}
+
 // A partition that has no leader yet is told of later than those behind it: its place is kept.
 PartitionRecord placeholder(Uuid topic, std::int32_t index) {
   PartitionRecord record;
@@ -82,7 +107,12 @@ void put_topic(const MetadataImage& image, const TopicState& told, raft::Records
   for (auto& [index, record] : partitions) {
     for (; size < index; ++size) records.emplace_back(placeholder(told.topic_id, size));
     const raft::PartitionImage* const before = known == nullptr ? nullptr : known->partition(index);
-    if (!is_news(before, record)) continue;
+    if constexpr (std::is_same_v<TopicState, decltype(protocol::LeaderAndIsrRequest::topic_states)::value_type>) {
+      if (!is_news(before, record) && !completes_known_state(before, record)) continue;
+    } else {
+      if (!is_news(before, record)) continue;
+      keep_reassignment(before, record);
+    }
     records.emplace_back(std::move(record));
     size = std::max(size, index + 1);
   }

@@ -107,7 +107,13 @@ std::vector<ControlRequest> ControlBatch::take(const Cluster& cluster, const Con
       if (is_new) fresh.insert(ref);
     }
   }
-  if (!fresh.empty()) send_all({fresh.begin(), fresh.end()}, MetadataScope::changes);
+  if (!fresh.empty()) {
+    const std::vector<PartitionRef> announced{fresh.begin(), fresh.end()};
+    Nodes live;
+    for (const auto& [broker, _] : cluster.brokers) live.push_back(broker);
+    requests = recovering_leader_requests(cluster, sender, announced, live);
+    send_all(announced, MetadataScope::changes);
+  }
   for (const NodeId broker : batch.complete_) batch.roles_.try_emplace(broker);
   for (const auto& [broker, partitions] : batch.roles_) {
     if (!cluster.is_live(broker)) continue;
@@ -127,6 +133,24 @@ std::vector<ControlRequest> ControlBatch::take(const Cluster& cluster, const Con
   }
   for (const auto& [broker, partitions] : batch.stopped_) {
     if (cluster.is_live(broker)) send(broker, shared(stop_replica(cluster, sender, partitions)));
+  }
+  return requests;
+}
+
+std::vector<ControlRequest> recovering_leader_requests(const Cluster& cluster, const ControlSender& sender,
+                                                       const std::vector<PartitionRef>& partitions, const Nodes& brokers) {
+  std::map<NodeId, std::map<PartitionRef, bool>> roles;
+  for (const PartitionRef ref : partitions) {
+    const Partition* const partition = cluster.find(ref);
+    if (partition == nullptr || !partition->state || partition->state->recovery != LeaderRecovery::recovering) continue;
+    if (has(brokers, partition->state->leader)) roles[partition->state->leader].emplace(ref, false);
+  }
+  std::vector<ControlRequest> requests;
+  for (const auto& [leader, led] : roles) {
+    auto request = leader_and_isr(cluster, sender, led);
+    if (request.topic_states.empty()) continue;
+    requests.push_back(
+        {.tag = {}, .broker = leader, .broker_epoch = cluster.brokers.at(leader).epoch, .body = shared(std::move(request))});
   }
   return requests;
 }

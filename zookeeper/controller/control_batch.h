@@ -61,4 +61,11 @@ class ControlBatch {
 [[nodiscard]] protocol::UpdateMetadataRequest update_metadata(const Cluster& cluster, const ControlSender& sender,
                                                               const std::vector<PartitionRef>& partitions, MetadataScope scope);
 
+// One LeaderAndIsr for each of `brokers` that leads some of `partitions` in the RECOVERING state (KIP-704). Send them before an
+// UpdateMetadata that may be the first to name that leader: a broker starts to lead on either request, and only LeaderAndIsr
+// says that the election was unclean.
+[[nodiscard]] std::vector<ControlRequest> recovering_leader_requests(const Cluster& cluster, const ControlSender& sender,
+                                                                     const std::vector<PartitionRef>& partitions,
+                                                                     const Nodes& brokers);
+
 }  // namespace squall::zookeeper

@@ -111,7 +111,7 @@ void Migration::greet(const raft::MetadataImage& mirrored) {
     return false;
   }));
   std::shared_ptr<const zookeeper::ControlBody> body;
-  std::vector<zookeeper::ControlRequest> requests;
+  std::vector<zookeeper::ControlRequest> requests = recovering_leader_requests(cluster_, sender(), everything, arrived);
   for (const NodeId id : arrived) {
     const LiveBroker& broker = brokers_.at(id);
     greeted_.emplace(id, broker.epoch);

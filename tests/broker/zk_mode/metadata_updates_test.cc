@@ -91,6 +91,44 @@ TEST(MetadataUpdates, OfTwoThatMeetTheNewerWins) {
   EXPECT_TRUE(records_of(*newer.image, update({partition(0, 0, 4, 6)}), NodeId{2}).empty()) << "UpdateMetadata says the same";
 }
 
+// Broker 0 is alone in the ISR and leads in epoch 4, while broker 1 is being added.
+ImageUpdate apply_reassignment(const MetadataImage& image, std::int32_t partition_epoch) {
+  LeaderAndIsrRequest roles;
+  auto& topic = roles.topic_states.emplace_back();
+  topic.topic_name = "orders";
+  topic.topic_id = orders;
+  auto& state = topic.partition_states.emplace_back();
+  state.leader = 0;
+  state.leader_epoch = 4;
+  state.partition_epoch = partition_epoch;
+  state.isr = {0};
+  state.replicas = {0, 1};
+  state.adding_replicas = {1};
+  state.leader_recovery_state = 1;
+  return updated(image, records_of(image, roles, NodeId{0}));
+}
+
+TEST(MetadataUpdates, LeaderAndIsrCompletesTheStateThatAnUpdateMetadataAnnounced) {
+  const ImageUpdate announced = apply({}, update({partition(0, 0, 4, 6)}));
+  EXPECT_TRUE(apply_reassignment(*announced.image, 5).change.topics.empty()) << "an older state adds nothing";
+  const ImageUpdate completed = apply_reassignment(*announced.image, 6);
+  const raft::PartitionImage& state = *completed.image->find("orders")->partition(0);
+  EXPECT_EQ(state.recovery, raft::LeaderRecovery::recovering);
+  EXPECT_TRUE(state.adding_replicas().contains(NodeId{1}));
+  EXPECT_TRUE(apply_reassignment(*completed.image, 6).change.topics.empty()) << "a repeated request changes nothing";
+}
+
+TEST(MetadataUpdates, ReassignmentOutlastsAnIsrChange) {
+  const ImageUpdate started = apply_reassignment({}, 6);
+  const ImageUpdate changed = apply(*started.image, update({partition(0, 0, 4, 7)}));
+  const raft::PartitionImage& state = *changed.image->find("orders")->partition(0);
+  EXPECT_EQ(state.partition_epoch, 7);
+  EXPECT_EQ(state.recovery, raft::LeaderRecovery::recovered);
+  EXPECT_TRUE(state.adding_replicas().contains(NodeId{1}));
+  const ImageUpdate ended = apply(*changed.image, update({partition(0, 0, 5, 8)}));
+  EXPECT_FALSE(ended.image->find("orders")->partition(0)->is_reassigning());
+}
+
 TEST(MetadataUpdates, APartitionMayBeKnownBeforeThoseInFrontOfIt) {
   const ImageUpdate first = apply({}, update({partition(2, 1, 0, 0)}));
   ASSERT_EQ(first.image->find("orders")->partitions.size(), 3U);

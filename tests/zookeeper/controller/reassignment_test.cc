@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "tests/zookeeper/controller/cluster_model.h"
 #include "zookeeper/controller/znodes.h"
 
@@ -76,6 +78,26 @@ struct Movers : ClusterModel {
     settle();
   }
 };
+
+// A reassignment starts a new leader epoch, and is announced by an UpdateMetadata, which has no recovery state.
+TEST(ZnodeReassignment, UncleanLeaderGetsItsRecoveryStateBeforeTheAnnouncement) {
+  Movers cluster;
+  cluster.tree().create(child_path(topic_configs_path, "orders"), encode_config({{"unclean.leader.election.enable", "true"}}));
+  cluster.kill(1);
+  cluster.kill(2);
+  cluster.start(cluster.node(1));
+  cluster.settle();
+  ASSERT_EQ(cluster.state("orders")->recovery, LeaderRecovery::recovering);
+  cluster.sent.clear();
+  ASSERT_EQ(cluster.reassign({{1, 3}}), ErrorCode::none);
+  const auto first = std::ranges::find(cluster.sent, NodeId{1}, [](const auto& one) { return one.second.broker; });
+  ASSERT_NE(first, cluster.sent.end());
+  const auto* const role = std::get_if<protocol::LeaderAndIsrRequest>(first->second.body.get());
+  ASSERT_NE(role, nullptr);
+  const auto& partition = role->topic_states.at(0).partition_states.at(0);
+  EXPECT_EQ(partition.leader_epoch, cluster.state("orders")->leader_epoch.value());
+  EXPECT_EQ(partition.leader_recovery_state, 1);
+}
 
 TEST(ZnodeReassignment, AddsFirstAndRemovesWhenAllThatStayAreInSync) {
   Movers cluster;

@@ -171,6 +171,32 @@ TEST(Migration, RestartedBrokerGetsNoRolesUntilTheQuorumRegistersIt) {
   EXPECT_TRUE(was_sent_request(model, NodeId{0}));
 }
 
+// A broker starts to lead on the first request that names it the leader, and UpdateMetadata has no recovery state.
+TEST(Migration, UncleanLeaderGetsItsRecoveryStateBeforeTheFullMetadata) {
+  QuorumModel model{1, 3};
+  model.create_znode_topic("orders", {all_three, all_three});
+  model.tree.put(zookeeper::state_path("orders", PartitionIndex{1}),
+                 zookeeper::encode_state({.leader = NodeId{2},
+                                          .leader_epoch = LeaderEpoch{3},
+                                          .recovery = zookeeper::LeaderRecovery::recovering,
+                                          .in_sync = {NodeId{2}}}));
+  model.register_in_quorum(3);
+  model.elect(*model.nodes[0]);
+  model.settle();
+  const auto first_to = [&](std::int32_t broker) {
+    const auto first = std::ranges::find(model.told, NodeId{broker}, &zookeeper::ControlRequest::broker);
+    return first == model.told.end() ? nullptr : first->body.get();
+  };
+  EXPECT_NE(std::get_if<protocol::UpdateMetadataRequest>(first_to(0)), nullptr);
+  const auto* const role = std::get_if<protocol::LeaderAndIsrRequest>(first_to(2));
+  ASSERT_NE(role, nullptr);
+  EXPECT_EQ(role->type, 0) << "the broker would remove its other replicas after a full request";
+  const auto& partitions = role->topic_states.at(0).partition_states;
+  ASSERT_EQ(partitions.size(), 1U);
+  EXPECT_EQ(partitions[0].partition_index, 1);
+  EXPECT_EQ(partitions[0].leader_recovery_state, 1);
+}
+
 TEST(Migration, CopyRemovesABrokerThatRestartedWhileThereWasNoController) {
   QuorumModel model{1, 3};
   model.create_znode_topic("orders", {all_three, {NodeId{1}, NodeId{0}}, {NodeId{1}, NodeId{2}}});

@@ -14,6 +14,7 @@
 #include "harness/workloads/rare_requests.h"
 #include "harness/workloads/workloads.h"
 #include "protocol/error_code.h"
+#include "runtime/task.h"
 
 namespace squall::scenarios {
 namespace {
@@ -189,12 +190,21 @@ class AdminClient {
     const std::size_t at = random_.below(topics_.size());
     const std::string name = topics_[at].name;
     TopicUser user{world_, admin_.cluster().options(), name, plan_.request_timeout};
-    user.write_and_read();
+    use_until_stop(user);
+    if (!run_.sending) return;
     remove(at);
     if (gone_.empty() || gone_.back() != name) return;
     gone_.pop_back();
     make(name);
-    user.write_and_read();
+    use_until_stop(user);
+  }
+
+  // The write and the poll wait for their whole timeouts if a late request has deleted the topic, which can take minutes.
+  void use_until_stop(TopicUser& user) {
+    runtime::Task<void> use = runtime::start_task(world_, "topic user", [&user] { user.write_and_read(); });
+    while (!use.wait_until(world_.now() + std::chrono::milliseconds{500})) {
+      if (!run_.sending) use.cancel();
+    }
   }
 
   void send_rare(bool (RareRequests::*send)(const client::TopicPartition&)) {

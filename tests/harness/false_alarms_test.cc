@@ -61,6 +61,17 @@ TEST(FalseAlarms, EmptyLogMovesBackToTheStartOfABatch) {
   EXPECT_TRUE(std::ranges::any_of(runs_without_violations(incident, 3), crashed_twice));
 }
 
+// The new topic ends at the consumer's position in the old one, so the poll would wait for half of the request timeout.
+TEST(FalseAlarms, AdminClientStopsWhileItPollsAReplacedTopic) {
+  const Played run{
+      {.cluster = zookeeper_mode,
+       .producer = "rate = '2/s'",
+       .rest = "[[workload]]\nadmin = 'orders'\noperations = ['replace-topic']\nrate = '4/s'\nrequest_timeout = '400s'\n",
+       .seconds = 4}};
+  EXPECT_FALSE(run.emitters(runtime::EventName::topic_deleted, "orders-1-1-1", "the workloads start").empty());
+  EXPECT_TRUE(has_applied_check(run, "nothing_leaks"));
+}
+
 // The first write after the restart raises the zxid by about 2^32. It comes when the cluster is quiet again.
 TEST(FalseAlarms, NewZooKeeperEpochIsNoBurstOfWrites) {
   const Played run{{.cluster = zookeeper_mode,

@@ -4,17 +4,40 @@
 #include <utility>
 
 namespace squall::scenarios {
+namespace {
+
+// Whether `node` is an active controller that a majority of its voters still follows.
+bool is_followed_by_majority(const NodeInsight& node, const std::vector<const NodeInsight*>& live) {
+  if (!node.written_end()) return false;
+  const std::vector<VoterView> voters = node.voters();
+  const auto follows = [&](const VoterView& voter) {
+    return std::ranges::any_of(live, [&](const NodeInsight* other) {
+      const VoterView self = other->self();
+      // A static voter has no directory id.
+      const bool is_voter = self == voter || voter == VoterView{.id = self.id};
+      return is_voter && other->quorum_epoch() == node.quorum_epoch() && other->quorum_leader() == node.quorum_leader();
+    });
+  };
+  return 2 * std::ranges::count_if(voters, follows) > std::ssize(voters);
+}
+
+}  // namespace
 
 NodeId NewestView::active_controller() const {
   LeaderEpoch newest = no_epoch;
   NodeId leader = no_node;
-  for (const NodeInsight* node : live_()) {
+  const std::vector<const NodeInsight*> live = live_();
+  for (const NodeInsight* node : live) {
     // In one epoch there is at most one leader, and not everybody has heard of it.
     const bool newer = node->quorum_epoch() > newest;
     if (newer || (node->quorum_epoch() == newest && leader == no_node)) leader = node->quorum_leader();
     if (newer) newest = node->quorum_epoch();
   }
-  return leader;
+  if (leader != no_node) return leader;
+  // A candidate that was isolated before its vote requests arrived has the newest epoch, but has deposed nobody.
+  const auto followed =
+      std::ranges::find_if(live, [&](const NodeInsight* node) { return is_followed_by_majority(*node, live); });
+  return followed == live.end() ? no_node : (*followed)->quorum_leader();
 }
 
 std::vector<VoterView> NewestView::voters() const {

@@ -159,7 +159,9 @@ class FakeInsight final : public NodeInsight {
   LeaderEpoch quorum_epoch() const override { return epoch_; }
   NodeId quorum_leader() const override { return leader_; }
   Offset metadata_end() const override { return end_; }
-  std::optional<Offset> written_end() const override { return std::nullopt; }
+  std::optional<Offset> written_end() const override { return is_active ? std::optional{end_} : std::nullopt; }
+  std::vector<VoterView> voters() const override { return known_voters; }
+  VoterView self() const override { return {self_, Uuid{0, 1}}; }
   std::optional<PartitionView> partition(std::string_view, std::int32_t) const override {
     if (partition_leader_ == no_node) return PartitionView{};
     return PartitionView{.leader = partition_leader_,
@@ -172,6 +174,8 @@ class FakeInsight final : public NodeInsight {
   std::optional<LeaderEpoch> epoch_led(std::string_view, std::int32_t) const override { return acts_as_leader_in; }
 
   std::optional<LeaderEpoch> acts_as_leader_in;
+  bool is_active = false;
+  std::vector<VoterView> known_voters;
 
  private:
   LeaderEpoch epoch_;
@@ -199,6 +203,30 @@ TEST(NewestView, BelievesTheNewestEpochAndTheNewestImage) {
   EXPECT_FALSE(view.has_deposed_leader("orders", 0));
   live = {&deposed, &follower};
   EXPECT_EQ(view.active_controller(), no_node) << "the old leader has been outvoted";
+}
+
+TEST(NewestView, KeepsAControllerThatAMajorityFollowsDespiteALaterCandidate) {
+  FakeInsight leader{4, NodeId{101}, 90, no_node, NodeId{101}};
+  leader.is_active = true;
+  leader.known_voters = {{.id = NodeId{101}}, {.id = NodeId{102}}, {.id = NodeId{103}}};
+  const FakeInsight follower{4, NodeId{101}, 90, no_node, NodeId{102}};
+  const FakeInsight voted{5, no_node, 90, no_node, NodeId{102}};
+  const FakeInsight candidate{5, no_node, 80, no_node, NodeId{103}};
+  const FakeInsight observer{4, NodeId{101}, 90, no_node, NodeId{1}};
+  std::vector<const NodeInsight*> live{&leader, &follower, &candidate};
+  const NewestView view{[&] { return live; }};
+  EXPECT_EQ(view.active_controller(), NodeId{101});
+  live = {&observer, &leader, &voted, &candidate};
+  EXPECT_EQ(view.active_controller(), no_node) << "a majority has left its epoch";
+  live = {&observer, &leader, &candidate};
+  EXPECT_EQ(view.active_controller(), no_node) << "its follower is down";
+  live = {&leader, &follower, &candidate};
+  leader.known_voters[1].directory = Uuid{0, 2};
+  EXPECT_EQ(view.active_controller(), no_node) << "its follower has another disk than the voter";
+  leader.known_voters[1].directory = Uuid{0, 1};
+  EXPECT_EQ(view.active_controller(), NodeId{101});
+  leader.is_active = false;
+  EXPECT_EQ(view.active_controller(), no_node) << "it has resigned";
 }
 
 TEST(NewestView, BelievesTheNewestEpochOfAPartitionWhereEachIsToldOnItsOwn) {

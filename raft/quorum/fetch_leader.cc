@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/reached.h"
 #include "raft/quorum/quorum.h"
 
 namespace squall::raft {
@@ -18,7 +19,19 @@ void Quorum::on_fetch(Instant now, RequestToken token, const FetchRequest& reque
       request.position.epoch > request.epoch || request.wait_max < Duration{0}) {
     return refuse(ErrorCode::invalid_request);
   }
-  if (const ErrorCode error = check_leader_request(request.epoch); error != ErrorCode::none) return refuse(error);
+  if (const ErrorCode error = check_leader_request(request.epoch); error != ErrorCode::none) {
+    refuse(error);
+    // An observer can learn an epoch from a candidate that never reaches the other voters. It cannot follow an older leader
+    // and sends no Vote, so only its Fetch can start the election that it needs. Other roles expect an election anyway.
+    const bool has_leader = is_leader() || std::holds_alternative<Follower>(role_);
+    // A replica with records of a later epoch has had a later leader, so it does not wait for a lost candidate.
+    const bool is_stranded = request.replica.id >= NodeId{0} && request.epoch > epoch_ && request.position.epoch <= epoch_;
+    if (has_leader && is_stranded && is_believable(request.epoch)) {
+      reached<"quorum: a Fetch brings a later epoch">();
+      become_unattached(now, request.epoch);
+    }
+    return;
+  }
 
   const FetchPosition position = log_.compare(request.position.offset, request.position.epoch);
   if (position.kind != FetchPosition::Kind::valid) {

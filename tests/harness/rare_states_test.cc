@@ -72,6 +72,26 @@ TEST(RareStates, NewLeaderPostponesADirectVoterChange) {
                           "quorum: voters are to change before the epoch has committed"));
 }
 
+// Only the brokers learn the candidate's epoch, and the old leader keeps a majority.
+TEST(RareStates, BrokersFollowALeaderAgainAfterACandidateIsIsolated) {
+  const std::string rest =
+      fault_at("1s", "partition = { from = 'controller.active', to = 'all.servers', mode = 'refuse', for = '4500ms' }") +
+      "[[fault]]\non = { event = 'quorum-role-changed', where = { role = 'candidate' } }\n"
+      "latency = { from = 'event.node', to = 'all.controllers', add = '20s', for = '20s' }\n";
+  const Played run{{.cluster = "controllers = 3\nconfig.controller.quorum.fetch.timeout.ms = 4000\n"
+                               "config.controller.quorum.election.timeout.ms = 200",
+                    .rest = rest,
+                    .seconds = 10}};
+  const auto nodes_that_became = [&](std::string_view role, std::string_view since) {
+    return run.emitters(runtime::EventName::quorum_role_changed, role, since);
+  };
+  const auto brokers = testing::IsSupersetOf({"broker-1", "broker-2", "broker-3"});
+  EXPECT_THAT(nodes_that_became("role=unattached epoch=2", "the workloads start"), brokers);
+  EXPECT_THAT(nodes_that_became("role=follower epoch=2", "the workloads start"), testing::IsEmpty());
+  EXPECT_THAT(nodes_that_became("role=follower", "extra latency"), brokers);
+  EXPECT_THAT(nodes_that_became("role=follower", "all faults are healed"), testing::Each(testing::StartsWith("controller")));
+}
+
 // The delay holds back the result of the failed sync until the heal.
 TEST(RareStates, DirectoryThatFailsAtTheHealComesBack) {
   const std::string at_sync = "[[fault]]\non = { disk = 'sync', where = { file = 'producer snapshot' } }\ntimes = 3\n";

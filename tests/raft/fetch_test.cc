@@ -30,12 +30,36 @@ TEST(Kip595Fetch, OnlyTheLeaderOfTheEpochAnswers) {
     return FetchRequest{key(2), LeaderEpoch{epoch}, at(1, 1), Offset{0}, Duration{0}};
   };
   EXPECT_EQ(node.receives(fetch(3)), "answer: Fetch FENCED_LEADER_EPOCH leader 1 epoch 4\n");
-  EXPECT_EQ(node.receives(fetch(5)), "answer: Fetch UNKNOWN_LEADER_EPOCH leader 1 epoch 4\n");
   Script other = follower();
   EXPECT_EQ(other.receives(fetch(3)), "answer: Fetch NOT_LEADER_OR_FOLLOWER leader 2 epoch 3\n");
   FetchRequest beyond = fetch(4);
   beyond.position.epoch = LeaderEpoch{5};
   EXPECT_EQ(node.receives(beyond), "answer: Fetch INVALID_REQUEST leader 1 epoch 4\n");
+}
+
+TEST(Kip595Fetch, LeaderAndFollowerAdoptTheLaterEpochOfAnObserver) {
+  const FetchRequest fetch{key(7), LeaderEpoch{5}, at(1, 1), Offset{0}, Duration{0}};
+  Script node = leader();
+  EXPECT_EQ(node.receives(fetch),
+            "persist epoch 5 leader -1 voted -1\nflush to 2 epoch 5\nanswer: Fetch UNKNOWN_LEADER_EPOCH leader 1 epoch 4\n");
+  node.flushed();
+  node.elect();
+  EXPECT_EQ(node.role(), "leader");
+  EXPECT_EQ(node.quorum.epoch(), LeaderEpoch{6});
+  Script other = follower();
+  EXPECT_EQ(other.receives(fetch), "persist epoch 5 leader -1 voted -1\nanswer: Fetch UNKNOWN_LEADER_EPOCH leader 2 epoch 3\n");
+}
+
+TEST(Kip595Fetch, LeaderKeepsItsEpochUnlessAReplicaNeedsAnElection) {
+  Script node = leader();
+  const auto fetch = [&](const ReplicaKey& replica, std::int32_t epoch, std::int32_t last_epoch) {
+    return node.receives(FetchRequest{replica, LeaderEpoch{epoch}, at(1, last_epoch), Offset{0}, Duration{0}});
+  };
+  const std::string rejected = "answer: Fetch UNKNOWN_LEADER_EPOCH leader 1 epoch 4\n";
+  EXPECT_EQ(fetch(ReplicaKey{}, 5, 1), rejected) << "not a replica";
+  EXPECT_EQ(fetch(key(7), 2'000'000'000, 1), rejected) << "an implausible epoch";
+  EXPECT_EQ(fetch(key(7), 5, 5), rejected) << "epoch 5 has had a leader";
+  EXPECT_EQ(node.role(), "leader");
 }
 
 TEST(Kip595Fetch, ADivergedFollowerIsToldWhereAndAcknowledgesNothing) {

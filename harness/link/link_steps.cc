@@ -151,7 +151,9 @@ class LinkOperator {
     const auto has_failed = [&] {
       return link_.fails_over || any_mirror([](const auto& one) { return one && one->state == raft::MirrorState::failed; });
     };
-    step_.wait_until("a mirror of each topic", [&] { return is_overtaken() || !any_mirror(std::logical_not{}); });
+    step_.wait_until("a mirror of each topic", [&] {
+      return is_overtaken() || (link_.destination.image() != nullptr && !any_mirror(std::logical_not{}));
+    });
     leave_source();
     step_.wait_until("the source's clients to stop", [&] { return is_overtaken() || have_source_clients_stopped(); });
     const Instant asked = run_.now();

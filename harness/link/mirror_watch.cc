@@ -7,10 +7,27 @@
 #include "harness/checks/nodes/node_checks.h"
 #include "harness/link/cutover_rules.h"
 #include "log/topic_partition.h"
+#include "raft/metadata/links.h"
 #include "raft/metadata/metadata_image.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {
+namespace {
+
+// The newest image of the running servers can be older than the operator's response, because a server that starts replays its
+// metadata log. Such an image lacks topics or has old leader epochs.
+bool shows_finished_cutover(const raft::MetadataImage& image) {
+  return std::ranges::any_of(raft::link_names(image), [&](const std::string& link) {
+    const std::vector<std::string> topics = raft::mirror_topics(image, link);
+    const auto is_writable = [&](const std::string& topic) {
+      return protocol::is_writable(raft::find_mirror(image, topic)->state);
+    };
+    if (topics.empty()) return raft::find_link(image, link)->state == raft::LinkState::stopped;
+    return std::ranges::all_of(topics, is_writable);
+  });
+}
+
+}  // namespace
 
 bool MirrorWatch::is_mirrored(std::string_view topic) const { return std::ranges::count(run_.plan.link->topics, topic) > 0; }
 
@@ -139,7 +156,7 @@ void MirrorWatch::compare(bool all) {
 
 bool MirrorWatch::find_cutover_offsets() {
   const auto image = destination_.image();
-  if (image == nullptr) return false;
+  if (image == nullptr || !shows_finished_cutover(*image)) return false;
   read_source();
   for (const DestinationCluster::Replica& replica : destination_.replicas()) {
     const ReplicaStatus& status = replica.status;

@@ -44,7 +44,8 @@ class MirrorWatch {
   void compare(bool all = false);
   // From now on the destination may append batches of its own.
   void allow_local_batches() { allows_local_batches_ = true; }
-  // Notes where each partition's own batches start. False, to be repeated, while one of them has no running leader.
+  // Notes where each partition's own batches start. False, to be repeated, while no running server knows that the cutover
+  // has finished, or a partition has no running leader.
   [[nodiscard]] bool find_cutover_offsets();
 
   [[nodiscard]] const Partitions& partitions() const { return partitions_; }

@@ -13,6 +13,7 @@ topic = [{ name = "orders" }, { name = "audit" }]
 workload = [{ produce = "orders", rate = "20/s" }]
 run = { duration = "5s" }
 """
+ONE_BROKER = "[cluster]\nbrokers = 1\ncontrollers = 1\n"
 
 
 def fault(action, at="1s"):
@@ -28,8 +29,8 @@ class LinkScenarios(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def run_text(self, tables, *options, code=0):
-        (self.folder / "s.toml").write_text(BASE + tables)
+    def run_text(self, tables, *options, code=0, base=BASE):
+        (self.folder / "s.toml").write_text(base + tables)
         done = subprocess.run([SQUALL, "run", "s.toml", *options], cwd=self.folder, capture_output=True, text=True, check=False,
                               timeout=500)
         self.assertEqual(done.returncode, code, done.stdout[-3000:] + done.stderr)
@@ -43,6 +44,22 @@ class LinkScenarios(unittest.TestCase):
         self.assertAlmostEqual(link["lag_records"], link["records_lost"], delta=1)
         self.assertAlmostEqual(link["recovery_s"], 1.5, delta=0.5)
         self.assertEqual([one["state"] for one in link["mirrors"]], ["failed_over"] * 2)
+
+    def test_a_promotion_is_not_judged_by_the_empty_metadata_of_a_starting_broker(self):
+        tables = """[link]
+[destination]
+brokers = 1
+controllers = 1
+[[fault]]
+on = { event = "mirror-stopped" }
+restart = { node = "destination(all.brokers)", for = "1s" }
+[[fault]]
+on = { event = "mirror-stopped" }
+delay = "500ms"
+crash = { node = "destination(controller.active)", for = "2s" }
+"""
+        link = json.loads(self.run_text(tables + fault("promote = {}"), "--json"))["impact"]["link"]
+        self.assertEqual((link["cutover"], link["records_lost"]), ("promotion", 0))
 
     def test_each_bound_fails_the_run(self):
         for key, bound in (("failover_lost_max", 5), ("recovery_time_max", '"< 500ms"'), ("link_lag_max", 5)):

@@ -137,10 +137,7 @@ class LinkOperator {
         std::ranges::any_of(link_.mirrors.partitions(), lags)) {
       return false;
     }
-    for (const auto& [directory, partition] : link_.mirrors.partitions()) {
-      const std::vector<CommittedLog::Step> path = partition.source.path_to(partition.source.head());
-      if (std::ranges::count(path, CommittedLog::Outcome::open, &CommittedLog::Step::outcome) > 0) return true;
-    }
+    if (link_.mirrors.source_has_open_transaction()) return true;
     client::Cluster& source = step_.admin().cluster();
     return fetch_group_offsets(link_, source) && !fetch_group_offsets(link_, source, /*require_stable=*/true);
   }

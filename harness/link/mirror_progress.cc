@@ -23,17 +23,23 @@ std::optional<std::string> own_topic_setting(const raft::MetadataImage& image, c
 }
 
 // The node of the partition's leader at the source, and its high watermark.
-std::optional<std::pair<NodeIndex, Offset>> source_leader_of(const RunContext& run, const ReplicaStatus& mirror) {
+std::optional<std::pair<NodeIndex, Offset>> source_leader_of(const RunContext& run, const client::TopicPartition& name) {
   for (const ServerNode& server : run.servers) {
     const ServerInspector* const process = run.inspect(server);
     if (process == nullptr || !server.serving) continue;
     for (const ReplicaStatus& status : process->replicas()) {
-      if (status.leads && status.topic == mirror.topic && status.partition == mirror.partition) {
+      if (status.leads && status.topic == name.topic && status.partition == name.partition.value()) {
         return std::pair{server.node, status.high_watermark};
       }
     }
   }
   return std::nullopt;
+}
+
+// Of one source replica. After a loss without a later write, this is an ancestor of the batch that was committed last.
+CommittedLog::Index last_committed_batch(const MirroredPartition& partition, NodeIndex node) {
+  const auto read = partition.source_replicas.find(node);
+  return read == partition.source_replicas.end() ? CommittedLog::none : read->second.last;
 }
 
 // Whether the topic's retention lets a mirror delete the batches up to `last_deleted`. Unknown settings or clocks allow all.
@@ -81,6 +87,17 @@ Lag MirrorWatch::lag(Instant since) const {
   return lag;
 }
 
+bool MirrorWatch::source_has_open_transaction() {
+  read_source();
+  return std::ranges::any_of(partitions_, [this](const auto& entry) {
+    const MirroredPartition& partition = entry.second;
+    const auto leader = source_leader_of(run_, partition.name);
+    if (!leader) return false;
+    const std::vector<CommittedLog::Step> path = partition.source.path_to(last_committed_batch(partition, leader->first));
+    return std::ranges::count(path, CommittedLog::Outcome::open, &CommittedLog::Step::outcome) > 0;
+  });
+}
+
 std::optional<std::string> MirrorWatch::unfinished_topic(const std::string& topic, const raft::MetadataImage& source,
                                                          const raft::MetadataImage& destination) const {
   const auto original = source.find(topic);
@@ -118,10 +135,9 @@ std::optional<std::string> MirrorWatch::unfinished_replica(const DestinationClus
   }
   const auto mirror = raft::find_mirror(destination, status.topic);
   if (!mirror || mirror->state != raft::MirrorState::active) return std::nullopt;
-  const auto leader = source_leader_of(run_, status);
+  const auto leader = source_leader_of(run_, partition.name);
   if (!leader) return std::nullopt;  // the source's own checks judge that
-  const auto read = partition.source_replicas.find(leader->first);
-  const CommittedLog::Index head = read == partition.source_replicas.end() ? CommittedLog::none : read->second.last;
+  const CommittedLog::Index head = last_committed_batch(partition, leader->first);
   if (head != CommittedLog::none && !partition.source.contains(head, partition.mirrored) &&
       status.log_start < partition.source.end_of(partition.mirrored)) {
     return fmt::format("{} has records that the source has lost, but the mirror has not stopped", name);

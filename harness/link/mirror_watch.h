@@ -56,6 +56,8 @@ class MirrorWatch {
   // ---- mirror_progress.cc ----
   // The committed records that the mirrors lack. Their age counts from `since` at the earliest.
   [[nodiscard]] Lag lag(Instant since) const;
+  // Whether a source leader has a transaction without a marker below its high watermark.
+  [[nodiscard]] bool source_has_open_transaction();
   // Why the destination is not yet in its final state; nothing if it is. Call only while both clusters get no writes.
   [[nodiscard]] std::optional<std::string> unfinished();
   // Reports each mirror that has stopped although its source lost nothing, and replicas that differ from each other.

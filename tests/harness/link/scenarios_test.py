@@ -61,6 +61,19 @@ crash = { node = "destination(controller.active)", for = "2s" }
         link = json.loads(self.run_text(tables + fault("promote = {}"), "--json"))["impact"]["link"]
         self.assertEqual((link["cutover"], link["records_lost"]), ("promotion", 0))
 
+    def test_a_promotion_fails_over_if_the_source_lost_a_last_commit_marker(self):
+        base = """title = "t"
+topic = [{ name = "orders", replication = 1, config = { flush.messages = 3 } }]
+workload = [{ transactions = "orders", rate = "5/s", transaction_timeout = "2s" }]
+run = { duration = "5s", heal = "60s" }
+"""
+        # The paused mirror lacks the marker too, and no write follows the power cut.
+        tables = (ONE_BROKER + "[link]\n" + fault("pause_link = {}", "0s")
+                  + fault('power_cut = { node = "all.brokers", for = "500ms", kept = 0, torn = 0 }')
+                  + fault("promote = {}", "1100ms"))
+        link = json.loads(self.run_text(tables, "--json", base=base))["impact"]["link"]
+        self.assertEqual((link["cutover"], link["transactions_aborted"]), ("failover", 1))
+
     def test_each_bound_fails_the_run(self):
         for key, bound in (("failover_lost_max", 5), ("recovery_time_max", '"< 500ms"'), ("link_lag_max", 5)):
             with self.subTest(key=key):

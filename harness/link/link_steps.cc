@@ -13,6 +13,7 @@
 #include "harness/checks/nodes/node_checks.h"
 #include "harness/link/destination_audit.h"
 #include "harness/link/moved_clients.h"
+#include "protocol/messages/delete_topics.h"
 #include "raft/metadata/links.h"
 
 namespace squall::scenarios {
@@ -295,9 +296,16 @@ void write_to_source_topic(RunningStep& step, std::int32_t partitions, std::int6
   }
 }
 
-std::int32_t source_partition_count(RunningStep& step) {
+struct SourceTopicShape {
+  Uuid id;
+  std::int32_t partitions = 0;
+};
+
+SourceTopicShape await_source_topic(RunningStep& step) {
   while (true) {
-    if (const auto topic = step.image()->find(step.spec.step.topic)) return static_cast<std::int32_t>(topic->partitions.size());
+    if (const auto topic = step.image()->find(step.spec.step.topic)) {
+      return {.id = topic->id, .partitions = static_cast<std::int32_t>(topic->partitions.size())};
+    }
     step.wait("the topic");
   }
 }
@@ -322,7 +330,7 @@ StepResult add_source_partitions(RunningStep& step, Random& random) {
   const std::string& topic = step.spec.step.topic;
   const std::int64_t count = step.spec.value("count").draw(random);
   step.begin(fmt::format("add {} to {}", counted(count, "partition"), topic), "brokers");
-  const auto total = static_cast<std::int32_t>(source_partition_count(step) + count);
+  const auto total = static_cast<std::int32_t>(await_source_topic(step).partitions + count);
   StepResult result =
       change_source_topic(step, "the new partitions", protocol::ErrorCode::invalid_partitions,
                           [&](Instant deadline) { return step.admin().create_partitions(topic, total, deadline); });
@@ -330,22 +338,46 @@ StepResult add_source_partitions(RunningStep& step, Random& random) {
   return result;
 }
 
+// A broker may still forward an attempt that has timed out. A deletion by name would then delete the topic's successor.
+StepResult delete_source_topic(RunningStep& step, Uuid id) {
+  const auto is_deleted = [&] { return step.image()->find(id) == nullptr; };
+  const client::Outcome outcome = step.request("the deletion", [&](Instant deadline) -> client::Result<client::Outcome> {
+    if (is_deleted()) return client::Outcome{};
+    protocol::DeleteTopicsRequest request;
+    request.timeout_ms = static_cast<std::int32_t>(to_ms(link_request_timeout));
+    auto& topic = request.topics.emplace_back();
+    topic.name.reset();
+    topic.topic_id = id;
+    const auto connection = step.admin().cluster().controller_connection(deadline);
+    if (!connection) return std::unexpected(connection.error());
+    const auto response = (*connection)->call(request, deadline);
+    if (!response) {
+      (*connection)->close();
+      return std::unexpected(response.error());
+    }
+    const auto& result = response->responses.at(0);
+    return client::Outcome{.name = step.spec.step.topic,
+                           .code = protocol::error_from_wire(result.error_code),
+                           .message = result.error_message.value_or("")};
+  });
+  if (!outcome.done()) return std::unexpected(error_text(outcome));
+  step.wait_until("the deletion", is_deleted);
+  return {};
+}
+
 StepResult recreate_source_topic(RunningStep& step, Random& random) {
   const TopicPlan& plan = *std::ranges::find(step.run.plan.topics, step.spec.step.topic, &TopicPlan::name);
   const std::int64_t records = step.spec.value("records").draw(random);
   step.begin("delete and re-create " + plan.name, "brokers");
-  const std::int32_t partitions = source_partition_count(step);
+  const auto [id, partitions] = await_source_topic(step);
   write_to_source_topic(step, partitions, records);
   step.sleep(step.spec.value("pause").draw_duration(random));
   const auto only = [](const client::Result<std::vector<client::Outcome>>& outcomes) -> client::Result<client::Outcome> {
     if (!outcomes) return std::unexpected(outcomes.error());
     return outcomes->front();
   };
-  StepResult result =
-      change_source_topic(step, "the deletion", protocol::ErrorCode::unknown_topic_or_partition,
-                          [&](Instant deadline) { return only(step.admin().delete_topics(std::array{plan.name}, deadline)); });
+  StepResult result = delete_source_topic(step, id);
   if (!result) return result;
-  step.wait_until("the deletion", [&] { return step.image()->find(plan.name) == nullptr; });
   const std::array again{client::NewTopic{
       .name = plan.name, .partitions = partitions, .replication_factor = plan.replication, .configs = plan.config}};
   result = change_source_topic(step, "the new topic", protocol::ErrorCode::topic_already_exists,

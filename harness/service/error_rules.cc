@@ -77,6 +77,10 @@ ErrorCause cause_of(ApiKey api, KafkaError code, SenderKind sender) {
   const bool is_of_brokers = api == ApiKey::alter_partition || api == ApiKey::broker_heartbeat ||
                              api == ApiKey::allocate_producer_ids || api == ApiKey::assign_replicas_to_dirs;
   if (sender == SenderKind::workload && is_of_brokers) return ErrorCause::request;
+  // Only an operator step deletes a topic by its id, and it may repeat the request.
+  if (sender == SenderKind::harness && api == ApiKey::delete_topics && code == KafkaError::unknown_topic_id) {
+    return ErrorCause::request;
+  }
   if (sender == SenderKind::server) return code == KafkaError::invalid_request ? ErrorCause::lost_data : ErrorCause::change;
   if (follows_a_change(api, code)) return ErrorCause::change;
   return sender == SenderKind::harness && changes_metadata(api) ? ErrorCause::request : ErrorCause::server_defect;

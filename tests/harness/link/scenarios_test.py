@@ -61,6 +61,13 @@ crash = { node = "destination(controller.active)", for = "2s" }
         link = json.loads(self.run_text(tables + fault("promote = {}"), "--json"))["impact"]["link"]
         self.assertEqual((link["cutover"], link["records_lost"]), ("promotion", 0))
 
+    def test_a_late_attempt_to_delete_a_topic_spares_its_successor(self):
+        # The first attempt times out while the controller is down. The broker forwards it after the second.
+        tables = (ONE_BROKER + "[link]\n" + fault('recreate_topic = { topic = "audit", pause = "500ms" }', "0s")
+                  + fault('crash = { node = "controller.active", for = "uniform(5400ms, 7500ms)" }', "200ms")
+                  + "[expect]\nevents = { topic-deleted = 1 }\n")
+        self.assertIn("passed with every seed", self.run_text(tables, "--seeds", "1..6", base=BASE.replace('"5s"', '"8s"')))
+
     def test_a_promotion_fails_over_if_the_source_lost_a_last_commit_marker(self):
         base = """title = "t"
 topic = [{ name = "orders", replication = 1, config = { flush.messages = 3 } }]

@@ -74,6 +74,7 @@ void Consumer::Core::assign(std::span<const TopicPartition> partitions) {
   for (auto& [name, partition] : partitions_) partition->assigned = assigned.contains(name);
   partitions_ = std::move(assigned);
   rotation_.clear();
+  next_error_ = 0;
   for (const auto& [name, partition] : partitions_) rotation_.push_back(partition);
   metadata_seen_ = 0;
   follow_metadata();
@@ -130,11 +131,13 @@ void Consumer::Core::visit_fetch_states(const FetchStateVisitor& visit) const {
 // ---- polling ----
 
 std::optional<Error> Consumer::Core::take_error() {
-  for (const PartitionPointer& partition : rotation_) {
+  for (std::size_t index = next_error_; index < rotation_.size(); ++index) {
+    const PartitionPointer& partition = rotation_[index];
     if (!partition->position && !partition->needs_reset && !partition->error) {
       partition->error = Error{.failure = Failure::out_of_range, .detail = "no position and no offset reset policy"};
     }
     if (!partition->error) continue;
+    next_error_ = index + 1;
     failed_ = partition->name;
     const Error error = *std::exchange(partition->error, std::nullopt);
     wake(*partition);
@@ -149,6 +152,9 @@ Result<std::span<const ConsumedRecord>> Consumer::Core::poll(Instant deadline) {
   failed_.reset();
   for (;;) {
     if (stopped_) return std::unexpected{Error{.failure = Failure::closed}};
+    // Each failed partition and the buffered records take turns, so that neither a busy nor a failing partition starves others.
+    if (const auto error = take_error()) return std::unexpected{*error};
+    next_error_ = 0;
     for (std::size_t count = 0; count < rotation_.size() && polled_.size() < options_.poll_records_max; ++count) {
       const PartitionPointer& partition = rotation_[(first_ + count) % rotation_.size()];
       if (partition->buffered() && !partition->paused) drain(partition);

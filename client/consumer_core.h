@@ -148,6 +148,7 @@ class Consumer::Core {
   std::map<TopicPartition, PartitionPointer> partitions_;
   std::vector<PartitionPointer> rotation_;
   std::size_t first_ = 0;
+  std::size_t next_error_ = 0;  // the partitions before it in `rotation_` report no error until records have had a turn
   std::uint64_t metadata_seen_ = 0;
   std::vector<ConsumedRecord> polled_;
   std::vector<std::shared_ptr<const void>> held_;  // what `polled_` points into

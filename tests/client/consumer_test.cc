@@ -314,6 +314,35 @@ TEST_F(ConsumerTest, ResetsAPositionThatIsOutsideTheLogAsThePolicySays) {
   });
 }
 
+TEST_F(ConsumerTest, ErrorsAndRecordsOfDifferentPartitionsTakeTurns) {
+  append(0, 0, 10);
+  run([&](runtime::World& world) {
+    ConsumerOptions one_record;
+    one_record.reset = OffsetReset::none;
+    one_record.poll_records_max = 1;
+    Consumer consumer{world, options(), one_record};
+    consumer.assign(both);
+    ASSERT_TRUE(consumer.seek(first, Offset{0}));
+    world.sleep_until(world.now() + 1s);
+    for (int round = 0; round < 3; ++round) {
+      ASSERT_FALSE(consumer.poll(world.now() + 1s)) << "buffered records must not hold back the missing position";
+      EXPECT_EQ(*consumer.failed_partition(), second);
+      EXPECT_EQ(take(world, consumer, 1), numbers(round, round + 1));
+    }
+  });
+}
+
+TEST_F(ConsumerTest, ALastingErrorDoesNotHideTheErrorOfALaterPartition) {
+  run([&](runtime::World& world) {
+    ConsumerOptions none;
+    none.reset = OffsetReset::none;
+    Consumer consumer{world, options(), none};
+    consumer.assign(both);
+    for (const TopicPartition& expected : {first, second, first, second})
+      EXPECT_TRUE(!consumer.poll(world.now() + 1s) && *consumer.failed_partition() == expected) << expected.to_string();
+  });
+}
+
 TEST_F(ConsumerTest, NeverHandsOutWhatFailsItsChecksum) {
   append(0, 0, 5);
   append(0, 5, 5);

@@ -67,12 +67,36 @@ void await_replication(ActiveRun& run) {
   } while (!run.stopped() && context.now() < limit && !context.impact->all_committed());
 }
 
+// A commit below replica.fetch.min.bytes is replicated only when the followers' fetches time out. A member that commits after
+// each poll then reads one segment per partition in each replica.fetch.wait.max.ms, as in Kafka.
+bool polls_wait_for_followers(const Plan& plan) {
+  const auto commits_each_poll = [](const WorkloadPlan& one) { return one.group && !one.group->auto_commit; };
+  return parse_quantity(plan.broker_value("replica.fetch.min.bytes").value_or(""), Unit::count).value_or(1) > 1 &&
+         std::ranges::any_of(plan.workloads, commits_each_poll);
+}
+
+// Grows only when a group processes a record for the first time.
+std::int64_t group_progress(RunContext& context) {
+  std::int64_t sum = 0;
+  for (const WorkloadPlan& workload : context.plan.workloads) {
+    for (PartitionId id = 0; workload.group && id < context.checks.history().size(); ++id) {
+      sum += context.checks.groups().delivered->frontier(workload.group->name, id);
+    }
+  }
+  return sum;
+}
+
 void drain_groups(ActiveRun& run) {
   run.groups.ended();
   // A partition with permitted loss counts as drained at once, but a run should not end before it has read any record.
   const Tally& tally = run.context.checks.tally();
   const auto has_read = [&] { return tally.records_read > 0 || tally.records_acked == 0; };
-  run.driver.run_until("groups catch up", run.context.now() + stop_limit, [&] { return run.groups.drained() && has_read(); });
+  const auto is_done = [&] { return run.groups.drained() && has_read(); };
+  for (bool continues = true; continues;) {
+    const std::int64_t before = group_progress(run.context);
+    const bool done = run.driver.run_until("groups catch up", run.context.now() + stop_limit, is_done);
+    continues = !done && !run.stopped() && polls_wait_for_followers(run.context.plan) && group_progress(run.context) > before;
+  }
   if (!run.stopped()) run.groups.judge_end();
 }
 

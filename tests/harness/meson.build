@@ -1,6 +1,6 @@
 test('scenarios', executable('scenarios_test',
   files('atlas_repair_test.cc', 'atlas_test.cc', 'checks_test.cc', 'cluster_checks_test.cc', 'cluster_test.cc', 'damage_run_test.cc', 'ensemble_test.cc', 'failover_test.cc', 'false_alarms_test.cc', 'generator_test.cc', 'group_checks_test.cc', 'group_run_test.cc', 'language_test.cc', 'measures_test.cc', 'message_log_test.cc', 'migration_test.cc', 'print_test.cc', 'rare_states_test.cc', 'runner_test.cc', 'selector_test.cc',
-    'serve_check_test.cc', 'settle_deadline_test.cc', 'struck_test.cc', 'table_checks_test.cc', 'table_run_test.cc', 'timeline_test.cc', 'value_test.cc', 'znode_checks_test.cc', 'zookeeper_mode_test.cc'),
+    'serve_check_test.cc', 'settle_deadline_test.cc', 'group_drain_test.cc', 'struck_test.cc', 'table_checks_test.cc', 'table_run_test.cc', 'timeline_test.cc', 'value_test.cc', 'znode_checks_test.cc', 'zookeeper_mode_test.cc'),
   implicit_include_directories: false, override_options: test_options, link_with: build_stamp, dependencies: [commands, gtest, gmock]),
   env: {'SQUALL_SCENARIOS': meson.project_source_root() / 'scenarios'}, suite: 'unit', timeout: 900, priority: 1)
 test('tiered scenarios', python, args: [files('tiered_test.py'), squall], depends: squall_broker, suite: 'clients', timeout: 600)

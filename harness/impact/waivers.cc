@@ -111,7 +111,7 @@ void waive_for_transactions(const RunContext& run, std::vector<Waiver>& into) {
                                                 : "partition verification is off under the old protocol"});
   } else if (const std::int64_t exposed = checks.exposed_to_late_requests(); exposed > 0) {
     into.push_back({names, counted(exposed, "transaction"),
-                    "under the old protocol, a late EndTxn or TxnOffsetCommit may act on a later transaction"});
+                    "under the old protocol, a late EndTxn, TxnOffsetCommit or marker may act on a later transaction"});
   }
 }
 

@@ -1,7 +1,9 @@
 #include "harness/inspection/invariant_scope.h"
 
 #include <algorithm>
+#include <functional>
 
+#include "harness/checks/history/transaction_checks.h"
 #include "harness/checks/nodes/node_checks.h"
 #include "harness/context/context.h"
 #include "harness/targets/node_inspector.h"
@@ -66,6 +68,7 @@ void start_invariant_checks(RunContext& run) {
        .is_overdue = is_overdue,
        .deletable_below = deletable_below,
        .compaction_times = [&run](std::string_view topic) { return compaction_times(run.plan, topic); },
+       .marker_arrived_late = std::bind_front(&TransactionChecks::marker_arrived_late, &run.checks.transactions()),
        // A control command may add a clock fault at any time.
        .steps_clocks = steps_clocks(run.plan) || run.plan.outside_clients,
        .migrates = run.plan.migration.has_value()});

@@ -351,8 +351,12 @@ void ServerObserver::appended(Replica& replica, Offset end) {
     if (partition.core().leader() != nullptr) {
       monitor.leader_appended(id_, partition.leader_epoch(), batch, std::move(records));
       if (batch.is_transactional) {
-        cluster_.transactions.batch_appended(id_, {partition.name().topic, partition.name().partition.value()},
-                                             replica.files.batch_at(batch.base));
+        const auto ended =
+            cluster_.transactions.batch_appended(id_, {partition.name().topic, partition.name().partition.value()},
+                                                 replica.files.batch_at(batch.base), machine_.simulation().now());
+        if (ended && cluster_.scope.has_pending_markers(machine_.index(), ended->opened)) {
+          cluster_.scope.marker_arrived_late(ended->producer.first, ended->producer.second, ended->opened);
+        }
       }
     } else {
       monitor.follower_appended(id_, batch, records);

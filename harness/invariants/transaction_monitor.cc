@@ -167,26 +167,28 @@ void TransactionMonitor::check_markers(const std::string& id, const Marker& mark
 
 // ---- partitions ----
 
-void TransactionMonitor::batch_appended(NodeId leader, const Partition& partition, ByteView bytes) {
+std::optional<TransactionMonitor::UndecidedEnd> TransactionMonitor::batch_appended(NodeId leader, const Partition& partition,
+                                                                                   ByteView bytes, Instant now) {
   protocol::RecordBatchView batch;
-  if (!protocol::BatchCursor{bytes}.next(batch)) return;
+  if (!protocol::BatchCursor{bytes}.next(batch)) return std::nullopt;
   if (!batch.is_control()) {
-    records_appended(leader, partition, {batch.producer_id().value(), batch.producer_epoch().value()});
-    return;
+    records_appended(leader, partition, {batch.producer_id().value(), batch.producer_epoch().value()}, now);
+    return std::nullopt;
   }
   protocol::Compressor compressor;
   ByteBuffer scratch;
   auto records = protocol::RecordReader::open(batch, compressor, scratch, stored_batch_bytes_max);
   protocol::RecordView record;
-  if (!records || !records->next(record)) return;
+  if (!records || !records->next(record)) return std::nullopt;
   const bool commit = protocol::control_type_of(record) == protocol::ControlType::commit;
-  marker_appended(leader, partition, {batch.producer_id().value(), batch.producer_epoch().value(), commit},
-                  batch.next_offset());
+  return marker_appended(leader, partition, {batch.producer_id().value(), batch.producer_epoch().value(), commit},
+                         batch.next_offset());
 }
 
 // The transaction need not be open any more: a deposed leader may append after its end.
-void TransactionMonitor::records_appended(NodeId leader, const Partition& partition, const Producer& producer) {
+void TransactionMonitor::records_appended(NodeId leader, const Partition& partition, const Producer& producer, Instant now) {
   if (has_lost_state_) return;
+  opened_.try_emplace({producer, partition}, now);
   const auto added = added_.find(producer);
   check_.require(added != added_.end() && added->second.contains(partition),
                  "broker {} appends a transactional batch of producer {} with epoch {} to {}/{}, but no committed state adds "
@@ -194,13 +196,19 @@ void TransactionMonitor::records_appended(NodeId leader, const Partition& partit
                  leader, producer.first, producer.second, partition.first, partition.second);
 }
 
-void TransactionMonitor::marker_appended(NodeId leader, const Partition& partition, const Marker& marker, Offset end) {
-  if (has_lost_state_) return;
-  check_.require(decided_.contains(marker),
+std::optional<TransactionMonitor::UndecidedEnd> TransactionMonitor::marker_appended(NodeId leader, const Partition& partition,
+                                                                                    const Marker& marker, Offset end) {
+  if (has_lost_state_) return std::nullopt;
+  const auto decision = decided_.find(marker);
+  check_.require(decision != decided_.end(),
                  "broker {} writes {} marker for producer {} with epoch {} to {}/{}, but no such decision is committed", leader,
                  std::string_view{marker.commit ? "a commit" : "an abort"}, marker.producer_id, marker.epoch, partition.first,
                  partition.second);
   uncommitted_.push_back({leader, partition, marker, end});
+  const Producer producer{marker.producer_id, marker.epoch};
+  const auto open = opened_.extract({producer, partition});
+  if (open.empty() || decision == decided_.end() || decision->second.contains(partition)) return std::nullopt;
+  return UndecidedEnd{.producer = producer, .opened = open.mapped()};
 }
 
 void TransactionMonitor::partition_committed(NodeId leader, std::string_view topic, std::int32_t index, Offset end) {

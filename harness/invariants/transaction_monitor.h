@@ -8,12 +8,14 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "base/time.h"
 #include "harness/checks/nodes/invariant_checks.h"
 #include "harness/invariants/log_shape.h"
 #include "protocol/messages/transaction_records.h"
@@ -31,6 +33,11 @@ class TransactionMonitor {
 
     auto operator<=>(const Marker&) const = default;
   };
+  // A transaction that a marker has ended in one partition, although the coordinator has not decided that outcome for it.
+  struct UndecidedEnd {
+    Producer producer;
+    Instant opened{};  // when the transaction first wrote to the partition
+  };
   // A leader of `__transaction_state`.
   struct StateLeader {
     std::int32_t partition = 0;
@@ -47,9 +54,9 @@ class TransactionMonitor {
   // A null `value` is a tombstone.
   void state_committed(const std::string& id, const protocol::TransactionLogValue* value);
   // A leader has appended a transactional batch or a marker.
-  void batch_appended(NodeId leader, const Partition& partition, ByteView bytes);
-  void records_appended(NodeId leader, const Partition& partition, const Producer& producer);
-  void marker_appended(NodeId leader, const Partition& partition, const Marker& marker, Offset end);
+  std::optional<UndecidedEnd> batch_appended(NodeId leader, const Partition& partition, ByteView bytes, Instant now);
+  void records_appended(NodeId leader, const Partition& partition, const Producer& producer, Instant now = {});
+  std::optional<UndecidedEnd> marker_appended(NodeId leader, const Partition& partition, const Marker& marker, Offset end);
   // The leader's log is committed up to `end`.
   void partition_committed(NodeId leader, std::string_view topic, std::int32_t index, Offset end);
   void topic_deleted(std::string_view topic);
@@ -82,8 +89,9 @@ class TransactionMonitor {
   bool has_lost_state_ = false;
   std::map<std::int32_t, StateLog> logs_;
   std::map<std::string, Transaction> transactions_;
-  std::map<Producer, std::set<Partition>> added_;  // to any transaction so far
-  std::map<Marker, std::set<Partition>> decided_;  // the partitions that still lack the marker
+  std::map<Producer, std::set<Partition>> added_;             // to any transaction so far
+  std::map<Marker, std::set<Partition>> decided_;             // the partitions that still lack the marker
+  std::map<std::pair<Producer, Partition>, Instant> opened_;  // the first batch after the last marker
   std::vector<UncommittedMarker> uncommitted_;
   std::set<std::string, std::less<>> deleted_topics_;
   std::set<Partition> unobserved_;

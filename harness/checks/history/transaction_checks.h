@@ -4,6 +4,7 @@
 // - Any anomaly, once a fault may have lost records of a partition that transactions use.
 // - Under the old protocol, a request that got no response may arrive during a later transaction of the same epoch. A late
 //   EndTxn ends that transaction (KAFKA-17754), and a late TxnOffsetCommit replaces its offsets.
+// - Under the old protocol, a delayed WriteTxnMarkers request ends a later transaction of the same epoch in its partitions.
 // - Under the old protocol without partition verification, a late Produce joins another transaction or hangs.
 // - A pipeline repeats its input after its committed offsets have expired.
 #pragma once
@@ -69,6 +70,8 @@ class TransactionChecks {
   // The cleaner may remove a marker before a lagging replica has fetched it.
   void markers_may_be_missed() { may_miss_markers_ = true; }
   void offsets_expired(std::string_view group) { expired_groups_.emplace(group); }
+  // A delayed marker of an earlier transaction has ended the one that this producer had open at `opened`.
+  void marker_arrived_late(std::int64_t producer_id, std::int32_t epoch, Instant opened);
   // Whether a fault may have lost records or producer state that transactions depend on.
   [[nodiscard]] bool may_have_lost_data() const;
   // Whether transactions may hang, so that no progress is guaranteed.

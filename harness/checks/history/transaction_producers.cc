@@ -76,6 +76,14 @@ void TransactionChecks::attempt_failed(InstanceId instance, TransactionRequest r
   }
 }
 
+void TransactionChecks::marker_arrived_late(std::int64_t producer_id, std::int32_t epoch, Instant opened) {
+  const auto owner = epoch_owners_.find({producer_id, epoch});
+  if (owner == epoch_owners_.end()) return;
+  const auto ended = std::find_if(transactions_.rbegin(), transactions_.rend(),
+                                  [&](const Transaction& one) { return one.instance == owner->second && one.began <= opened; });
+  if (ended != transactions_.rend() && !ended->version_2) ended->late_end = true;
+}
+
 void TransactionChecks::note_duration(Instance& instance, Instant at) {
   if (instance.transaction && at - transactions_[*instance.transaction].began >= instance.start.safe_duration) {
     instance.may_be_fenced = true;

@@ -108,6 +108,12 @@ struct InvariantScope {
   std::function<std::optional<CompactionTimes>(std::string_view topic)> compaction_times = [](std::string_view) {
     return std::nullopt;
   };
+  // Whether the node with this index has not responded to a WriteTxnMarkers request that was sent before `time`. The target
+  // sets it.
+  std::function<bool(std::uint32_t node, Instant time)> has_pending_markers = [](std::uint32_t, Instant) { return false; };
+  // Called when a delayed marker ends a later transaction of its producer, which first wrote to that partition at `opened`.
+  std::function<void(std::int64_t producer_id, std::int16_t epoch, Instant opened)> marker_arrived_late =
+      [](std::int64_t, std::int16_t, Instant) {};
   bool steps_clocks = false;  // a wall clock may jump, also when the heal corrects it
   bool migrates = false;      // from ZooKeeper mode to KRaft
 };

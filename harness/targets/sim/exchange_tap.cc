@@ -14,7 +14,19 @@ namespace squall::scenarios {
 class ExchangeTap::Tapped final : public sim::ConnectionObserver {
  public:
   Tapped(ExchangeTap& tap, std::unique_ptr<sim::ConnectionObserver> next, NodeIndex client, NodeIndex server)
-      : tap_{tap}, next_{std::move(next)}, client_{client}, server_{server} {}
+      : tap_{tap},
+        next_{std::move(next)},
+        client_{client},
+        server_{server},
+        entry_{tap.connections_.insert(tap.connections_.end(), this)} {}
+  ~Tapped() override { tap_.connections_.erase(entry_); }
+  Tapped(const Tapped&) = delete;
+  Tapped& operator=(const Tapped&) = delete;
+
+  [[nodiscard]] bool has_pending_request(NodeIndex server, protocol::ApiKey api, Instant time) const {
+    if (server != server_ || closed_[1] || pending_.empty()) return false;
+    return pending_.front().key() == static_cast<std::int16_t>(api) && pending_.front().sent < time;
+  }
 
   void written(std::size_t side, ByteView bytes, Instant at) override {
     next_->written(side, bytes, at);
@@ -147,6 +159,7 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
   std::unique_ptr<sim::ConnectionObserver> next_;
   NodeIndex client_;
   NodeIndex server_;
+  std::list<const Tapped*>::iterator entry_;
   Fifo<Request> pending_;
   Request request_;  // the one that is being written
   std::size_t request_seen_ = 0;
@@ -161,6 +174,10 @@ std::unique_ptr<sim::ConnectionObserver> ExchangeTap::connected(std::uint32_t fr
   auto next = next_.connected(from, to);
   if (next == nullptr) return nullptr;
   return std::make_unique<Tapped>(*this, std::move(next), from, to);
+}
+
+bool ExchangeTap::has_pending_request(NodeIndex server, protocol::ApiKey api, Instant time) const {
+  return std::ranges::any_of(connections_, [&](const Tapped* one) { return one->has_pending_request(server, api, time); });
 }
 
 }  // namespace squall::scenarios

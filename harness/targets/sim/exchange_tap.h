@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <list>
 #include <memory>
 
 #include "harness/targets/exchange.h"
@@ -10,6 +11,7 @@
 
 namespace squall::scenarios {
 
+// Must outlive its connections.
 class ExchangeTap final : public sim::TrafficObserver {
  public:
   // Passes all traffic on to `next`, and ignores the connections that `next` ignores.
@@ -19,12 +21,17 @@ class ExchangeTap final : public sim::TrafficObserver {
   void set_listener(ExchangeListener* listener) { listener_ = listener; }
   std::unique_ptr<sim::ConnectionObserver> connected(std::uint32_t from, std::uint32_t to) override;
 
+  // Whether a request that was sent before `time` may still take effect on `server`, even if its sender has closed the
+  // connection. Only the oldest request without a response on each connection counts.
+  [[nodiscard]] bool has_pending_request(NodeIndex server, protocol::ApiKey api, Instant time) const;
+
  private:
   class Tapped;
 
   sim::TrafficObserver& next_;
   RequestFaults* faults_;
   ExchangeListener* listener_ = nullptr;
+  std::list<const Tapped*> connections_;
 };
 
 }  // namespace squall::scenarios

@@ -2,6 +2,7 @@
 
 #include <functional>
 
+#include "harness/checks/nodes/invariant_checks.h"
 #include "harness/plan/ensemble_config.h"
 #include "harness/plan/node_config.h"
 #include "harness/targets/sim/hardware.h"
@@ -56,7 +57,11 @@ NodeIndex SimulatedNodes::add(sim::Simulation& simulation, const TargetSetup& se
 }
 
 void SimulatedNodes::check_invariants(const InvariantChecks& checks, const InvariantScope& scope) {
-  invariants_ = std::make_unique<ClusterInvariants>(checks, scope);
+  InvariantScope with_traffic = scope;
+  with_traffic.has_pending_markers = [this](NodeIndex server, Instant time) {
+    return tap_.has_pending_request(server, protocol::ApiKey::write_txn_markers, time);
+  };
+  invariants_ = std::make_unique<ClusterInvariants>(checks, with_traffic);
 }
 
 std::unique_ptr<ClusterView> SimulatedNodes::make_view(const TargetSetup& setup) const {

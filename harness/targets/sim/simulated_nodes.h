@@ -5,6 +5,7 @@
 
 #include "harness/invariants/cluster_invariants.h"
 #include "harness/targets/node_inspector.h"
+#include "harness/targets/sim/exchange_tap.h"
 #include "harness/targets/sim/message_log.h"
 #include "harness/targets/sim/request_faults.h"
 #include "harness/targets/sim/server_process.h"
@@ -32,7 +33,7 @@ class SimulatedNodes final : public NodeInspector {
   [[nodiscard]] SimulatedNode& operator[](NodeIndex node) { return nodes_[node]; }
   [[nodiscard]] const SimulatedNode& operator[](NodeIndex node) const { return nodes_[node]; }
   [[nodiscard]] sim::Node& machine(NodeIndex node) const { return *nodes_[node].machine; }
-  [[nodiscard]] MessageLog& message_log() { return messages_; }
+  [[nodiscard]] ExchangeTap& tap() { return tap_; }
   [[nodiscard]] RequestFaults& request_faults() { return request_faults_; }
   [[nodiscard]] std::unique_ptr<ClusterView> make_view(const TargetSetup& setup) const;
 
@@ -66,6 +67,7 @@ class SimulatedNodes final : public NodeInspector {
   TierInspector* tiers_ = nullptr;
   MessageLog messages_;
   RequestFaults request_faults_;
+  ExchangeTap tap_{messages_, &request_faults_};
   std::shared_ptr<sim::SharedCores> shared_cores_;  // null if each server has its own machine
 };
 

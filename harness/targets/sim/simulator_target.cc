@@ -22,7 +22,7 @@ void SimulatorTarget::attach(TargetSetup setup) {
   branching_.emplace(
       simulation_, options_, [this] { setup_->on_branch(simulation_.steps()); },
       [this](const ReachedPoint& probe) { faults_.probe_hit(probe.name()); });
-  simulation_.network().observe_traffic(&tap_);
+  simulation_.network().observe_traffic(&nodes_.tap());
   simulation_.ledger().tell_files_apart(kind_of_file);
   simulation_.on_event([this](const runtime::ProductEvent& event) {
     nodes_.event(event);

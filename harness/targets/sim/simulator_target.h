@@ -5,7 +5,6 @@
 #include <optional>
 
 #include "harness/targets/sim/branching.h"
-#include "harness/targets/sim/exchange_tap.h"
 #include "harness/targets/sim/simulated_faults.h"
 #include "harness/targets/sim/simulated_nodes.h"
 #include "harness/targets/target.h"
@@ -47,7 +46,7 @@ class SimulatorTarget : public Target {
   [[nodiscard]] FaultInjector* fault_injector() override { return &faults_; }
   [[nodiscard]] NodeInspector* inspector() override { return &nodes_; }
   [[nodiscard]] std::optional<HardwareCosts> hardware_costs() const override;
-  void observe_exchanges(ExchangeListener* listener) override { tap_.set_listener(listener); }
+  void observe_exchanges(ExchangeListener* listener) override { nodes_.tap().set_listener(listener); }
   void add_wan(const std::vector<NodeIndex>& near, const std::vector<NodeIndex>& far, Duration latency,
                std::uint64_t bytes_per_second) override;
 
@@ -63,7 +62,6 @@ class SimulatorTarget : public Target {
   const RunOptions& options_;
   std::optional<TargetSetup> setup_;
   SimulatedNodes nodes_;
-  ExchangeTap tap_{nodes_.message_log(), &nodes_.request_faults()};
   std::unique_ptr<ClusterView> view_;
   sim::Simulation simulation_;
   SimulatedFaults faults_{simulation_, nodes_};

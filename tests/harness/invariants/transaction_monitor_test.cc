@@ -37,6 +37,22 @@ TEST_F(TwoPhaseCommit, ACommitWithItsMarkerPasses) {
   expect_none();
 }
 
+TEST_F(TwoPhaseCommit, ARepeatedMarkerIsReportedOnlyIfItEndsALaterTransaction) {
+  const auto append_marker = [&] { return monitor.marker_appended(one, {"orders", 0}, {0, 0, true}, Offset{5}); };
+  const Instant opened{std::chrono::seconds{7}};
+  monitor.records_appended(one, {"orders", 0}, {0, 0});
+  store(prepare_commit, 0, {0}, 0);
+  EXPECT_FALSE(append_marker()) << "it is the decided outcome";
+  monitor.partition_committed(one, "orders", 0, Offset{5});
+  store(complete_commit, 0, {}, 0);
+  store(ongoing, 0, {0}, 0);
+  EXPECT_FALSE(append_marker()) << "the next transaction has not written yet";
+  monitor.records_appended(one, {"orders", 0}, {0, 0}, opened);
+  monitor.records_appended(one, {"orders", 0}, {0, 0}, opened + std::chrono::seconds{1});
+  EXPECT_EQ(append_marker().value_or(TransactionMonitor::UndecidedEnd{}).opened, opened);
+  expect_none();
+}
+
 TEST_F(TwoPhaseCommit, AMarkerNeedsACommittedDecisionWithTheSameOutcome) {
   append_commit_marker();
   expect("no such decision");

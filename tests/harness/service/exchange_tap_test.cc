@@ -66,6 +66,24 @@ TEST_P(ExchangeTapTest, PairsRequestsAndResponses) {
   EXPECT_THAT(seen, ElementsAre("Metadata 20", "Metadata 0", "Fetch 5000", "ListOffsets abandoned"));
 }
 
+TEST_P(ExchangeTapTest, AnAbandonedRequestIsPendingUntilTheServerRespondsOrCloses) {
+  constexpr auto api = protocol::ApiKey::write_txn_markers;
+  const Instant later{std::chrono::seconds{1}};
+  request(api, 1);
+  request(api, 2);
+  connection->gone(0);
+  EXPECT_TRUE(tap.has_pending_request(1, api, later));
+  EXPECT_FALSE(tap.has_pending_request(1, api, Instant{})) << "it was not sent before that time";
+  EXPECT_FALSE(tap.has_pending_request(0, api, later));
+  EXPECT_FALSE(tap.has_pending_request(1, protocol::ApiKey::fetch, later));
+  respond(1, 20);
+  respond(2, 20);
+  EXPECT_FALSE(tap.has_pending_request(1, api, later));
+  request(api, 3);
+  connection->gone(1);
+  EXPECT_FALSE(tap.has_pending_request(1, api, later));
+}
+
 INSTANTIATE_TEST_SUITE_P(Pieces, ExchangeTapTest, testing::Values(1, 7, 100'000));
 
 }  // namespace

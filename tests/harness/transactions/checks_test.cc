@@ -190,6 +190,28 @@ TEST_F(TransactionHistory, ALateEndTxnExplainsNothingAfterAnEpochBump) {
   EXPECT_THAT(violated(), testing::Contains("transactions_atomic"));
 }
 
+TEST_F(TransactionHistory, ALateMarkerWaivesOnlyTheTransactionThatItEnds) {
+  const InstanceId id = init();
+  const TransactionId ended = begin(id, false);
+  const Written early = write(ended, left, 0);
+  const Instant opened = now;
+  checks.aborted(ended, tick());
+  const TransactionId next = begin(id, false);
+  checks.marker_arrived_late(7, 0, opened);
+  read(left, {early});
+  EXPECT_THAT(violated(), IsEmpty());
+  EXPECT_EQ(checks.exposed_to_late_requests(), 1);
+  read(right, {write(next, right, 0)});
+  EXPECT_THAT(violated(), ElementsAre("reads_committed"));
+}
+
+TEST_F(TransactionHistory, ALateMarkerIsAViolationUnderVersion2) {
+  const Written early = write(begin(init()), left, 0);
+  checks.marker_arrived_late(7, 0, now);
+  read(left, {early});
+  EXPECT_THAT(violated(), ElementsAre("reads_committed"));
+}
+
 TEST_F(TransactionHistory, OnlyALossInAPartitionThatTransactionsUseWaivesTheChecks) {
   const TransactionId transaction = begin(init());
   set.history().partition(source).excuse(0, tick());

@@ -88,6 +88,23 @@ TEST(TransactionRun, ALateEndTxnTearsTransactionsOnlyUnderTheOldProtocol) {
   EXPECT_THAT(fixed.impact.waived, testing::IsEmpty());
 }
 
+TEST(TransactionRun, ALateMarkerTearsTransactionsOnlyUnderTheOldProtocol) {
+  constexpr std::string_view late_markers = R"(transaction_size = 6
+work = "100ms"
+abort = "50%"
+[[fault]]
+at = "500ms"
+request_delay = { node = "all.brokers", api = "WriteTxnMarkers", rate = "40%", by = "450ms", for = "7s" }
+)";
+  const std::string cluster = "brokers = 3\ncontrollers = 1\nconfig.\"request.timeout.ms\" = 200\n";
+  const RunResult old = run_orders(cluster + "transaction_version = 1", late_markers);
+  EXPECT_EQ(old.verdict, Verdict::held) << first_violation(old);
+  EXPECT_GT(counts_of(old).torn + counts_of(old).aborted_reads, 0);
+  const RunResult fixed = run_orders(cluster + "transaction_version = 2", late_markers);
+  EXPECT_EQ(fixed.verdict, Verdict::held) << first_violation(fixed);
+  EXPECT_THAT(fixed.impact.waived, testing::IsEmpty());
+}
+
 TEST(TransactionRun, AScenarioCanBoundPermittedAnomalies) {
   const RunResult result =
       run_orders("transaction_version = 1", fmt::format("{}[expect]\ntorn_max = 0\naborted_reads_max = 0", late_end_txn));

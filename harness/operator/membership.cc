@@ -62,11 +62,50 @@ StepResult plan_evacuation(const RunningStep& step, const raft::TopicImage& topi
   return {};
 }
 
-// Repeats until the brokers are empty, because a topic that is created meanwhile may be placed on them.
+template <class Predicate>
+bool has_partition_where(const raft::MetadataImage& image, Predicate matches) {
+  for (const auto& [name, topic] : image.topics) {
+    for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
+      if (matches(topic->partitions[index])) return true;
+    }
+  }
+  return false;
+}
+
+// Whether a partition on `broker` has no other in-sync replica to copy from.
+bool has_last_replica(const raft::MetadataImage& image, NodeId broker) {
+  return has_partition_where(image, [&](const raft::PartitionImage& partition) {
+    const bool has_other = std::ranges::any_of(partition.in_sync_replicas, [&](NodeId one) { return one != broker; });
+    return partition.replicas.contains(broker) && !has_other;
+  });
+}
+
+// Waits for, or starts, a stopped broker that a partition may depend on. False if `image` has no such partition.
+bool resolve_dependence(RunningStep& step, const raft::MetadataImage& image, ServerNode& server) {
+  if (!server.absent) return false;
+  const NodeId id = server.plan->id;
+  if (has_last_replica(image, id)) {
+    step.note(server.plan->name + " starts again, because it has the only in-sync replica of a new partition");
+    server.absent = false;
+    start_again(step.run, server.node);
+    step.wait_until(server.plan->name + " to serve", [&] { return server.serving; });
+    return true;
+  }
+  // A ZooKeeper-mode controller announces that a broker is gone before it shrinks the ISRs. If the other members are gone too,
+  // this broker may be the one that remains.
+  const auto is_in_sync = [&](const raft::PartitionImage& partition) { return partition.in_sync_replicas.contains(id); };
+  if (!has_partition_where(image, is_in_sync)) return false;
+  step.wait(server.plan->name + " to leave the ISRs");
+  return true;
+}
+
+// Repeats until the brokers are empty, because a topic that is created meanwhile may be placed on them. Starts a stopped broker
+// again if there is no other replica to copy from.
 StepResult evacuate(RunningStep& step, std::span<ServerNode* const> brokers, std::int64_t throttle) {
   while (true) {
     const client::Reassignments ongoing = ongoing_reassignments(step);
     const RunningStep::Image image = step.image();
+    if (std::ranges::any_of(brokers, [&](ServerNode* one) { return resolve_dependence(step, *image, *one); })) continue;
     ReplicaMoves moves;
     for (const auto& [name, topic] : image->topics) {
       if (auto planned = plan_evacuation(step, *topic, brokers, ongoing, moves); !planned) return planned;
@@ -94,26 +133,11 @@ void stop_broker(RunningStep& step, ServerNode& server) {
   while (step.image()->is_active(server.plan->id)) step.wait(server.plan->name + " to be unregistered");
 }
 
-// Whether a partition on `broker` has no other in-sync replica to copy from.
-bool has_last_replica(const raft::MetadataImage& image, NodeId broker) {
-  for (const auto& [name, topic] : image.topics) {
-    for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
-      const raft::PartitionImage& partition = topic->partitions[index];
-      const bool has_other = std::ranges::any_of(partition.in_sync_replicas, [&](NodeId one) { return one != broker; });
-      if (partition.replicas.contains(broker) && !has_other) return true;
-    }
-  }
-  return false;
-}
-
 StepResult stop_and_unregister(RunningStep& step, ServerNode& server, std::int64_t throttle) {
   const NodeId id = server.plan->id;
   stop_broker(step, server);
-  while (has_last_replica(*step.image(), id)) {
-    step.note(server.plan->name + " starts again, because it has the only in-sync replica of a new partition");
-    server.absent = false;
-    start_again(step.run, server.node);
-    step.wait_until(server.plan->name + " to serve", [&] { return server.serving; });
+  while (resolve_dependence(step, *step.image(), server)) {
+    if (server.absent) continue;
     if (auto emptied = evacuate(step, std::array{&server}, throttle); !emptied) return emptied;
     stop_broker(step, server);
   }
@@ -165,10 +189,17 @@ StepResult run_remove_broker(RunningStep& step, std::span<const NodeIndex> targe
     for (ServerNode* server : brokers) server->leaving = false;
     return emptied;
   }
-  for (ServerNode* server : brokers) {
-    if (auto gone = stop_and_unregister(step, *server, throttle); !gone) return gone;
+  std::vector<ServerNode*> running = brokers;
+  while (!running.empty()) {
+    for (ServerNode* server : running) {
+      if (auto gone = stop_and_unregister(step, *server, throttle); !gone) return gone;
+    }
+    // Topics that were created during the shutdown. A new controller may announce them only now.
+    if (auto emptied = evacuate(step, brokers, throttle); !emptied) return emptied;
+    running = brokers;
+    std::erase_if(running, [](const ServerNode* server) { return server->absent; });
   }
-  return evacuate(step, brokers, throttle);  // topics that were created during the shutdown
+  return {};
 }
 
 StepResult run_unregister_broker(RunningStep& step, std::span<const NodeIndex> targets) {

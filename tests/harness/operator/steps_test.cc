@@ -139,6 +139,26 @@ TEST_P(OperatorStep, RemovedBrokerStartsAgainForTheOnlyReplicaOfANewPartition) {
   EXPECT_LT(run.entry("broker-3 starts again").at, run.entry("remove_broker#3: done").at);
 }
 
+// The restarts make broker 1 the controller. New partitions get two dead replicas, and the slow ensemble keeps both in the ISR
+// for a while after they are unregistered.
+TEST(RemoveBrokerStep, BrokerStartsAgainIfItBecomesTheLastInSyncReplicaAfterItsSessionEnds) {
+  std::string rest =
+      "[[workload]]\nadmin = 'orders'\noperations = ['create-topic']\nrate = '20/s'\ntopics = 50\nclients = 4\n"
+      "topic_replication = 2\nstart = '3s'\nstop = '3600ms'\n";
+  for (const int broker : {2, 3}) {
+    rest += fault_at("0s", fmt::format("restart = {{ node = 'broker.{}', for = '500ms' }}", broker));
+    rest += fault_at("2900ms", fmt::format("crash = {{ node = 'broker.{}', for = '9s' }}", broker));
+  }
+  rest += fault_at("1s", "reassign = { partition = 'orders/0', to = [1] }");
+  rest += fault_at("3s", "remove_broker = { node = 'broker.3' }");
+  rest += fault_at("5s", "latency = { from = 'broker.1', to = 'zookeeper.1', add = '100ms', for = '5s' }");
+  const Played run{{.cluster = zookeeper_mode + "\nconfig.zookeeper.session.timeout.ms = 4000",
+                    .topic = "replication = 1",
+                    .rest = rest,
+                    .seconds = 12}};
+  EXPECT_LT(run.entry("broker-3 starts again").at, run.entry("remove_broker#6: done").at);
+}
+
 TEST_P(OperatorStep, OnlyAHastyRollingRestartBlocksWrites) {
   const auto silent_seconds = [](const std::string& wait) {
     const Played run{{.cluster = GetParam(),

@@ -20,9 +20,11 @@ Nodes wanted_isr(const AlterPartitionRequest::PartitionData& asked) {
 }
 
 // A member that stays, and, if the leader says in which life it means it, in that one (KIP-841, KIP-903).
-bool is_eligible(const Cluster& cluster, NodeId id, std::int64_t broker_epoch) {
+// Unlike in Kafka, the leader may be shutting down: it still leads only if it has no in-sync successor, and its controlled
+// shutdown cannot finish until it has added one.
+bool is_eligible(const Cluster& cluster, NodeId leader, NodeId id, std::int64_t broker_epoch) {
   const auto broker = cluster.brokers.find(id);
-  return broker != cluster.brokers.end() && !broker->second.shutting_down &&
+  return broker != cluster.brokers.end() && (id == leader || !broker->second.shutting_down) &&
          (broker_epoch == -1 || broker_epoch == broker->second.epoch.value());
 }
 
@@ -38,8 +40,10 @@ protocol::ErrorCode judge(const Cluster& cluster, const LeaderAndIsr& now, const
   const bool recovering = wanted.recovery == LeaderRecovery::recovering;
   if (recovering && (wanted.in_sync.size() > 1 || now.recovery == LeaderRecovery::recovered)) return invalid_request;
   if (!has(wanted.in_sync, wanted.leader)) return invalid_request;
-  const auto stays = [&](NodeId id) { return is_eligible(cluster, id, -1); };
-  const auto lives = [&](const auto& member) { return is_eligible(cluster, NodeId{member.broker_id}, member.broker_epoch); };
+  const auto stays = [&](NodeId id) { return is_eligible(cluster, now.leader, id, -1); };
+  const auto lives = [&](const auto& member) {
+    return is_eligible(cluster, now.leader, NodeId{member.broker_id}, member.broker_epoch);
+  };
   if (!std::ranges::all_of(wanted.in_sync, stays) || !std::ranges::all_of(asked.new_isr_with_epochs, lives)) {
     return ineligible_replica;
   }

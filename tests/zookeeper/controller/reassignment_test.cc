@@ -43,7 +43,7 @@ struct Movers : ClusterModel {
     return outcome(tag);
   }
   // The leader has seen that these are in sync.
-  void change_isr(std::vector<std::int32_t> in_sync) {
+  void change_isr(std::vector<std::int32_t> in_sync, ErrorCode expected = ErrorCode::none) {
     const LeaderAndIsr now = *state("orders");
     protocol::AlterPartitionRequest request;
     request.broker_id = now.leader.value();
@@ -56,7 +56,8 @@ struct Movers : ClusterModel {
     for (const std::int32_t id : in_sync) partition.new_isr_with_epochs.push_back({id, -1});
     const AskTag tag = ask<AlterPartitionAsked>(*active(), request);
     settle();
-    EXPECT_EQ(std::get<protocol::AlterPartitionResponse>(answers.at(tag).response).topics.at(0).partitions.at(0).error_code, 0);
+    EXPECT_EQ(std::get<protocol::AlterPartitionResponse>(answers.at(tag).response).topics.at(0).partitions.at(0).error_code,
+              protocol::to_wire(expected));
   }
   std::optional<TopicAssignment> topic_znode() { return decode_topic(*tree().find(topic_path("orders"))->data); }
   // What the znodes say.
@@ -223,6 +224,23 @@ TEST(ZnodeReassignment, ToWhatCannotBeIsRefused) {
   EXPECT_EQ(cluster.reassign({{3}}, "orders", false), ErrorCode::invalid_replication_factor);
   EXPECT_EQ(cluster.reassign({{1, 2}}), ErrorCode::none) << "it is so already";
   EXPECT_EQ(cluster.told(), before);
+}
+
+TEST(ZnodeReassignment, LeaderInControlledShutdownCanAddItsSuccessorToTheIsr) {
+  Movers cluster;
+  const auto remaining_after_shutdown_request = [&](std::int32_t broker) {
+    const AskTag tag = cluster.ask<ControlledShutdownAsked>(*cluster.active(), {.broker_id = broker, .broker_epoch = -1});
+    cluster.settle();
+    return std::get<protocol::ControlledShutdownResponse>(cluster.answers.at(tag).response).remaining_partitions.size();
+  };
+  ASSERT_EQ(remaining_after_shutdown_request(2), 0U);
+  ASSERT_EQ(cluster.reassign(std::vector{3, 4}), ErrorCode::none);
+  ASSERT_EQ(remaining_after_shutdown_request(1), 1U);
+  cluster.change_isr({1, 2}, ErrorCode::ineligible_replica);
+  cluster.change_isr({1, 3});
+  EXPECT_EQ(remaining_after_shutdown_request(1), 0U);
+  EXPECT_EQ(cluster.state("orders")->leader, NodeId{3});
+  EXPECT_EQ(cluster.state("orders")->in_sync, Nodes{NodeId{3}});
 }
 
 }  // namespace

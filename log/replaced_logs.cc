@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "log/checkpoint_text.h"
+#include "log/copy_comparison.h"
 #include "log/files.h"
 #include "log/online_dirs.h"
 
@@ -107,6 +108,14 @@ bool set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> cop
       return std::ranges::any_of(found, [&](const LogCopy& copy) { return copy.dir == &dir && copy.topic_id != current; });
     });
   }
+  // Each copy was used without the other, and the order of those starts is unknown. A follower's copies rarely diverge, though.
+  set_aside_if([&](LogDir& dir) {
+    const auto own = std::ranges::find(found, &dir, &LogCopy::dir);
+    if (own == found.end() || !markers.contains(new_log_marker_name(partition, own->topic_id))) return false;
+    return std::ranges::any_of(found, [&](const LogCopy& other) {
+      return other.dir != &dir && other.topic_id == own->topic_id && copy_contains(*other.dir, dir, partition);
+    });
+  });
   return kept.size() == 1;
 }
 

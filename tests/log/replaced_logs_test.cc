@@ -41,6 +41,22 @@ class ReplacedLogsTest : public LogFixture {
     boot_without({"/d1"}, [&](LogManager& manager) { create_in(manager, "/d2", 3); });
   }
 
+  // Each directory is used without the other. Its copy gets a segment with one record for each of the leader epochs.
+  void use_both_alone(const std::vector<int>& first_epochs, const std::vector<int>& second_epochs) {
+    disk_ = {};
+    dirs_ = {"/d1", "/d2"};
+    const auto fill = [](LogManager& manager, std::string_view dir, const std::vector<int>& epochs) {
+      const auto log = manager.create_log(orders, orders_id, PartitionAge::made_now, dir).value();
+      for (const int epoch : epochs) {
+        ASSERT_TRUE(append(*log, {.records = 1}, AppendOrigin::client, epoch).has_value());
+        ASSERT_TRUE(log->roll().has_value());
+      }
+    };
+    boot([](LogManager&) {});
+    boot_without({"/d2"}, [&](LogManager& manager) { fill(manager, "/d1", first_epochs); });
+    boot_without({"/d1"}, [&](LogManager& manager) { fill(manager, "/d2", second_epochs); });
+  }
+
   void expect_log(std::string_view path, Offset end) {
     boot([&](LogManager& manager) {
       ASSERT_NE(manager.find(orders), nullptr);
@@ -131,7 +147,47 @@ TEST_F(ReplacedLogsTest, StartThatUsesNoPartitionDoesNotCountForTheOldCopy) {
   expect_log("/d2/orders-0", Offset{3});
 }
 
-TEST_F(ReplacedLogsTest, CopiesThatWereBothUsedAloneAreLeftToTheOperator) {
+TEST_F(ReplacedLogsTest, CopyThatContainsTheOtherIsKeptIfBothWereUsedAlone) {
+  use_both_alone({1, 2}, {1, 2, 3});
+  expect_log("/d2/orders-0", Offset{3});
+  use_both_alone({1, 2, 3}, {1, 2});
+  expect_log("/d1/orders-0", Offset{3});
+  use_both_alone({1, 2}, {1, 2});
+  expect_log("/d2/orders-0", Offset{2});
+}
+
+TEST_F(ReplacedLogsTest, CopyWithLaterSegmentsOnlyIsKeptIfBothWereUsedAlone) {
+  use_both_alone({}, {1, 2});
+  boot_without({"/d2"},
+               [&](LogManager& manager) { ASSERT_TRUE(manager.find(orders)->truncate_fully_and_start_at(Offset{7})); });
+  expect_log("/d1/orders-0", Offset{7});
+}
+
+TEST_F(ReplacedLogsTest, LongerCopyDoesNotReplaceBatchesOfAnotherEpoch) {
+  use_both_alone({1, 2}, {1, 3, 3});
+  expect_rejected_start();
+}
+
+TEST_F(ReplacedLogsTest, LongerCopyDoesNotReplaceBatchesThatItHoldsCorrupt) {
+  use_both_alone({1, 2}, {1, 2, 3});
+  const auto segment = disk_.file("/d2/orders-0/00000000000000000001.log");
+  segment->cached.back() ^= 1U;
+  segment->durable = segment->cached;
+  expect_rejected_start();
+}
+
+TEST_F(ReplacedLogsTest, LongerCopySurvivesAPowerCutAtEveryStepOfTheComparison) {
+  for (std::uint64_t call = 1;; ++call) {
+    SCOPED_TRACE(call);
+    use_both_alone({1, 2}, {1});
+    if (boot([](LogManager&) {}, End::crash, 1, [&](tests::MemoryWorld& world) { world.cut_after = call; })) break;
+    Random random{call};
+    disk_.cut_power(random);
+    expect_log("/d1/orders-0", Offset{2});
+  }
+}
+
+TEST_F(ReplacedLogsTest, DivergedCopiesThatWereBothUsedAloneAreLeftToTheOperator) {
   dirs_ = {"/d1", "/d2"};
   reassign_away_and_back();
   boot_without({"/d2"}, [&](LogManager& manager) { create_in(manager, "/d1", 1); });

@@ -1,0 +1,126 @@
+#include "log/copy_comparison.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "log/batch_scanner.h"
+#include "log/files.h"
+
+namespace squall::log {
+namespace {
+
+struct BatchIdentity {
+  Offset base_offset;
+  LeaderEpoch leader_epoch;  // the CRC does not cover it
+  std::uint32_t crc = 0;
+  bool operator==(const BatchIdentity&) const = default;
+};
+
+enum class SyncSegments : std::uint8_t { no, yes };
+
+// Reads the intact batches of a copy in offset order. An I/O error fails the directory and ends the sequence.
+class CopyReader {
+ public:
+  CopyReader(LogDir& dir, const TopicPartition& partition, SyncSegments sync)
+      : dir_{dir}, path_{dir.path() + "/" + directory_name(partition)}, sync_{sync} {
+    const auto entries = dir_.world().list(path_);
+    if (!entries) {
+      fail(entries.error());
+      return;
+    }
+    for (const auto& entry : *entries) {
+      const auto name = parse_segment_file_name(entry.name);
+      if (name && name->suffix == log_suffix) unread_.insert(name->base);
+    }
+    if (!unread_.empty()) reached_ = *unread_.begin();
+  }
+
+  [[nodiscard]] std::optional<BatchIdentity> next() {
+    while (dir_.online() && (scanner_ || open_next_segment())) {
+      BatchInfo info;
+      const auto found = scanner_->next(info);
+      if (found && *found) {
+        if (const auto batch = read_batch(info)) return batch;
+        continue;
+      }
+      scanner_.reset();
+      if (found) continue;
+      saw_corruption_ = true;
+      if (found.error().code == LogError::storage_error) fail(found.error().io);
+    }
+    return std::nullopt;
+  }
+
+  // The offset after everything that was read so far. At first it is the base offset of the first segment.
+  [[nodiscard]] Offset reached() const { return reached_; }
+  [[nodiscard]] bool saw_corruption() const { return saw_corruption_; }
+
+ private:
+  void fail(runtime::IoError error) { (void)dir_.fail(error, "compare logs"); }
+
+  bool open_next_segment() {
+    if (unread_.empty()) return false;
+    const Offset base = unread_.extract(unread_.begin()).value();
+    const auto opened = open_segment(base);
+    if (!opened) fail(opened.error());
+    if (!saw_corruption_) reached_ = std::max(reached_, base);
+    return opened.has_value();
+  }
+
+  runtime::Result<void> open_segment(Offset base) {
+    const auto mode = sync_ == SyncSegments::yes ? runtime::OpenMode::read_write : runtime::OpenMode::read;
+    auto file = dir_.world().open(path_ + "/" + segment_file_name(base, log_suffix), mode);
+    if (!file) return std::unexpected(file.error());
+    file_ = *std::move(file);
+    const auto size = file_->size();
+    if (!size) return std::unexpected(size.error());
+    scanner_ = std::make_unique<BatchScanner>(*file_, 0, *size);
+    return sync_ == SyncSegments::yes ? file_->sync() : runtime::Result<void>{};
+  }
+
+  std::optional<BatchIdentity> read_batch(const BatchInfo& info) {
+    bytes_.resize(info.bytes);
+    const auto read = runtime::pread_full(*file_, bytes_, info.position);
+    if (!read) fail(read.error());
+    const protocol::RecordBatchView batch{bytes_};
+    if (!read || *read != bytes_.size() || !batch.validate()) {
+      saw_corruption_ = true;
+      return std::nullopt;
+    }
+    reached_ = std::max(reached_, info.next_offset());
+    return BatchIdentity{.base_offset = info.base_offset, .leader_epoch = info.leader_epoch, .crc = batch.crc()};
+  }
+
+  LogDir& dir_;
+  std::string path_;
+  SyncSegments sync_;
+  std::set<Offset> unread_;  // base offsets of segments
+  std::unique_ptr<runtime::File> file_;
+  std::unique_ptr<BatchScanner> scanner_;  // of `file_`
+  ByteBuffer bytes_;
+  Offset reached_{0};
+  bool saw_corruption_ = false;
+};
+
+}  // namespace
+
+bool copy_contains(LogDir& kept, LogDir& other, const TopicPartition& partition) {
+  CopyReader ours{kept, partition, SyncSegments::yes};
+  CopyReader theirs{other, partition, SyncSegments::no};
+  const Offset start = ours.reached();
+  while (const auto wanted = theirs.next()) {
+    if (wanted->base_offset < start) continue;
+    auto found = ours.next();
+    while (found && found->base_offset < wanted->base_offset) found = ours.next();
+    if (found != wanted) return false;
+  }
+  // `other` may end with an empty segment.
+  for (bool has_more = true; has_more && ours.reached() < theirs.reached();) has_more = ours.next().has_value();
+  return ours.reached() >= theirs.reached() && !ours.saw_corruption() && kept.online() && other.online();
+}
+
+}  // namespace squall::log

@@ -77,7 +77,7 @@ class Atlas {
   // in ZooKeeper mode the view does not show it. `high_watermark` gives the leader's own; without it, 0 is assumed.
   void leads(PartitionId partition, NodeId leader, Instant now, bool unclean = false,
              const std::function<std::int64_t()>& high_watermark = nullptr, LeaderEpoch epoch = no_epoch);
-  // Call before `leads`. In ZooKeeper mode a leader starts its epoch before any metadata image shows it.
+  // Call before `leads`. A leader may start its epoch before any metadata image shows it.
   void starts_epoch(PartitionId partition, LeaderEpoch epoch);
   // Takes note of who is in sync again. Called often.
   void look(Instant now);

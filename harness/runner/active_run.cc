@@ -104,7 +104,7 @@ void ActiveRun::on_leader_elected(const runtime::ProductEvent& event) {
   const std::optional<PartitionId> tracked = tracked_partitions.get(partition->topic, partition->partition);
   if (!tracked) return;
   const LeaderEpoch epoch{static_cast<std::int32_t>(event.number("epoch").value_or(-1))};
-  if (context.znodes_decide) context.atlas.starts_epoch(*tracked, epoch);
+  context.atlas.starts_epoch(*tracked, epoch);
   context.atlas.leads(
       *tracked, NodeId{static_cast<std::int32_t>(event.number("leader").value_or(-1))}, context.now(),
       event.number("unclean") == 1,

@@ -72,6 +72,22 @@ TEST(FalseAlarms, AdminClientStopsWhileItPollsAReplacedTopic) {
   EXPECT_TRUE(has_applied_check(run, "nothing_leaks"));
 }
 
+// Broker 1 is the only controller. Its disk stalls between two unclean elections of one metadata batch, so no image shows the
+// first one while the isolated former leader still acknowledges records.
+TEST(FalseAlarms, UncleanLeaderStartsBeforeAnyImageShowsItsElection) {
+  const Incident incident{
+      .cluster = kraft_mode +
+                 "\ncombined = true\nconfig.broker.session.timeout.ms = 1000\nconfig.broker.heartbeat.interval.ms = 200\n"
+                 "config.replica.lag.time.max.ms = 1000\nconfig.unclean.leader.election.interval.ms = 200",
+      .topic = "partitions = 12\nreplication = 2\nconfig.unclean.leader.election.enable = true",
+      .producer = "rate = '40/s'",
+      .rest = fault_at("500ms", "request_delay = { node = 'broker.1', api = 'Fetch', rate = '100%', by = '6s', for = '6s' }") +
+              fault_at("3s", "partition = { from = 'broker.1', to = 'all.brokers', for = '4s' }") +
+              "[[fault]]\non = { event = 'leader-elected', where = { unclean = 1 } }\n"
+              "disk_stall = { node = 'event.node', for = '2s' }\n"};
+  for (const RunResult& run : runs_without_violations(incident, 3)) EXPECT_GT(run.tally.records_excused, 0U);
+}
+
 // The first write after the restart raises the zxid by about 2^32. It comes when the cluster is quiet again.
 TEST(FalseAlarms, NewZooKeeperEpochIsNoBurstOfWrites) {
   const Played run{{.cluster = zookeeper_mode,

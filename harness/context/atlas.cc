@@ -38,19 +38,28 @@ bool Atlas::flush_policy_applies(const PartitionHistory& partition, Instant at) 
   return from == flush_policy_from_.end() || partition.acknowledged_until(at) > from->second;
 }
 
-std::int64_t Atlas::promised(const PartitionHistory& partition, Instant now, bool by_time) const {
+std::int64_t Atlas::promised(const PartitionHistory& partition, Instant now, std::optional<Instant> timely_until) const {
   const FlushPolicy policy = policy_of(partition.topic());
   if (!flush_policy_applies(partition, policy.interval ? now - *policy.interval - flush_slack : now)) return 0;
   if (protocol::is_internal_topic(partition.topic()))
     return policy.messages == 1 ? INT64_MAX : 0;  // nobody tells how long it is
   std::int64_t floor = 0;
   if (policy.messages) floor = std::max<std::int64_t>(0, partition.acknowledged_until(now) - (*policy.messages - 1));
-  if (by_time && policy.interval) {
-    const bool slow = now < slow_until_ + *policy.interval + flush_slack;
-    const Instant reliable = slow ? std::min(slow_since_, now) : now;
-    floor = std::max(floor, partition.acknowledged_until(reliable - *policy.interval - flush_slack));
+  if (timely_until && policy.interval) {
+    floor = std::max(floor, partition.acknowledged_until(*timely_until - *policy.interval - flush_slack));
   }
   return floor;
+}
+
+// The last time at which the server's flush timer had been running undisturbed for a whole interval.
+Instant Atlas::flushes_timely_until(NodeId server, Instant now, Duration interval) const {
+  const auto stopped = flushes_stopped_at_.find(server);
+  Instant timely = stopped == flushes_stopped_at_.end() ? now : stopped->second;
+  for (auto period = slow_periods_.rbegin(); period != slow_periods_.rend(); ++period) {
+    if (timely >= period->second + interval + flush_slack) break;
+    timely = std::min(timely, period->first);
+  }
+  return timely;
 }
 
 const PartitionView* Atlas::seen(PartitionId id) {
@@ -214,12 +223,12 @@ void Atlas::note_electable(Instant now) {
 std::int64_t Atlas::promised_by(PartitionId id, NodeId server, Instant now) const {
   const PartitionHistory& history = checks_.history().partition(id);
   const FlushPolicy policy = policy_of(history.topic());
-  if (failed_syncs_.contains(server)) return promised(history, now, false);
-  if (!policy.interval || !plan_.is_cluster()) return promised(history, now);
+  if (!policy.interval || failed_syncs_.contains(server)) return promised(history, now, std::nullopt);
+  const Instant timely = flushes_timely_until(server, now, *policy.interval);
+  if (!plan_.is_cluster()) return promised(history, now, timely);
   const auto since = electable_since_.find({id, server});
-  const Instant reliable = now < slow_until_ + *policy.interval + flush_slack ? std::min(slow_since_, now) : now;
-  const bool had_time = since != electable_since_.end() && since->second + *policy.interval + flush_slack <= reliable;
-  return promised(history, now, had_time);
+  const bool had_time = since != electable_since_.end() && since->second + *policy.interval + flush_slack <= timely;
+  return promised(history, now, had_time ? std::optional{timely} : std::nullopt);
 }
 
 // A polled view may show an unclean election only after clients have seen its effects. So the waiver covers all the time in
@@ -388,8 +397,10 @@ void Atlas::recovered(NodeId server, Instant now) {
 }
 
 void Atlas::slowed(Instant now, Instant until) {
-  if (now > slow_until_) slow_since_ = now;
-  slow_until_ = std::max(slow_until_, until);
+  if (slow_periods_.empty() || now > slow_periods_.back().second) slow_periods_.emplace_back(now, until);
+  slow_periods_.back().second = std::max(slow_periods_.back().second, until);
 }
+
+void Atlas::flushes_stopped(NodeId server, Instant now) { flushes_stopped_at_.try_emplace(server, now); }
 
 }  // namespace squall::scenarios

@@ -70,8 +70,6 @@ class Atlas {
   void look_through(const ClusterView& view) { view_ = &view; }
 
   [[nodiscard]] FlushPolicy policy_of(std::string_view topic) const;
-  // The offset below which a replica of `partition` that is in sync survives a power cut at `now`.
-  [[nodiscard]] std::int64_t promised(const PartitionHistory& partition, Instant now, bool by_time = true) const;
 
   // `leader` has been elected for the partition, and has not served as such yet. `unclean` is what the leader itself was told:
   // in ZooKeeper mode the view does not show it. `high_watermark` gives the leader's own; without it, 0 is assumed.
@@ -110,6 +108,10 @@ class Atlas {
   void recovered(NodeId server, Instant now);
   // Flushes may be late from now until `until`: the disk or the processor is slow, or stands still.
   void slowed(Instant now, Instant until);
+  // The server's flush timer stops with records still unflushed: its process dies, or a log directory fails.
+  void flushes_stopped(NodeId server, Instant now);
+  // The server has recovered all its logs, which flushes them.
+  void flushes_resumed(NodeId server) { flushes_stopped_at_.erase(server); }
   // The server's syncs may fail, so a flush policy by time guarantees nothing there.
   void sync_failed(NodeId server) { failed_syncs_.insert(server); }
   // The flush policy changed: it promises nothing until the record at `offset` is acknowledged, which flushes the earlier ones.
@@ -205,6 +207,10 @@ class Atlas {
   [[nodiscard]] bool flush_policy_applies(const PartitionHistory& partition, Instant at) const;
   [[nodiscard]] bool is_as_after_a_crash(PartitionId id, NodeId server, const Survivor& survivor) const;
   [[nodiscard]] std::int64_t kept_by_electable(PartitionId id, const PartitionView& partition, NodeId struck) const;
+  // The offset below which an in-sync replica survives a power cut at `now`. Without `timely_until`, flush.ms does not count.
+  [[nodiscard]] std::int64_t promised(const PartitionHistory& partition, Instant now,
+                                      std::optional<Instant> timely_until) const;
+  [[nodiscard]] Instant flushes_timely_until(NodeId server, Instant now, Duration interval) const;
   [[nodiscard]] std::int64_t promised_by(PartitionId id, NodeId server, Instant now) const;
   void note_electable(Instant now);
   void harm_replica(PartitionId id, NodeId server, Harm harm, const Survivor& survivor, Instant now);
@@ -226,8 +232,8 @@ class Atlas {
   bool has_misleading_controller_ = false;  // its damage may pass for valid data
   bool has_copyable_damage_ = false;        // likewise in a partition that the atlas does not follow
   bool have_invariants_lost_track_ = false;
-  Instant slow_since_{};
-  Instant slow_until_{};
+  std::vector<std::pair<Instant, Instant>> slow_periods_;  // disjoint, by time
+  std::map<NodeId, Instant> flushes_stopped_at_;
   std::vector<std::optional<PartitionView>> last_seen_;  // by id, for when nobody is left to ask
   std::map<Replica, Unclean> unclean_;                   // until they are in sync again
   std::map<Replica, Instant> electable_since_;

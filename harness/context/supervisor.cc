@@ -101,6 +101,7 @@ ServerLaunch Supervisor::launching(NodeIndex node) {
 void Supervisor::started_serving(NodeIndex node) {
   run_.servers[node].serving = true;
   run_.servers[node].repairs_metadata = false;
+  if (!run_.servers[node].dir_failed) run_.atlas.flushes_resumed(run_.servers[node].plan->id);
   run_.atlas.recovered(run_.servers[node].plan->id, run_.now());
 }
 
@@ -113,6 +114,7 @@ void Supervisor::start_failed(NodeIndex node, const std::string& reason, bool co
 }
 
 void Supervisor::fatal_error(NodeIndex node, const std::string& reason) {
+  if (const ServerNode* server = run_.server_at(node)) run_.atlas.flushes_stopped(server->plan->id, run_.now());
   run_.timeline.add(run_.now(), EntryKind::event, "fatal error: " + reason, run_.node_names[node]);
 }
 

@@ -235,6 +235,7 @@ void FaultScheduler::go_down(const FaultSpec& spec, NodeIndex node, Random& rand
   if (server != nullptr) {
     server->wanted = false;
     server->serving = false;
+    if (spec.kind != FaultKind::restart) run_.atlas.flushes_stopped(server->plan->id, run_.now());
     run_.atlas.struck(harm, server->plan->id, run_.now(), [&] {
       if (spec.kind != FaultKind::power_cut) return Survivors{};
       const PowerCutSurvey survey{run_, *server};

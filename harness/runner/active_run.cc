@@ -70,7 +70,10 @@ void ActiveRun::on_source_event(const runtime::ProductEvent& event) {
   tables.event(event);
   if (event.name == runtime::EventName::node_started) on_node_started(event);
   if (event.name == runtime::EventName::log_dir_failed) {
-    if (ServerNode* server = context.server_at(event.node)) server->dir_failed = true;
+    if (ServerNode* server = context.server_at(event.node)) {
+      server->dir_failed = true;
+      context.atlas.flushes_stopped(server->plan->id, context.now());
+    }
   }
   if (event.name == runtime::EventName::leader_elected) on_leader_elected(event);
   if (event.name == runtime::EventName::log_cleaned) {

@@ -6,6 +6,7 @@
 #include <mutex>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "log/batch_scanner.h"
 #include "log/cleaner/batch_rewrite.h"
@@ -134,6 +135,41 @@ bool overlaps_next_batch(Segment& segment, const BatchInfo& batch) {
   return scanner.next(next).value_or(false) && next.base_offset <= batch.last_offset;
 }
 
+// The part of a segment between the consecutive batches at its start and those at its end. The segment's bounds confirm the
+// offsets of both.
+class UnconfirmedRange {
+ public:
+  explicit UnconfirmedRange(Offset base) : start_{.offset = base}, last_run_{start_}, end_{start_} {}
+
+  // Call for each batch that passes as intact.
+  void add(const BatchInfo& batch) {
+    const Point at{.position = batch.position, .offset = batch.base_offset};
+    const Point after{.position = batch.position + batch.bytes, .offset = batch.next_offset()};
+    if (at == start_) start_ = after;
+    if (at != end_) last_run_ = at;
+    end_ = after;
+  }
+
+  // The segment must have a flaw.
+  [[nodiscard]] SegmentFlaw as_flaw(FlawKind kind, std::uint64_t size, Offset next_base) const {
+    const Point segment_end{.position = size, .offset = next_base};
+    const Point to = end_ == segment_end ? last_run_ : segment_end;
+    SQUALL_ASSERT(start_.position < to.position, "a flaw lies between the confirmed batches");
+    return {.kind = kind, .position = start_.position, .end_position = to.position, .from = start_.offset, .to = to.offset};
+  }
+
+ private:
+  struct Point {
+    std::uint64_t position = 0;
+    Offset offset;
+    bool operator==(const Point&) const = default;
+  };
+
+  Point start_;
+  Point last_run_;  // where the latest run of consecutive batches begins
+  Point end_;       // of the latest batch
+};
+
 // The segments that overlap [from, to). Returns false if the range may have a flaw that was not reported.
 bool scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
   LogState& state = log.state();
@@ -165,7 +201,9 @@ bool scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
     if (intact_end != bounds.base) transactions = TransactionCheck{state.log_start};
     // Recovery lists a last batch that follows a gap. In a compacted log, no check can tell whether its offset is corrupt.
     BatchInfo previous{.last_offset = bounds.base - 1};
+    UnconfirmedRange unconfirmed{bounds.base};
     const auto on_batch = [&](const BatchInfo& batch) {
+      unconfirmed.add(batch);
       const bool follows_gap =
           batch.position == previous.position + previous.bytes && batch.base_offset > previous.next_offset();
       if (follows_gap && batch.next_offset() == to && previous.next_offset() >= from) is_complete = false;
@@ -188,7 +226,14 @@ bool scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
     is_compacted = is_compacted || check->shows_compaction;
     // A corrupt base offset in the last batch looks like compaction.
     if (is_active && check->shows_compaction && !may_be_compacted(state)) is_complete = false;
-    for (const SegmentFlaw& flaw : check->flaws) report({.segment = segment, .flaw = flaw, .truncations = truncations});
+    for (const SegmentFlaw& flaw : check->flaws) {
+      ScrubFinding finding{.segment = segment, .flaw = flaw, .truncations = truncations};
+      if (&flaw == &check->flaws.back() && !may_be_compacted(state)) {
+        const SegmentFlaw enclosing = unconfirmed.as_flaw(flaw.kind, bounds.size, end);
+        if (enclosing != flaw) finding.enclosing = enclosing;
+      }
+      report(finding);
+    }
     if (check->gap && !is_active) gaps.push_back({.segment = segment, .flaw = *check->gap, .truncations = truncations});
     if (!check->flaws.empty()) continue;
     intact_end = check->end;
@@ -205,6 +250,11 @@ bool scrub_segments(Log& log, Offset from, Offset to, const ScrubHooks& hooks) {
 }
 
 }  // namespace
+
+std::optional<ScrubFinding> widened(const ScrubFinding& finding) {
+  if (!finding.enclosing) return std::nullopt;
+  return ScrubFinding{.segment = finding.segment, .flaw = *finding.enclosing, .truncations = finding.truncations};
+}
 
 void scrub_log(Log& log, const ScrubHooks& hooks) {
   (void)scrub_segments(log, Offset{0}, Offset{std::numeric_limits<std::int64_t>::max()}, hooks);
@@ -245,7 +295,7 @@ bool repair_listed_damage(Log& log, const std::function<bool(const ScrubFinding&
   return true;
 }
 
-// A crash during the write can damage only bytes that were corrupt already.
+// The write changes only bytes that were corrupt already, so a crash during it does no further damage.
 bool overwrite_flaw(Log& log, const ScrubFinding& finding, ByteView batches) {
   LogState& state = log.state();
   const std::lock_guard turn{state.writing};

@@ -20,7 +20,14 @@ struct ScrubFinding {
   SegmentFlaw flaw;               // `to` is set
   std::uint64_t truncations = 0;  // of the log, before the segment was read
   bool is_read_error = false;     // the flaw spans the segment, and its kind means nothing
+  // No CRC covers a base offset, so a batch next to the flaw can pass as intact and give the flaw wrong offsets. This range
+  // has all flaws and gaps of the segment, and its offsets are certain. Set in the last finding of a segment that is not
+  // compacted, if it differs from `flaw`.
+  std::optional<SegmentFlaw> enclosing{};
 };
+
+// The same finding for its enclosing range, if it has one. Repair that if the flaw cannot be repaired.
+[[nodiscard]] std::optional<ScrubFinding> widened(const ScrubFinding& finding);
 
 struct ScrubHooks {
   std::function<void(std::uint64_t bytes)> on_read;     // may wait

@@ -164,18 +164,24 @@ bool Scrubber::repair(log::Log& log, const log::ScrubFinding& finding) {
                                                 {"to", flaw.to.value_or(flaw.from).value()},
                                                 {"reason", finding.is_read_error ? "read-error" : to_string(flaw.kind)},
                                                 {"remedy", remedy}});
-  for (const NodeId peer : peers) {
-    if (!repair_from(peer, log, finding)) continue;
+  std::vector<log::ScrubFinding> attempts{finding};
+  if (auto wider = log::widened(finding)) attempts.push_back(*std::move(wider));
+  for (const log::ScrubFinding& attempt : attempts) {
+    if (std::ranges::none_of(peers, [&](NodeId peer) { return repair_from(peer, log, attempt); })) continue;
     repairs_.add();
     world_.emit(runtime::EventName::log_repaired, {{"partition", name},
                                                    {"end", log.log_end_offset().value()},
-                                                   {"from", flaw.from.value()},
-                                                   {"to", flaw.to.value_or(flaw.from).value()}});
+                                                   {"from", attempt.flaw.from.value()},
+                                                   {"to", attempt.flaw.to.value_or(attempt.flaw.from).value()}});
     return true;
   }
-  const auto has_records = [&](NodeId peer) { return has_intact_range(peer, log, flaw); };
-  if (log::needs_whole_log(log, finding) && std::ranges::any_of(peers, has_records) && log::needs_whole_log(log, finding)) {
-    on_unrepairable_(log, {.kind = log::DamageKind::corrupt_batch, .from = flaw.from, .to = flaw.to.value_or(flaw.from)});
+  for (const log::ScrubFinding& attempt : attempts) {
+    const log::SegmentFlaw& range = attempt.flaw;
+    const auto has_records = [&](NodeId peer) { return has_intact_range(peer, log, range); };
+    if (log::needs_whole_log(log, attempt) && std::ranges::any_of(peers, has_records) && log::needs_whole_log(log, attempt)) {
+      on_unrepairable_(log, {.kind = log::DamageKind::corrupt_batch, .from = range.from, .to = range.to.value_or(range.from)});
+      break;
+    }
   }
   return false;
 }

@@ -49,6 +49,14 @@ TEST(DamageRun, LeaderRepairsUncommittedBatchesThatAFollowerNeeds) {
   EXPECT_EQ(count(runtime::EventName::log_repaired), count(runtime::EventName::log_damaged));
 }
 
+TEST(DamageRun, FollowerRepairsManyCorruptBaseOffsets) {
+  const Played run{
+      {.cluster = kraft_mode + "\nconfig.squall.log.scrub.interval.ms = 300",
+       .rest = fault_at("1s", "bit_rot = { node = 'follower(orders/0)', file = 'segment', field = 'offset', flips = 20 }"),
+       .seconds = 2}};
+  EXPECT_EQ(run.emitters(runtime::EventName::log_repaired, "orders-0", "flipped").size(), 1U);
+}
+
 TEST(DamageRun, PhantomWriteWaivesOnlyTheReplicaThatItHits) {
   const Played run{{.cluster = kraft_mode + "\nconfig.metadata.max.idle.interval.ms = 0",
                     .rest = "[[topic]]\nname = 'idle'\nreplication = 3\npartitions = 3\n" +

@@ -497,6 +497,41 @@ TEST_F(ScrubTest, CorruptBaseOffsetsOfTwoAdjacentBatchesAreRepaired) {
   });
 }
 
+// Two adjacent batches each have a flipped bit in the base offset, the length or the magic byte.
+TEST_F(ScrubTest, EnclosingRangeRepairsAFlawWithWrongOffsets) {
+  with_log([&](Log& log) {
+    constexpr std::size_t batches = 5;
+    for (std::size_t i = 0; i < batches; ++i) ASSERT_TRUE(append(log, {.records = 2}).has_value());
+    ByteBuffer& stored = disk_.file(segment(0))->cached;
+    const ByteBuffer intact = stored;
+    // A replica serves the batches from the flaw's first offset on.
+    const auto repair = [&](const ScrubFinding& finding) {
+      const SegmentFlaw& flaw = finding.flaw;
+      const std::size_t position = static_cast<std::size_t>(flaw.from.value() / 2) * batch_bytes_;
+      const std::size_t bytes = flaw.end_position - flaw.position;
+      return position + bytes <= intact.size() && overwrite_flaw(log, finding, ByteView{intact}.subspan(position, bytes));
+    };
+    constexpr std::array<std::size_t, 7> bits{8, 56, 57, 58, 59, 88, 128};
+    int wide_repairs = 0;
+    for (std::size_t n = 0; n < (batches - 1) * bits.size() * bits.size(); ++n) {
+      SCOPED_TRACE(n);
+      const std::size_t first = n / bits.size() / bits.size();
+      for (const auto& [batch, bit] :
+           {std::pair{first, bits[n % bits.size()]}, {first + 1, bits[n / bits.size() % bits.size()]}}) {
+        stored[(batch * batch_bytes_) + (bit / 8)] ^= static_cast<std::uint8_t>(1U << (bit % 8));
+      }
+      for (int pass = 0; pass < 2; ++pass) {
+        for (const ScrubFinding& finding : scrub(log)) {
+          if (repair(finding)) continue;
+          if (const auto wider = widened(finding); wider && repair(*wider)) ++wide_repairs;
+        }
+      }
+      ASSERT_TRUE(stored == intact);
+    }
+    EXPECT_GT(wide_repairs, 0);
+  });
+}
+
 TEST_F(ScrubTest, IndexesOfADeletedSegmentAreNoDamage) {
   with_log(fill);
   tests::MemoryWorld world{disk_};

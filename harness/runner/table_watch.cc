@@ -45,6 +45,16 @@ void write_filler(RunContext& run, runtime::World& world, const PartitionHistory
   producer.close(deadline);
 }
 
+// A cleaner holds its offset map until its pass ends. Call only in the simulator.
+bool is_any_cleaner_busy(RunContext& run) {
+  return std::ranges::any_of(run.servers, [&](const ServerNode& server) {
+    if (run.inspect(server) == nullptr) return false;
+    const auto& gauges = run.target.world(server.node).metrics().gauges();
+    const auto map_bytes = gauges.find("squall_broker_cleaner_map_bytes");
+    return map_bytes != gauges.end() && map_bytes->second.value > 0;
+  });
+}
+
 }  // namespace
 
 struct TableWatch::Goal {
@@ -184,7 +194,8 @@ std::optional<std::string> TableWatch::find_garbage(PartitionId id, Goal& goal) 
 }
 
 // A cleaner works only when enough of a log is dirty, and never on the active segment. Each round of filler provides for both.
-// The rounds get longer, so that a slow cleaner does not fall behind.
+// The rounds get longer, and each lets a running pass finish. Otherwise the filler would lengthen every pass of a slow cleaner,
+// and a marker outlasts its transaction's records by two passes or more.
 void TableWatch::await_compaction(RunDriver& driver, const Watched& table) {
   constexpr std::string_view phase = "compaction catches up";
   std::optional<Goal> goal = goal_of(*table.workload);
@@ -198,6 +209,7 @@ void TableWatch::await_compaction(RunDriver& driver, const Watched& table) {
       write_filler(run, world, history, bytes, deadline);
     });
     driver.run_until(phase, run_.now() + goal->round() * (1 + round), nullptr);
+    driver.run_until(phase, run_.now() + stop_limit, [&] { return !is_any_cleaner_busy(run_); });
     garbage = find_garbage(table.id, *goal);
   }
   if (driver.stopped() || !run_.checks.tables().are_transactions_reliable(table.id)) return;

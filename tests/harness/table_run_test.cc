@@ -57,6 +57,44 @@ TEST(TableRun, KeysThatAWipeDestroysAreImpactAndNoViolation) {
   EXPECT_EQ(summary_of(result.impact), "5 of 5 table keys lost their last write");
 }
 
+// Each segment roll and swap takes several syncs, so the cleaner is slower than the filler of `compaction_progresses`.
+constexpr std::string_view table_on_hard_disk = R"toml(
+title = "t"
+[run]
+duration = "3s"
+[cluster]
+hardware = "hdd-1g"
+[cluster.config]
+"log.cleaner.backoff.ms" = 100
+"transaction.state.log.num.partitions" = 1
+[[topic]]
+name = "users"
+config = { "cleanup.policy" = "compact", "segment.bytes" = 1024, "min.cleanable.dirty.ratio" = "0.3", "delete.retention.ms" = 0 }
+[[workload]]
+table = "users"
+keys = "uniform(1, 20)"
+batch_size = 256
+rate = "20/s"
+transaction_size = 2
+)toml";
+
+TEST(TableRun, FillerWaitsForASlowCleaner) {
+  const auto scenario = parse_scenario(std::string{table_on_hard_disk}, "x.toml", "x");
+  ASSERT_TRUE(scenario.has_value()) << scenario.error().to_string();
+  const RunResult result = run_scenario(*scenario, {}).value_or(RunResult{});
+  EXPECT_EQ(result.verdict, Verdict::held) << (result.findings.empty() ? "" : result.findings.front().what);
+  const auto check = std::ranges::find(result.checks, "compaction_progresses", &CheckResult::name);
+  EXPECT_TRUE(check != result.checks.end() && check->compared > 0);
+}
+
+// The check goes by the declared dirty ratio, so this change looks like a cleaner that has stopped.
+TEST(TableRun, CleanerThatDropsNothingFailsTheProgressCheck) {
+  const RunResult result = run_small_table(
+      "[[fault]]\nat = '1s'\nalter_config = { topic = 'users', config = { 'min.cleanable.dirty.ratio' = '1' } }\n");
+  ASSERT_EQ(result.findings.size(), 1U);
+  EXPECT_EQ(result.findings.front().check, "compaction_progresses");
+}
+
 // The last replica loses a part of the compacted log that it has just copied, and with it a transaction's marker.
 constexpr std::string_view lost_marker = R"toml(
 title = "t"

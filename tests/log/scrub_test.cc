@@ -6,38 +6,10 @@
 #include "log/log_dir.h"
 #include "log/verify.h"
 #include "runtime/events.h"
-#include "tests/log/log_fixture.h"
+#include "tests/log/scrub_fixture.h"
 
 namespace squall::log {
 namespace {
-
-class ScrubTest : public LogFixture {
- protected:
-  // Segments 0, 6 and 12. Each has three batches of two records, in the epochs 1, 2 and 3.
-  static void fill(Log& log) {
-    for (int i = 0; i < 9; ++i) {
-      if (i % 3 == 0) {
-        ASSERT_TRUE(log.roll().has_value());
-      }
-      ASSERT_TRUE(append(log, {.records = 2}, AppendOrigin::client, 1 + (i / 3)).has_value());
-    }
-    (void)log.update_high_watermark(log.log_end_offset());
-  }
-  static std::vector<ScrubFinding> scrub(Log& log, const std::function<void(std::uint64_t)>& on_read = {}) {
-    std::vector<ScrubFinding> findings;
-    scrub_log(log, {.on_read = on_read, .on_finding = [&](const ScrubFinding& finding) { findings.push_back(finding); }});
-    return findings;
-  }
-  [[nodiscard]] std::string segment(std::int64_t base) const { return path(segment_file_name(Offset{base}, log_suffix)); }
-  VerifyReport verify() {
-    VerifyReport report;
-    tests::MemoryWorld world{disk_};
-    world.run([&] { verify_log_dirs(world, dirs_, report); });
-    return report;
-  }
-
-  const std::size_t batch_bytes_ = make_batch({.records = 2}).size();
-};
 
 TEST_F(ScrubTest, EveryFlippedBitOfAClosedSegmentIsFoundAndRepaired) {
   with_log([&](Log& log) {
@@ -84,119 +56,6 @@ TEST_F(ScrubTest, RepairTakesOnlyTheSameBatches) {
     EXPECT_TRUE(scrub(log).empty());
     ASSERT_TRUE(log.truncate_to(Offset{8}).has_value());
     EXPECT_FALSE(overwrite_flaw(log, findings[0], copy(8, 2, 10))) << "the finding is older than the truncation";
-  });
-}
-
-class CorruptTruncationTest : public ScrubTest {
- protected:
-  static constexpr std::size_t magic_bit = std::size_t{16} * 8;
-
-  static BatchSpec nth(int index) {
-    return {.records = 2, .producer = ProducerId{7}, .sequence = 2 * index, .transactional = true};
-  }
-  // Appends four batches, and flips a bit of the second. Returns that batch as it was.
-  ByteBuffer fill_and_corrupt(Log& log, std::size_t bit) {
-    for (int i = 0; i < 4; ++i) EXPECT_TRUE(append(log, nth(i)).has_value());
-    (void)log.update_high_watermark(Offset{6});
-    ByteBuffer& stored = disk_.file(segment(0))->cached;
-    const ByteView second = ByteView{stored}.subspan(batch_bytes_, batch_bytes_);
-    ByteBuffer intact{second.begin(), second.end()};
-    stored[batch_bytes_ + (bit / 8)] ^= static_cast<std::uint8_t>(1U << (bit % 8));
-    return intact;
-  }
-};
-
-TEST_F(CorruptTruncationTest, LogAcceptsRecordsAgainAfterTheRepairOfAnyHeaderBit) {
-  for (std::size_t bit = 0; bit < protocol::batch_header_bytes * 8 && !HasFailure(); ++bit) {
-    SCOPED_TRACE(bit);
-    disk_ = {};
-    with_log([&](Log& log) {
-      const ByteBuffer intact = fill_and_corrupt(log, bit);
-      const bool is_truncated = log.truncate_to(Offset{6}).has_value();
-      EXPECT_EQ(log.log_end_offset(), Offset{6});
-      if (is_truncated) return;
-      EXPECT_FALSE(log.truncate_to(Offset{6}).has_value());
-      EXPECT_FALSE(append(log, {.base_offset = Offset{6}}, AppendOrigin::replication).has_value());
-      EXPECT_FALSE(log.roll().has_value());
-      EXPECT_EQ(log.last_stable_offset(), Offset{0});
-      const std::vector<ScrubFinding> findings = scrub(log);
-      ASSERT_EQ(findings.size(), 1U);
-      ASSERT_TRUE(overwrite_flaw(log, findings[0], intact));
-      EXPECT_TRUE(scrub(log).empty());
-      const auto repeated = append(log, nth(2));
-      EXPECT_TRUE(repeated && repeated->duplicate);
-      const auto next = append(log, nth(3));
-      EXPECT_TRUE(next && !next->duplicate && next->first_offset == Offset{6});
-    });
-  }
-}
-
-TEST_F(CorruptTruncationTest, CorruptBatchBelowTheLogStartCallsForAReplacement) {
-  with_log([&](Log& log) {
-    fill_and_corrupt(log, magic_bit);
-    ASSERT_TRUE(log.delete_records_before(Offset{4}).has_value());
-    EXPECT_EQ(damage_blocking_appends(log), std::nullopt);
-    EXPECT_FALSE(log.truncate_to(Offset{6}).has_value());
-    EXPECT_TRUE(scrub(log).empty());
-    EXPECT_EQ(damage_blocking_appends(log), (Damage{.kind = DamageKind::corrupt_batch, .from = Offset{0}, .to = Offset{6}}));
-  });
-}
-
-TEST_F(CorruptTruncationTest, RestartBeforeTheRepairFindsTheLogDamaged) {
-  with_log([&](Log& log) {
-    fill_and_corrupt(log, magic_bit);
-    EXPECT_EQ(log.truncate_to(Offset{6}), std::unexpected(LogError::corrupt_message));
-    EXPECT_EQ(world_->count(runtime::EventName::log_damaged), 1U);
-  });
-  boot([&](LogManager& manager) { EXPECT_TRUE(damage_of(*manager.find(orders)).has_value()); });
-}
-
-class OldBatchTruncationTest : public ScrubTest {
- protected:
-  // More batches than a segment remembers, so that a truncation near the start reads their headers.
-  ByteBuffer& fill_long(Log& log) {
-    for (int i = 0; i < 70; ++i) EXPECT_TRUE(append(log, {.records = 2}).has_value());
-    return disk_.file(segment(0))->cached;
-  }
-};
-
-TEST_F(OldBatchTruncationTest, NoFlippedHeaderBitMovesOrPreventsTheCut) {
-  constexpr std::size_t bits_up_to_last_offset_delta = std::size_t{27} * 8;
-  // The cut is before batch 5. One flipped bit turns the base offset of batch 4 into that of batch 5.
-  for (const std::size_t batch : {4U, 5U}) {
-    for (std::size_t bit = 0; bit < bits_up_to_last_offset_delta && !HasFailure(); ++bit) {
-      SCOPED_TRACE(testing::Message() << "batch " << batch << " bit " << bit);
-      disk_ = {};
-      with_log([&](Log& log) {
-        ByteBuffer& stored = fill_long(log);
-        stored[(batch * batch_bytes_) + (bit / 8)] ^= static_cast<std::uint8_t>(1U << (bit % 8));
-        const bool is_complete = log.truncate_to(Offset{10}).has_value();
-        EXPECT_TRUE(is_complete || batch == 4);
-        EXPECT_EQ(log.log_end_offset(), Offset{10});
-        EXPECT_EQ(stored.size(), 5 * batch_bytes_);
-        EXPECT_EQ(scrub(log).size(), batch == 4 ? 1U : 0U);
-      });
-    }
-  }
-}
-
-TEST_F(OldBatchTruncationTest, CorruptRangeAroundTheCutCallsForAReplacementUntilItIsRepaired) {
-  with_log([&](Log& log) {
-    ByteBuffer& stored = fill_long(log);
-    const ByteBuffer intact = stored;
-    std::fill_n(&stored[4 * batch_bytes_], 2 * batch_bytes_, 0);
-    for (int attempt = 0; attempt < 2; ++attempt) {
-      EXPECT_EQ(log.truncate_to(Offset{10}), std::unexpected(LogError::corrupt_message));
-    }
-    EXPECT_EQ(world_->count(runtime::EventName::log_damaged), 1U);
-    EXPECT_EQ(log.log_end_offset(), Offset{140});
-    const std::vector<ScrubFinding> findings = scrub(log);
-    EXPECT_TRUE(damage_blocking_appends(log).has_value());
-    ASSERT_EQ(findings.size(), 1U);
-    ASSERT_TRUE(overwrite_flaw(log, findings[0], ByteView{intact}.subspan(4 * batch_bytes_, 2 * batch_bytes_)));
-    EXPECT_TRUE(scrub(log).empty());
-    EXPECT_EQ(damage_blocking_appends(log), std::nullopt);
-    EXPECT_EQ(log.truncate_to(Offset{10}), Offset{10});
   });
 }
 

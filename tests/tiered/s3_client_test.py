@@ -31,6 +31,7 @@ def error(status, code, message="", **headers):
 
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True  # or a response with a body takes 40 ms, which looks like a pause of the client
 
     def respond(self):
         body = self.rfile.read(int(self.headers.get("content-length", 0)))
@@ -79,10 +80,12 @@ class S3Client(DriverTest):
 
     def test_transient_failures_are_retried_with_growing_pauses(self):
         self.properties.update({"storage.s3.retry.backoff.ms": 20, "storage.s3.max.attempts": 5})
-        self.script(error(503, "SlowDown"), DISCONNECT, error(500, "InternalError"), error(400, "BadDigest"), STORED)
+        # The disconnect comes first: on a reused connection, libcurl would send the request again by itself, without a pause.
+        self.script(DISCONNECT, error(503, "SlowDown"), error(500, "InternalError"), error(400, "BadDigest"), STORED)
         self.expect(f"upload k {self.file(b'123456789')}")
         self.assertEqual([(one.body, one.headers["x-amz-checksum-crc32c"]) for one in self.seen], [(b"123456789", "4waSgw==")] * 5)
-        self.assertGreaterEqual(self.seen[4].at - self.seen[3].at, 0.080)
+        for attempt, pause_min in enumerate((0.010, 0.020, 0.040, 0.080)):
+            self.assertGreaterEqual(self.seen[attempt + 1].at - self.seen[attempt].at, pause_min)
 
     def test_the_last_failure_decides_the_kind(self):
         for reply, command, kind in ((error(503, "SlowDown"), "list", "throttled"), ((502, "<html>", {}), "list", "unavailable"),

@@ -183,7 +183,11 @@ Records Controller::tick(Instant now) {
       case Task::fence_stale: records = fence_stale(now); break;
       case Task::find_leaders:
       case Task::balance: records = elections(task, now); break;
-      case Task::no_op: records.emplace_back(protocol::NoOpRecord{}); break;
+      case Task::no_op:
+        // An uncommitted record will move the high watermark too. More of them would only lengthen a slow quorum's backlog.
+        if (uncommitted_.empty()) records.emplace_back(protocol::NoOpRecord{});
+        schedule(Task::no_op, now + settings_.no_op_interval.value_or(Duration{}));
+        break;
     }
     if (!records.empty()) break;
   }

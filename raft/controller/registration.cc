@@ -8,6 +8,7 @@
 #include "raft/controller/brokers.h"
 #include "raft/controller/leadership.h"
 #include "raft/controller/migration.h"
+#include "raft/metadata/image_builder.h"
 #include "raft/metadata/record_version.h"
 
 namespace squall::raft {
@@ -84,6 +85,16 @@ protocol::RegisterBrokerRecord record_of(const MetadataImage& image, const proto
   return record;
 }
 
+// A node repeats its registration after a timeout. Another record for each attempt would slow a slow quorum further.
+bool is_registered_as(const MetadataImage& image, NodeId id, const protocol::MetadataRecord& registration) {
+  ImageBuilder builder{image};
+  if (!builder.replay(registration, image.end_offset)) return false;
+  const auto after = builder.finish(image.end_offset + 1);
+  const auto is_same = [](const auto* old, const auto* now) { return old == nullptr ? now == nullptr : *old == *now; };
+  return is_same(image.brokers.get(id), after->brokers.get(id)) &&
+         is_same(image.controllers.get(id), after->controllers.get(id));
+}
+
 Verdict check_registration(const DecisionContext& context, const Sessions& sessions, Instant now,
                            const protocol::BrokerRegistrationRequest& request) {
   const MetadataImage& image = context.image;
@@ -134,6 +145,7 @@ Decision<protocol::BrokerRegistrationResponse> decide_registration(const Decisio
   decision.response.broker_epoch = record.broker_epoch;
   decision.records.emplace_back(std::move(record));
   if (again) reached<"controller: a broker registers twice in one life">();
+  if (again && is_registered_as(context.image, id, decision.records.front())) decision.records.clear();
   if (known == nullptr || again) return decision;
   const bool clean = request.previous_broker_epoch == known->epoch;
   if (clean || !elr_enabled(context.image)) {
@@ -204,6 +216,7 @@ Decision<protocol::ControllerRegistrationResponse> decide_controller_registratio
   record.incarnation_id = request.incarnation_id;
   fill(record, request);
   decision.records.emplace_back(std::move(record));
+  if (is_registered_as(context.image, NodeId{request.controller_id}, decision.records.front())) decision.records.clear();
   return decision;
 }
 

@@ -45,6 +45,18 @@ TEST(Registration, TheSameIncarnationKeepsEpochAndState) {
   EXPECT_EQ(told(cluster.partition("t")), "leader 0 isr[0,1] replicas[0,1]");
 }
 
+TEST(Registration, RepeatedRequestWritesARecordOnlyIfItChangesSomething) {
+  Cluster cluster;
+  cluster.hold_commits = true;
+  const std::int64_t epoch = cluster.register_broker(0).broker_epoch;
+  const std::size_t records = cluster.log.size();
+  EXPECT_EQ(cluster.register_broker(0).broker_epoch, epoch);
+  EXPECT_EQ(cluster.log.size(), records);
+  EXPECT_EQ(cluster.register_broker(0, 1, -1, "rack-a").broker_epoch, epoch);
+  EXPECT_EQ(cluster.log.size(), records + 1);
+  EXPECT_EQ(cluster.controller.image()->brokers.get(NodeId{0})->rack, "rack-a");
+}
+
 TEST(Registration, AnotherIncarnationWaitsForTheSessionOfTheFirst) {
   Cluster cluster;
   cluster.start_brokers(1);
@@ -544,6 +556,13 @@ TEST(ControllerRegistration, KeepsWhatTheControllerCanDo) {
   request.features[0].max_supported_version = 29;
   EXPECT_EQ(code(cluster.submit(request).error_code), ErrorCode::none);
   EXPECT_EQ(cluster.controller.image()->controllers.get(NodeId{3001})->endpoints[0].port, 9093);
+
+  const std::size_t records = cluster.log.size();
+  EXPECT_EQ(code(cluster.submit(request).error_code), ErrorCode::none);
+  EXPECT_EQ(cluster.log.size(), records) << "a repeated registration writes nothing";
+  request.incarnation_id = Uuid{3, 4};
+  EXPECT_EQ(code(cluster.submit(request).error_code), ErrorCode::none);
+  EXPECT_EQ(cluster.log.size(), records + 1);
 }
 
 TEST(ProducerIds, NoBlockIsHandedOutTwice) {

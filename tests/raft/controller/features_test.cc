@@ -188,6 +188,19 @@ TEST(Idleness, ANoOpIsWrittenHalfASecondAfterTheLastRecord) {
   EXPECT_TRUE(std::holds_alternative<protocol::NoOpRecord>(cluster.log.back()));
 }
 
+TEST(Idleness, NoNoOpIsWrittenWhileARecordIsUncommitted) {
+  Cluster cluster;
+  cluster.hold_commits = true;
+  cluster.pass(milliseconds{500});
+  EXPECT_EQ(cluster.tick(), 1U);
+  cluster.pass(milliseconds{500});
+  EXPECT_EQ(cluster.tick(), 0U);
+  EXPECT_GT(cluster.controller.next_deadline(), cluster.now);
+  cluster.controller.committed(cluster.controller.image()->end_offset);
+  cluster.pass(milliseconds{500});
+  EXPECT_EQ(cluster.tick(), 1U);
+}
+
 TEST(Standby, HasNoDeadline) {
   Cluster cluster;
   EXPECT_NE(cluster.controller.next_deadline(), end_of_time);

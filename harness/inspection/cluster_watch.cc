@@ -234,6 +234,9 @@ void ClusterWatch::healed() {
     session = std::max(session,
                        config.milliseconds(run_.znodes_decide ? "zookeeper.session.timeout.ms" : "broker.session.timeout.ms"));
     grace = std::max(grace, config.milliseconds("squall.shutdown.grace.ms"));
+    const Duration retry =
+        config.milliseconds("controller.quorum.request.timeout.ms") + config.milliseconds("controller.quorum.retry.backoff.ms");
+    quorum_retries_by_ = std::max(quorum_retries_by_, run_.now() + retry);
   }
   const auto& bound = run_.scenario.expect.full_isr_after_heal;
   recover_by_ = run_.now() + (bound ? Duration{bound->least()} : lag + session);

@@ -26,6 +26,8 @@ class ClusterWatch {
   void healed();
   [[nodiscard]] Instant recover_by() const { return recover_by_; }
   [[nodiscard]] bool recovered() const;
+  // By this time, a quorum request that was in flight at the heal has been answered, or has timed out and been sent again.
+  [[nodiscard]] Instant quorum_retries_by() const { return quorum_retries_by_; }
   // All nodes are up and have replayed the metadata up to the same offset; in ZooKeeper mode, have been told the same.
   [[nodiscard]] bool settled() const;
   // The workloads have ended and nodes had time to settle: images, files and acknowledged changes are compared.
@@ -55,6 +57,7 @@ class ClusterWatch {
   std::set<std::string, std::less<>> cleaned_;                            // the partitions that a cleaner has worked on
   std::map<std::pair<std::uint32_t, std::string>, Offset> local_starts_;  // of tiered replicas, by node and partition
   Instant recover_by_ = end_of_time;
+  Instant quorum_retries_by_{};
   bool healed_ = false;
   bool told_ = false;
 };

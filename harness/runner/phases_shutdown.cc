@@ -58,7 +58,9 @@ void compare_nodes(ActiveRun& run) {
   const bool is_settled = run.driver.run_until("settling", run.context.now() + settle_limit / 2, settled);
   if (run.stopped()) return;
   const Offset required = run.cluster->newest_offset();
-  if (!is_settled) run.driver.run_until("settling", run.context.now() + settle_limit / 2, settled);
+  // The heal does not speed up packets that are already delayed, and a node has only one Fetch in flight.
+  const Instant fetches_from = std::max(run.context.now(), run.cluster->quorum_retries_by());
+  if (!is_settled) run.driver.run_until("settling", fetches_from + settle_limit / 2, settled);
   if (!run.stopped()) run.cluster->compare(required);
 }
 

@@ -12,6 +12,8 @@
 #include "harness/language/trigger_words.h"
 #include "harness/targets/sim/run_scenario.h"
 #include "runtime/events.h"
+#include "sim/network.h"
+#include "sim/simulation.h"
 
 namespace squall::scenarios {
 namespace {
@@ -225,6 +227,47 @@ duration = "1s"
   ASSERT_TRUE(scenario.has_value()) << scenario.error().to_string();
   const RunResult result = run_scenario(*scenario, {}).value();
   EXPECT_EQ(result.verdict, Verdict::held) << (result.findings.empty() ? "" : result.findings[0].what);
+}
+
+// broker-2 sends a metadata Fetch shortly before the heal, and the network delays it beyond its timeout.
+RunResult run_with_delayed_metadata_fetch(const RunOptions& options) {
+  const auto scenario = parse_scenario(R"toml(title = "x"
+[cluster]
+brokers = 2
+controllers = 1
+combined = true
+[cluster.config]
+"controller.quorum.request.timeout.ms" = 50000
+[[topic]]
+name = "orders"
+[[workload]]
+produce = "orders"
+rate = "5/s"
+[[fault]]
+at = "1s"
+latency = { from = "broker.2", to = "broker.1", add = "100s", one_way = true, for = "2s" }
+[run]
+duration = "2s"
+)toml",
+                                       "x.toml", "x");
+  return run_scenario(scenario.value(), options).value();
+}
+
+TEST(Recovery, NodeMayWaitForAMetadataFetchThatWasInFlightAtTheHeal) {
+  const RunResult result = run_with_delayed_metadata_fetch({});
+  EXPECT_EQ(result.verdict, Verdict::held) << (result.findings.empty() ? "" : result.findings[0].what);
+}
+
+TEST(Recovery, FailsIfTheRetriedMetadataFetchBringsNothing) {
+  sim::Simulation* simulation = nullptr;
+  RunOptions options;
+  options.ready = [&](sim::Simulation& one) { simulation = &one; };
+  options.after_final_read = [&] {
+    simulation->network().partition(*simulation->find_node("broker-2"), *simulation->find_node("broker-1"));
+  };
+  const RunResult result = run_with_delayed_metadata_fetch(options);
+  EXPECT_THAT(result.findings,
+              testing::Contains(testing::Field(&Finding::what, HasSubstr("broker-2 has replayed the metadata"))));
 }
 
 class TimedFaultInSwarm : public testing::TestWithParam<std::string_view> {};

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/reached.h"
+#include "log/log_start.h"
 #include "log/log_state.h"
 #include "log/recovery.h"
 #include "log/tiering.h"
@@ -302,7 +303,11 @@ std::expected<void, LogError> Log::delete_records_before(Offset offset) {
 }
 
 std::expected<void, LogError> Log::advance_log_start(Offset offset) {
-  LogState& log = *state_;
+  return advance_log_start_if(*this, offset, [] { return true; });
+}
+
+std::expected<void, LogError> advance_log_start_if(Log& self, Offset offset, const std::function<bool()>& is_due) {
+  LogState& log = self.state();
   if (const auto usable = log.usable(); !usable) return usable;
   if (offset <= log.first_offset()) return {};
   if (offset > log.log_end) return std::unexpected(LogError::offset_out_of_range);
@@ -310,8 +315,10 @@ std::expected<void, LogError> Log::advance_log_start(Offset offset) {
   // Removed meanwhile, its path may be that of another log of the same name by now.
   if (const auto usable = log.usable(); !usable) return usable;
   if (offset > log.log_end) return std::unexpected(LogError::offset_out_of_range);
+  if (!is_due()) return {};
   if (auto moved = advance_remote_start(log, offset); !moved || offset <= log.log_start) return moved;
   if (auto synced = log.sync_snapshots_below(offset); !synced) return synced;
+  if (!is_due()) return {};
   log.log_start = offset;
   log.high_watermark = std::max(log.high_watermark, offset);
   log.producers.on_log_start(offset);

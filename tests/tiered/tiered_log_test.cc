@@ -2,9 +2,11 @@
 #include <gtest/gtest.h>
 
 #include "log/damage.h"
+#include "log/log_start.h"
 #include "log/producer_snapshot.h"
 #include "log/tiering.h"
 #include "runtime/deadline.h"
+#include "runtime/task.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::log {
@@ -81,6 +83,34 @@ TEST_F(TieredLog, LocalRetentionDeletesOnlyCopiedSegmentsAndKeepsTheLogStart) {
     ASSERT_TRUE(log.delete_records_before(Offset{5}));
   });
   with_log([&](Log& log) { EXPECT_EQ(starts(log), pair_of(5, 5)); });
+}
+
+TEST_F(TieredLog, LogStartStaysIfItsReasonLapsesWhileTheMoveWaitsForAWriter) {
+  with_log([&](Log& log) {
+    fill(log);
+    ASSERT_TRUE(delete_below(log, 4));
+    bool is_due = true;
+    log.state().writing.lock();
+    auto move = runtime::start_task(*world_, "cleaner",
+                                    [&] { EXPECT_TRUE(advance_log_start_if(log, Offset{4}, [&] { return is_due; })); });
+    runtime::sleep_for(*world_, std::chrono::seconds{1});
+    is_due = false;
+    log.state().writing.unlock();
+    ASSERT_TRUE(move.join());
+    EXPECT_EQ(starts(log), pair_of(0, 4));
+  });
+  with_log([&](Log& log) { EXPECT_EQ(starts(log), pair_of(0, 4)); });
+}
+
+TEST_F(TieredLog, LocalRecordsStayIfTheReasonLapsesWhileTheRemoteOnesAreDropped) {
+  with_log([&](Log& log) {
+    fill(log);
+    ASSERT_TRUE(delete_below(log, 4));
+    ASSERT_TRUE(advance_log_start_if(log, Offset{6}, [&] { return log.log_start_offset() == Offset{0}; }));
+    EXPECT_EQ(starts(log), pair_of(4, 4));
+    ASSERT_TRUE(advance_log_start_if(log, Offset{6}, [] { return true; }));
+    EXPECT_EQ(starts(log), pair_of(6, 6));
+  });
 }
 
 TEST_F(TieredLog, ExpiredActiveSegmentIsRolledAndNotDeleted) {

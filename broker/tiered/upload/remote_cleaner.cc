@@ -6,6 +6,7 @@
 #include "broker/partition/topic_lookup.h"
 #include "broker/tiered/segment_layout.h"
 #include "broker/tiered/upload/remote_policy.h"
+#include "log/log_start.h"
 #include "log/tiering.h"
 
 namespace squall::broker {
@@ -59,6 +60,18 @@ std::expected<void, std::string> move_log_start(const Leadership& leader, Offset
   return std::unexpected(fmt::format("cannot move the log start offset to {}: {}", offset, to_string(moved.error())));
 }
 
+// Retention may be raised while the move waits for the log. The next round then decides again.
+std::expected<void, std::string> expire_records(const Leadership& leader, Offset offset) {
+  log::Log& log = leader.log();
+  const log::LogConfigRef config = log.shared_config();
+  const auto is_due = [&] { return leader.is_current() && log.shared_config() == config; };
+  const auto moved = log::advance_log_start_if(log, std::min(offset, leader.partition->high_watermark()), is_due);
+  if (!moved && leader.is_current()) {
+    return std::unexpected(fmt::format("cannot move the log start offset to {}: {}", offset, to_string(moved.error())));
+  }
+  return move_log_start(leader, log.log_start_offset());  // reports the new start to the partition
+}
+
 }  // namespace
 
 RemoteCleaner::RemoteCleaner(TieredContext& context)
@@ -104,7 +117,8 @@ std::expected<TaskResult, std::string> RemoteCleaner::run_round(const RemotePart
   // An image is applied before it is published, so the log's own setting is checked too.
   if (is_disabled(id) && !log.config().remote_storage && log.log_start_offset() < log.local_log_start_offset()) {
     reached<"tiered: a topic's remote storage is disabled">();
-    if (const auto moved = log.advance_log_start(log.local_log_start_offset()); !moved) {
+    const auto is_still_disabled = [&] { return is_disabled(id) && !log.config().remote_storage; };
+    if (const auto moved = log::advance_log_start_if(log, log.local_log_start_offset(), is_still_disabled); !moved) {
       return std::unexpected(fmt::format("cannot move the log start offset: {}", to_string(moved.error())));
     }
     context_.partitions.log_start_moved(partition->name());
@@ -206,7 +220,7 @@ RemoteCleaner::Step RemoteCleaner::apply_retention(const RemotePartitionId& id, 
   const auto start = expired_end();
   if (!start) return {};
   reached<"tiered: retention deletes remote segments">();
-  return move_log_start(leader, *start);
+  return expire_records(leader, *start);
 }
 
 RemoteCleaner::Step RemoteCleaner::start_deletions(const RemotePartitionId& id, const Leadership& leader) {

@@ -106,18 +106,40 @@ class CopyReader {
   bool saw_corruption_ = false;
 };
 
-}  // namespace
-
-bool copy_contains(LogDir& kept, LogDir& other, const TopicPartition& partition) {
-  CopyReader ours{kept, partition, SyncSegments::yes};
-  CopyReader theirs{other, partition, SyncSegments::no};
+// Skips the batches before the first segment of `ours`.
+std::optional<CopyDifference> find_missing_batch(CopyReader& ours, CopyReader& theirs) {
   const Offset start = ours.reached();
   while (const auto wanted = theirs.next()) {
     if (wanted->base_offset < start) continue;
     auto found = ours.next();
     while (found && found->base_offset < wanted->base_offset) found = ours.next();
-    if (found != wanted) return false;
+    if (found == wanted) continue;
+    const bool is_conflict = found && found->base_offset == wanted->base_offset && found->leader_epoch != wanted->leader_epoch;
+    return CopyDifference{.offset = wanted->base_offset, .is_conflict = is_conflict && !ours.saw_corruption()};
   }
+  return std::nullopt;
+}
+
+}  // namespace
+
+CopyEnd read_copy_end(LogDir& dir, const TopicPartition& partition) {
+  CopyReader reader{dir, partition, SyncSegments::no};
+  LeaderEpoch epoch = no_epoch;
+  while (const auto batch = reader.next()) epoch = batch->leader_epoch;
+  return {.epoch = epoch, .offset = reader.reached()};
+}
+
+CopyDifference first_difference(LogDir& kept, LogDir& other, const TopicPartition& partition) {
+  CopyReader ours{kept, partition, SyncSegments::yes};
+  CopyReader theirs{other, partition, SyncSegments::no};
+  const auto missing = find_missing_batch(ours, theirs);
+  return missing.value_or(CopyDifference{.offset = theirs.reached()});
+}
+
+bool copy_contains(LogDir& kept, LogDir& other, const TopicPartition& partition) {
+  CopyReader ours{kept, partition, SyncSegments::yes};
+  CopyReader theirs{other, partition, SyncSegments::no};
+  if (find_missing_batch(ours, theirs)) return false;
   // `other` may end with an empty segment.
   for (bool has_more = true; has_more && ours.reached() < theirs.reached();) has_more = ours.next().has_value();
   return ours.reached() >= theirs.reached() && !ours.saw_corruption() && kept.online() && other.online();

@@ -8,6 +8,7 @@
 
 #include "log/checkpoint_text.h"
 #include "log/copy_comparison.h"
+#include "log/diverged_copies.h"
 #include "log/files.h"
 #include "log/online_dirs.h"
 
@@ -108,7 +109,7 @@ bool set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> cop
       return std::ranges::any_of(found, [&](const LogCopy& copy) { return copy.dir == &dir && copy.topic_id != current; });
     });
   }
-  // Each copy was used without the other, and the order of those starts is unknown. A follower's copies rarely diverge, though.
+  // Each copy was used without the other, and the order of those starts is unknown.
   set_aside_if([&](LogDir& dir) {
     const auto own = std::ranges::find(found, &dir, &LogCopy::dir);
     if (own == found.end() || !markers.contains(new_log_marker_name(partition, own->topic_id))) return false;
@@ -116,6 +117,14 @@ bool set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> cop
       return other.dir != &dir && other.topic_id == own->topic_id && copy_contains(*other.dir, dir, partition);
     });
   });
+  const auto is_of_marked_log = [&](const LogCopy& copy) {
+    return copy.topic_id == found.front().topic_id && markers.contains(new_log_marker_name(partition, copy.topic_id));
+  };
+  if (kept.size() > 1 && found.size() == kept.size() && std::ranges::all_of(found, is_of_marked_log)) {
+    if (const LogDir* const chosen = choose_diverged_copy(kept, partition)) {
+      set_aside_if([&](const LogDir& dir) { return &dir != chosen; });
+    }
+  }
   return kept.size() == 1;
 }
 

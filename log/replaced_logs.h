@@ -30,6 +30,7 @@ inline constexpr std::string_view new_log_suffix = ".new-log";
 //   2. A copy whose directory was offline while a marked log was in use, unless the reverse is also true (log/online_dirs.h).
 //   3. A copy with another topic id than the only marked log.
 //   4. A copy of a marked log whose batches are all in another copy (log/copy_comparison.h).
+//   5. All but one of the diverged copies of a marked log (log/diverged_copies.h).
 // Returns whether one copy is left. An I/O error fails the directory.
 [[nodiscard]] bool set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> copies,
                                            const TopicPartition& partition, const std::set<std::string>& markers, Random& ids);

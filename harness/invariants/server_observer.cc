@@ -10,6 +10,7 @@
 #include "harness/invariants/tier_monitor.h"
 #include "log/checkpoint_text.h"
 #include "log/damage.h"
+#include "log/diverged_copies.h"
 #include "log/files.h"
 #include "log/log_dir.h"
 #include "protocol/internal_topics.h"
@@ -234,12 +235,7 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
     case EventName::topic_deleted: return cluster_.transactions.topic_deleted(event.text("topic").value_or(""));
     case EventName::log_moved: return log_moved(event);
     case EventName::log_recovered: return log_recovered(event);
-    case EventName::log_damaged:
-      if (!is_checked()) return;
-      lifecycle_->damage_found();
-      if (const auto name = event.text("partition").value_or(""); cluster_.is_undamaged(id_, name))
-        claims_.reported_damage(name, event.text("reason").value_or(""));
-      return;
+    case EventName::log_damaged: return log_damaged(event);
     case EventName::log_removed:
       if (!are_directories_checked() || !failed_directories_.empty()) return;
       for (const std::string& path : broker_->config().log_dirs) {
@@ -258,14 +254,29 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
   }
 }
 
+void ServerObserver::log_damaged(const runtime::ProductEvent& event) {
+  if (!is_checked()) return;
+  lifecycle_->damage_found();
+  const std::string_view name = event.text("partition").value_or("");
+  const std::string_view reason = event.text("reason").value_or("");
+  const Offset to{event.number("to").value_or(-1)};
+  if (reason == log::diverged_copies_reason) return claims_.reported_diverged_copies(name, paths_of_log(name).size(), to);
+  if (cluster_.is_undamaged(id_, name)) claims_.reported_damage(name, reason, to);
+}
+
+std::vector<std::string> ServerObserver::paths_of_log(std::string_view name) const {
+  std::vector<std::string> paths;
+  for (const std::string& directory : broker_->config().log_dirs) {
+    std::string path = fmt::format("{}/{}", directory, name);
+    if (machine_.disk(path).names().find(path) != nullptr) paths.push_back(std::move(path));
+  }
+  return paths;
+}
+
 void ServerObserver::log_recovered(const runtime::ProductEvent& event) {
   if (!is_checked() || !failed_directories_.empty() || !cluster_.is_undamaged(id_, event.text("partition").value_or("")))
     return;
-  std::vector<std::string> copies;
-  for (const std::string& directory : broker_->config().log_dirs) {
-    std::string path = fmt::format("{}/{}", directory, event.text("partition").value_or(""));
-    if (machine_.disk(path).names().find(path) != nullptr) copies.push_back(std::move(path));
-  }
+  const std::vector<std::string> copies = paths_of_log(event.text("partition").value_or(""));
   if (copies.size() != 1) return;
   claims_.recovered(machine_.disk(copies[0]), copies[0], event.number("bytes_cut") > 0);
   recovered_logs_.insert(copies[0]);

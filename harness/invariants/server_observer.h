@@ -101,6 +101,9 @@ class ServerObserver final : public broker::NodeObserver {
   [[nodiscard]] Replica* find_by_name(std::string_view name);
   Replica& track(const broker::Partition& partition, Offset end);
   void log_recovered(const runtime::ProductEvent& event);
+  void log_damaged(const runtime::ProductEvent& event);
+  // The directories on the disks that hold a log of this name.
+  [[nodiscard]] std::vector<std::string> paths_of_log(std::string_view name) const;
   void log_moved(const runtime::ProductEvent& event);
   void log_event(const runtime::ProductEvent& event);
   void appended(Replica& replica, Offset end);

@@ -95,7 +95,13 @@ void StorageClaims::starts_using(sim::Disk& disk, const std::string& path) const
                  "{} uses the recovered log {}, but a power cut could still change its last segment", node_, path);
 }
 
-void StorageClaims::reported_damage(std::string_view partition, std::string_view reason) const {
+void StorageClaims::reported_diverged_copies(std::string_view partition, std::size_t copies, Offset to) {
+  check_.require(copies > 1, "{} reports diverged copies of {}, but has {}", node_, partition, copies);
+  diverged_.emplace(partition, to);
+}
+
+void StorageClaims::reported_damage(std::string_view partition, std::string_view reason, Offset to) const {
+  if (reason == "end-missing" && diverged_.contains({std::string{partition}, to})) return;
   // A read can fail on an intact disk.
   check_.require(reason == "read-error", "{} reports damage to {} ({}), but no fault has destroyed durable data", node_,
                  partition, reason);

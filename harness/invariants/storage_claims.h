@@ -2,8 +2,10 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "harness/checks/nodes/invariant_checks.h"
 #include "harness/invariants/stored_log.h"
@@ -35,7 +37,10 @@ class StorageClaims {
   // The node relies on the file `path`, if that exists. `moment` says when, as in "started".
   void relies_on(sim::Disk& disk, const std::string& path, std::string_view moment) const;
   // The node reports that it has lost durable records, although no fault has corrupted a disk.
-  void reported_damage(std::string_view partition, std::string_view reason) const;
+  void reported_damage(std::string_view partition, std::string_view reason, Offset to = no_offset) const;
+  // The node chooses between diverged copies of a log, which `copies` directories hold. It then lists the offsets below `to` as
+  // missing, also at later starts.
+  void reported_diverged_copies(std::string_view partition, std::size_t copies, Offset to);
   // The process has stopped using the log directory `path`.
   // A crash can leave the repair of a segment unsynced, so the segments of a log that `was_damaged` are exempt.
   void stopped(sim::Disk& disk, const std::string& path,
@@ -44,6 +49,7 @@ class StorageClaims {
  private:
   Invariant& check_;
   std::string_view node_;
+  std::set<std::pair<std::string, Offset>> diverged_;  // the partition and `to`
 };
 
 }  // namespace squall::scenarios

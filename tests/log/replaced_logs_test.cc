@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "log/damage.h"
 #include "log/log_manager.h"
 #include "log/log_move.h"
 #include "runtime/task.h"
@@ -65,6 +66,26 @@ class ReplacedLogsTest : public LogFixture {
       EXPECT_EQ(manager.lost_below(orders), std::nullopt);
     });
     EXPECT_EQ(open_error_.value_or(OpenError{}).reason, "");
+  }
+
+  void set_high_watermark(const std::string& dir, int offset) {
+    disk_.put(dir + "/replication-offset-checkpoint", as_bytes("0\n1\norders 0 " + std::to_string(offset) + "\n"));
+  }
+
+  // The log in `dir` must not lead before it has followed a leader, and the other copy still exists as a stray.
+  void expect_unconfirmed_log(const std::string& dir, int from, int to) {
+    for (int start = 0; start < 2; ++start) {
+      boot([&](LogManager& manager) {
+        ASSERT_NE(manager.find(orders), nullptr);
+        EXPECT_EQ(manager.find(orders)->path(), dir + "/orders-0");
+        EXPECT_EQ(damage_of(*manager.find(orders)),
+                  (Damage{.kind = DamageKind::end_missing, .from = Offset{from}, .to = Offset{to}}));
+      });
+      EXPECT_EQ(open_error_.value_or(OpenError{}).reason, "");
+    }
+    const auto& others = disk_.directory(dir == "/d1" ? "/d2" : "/d1")->directories;
+    ASSERT_EQ(others.size(), 1U);
+    EXPECT_TRUE(others.begin()->first.ends_with("-stray"));
   }
 
   void expect_rejected_start() {
@@ -163,17 +184,57 @@ TEST_F(ReplacedLogsTest, CopyWithLaterSegmentsOnlyIsKeptIfBothWereUsedAlone) {
   expect_log("/d1/orders-0", Offset{7});
 }
 
-TEST_F(ReplacedLogsTest, LongerCopyDoesNotReplaceBatchesOfAnotherEpoch) {
+TEST_F(ReplacedLogsTest, DivergedCopyWithTheLatestEpochIsKeptAndAwaitsALeader) {
   use_both_alone({1, 2}, {1, 3, 3});
-  expect_rejected_start();
+  expect_unconfirmed_log("/d2", 1, 4);
+  use_both_alone({1, 3}, {1, 2, 2, 2, 2});
+  expect_unconfirmed_log("/d1", 1, 5);
 }
 
-TEST_F(ReplacedLogsTest, LongerCopyDoesNotReplaceBatchesThatItHoldsCorrupt) {
+TEST_F(ReplacedLogsTest, DivergedCopyMayLeadOnlyIfItAloneIsCommittedPastTheConflict) {
+  const auto diverge = [&](int older_high_watermark, int newer_high_watermark) {
+    use_both_alone({1, 2, 2, 2}, {1, 3, 3});
+    set_high_watermark("/d1", older_high_watermark);
+    set_high_watermark("/d2", newer_high_watermark);
+  };
+  diverge(1, 2);
+  expect_log("/d2/orders-0", Offset{3});
+  diverge(1, 1);
+  expect_unconfirmed_log("/d2", 1, 4);
+  diverge(2, 2);
+  expect_unconfirmed_log("/d2", 1, 4);
+}
+
+TEST_F(ReplacedLogsTest, DivergedCopyAwaitsALeaderAfterAPowerCutAtEveryStepOfTheStart) {
+  for (std::uint64_t call = 1;; ++call) {
+    SCOPED_TRACE(call);
+    use_both_alone({2}, {3});
+    if (boot([](LogManager&) {}, End::crash, 1, [&](tests::MemoryWorld& world) { world.cut_after = call; })) break;
+    Random random{call};
+    disk_.cut_power(random);
+    expect_unconfirmed_log("/d2", 0, 2);
+  }
+}
+
+TEST_F(ReplacedLogsTest, DivergedCopiesStayUntilTheDiskHasRoomToListTheDamage) {
+  use_both_alone({1, 2}, {1, 3});
+  boot([](LogManager&) { FAIL() << "the start must be rejected"; }, End::clean, 1,
+       [](tests::MemoryWorld& world) {
+         world.fault = [](std::string_view call, const std::string&) {
+           return call == "pwritev" ? std::optional{runtime::IoError::no_space} : std::nullopt;
+         };
+       });
+  EXPECT_NE(disk_.directory("/d1/orders-0"), nullptr);
+  expect_unconfirmed_log("/d2", 1, 3);
+}
+
+TEST_F(ReplacedLogsTest, LongerCopyAwaitsALeaderIfItHoldsABatchOfTheOtherCorrupt) {
   use_both_alone({1, 2}, {1, 2, 3});
   const auto segment = disk_.file("/d2/orders-0/00000000000000000001.log");
   segment->cached.back() ^= 1U;
   segment->durable = segment->cached;
-  expect_rejected_start();
+  set_high_watermark("/d2", 3);
+  expect_unconfirmed_log("/d2", 1, 4);
 }
 
 TEST_F(ReplacedLogsTest, LongerCopySurvivesAPowerCutAtEveryStepOfTheComparison) {
@@ -187,10 +248,20 @@ TEST_F(ReplacedLogsTest, LongerCopySurvivesAPowerCutAtEveryStepOfTheComparison) 
   }
 }
 
-TEST_F(ReplacedLogsTest, DivergedCopiesThatWereBothUsedAloneAreLeftToTheOperator) {
+TEST_F(ReplacedLogsTest, LongestOfDivergedCopiesWithOneEpochIsKept) {
   dirs_ = {"/d1", "/d2"};
   reassign_away_and_back();
   boot_without({"/d2"}, [&](LogManager& manager) { create_in(manager, "/d1", 1); });
+  expect_unconfirmed_log("/d1", 0, 7);
+}
+
+TEST_F(ReplacedLogsTest, LogsOfTwoTopicsThatWereBothUsedAloneAreLeftToTheOperator) {
+  dirs_ = {"/d1", "/d2"};
+  boot([](LogManager&) {});
+  boot_without({"/d2"}, [&](LogManager& manager) { create_in(manager, "/d1", 1); });
+  boot_without({"/d1"}, [&](LogManager& manager) {
+    ASSERT_TRUE(append(*manager.create_log(orders, Uuid{7, 7}, PartitionAge::made_now).value()).has_value());
+  });
   expect_rejected_start();
 }
 
@@ -206,7 +277,7 @@ TEST_F(ReplacedLogsTest, FullDirectoryStaysOnlineAndStillRecordsThatItWasUsedAlo
     ASSERT_TRUE(log.has_value());
     EXPECT_TRUE(append(**log).has_value());
   });
-  expect_rejected_start();
+  expect_unconfirmed_log("/d1", 0, 7);
 }
 
 TEST_F(ReplacedLogsTest, CopyWithoutAMarkerIsLeftToTheOperator) {

@@ -75,6 +75,19 @@ TEST_F(StorageInvariants, DamageWithoutACorruptingFaultIsAViolation) {
   expect_violation("durability_claims_true", "reports damage to orders-0 (end-missing)");
 }
 
+TEST_F(StorageInvariants, DivergedCopiesExplainOnlyTheirOwnMissingEnd) {
+  claims.reported_diverged_copies("orders-0", 2, Offset{7});
+  claims.reported_damage("orders-0", "end-missing", Offset{7});
+  expect_none();
+  claims.reported_damage("orders-0", "end-missing", Offset{9});
+  expect_violation("durability_claims_true", "reports damage to orders-0 (end-missing)");
+}
+
+TEST_F(StorageInvariants, DivergedCopiesOfALogInOneDirectoryAreAViolation) {
+  claims.reported_diverged_copies("orders-0", 1, Offset{7});
+  expect_violation("durability_claims_true", "reports diverged copies of orders-0, but has 1");
+}
+
 TEST_F(StorageInvariants, DeletedRecordsNeedNotBeDurable) {
   append_batch(0);
   EXPECT_EQ(log.load(Offset{0}, Offset{1}).end, Offset{1});

@@ -7,7 +7,9 @@
 
 #include "log/checkpoint_text.h"
 #include "log/damage_remedy.h"
+#include "log/files.h"
 #include "log/log_state.h"
+#include "log/recovery.h"
 #include "log/replaced_logs.h"
 #include "runtime/events.h"
 
@@ -104,7 +106,23 @@ void report_damage(const Log& log, std::string_view remedy) { log.state().dir->r
 void forget_damage(Log& log) {
   LogDir& dir = *log.state().dir;
   dir.set_damage(log.partition(), std::nullopt);
+  (void)remove_vanished_indexes(log.state());
   (void)dir.store_damage(Shortage::keeps_old);
+}
+
+bool remove_vanished_indexes(LogState& log) {
+  if (log.vanished_indexes->empty()) return true;
+  if (!log.dir->online() || (log.dir->damage_of(log.partition) && !log.dir->store_damage(Shortage::returns_error)))
+    return false;
+  std::vector<std::string> names = std::move(log.vanished_indexes.change());
+  log.vanished_indexes.reset();
+  // The log may have rolled a new segment with the same base offset.
+  std::erase_if(names, [&](const std::string& name) {
+    const auto parsed = parse_segment_file_name(name);
+    const std::shared_ptr<Segment> segment = parsed ? log.segment_of(parsed->base) : nullptr;
+    return parsed && segment != nullptr && segment->base_offset() == parsed->base;
+  });
+  return remove_files_durably(log, names).has_value();  // an error takes the directory offline
 }
 
 }  // namespace squall::log

@@ -87,6 +87,7 @@ struct LogState {
   Rare<Appending> appending;
 
   Rare<std::vector<std::shared_ptr<Segment>>> indexes_in_memory;  // sealed segments, oldest use first
+  Rare<std::vector<std::string>> vanished_indexes;                // file names: see `remove_vanished_indexes`
 
   // `<topic>-<partition>`, for events.
   [[nodiscard]] std::string_view name() const { return std::string_view{path}.substr(path.rfind('/') + 1); }
@@ -136,6 +137,11 @@ struct LogState {
 // then the log accepts no append, takes no producer snapshot, and has no stable record. Also clears `blocked_truncation` if its
 // cause is gone. May wait.
 void finish_truncation(LogState& log);
+
+// Removes the index files of segments that a start found missing. Left behind, they would look like a new loss once the log has
+// grown past them. Returns false if they must stay: until a full disk has room for the damage list, they are the only evidence
+// of the loss. May wait.
+bool remove_vanished_indexes(LogState& log);
 
 // Log::truncate_fully_and_start_at without its event. The log has files, and the caller holds `writing` and `swapping`.
 std::expected<void, LogError> empty_log(LogState& log, Offset offset);

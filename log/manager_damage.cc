@@ -94,18 +94,6 @@ void ManagerState::revise_damage(LogDir& dir) const {
   }
 }
 
-// This must end before a log is used. Once the log has grown past them, leftover indexes look like those of a lost, flushed
-// segment, and a late removal could hit the indexes of a new segment with the same base offset.
-void ManagerState::remove_vanished_indexes() {
-  for (const auto& [partition, names] : std::exchange(vanished_indexes_, {})) {
-    const std::shared_ptr<Log> log = find(partition);
-    if (log == nullptr || !log->state().dir->online()) continue;
-    // If a full disk has no room for the damage list, the indexes are the only evidence of the loss.
-    if (damage_of(*log) && !log->state().dir->store_damage(Shortage::returns_error)) continue;
-    (void)remove_files_durably(log->state(), names);  // an error takes the directory offline
-  }
-}
-
 void ManagerState::settle_damage() {
   note_absent_logs();
   for (const auto& dir : dirs) {

@@ -348,7 +348,7 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
         // If it fails, the directory is offline, and the log says so.
         if (auto report = load_log(*state, input)) {
           note_load_damage(*state, input, *report);
-          if (!report->vanished_indexes.empty()) vanished_indexes_[partition] = std::move(report->vanished_indexes);
+          if (!report->vanished_indexes.empty()) state->vanished_indexes.change() = std::move(report->vanished_indexes);
         }
       }
       logs.set(partition.topic, partition.partition, std::make_shared<Log>(std::move(state)));
@@ -394,7 +394,7 @@ std::expected<void, OpenError> ManagerState::open() {
   settle_damage();
   resolve_futures();
   for (const auto& dir : dirs) (void)dir->store_damage(Shortage::keeps_old);
-  remove_vanished_indexes();
+  for (const auto& log : all()) (void)remove_vanished_indexes(log->state());
   for (const auto& dir : dirs) (void)dir->list_new_logs();
   if (!online()) return std::unexpected(none_usable());
   online_dirs_.prepare(dirs);

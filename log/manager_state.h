@@ -91,7 +91,6 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   void settle_damage();
   void note_absent_logs();
   void revise_damage(LogDir& dir) const;
-  void remove_vanished_indexes();
   // disk_reserve.cc
   bool release_reserve(const LogDir& dir);  // false if there was none
   void release_reserves();
@@ -109,7 +108,6 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   Random ids_;
   std::vector<AbsentLog> absent_logs_;                                    // while opening
   std::vector<std::pair<std::shared_ptr<LogDir>, std::string>> futures_;  // likewise
-  std::map<TopicPartition, std::vector<std::string>> vanished_indexes_;   // likewise
   std::set<TopicPartition> creating_;                                     // each by one fiber at a time
   OnlineDirsRecord online_dirs_{world};
   runtime::Condition created_;

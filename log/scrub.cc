@@ -90,7 +90,7 @@ void correct_indexes(LogState& log, const std::shared_ptr<Segment>& segment, Byt
 // A crash leaves the old file or the whole new one.
 bool install_segment_copy(LogState& log, const ScrubFinding& finding, const std::string& temporary, Offset base) {
   const std::lock_guard turn{log.writing};
-  if (!is_still_stored(log, finding) || may_be_compacted(log)) return false;
+  if (!remove_vanished_indexes(log) || !is_still_stored(log, finding) || may_be_compacted(log)) return false;
   const bool replaces = base == finding.segment->base_offset();
   // The new segment reads its indexes from their files.
   auto done = replaces && !finding.segment->indexes_durable() ? finding.segment->write_indexes(true) : runtime::Result<void>{};

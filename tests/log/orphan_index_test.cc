@@ -9,6 +9,7 @@
 
 #include "log/damage.h"
 #include "log/log_dir.h"
+#include "log/scrub.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::log {
@@ -22,6 +23,11 @@ class OrphanIndexTest : public LogFixture {
       ASSERT_TRUE(log.roll().has_value());
       ASSERT_TRUE(append(log, {.records = 6}).has_value());
     }
+  }
+  static void fill_disk(tests::MemoryWorld& world) {
+    world.fault = [](std::string_view call, const std::string&) {
+      return call == "pwritev" ? std::optional{runtime::IoError::no_space} : std::nullopt;
+    };
   }
   [[nodiscard]] bool has_durable_index(std::int64_t base) const {
     const auto& files = disk_.directory("/d1/orders-0")->durable_files;
@@ -55,15 +61,34 @@ TEST_F(OrphanIndexTest, VanishedSegmentIsReportedAgainIfAFullDiskCouldNotStoreTh
     ASSERT_TRUE(log.roll().has_value());
   });
   disk_.erase(path(segment_file_name(Offset{6}, log_suffix)));
-  const auto fill_disk = [](tests::MemoryWorld& world) {
-    world.fault = [](std::string_view call, const std::string&) {
-      return call == "pwritev" ? std::optional{runtime::IoError::no_space} : std::nullopt;
-    };
-  };
   boot([&](LogManager& manager) { EXPECT_EQ(damage_of(*manager.find(orders)), hole); }, End::crash, 1, fill_disk);
   ASSERT_FALSE(open_error_) << open_error_->reason;
   with_log([&](Log& log) { EXPECT_EQ(damage_of(log), hole); });
   EXPECT_FALSE(has_durable_index(6));
+}
+
+TEST_F(OrphanIndexTest, RepairRemovesTheIndexesThatAFullDiskKept) {
+  with_log([](Log& log) {
+    fill(log);
+    ASSERT_TRUE(log.roll().has_value());
+  });
+  ByteBuffer lost;
+  for (const std::int64_t base : {6, 12}) {
+    const std::string file = path(segment_file_name(Offset{base}, log_suffix));
+    lost.insert(lost.end(), disk_.file(file)->cached.begin(), disk_.file(file)->cached.end());
+    disk_.erase(file);
+  }
+  const auto repair = [&](LogManager& manager) {
+    world_->fault = {};
+    EXPECT_TRUE(has_durable_index(12));
+    Log& log = *manager.find(orders);
+    EXPECT_TRUE(repair_listed_damage(log, [&](const ScrubFinding& finding) {
+      return restore_segment(log, finding, [&](Offset) { return std::optional{lost}; });
+    }));
+    EXPECT_FALSE(has_durable_index(12));
+  };
+  boot(repair, End::clean, 1, fill_disk);
+  with_log([&](Log& log) { EXPECT_EQ(damage_of(log), std::nullopt); });
 }
 
 // The log grows past offset 6 again, and the old indexes would then look like those of a lost, flushed segment.

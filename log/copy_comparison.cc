@@ -8,6 +8,7 @@
 #include <string>
 
 #include "log/batch_scanner.h"
+#include "log/checkpoint_text.h"
 #include "log/files.h"
 
 namespace squall::log {
@@ -50,6 +51,7 @@ class CopyReader {
       scanner_.reset();
       if (found) continue;
       saw_corruption_ = true;
+      if (!unreadable_from_) unreadable_from_ = reached_;
       if (found.error().code == LogError::storage_error) fail(found.error().io);
     }
     return std::nullopt;
@@ -58,6 +60,8 @@ class CopyReader {
   // The offset after everything that was read so far. At first it is the base offset of the first segment.
   [[nodiscard]] Offset reached() const { return reached_; }
   [[nodiscard]] bool saw_corruption() const { return saw_corruption_; }
+  // Where a corrupt header first hid the rest of a segment.
+  [[nodiscard]] std::optional<Offset> unreadable_from() const { return unreadable_from_; }
 
  private:
   void fail(runtime::IoError error) { (void)dir_.fail(error, "compare logs"); }
@@ -104,14 +108,16 @@ class CopyReader {
   ByteBuffer bytes_;
   Offset reached_{0};
   bool saw_corruption_ = false;
+  std::optional<Offset> unreadable_from_;
 };
 
-// Skips the batches before the first segment of `ours`.
-std::optional<CopyDifference> find_missing_batch(CopyReader& ours, CopyReader& theirs) {
+std::optional<CopyDifference> find_missing_batch(CopyReader& ours, CopyReader& theirs, EarlierBatches earlier) {
   const Offset start = ours.reached();
+  auto found = ours.next();
   while (const auto wanted = theirs.next()) {
-    if (wanted->base_offset < start) continue;
-    auto found = ours.next();
+    // After an unclean election, a later epoch can write lower offsets.
+    const bool is_older = wanted->base_offset < start && found && wanted->leader_epoch <= found->leader_epoch;
+    if (is_older && earlier == EarlierBatches::may_be_deleted) continue;
     while (found && found->base_offset < wanted->base_offset) found = ours.next();
     if (found == wanted) continue;
     const bool is_conflict = found && found->base_offset == wanted->base_offset && found->leader_epoch != wanted->leader_epoch;
@@ -121,6 +127,13 @@ std::optional<CopyDifference> find_missing_batch(CopyReader& ours, CopyReader& t
 }
 
 }  // namespace
+
+Offset checkpointed_offset(LogDir& dir, std::string_view checkpoint, const TopicPartition& partition) {
+  const auto bytes = read_file(dir.world(), dir.path() + "/" + std::string{checkpoint});
+  if (!bytes) (void)dir.fail(bytes.error(), checkpoint);
+  const auto offsets = bytes && *bytes ? parse_offset_checkpoint(as_text(**bytes)) : std::nullopt;
+  return offsets && offsets->contains(partition) ? offsets->at(partition) : Offset{0};
+}
 
 CopyEnd read_copy_end(LogDir& dir, const TopicPartition& partition) {
   CopyReader reader{dir, partition, SyncSegments::no};
@@ -132,17 +145,20 @@ CopyEnd read_copy_end(LogDir& dir, const TopicPartition& partition) {
 CopyDifference first_difference(LogDir& kept, LogDir& other, const TopicPartition& partition) {
   CopyReader ours{kept, partition, SyncSegments::yes};
   CopyReader theirs{other, partition, SyncSegments::no};
-  const auto missing = find_missing_batch(ours, theirs);
+  const auto missing = find_missing_batch(ours, theirs, EarlierBatches::may_be_deleted);
   return missing.value_or(CopyDifference{.offset = theirs.reached()});
 }
 
-bool copy_contains(LogDir& kept, LogDir& other, const TopicPartition& partition) {
+bool copy_contains(LogDir& kept, LogDir& other, const TopicPartition& partition, EarlierBatches earlier) {
   CopyReader ours{kept, partition, SyncSegments::yes};
   CopyReader theirs{other, partition, SyncSegments::no};
-  if (find_missing_batch(ours, theirs)) return false;
-  // `other` may end with an empty segment.
-  for (bool has_more = true; has_more && ours.reached() < theirs.reached();) has_more = ours.next().has_value();
-  return ours.reached() >= theirs.reached() && !ours.saw_corruption() && kept.online() && other.online();
+  if (find_missing_batch(ours, theirs, earlier)) return false;
+  // From the recovery point on, a corrupt header is a torn write. Before it, the header may hide batches that `kept` lacks.
+  const Offset flushed = checkpointed_offset(other, recovery_point_checkpoint_name, partition);
+  if (theirs.unreadable_from().value_or(flushed) < flushed) return false;
+  const Offset end = std::max(theirs.reached(), flushed);  // `other` may end with an empty segment
+  for (bool has_more = true; has_more && ours.reached() < end;) has_more = ours.next().has_value();
+  return ours.reached() >= end && !ours.saw_corruption() && kept.online() && other.online();
 }
 
 }  // namespace squall::log

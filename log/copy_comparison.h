@@ -2,16 +2,25 @@
 #pragma once
 
 #include <compare>
+#include <cstdint>
+#include <string_view>
 
 #include "log/log_dir.h"
 #include "log/topic_partition.h"
 
 namespace squall::log {
 
-// Whether the copy in `kept` can replace the copy in `other` without loss. It must reach at least as far, and hold every intact
-// batch of `other` from its own first segment on, with no corrupt batch in between. The compared segments of `kept` are synced.
+// Whether the kept copy needs the batches before its first segment, or retention may have deleted them.
+enum class EarlierBatches : std::uint8_t { required, may_be_deleted };
+
+// Whether the copy in `kept` can replace the copy in `other` without loss. It must reach at least as far as `other` and its
+// recovery point, and hold every intact batch of `other`, with no corrupt batch in between. Batches count as deleted only if
+// the first batch of `kept` has no earlier leader epoch than they have. The compared segments of `kept` are synced.
 // May read both copies in full. An I/O error fails its directory, and the result is then false.
-[[nodiscard]] bool copy_contains(LogDir& kept, LogDir& other, const TopicPartition& partition);
+[[nodiscard]] bool copy_contains(LogDir& kept, LogDir& other, const TopicPartition& partition, EarlierBatches earlier);
+
+// The log's entry in an offset checkpoint of `dir`, or zero. An I/O error fails `dir`.
+[[nodiscard]] Offset checkpointed_offset(LogDir& dir, std::string_view checkpoint, const TopicPartition& partition);
 
 struct CopyEnd {
   LeaderEpoch epoch = no_epoch;  // of the last intact batch

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "log/checkpoint_text.h"
 #include "log/copy_comparison.h"
 #include "log/damage.h"
 #include "log/files.h"
@@ -31,12 +30,6 @@ std::optional<ByteBuffer> read_dir_file(LogDir& dir, std::string_view name) {
   if (bytes) return *std::move(bytes);
   (void)dir.fail(bytes.error(), name);
   return std::nullopt;
-}
-
-Offset checkpointed_offset(LogDir& dir, std::string_view checkpoint, const TopicPartition& partition) {
-  const auto bytes = read_dir_file(dir, checkpoint);
-  const auto offsets = bytes ? parse_offset_checkpoint(as_text(*bytes)) : std::nullopt;
-  return offsets && offsets->contains(partition) ? offsets->at(partition) : Offset{0};
 }
 
 DivergedCopy read_diverged_copy(LogDir& dir, const TopicPartition& partition) {

@@ -109,14 +109,16 @@ bool set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> cop
       return std::ranges::any_of(found, [&](const LogCopy& copy) { return copy.dir == &dir && copy.topic_id != current; });
     });
   }
-  // Each copy was used without the other, and the order of those starts is unknown.
-  set_aside_if([&](LogDir& dir) {
-    const auto own = std::ranges::find(found, &dir, &LogCopy::dir);
-    if (own == found.end() || !markers.contains(new_log_marker_name(partition, own->topic_id))) return false;
-    return std::ranges::any_of(found, [&](const LogCopy& other) {
-      return other.dir != &dir && other.topic_id == own->topic_id && copy_contains(*other.dir, dir, partition);
+  // The order of the starts is unknown, so a copy is set aside only if another contains it. The copy that starts earlier wins.
+  for (const EarlierBatches earlier : {EarlierBatches::required, EarlierBatches::may_be_deleted}) {
+    set_aside_if([&](LogDir& dir) {
+      const auto own = std::ranges::find(found, &dir, &LogCopy::dir);
+      if (own == found.end() || !markers.contains(new_log_marker_name(partition, own->topic_id))) return false;
+      return std::ranges::any_of(found, [&](const LogCopy& other) {
+        return other.dir != &dir && other.topic_id == own->topic_id && copy_contains(*other.dir, dir, partition, earlier);
+      });
     });
-  });
+  }
   const auto is_of_marked_log = [&](const LogCopy& copy) {
     return copy.topic_id == found.front().topic_id && markers.contains(new_log_marker_name(partition, copy.topic_id));
   };

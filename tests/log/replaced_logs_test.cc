@@ -58,6 +58,14 @@ class ReplacedLogsTest : public LogFixture {
     boot_without({"/d1"}, [&](LogManager& manager) { fill(manager, "/d2", second_epochs); });
   }
 
+  // The copy in /d1 then has one record, at `start`.
+  void restart_first_copy_at(Offset start, int epoch) {
+    boot_without({"/d2"}, [&](LogManager& manager) {
+      ASSERT_TRUE(manager.find(orders)->truncate_fully_and_start_at(start));
+      ASSERT_TRUE(append(*manager.find(orders), {.records = 1}, AppendOrigin::client, epoch).has_value());
+    });
+  }
+
   void expect_log(std::string_view path, Offset end) {
     boot([&](LogManager& manager) {
       ASSERT_NE(manager.find(orders), nullptr);
@@ -179,9 +187,37 @@ TEST_F(ReplacedLogsTest, CopyThatContainsTheOtherIsKeptIfBothWereUsedAlone) {
 
 TEST_F(ReplacedLogsTest, CopyWithLaterSegmentsOnlyIsKeptIfBothWereUsedAlone) {
   use_both_alone({}, {1, 2});
-  boot_without({"/d2"},
-               [&](LogManager& manager) { ASSERT_TRUE(manager.find(orders)->truncate_fully_and_start_at(Offset{7})); });
-  expect_log("/d1/orders-0", Offset{7});
+  restart_first_copy_at(Offset{7}, 2);
+  expect_log("/d1/orders-0", Offset{8});
+}
+
+TEST_F(ReplacedLogsTest, CopyWithLaterSegmentsOnlyDoesNotReplaceBatchesOfALaterEpoch) {
+  use_both_alone({}, {1, 5});
+  restart_first_copy_at(Offset{7}, 2);
+  expect_unconfirmed_log("/d2", 2, 8);
+}
+
+TEST_F(ReplacedLogsTest, CopyThatStartsEarlierIsKeptIfBothEndAlike) {
+  use_both_alone({1, 1, 1}, {1, 1, 1});
+  disk_.erase("/d2/orders-0/00000000000000000000.log");
+  expect_log("/d1/orders-0", Offset{3});
+}
+
+TEST_F(ReplacedLogsTest, CorruptHeaderDoesNotMakeACopyLookShorter) {
+  constexpr std::size_t magic_position = 16;
+  use_both_alone({1, 2}, {1});
+  const auto segment = disk_.file("/d1/orders-0/00000000000000000001.log");
+  segment->cached[magic_position] ^= 1U;
+  segment->durable = segment->cached;
+  boot([](LogManager& manager) { EXPECT_EQ(manager.find(orders)->path(), "/d1/orders-0"); });
+  EXPECT_NE(disk_.directory("/d1/orders-0"), nullptr);
+}
+
+TEST_F(ReplacedLogsTest, TornWriteDoesNotPreventTheComparison) {
+  use_both_alone({1}, {1, 2});
+  const auto segment = disk_.file("/d1/orders-0/00000000000000000001.log");
+  segment->durable = segment->cached = ByteBuffer(70, 0xff);
+  expect_log("/d2/orders-0", Offset{2});
 }
 
 TEST_F(ReplacedLogsTest, DivergedCopyWithTheLatestEpochIsKeptAndAwaitsALeader) {

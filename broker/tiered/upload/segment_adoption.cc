@@ -53,8 +53,7 @@ RemoteCleaner::Step RemoteCleaner::adopt_segments(const RemotePartitionId& id, c
       if (!object.key.starts_with(prefix) || !object.key.ends_with(".log")) continue;
       const auto name = parse_object_name(std::string_view{object.key}.substr(prefix.size()));
       if (!name || !is_candidate(*name)) continue;
-      candidates.push_back(
-          {.name = *name, .data = std::move(object), .was_aborted = state(id, leader)->was_aborted(name->segment)});
+      candidates.push_back({.name = *name, .data = std::move(object)});
     }
     if (page->next.empty()) break;
     next = std::move(page->next);
@@ -62,6 +61,9 @@ RemoteCleaner::Step RemoteCleaner::adopt_segments(const RemotePartitionId& id, c
   if (candidates.empty()) return {};
   // This broker's view of the records may only be lagging.
   if (auto current = context_.metadata.catch_up(id); !current) return current;
+  const RemotePartition* const remote = state(id, leader);
+  if (remote == nullptr) return {};
+  for (AdoptionCandidate& candidate : candidates) candidate.was_aborted = remote->was_aborted(candidate.name.segment);
   std::ranges::sort(candidates, std::greater{}, &AdoptionCandidate::preference);
   for (const AdoptionCandidate& candidate : candidates) {
     if (!is_candidate(candidate.name)) continue;

@@ -10,6 +10,7 @@
 #include "log/batch_scanner.h"
 #include "log/checkpoint_text.h"
 #include "log/files.h"
+#include "log/leader_epochs.h"
 
 namespace squall::log {
 namespace {
@@ -63,6 +64,14 @@ class CopyReader {
   // Where a corrupt header first hid the rest of a segment.
   [[nodiscard]] std::optional<Offset> unreadable_from() const { return unreadable_from_; }
 
+  // The latest epoch in the leader epoch checkpoint. It remains when retention has deleted every batch.
+  [[nodiscard]] std::optional<LeaderEpoch> checkpointed_epoch() {
+    const auto bytes = read_file(dir_.world(), path_ + "/" + std::string{epoch_checkpoint_name});
+    if (!bytes) fail(bytes.error());
+    const auto epochs = bytes && *bytes ? LeaderEpochs::parse(as_text(**bytes)) : std::nullopt;
+    return epochs && epochs->latest() != no_epoch ? std::optional{epochs->latest()} : std::nullopt;
+  }
+
  private:
   void fail(runtime::IoError error) { (void)dir_.fail(error, "compare logs"); }
 
@@ -114,14 +123,19 @@ class CopyReader {
 std::optional<CopyDifference> find_missing_batch(CopyReader& ours, CopyReader& theirs, EarlierBatches earlier) {
   const Offset start = ours.reached();
   auto found = ours.next();
+  const std::optional<LeaderEpoch> first_epoch = found ? std::optional{found->leader_epoch} : ours.checkpointed_epoch();
   while (const auto wanted = theirs.next()) {
     // After an unclean election, a later epoch can write lower offsets.
-    const bool is_older = wanted->base_offset < start && found && wanted->leader_epoch <= found->leader_epoch;
+    const bool is_older = wanted->base_offset < start && (!first_epoch || wanted->leader_epoch <= *first_epoch);
     if (is_older && earlier == EarlierBatches::may_be_deleted) continue;
     while (found && found->base_offset < wanted->base_offset) found = ours.next();
     if (found == wanted) continue;
-    const bool is_conflict = found && found->base_offset == wanted->base_offset && found->leader_epoch != wanted->leader_epoch;
-    return CopyDifference{.offset = wanted->base_offset, .is_conflict = is_conflict && !ours.saw_corruption()};
+    // With equal CRCs, one of the epochs may be corrupt.
+    const bool is_conflict = found && found->base_offset == wanted->base_offset &&
+                             found->leader_epoch != wanted->leader_epoch && found->crc != wanted->crc;
+    return CopyDifference{.offset = wanted->base_offset,
+                          .is_conflict = is_conflict && !ours.saw_corruption(),
+                          .is_corrupt = ours.saw_corruption()};
   }
   return std::nullopt;
 }
@@ -139,6 +153,7 @@ CopyEnd read_copy_end(LogDir& dir, const TopicPartition& partition) {
   CopyReader reader{dir, partition, SyncSegments::no};
   LeaderEpoch epoch = no_epoch;
   while (const auto batch = reader.next()) epoch = batch->leader_epoch;
+  if (epoch == no_epoch) epoch = reader.checkpointed_epoch().value_or(no_epoch);
   return {.epoch = epoch, .offset = reader.reached()};
 }
 

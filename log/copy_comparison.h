@@ -14,8 +14,8 @@ namespace squall::log {
 enum class EarlierBatches : std::uint8_t { required, may_be_deleted };
 
 // Whether the copy in `kept` can replace the copy in `other` without loss. It must reach at least as far as `other` and its
-// recovery point, and hold every intact batch of `other`, with no corrupt batch in between. Batches count as deleted only if
-// the first batch of `kept` has no earlier leader epoch than they have. The compared segments of `kept` are synced.
+// recovery point, and hold every intact batch of `other`, with no corrupt batch in between. Batches do not count as deleted
+// if their leader epoch is later than the one in which `kept` starts. The compared segments of `kept` are synced.
 // May read both copies in full. An I/O error fails its directory, and the result is then false.
 [[nodiscard]] bool copy_contains(LogDir& kept, LogDir& other, const TopicPartition& partition, EarlierBatches earlier);
 
@@ -23,7 +23,7 @@ enum class EarlierBatches : std::uint8_t { required, may_be_deleted };
 [[nodiscard]] Offset checkpointed_offset(LogDir& dir, std::string_view checkpoint, const TopicPartition& partition);
 
 struct CopyEnd {
-  LeaderEpoch epoch = no_epoch;  // of the last intact batch
+  LeaderEpoch epoch = no_epoch;  // of the last intact batch; without one, of the leader epoch checkpoint
   Offset offset{0};
   auto operator<=>(const CopyEnd&) const = default;
 };
@@ -33,7 +33,8 @@ struct CopyEnd {
 
 struct CopyDifference {
   Offset offset{0};          // of the first batch of `other` that `kept` lacks; the end of `other` if there is none
-  bool is_conflict = false;  // `kept` has a batch of another leader epoch there, and no corrupt batch before it
+  bool is_conflict = false;  // `kept` has another batch of another leader epoch there, and no corrupt batch before it
+  bool is_corrupt = false;   // `kept` has a corrupt batch there or before
 };
 
 // Reads and syncs like `copy_contains`. The result is meaningless if a directory has failed.

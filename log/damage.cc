@@ -114,15 +114,16 @@ bool remove_vanished_indexes(LogState& log) {
   if (log.vanished_indexes->empty()) return true;
   if (!log.dir->online() || (log.dir->damage_of(log.partition) && !log.dir->store_damage(Shortage::returns_error)))
     return false;
-  std::vector<std::string> names = std::move(log.vanished_indexes.change());
+  const std::vector<std::string> names = std::move(log.vanished_indexes.change());
   log.vanished_indexes.reset();
-  // The log may have rolled a new segment with the same base offset.
-  std::erase_if(names, [&](const std::string& name) {
+  for (const std::string& name : names) {
+    // The log may have rolled a new segment with the same base offset, even during an earlier removal.
     const auto parsed = parse_segment_file_name(name);
     const std::shared_ptr<Segment> segment = parsed ? log.segment_of(parsed->base) : nullptr;
-    return parsed && segment != nullptr && segment->base_offset() == parsed->base;
-  });
-  return remove_files_durably(log, names).has_value();  // an error takes the directory offline
+    if (parsed && segment != nullptr && segment->base_offset() == parsed->base) continue;
+    if (!remove_files_durably(log, std::span{&name, 1})) return false;  // the directory is now offline
+  }
+  return true;
 }
 
 }  // namespace squall::log

@@ -51,6 +51,7 @@ bool list_unconfirmed_copy(LogDir& dir, const TopicPartition& partition, const D
   if (!dir.online()) return false;
   DamageList list = bytes ? parse_damage_list(as_text(*bytes)).value_or(DamageList{}) : DamageList{};
   Damage& listed = list.try_emplace(partition, damage).first->second;
+  if (!damage.is_at_end()) listed.kind = damage.kind;
   listed.from = std::min(listed.from, damage.from);
   listed.to = std::max(listed.to, damage.to);
   const std::string path = fmt::format("{}/{}", dir.path(), damage_list_name);
@@ -76,21 +77,26 @@ LogDir* choose_diverged_copy(std::span<LogDir* const> copies, const TopicPartiti
     const CopyDifference difference = first_difference(*kept.dir, *other.dir, partition);
     if (is_uncommitted_tail(kept, other, difference)) continue;
     is_confirmed = false;
+    if (difference.is_corrupt) damage.kind = DamageKind::corrupt_batch;
     damage.from = std::min(damage.from, difference.offset);
     damage.to = std::max(damage.to, other.end_max);
   }
   if (!std::ranges::all_of(copies, &LogDir::online)) return nullptr;
   if (is_confirmed) return kept.dir;
-  const std::string remedy = fmt::format(
-      "the copy in {} is used and the others become -stray directories, which may hold the only copy of some records; keep "
-      "them until log-repaired follows",
-      kept.dir->path());
+  const bool is_listed = list_unconfirmed_copy(*kept.dir, partition, damage);
+  const std::string remedy =
+      is_listed ? fmt::format(
+                      "the copy in {} is used and the others become -stray directories, which may hold the only copy of "
+                      "some records; keep them until log-repaired follows",
+                      kept.dir->path())
+                : fmt::format("cannot write {}/{}; free space there or repair the disk, then start again", kept.dir->path(),
+                              damage_list_name);
   kept.dir->world().emit(runtime::EventName::log_damaged, {{"partition", directory_name(partition)},
                                                            {"from", damage.from.value()},
                                                            {"to", damage.to.value()},
                                                            {"reason", diverged_copies_reason},
                                                            {"remedy", remedy}});
-  return list_unconfirmed_copy(*kept.dir, partition, damage) ? kept.dir : nullptr;
+  return is_listed ? kept.dir : nullptr;
 }
 
 }  // namespace squall::log

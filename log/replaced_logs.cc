@@ -80,7 +80,8 @@ bool set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> cop
   }
   std::vector<LogDir*> kept{copies.begin(), copies.end()};
   const auto set_aside_if = [&](const auto& is_replaced) {
-    for (LogDir* const dir : std::vector{kept}) {
+    for (LogDir* const dir : copies) {
+      if (std::ranges::find(kept, dir) == kept.end()) continue;
       // A read error leaves the comparison incomplete.
       if (!is_replaced(*dir) || !std::ranges::all_of(kept, &LogDir::online)) continue;
       rename_copy_to_stray(world, *dir, partition, ids);

@@ -49,7 +49,8 @@ class ReplacedLogsTest : public LogFixture {
     const auto fill = [](LogManager& manager, std::string_view dir, const std::vector<int>& epochs) {
       const auto log = manager.create_log(orders, orders_id, PartitionAge::made_now, dir).value();
       for (const int epoch : epochs) {
-        ASSERT_TRUE(append(*log, {.records = 1}, AppendOrigin::client, epoch).has_value());
+        ASSERT_TRUE(
+            append(*log, {.records = 1, .fill = static_cast<char>('a' + epoch)}, AppendOrigin::client, epoch).has_value());
         ASSERT_TRUE(log->roll().has_value());
       }
     };
@@ -81,13 +82,12 @@ class ReplacedLogsTest : public LogFixture {
   }
 
   // The log in `dir` must not lead before it has followed a leader, and the other copy still exists as a stray.
-  void expect_unconfirmed_log(const std::string& dir, int from, int to) {
+  void expect_unconfirmed_log(const std::string& dir, int from, int to, DamageKind kind = DamageKind::end_missing) {
     for (int start = 0; start < 2; ++start) {
       boot([&](LogManager& manager) {
         ASSERT_NE(manager.find(orders), nullptr);
         EXPECT_EQ(manager.find(orders)->path(), dir + "/orders-0");
-        EXPECT_EQ(damage_of(*manager.find(orders)),
-                  (Damage{.kind = DamageKind::end_missing, .from = Offset{from}, .to = Offset{to}}));
+        EXPECT_EQ(damage_of(*manager.find(orders)), (Damage{.kind = kind, .from = Offset{from}, .to = Offset{to}}));
       });
       EXPECT_EQ(open_error_.value_or(OpenError{}).reason, "");
     }
@@ -191,6 +191,25 @@ TEST_F(ReplacedLogsTest, CopyWithLaterSegmentsOnlyIsKeptIfBothWereUsedAlone) {
   expect_log("/d1/orders-0", Offset{8});
 }
 
+TEST_F(ReplacedLogsTest, EmptyCopyThatStartsLaterIsKeptIfBothWereUsedAlone) {
+  use_both_alone({}, {1, 2});
+  boot_without({"/d2"},
+               [&](LogManager& manager) { ASSERT_TRUE(manager.find(orders)->truncate_fully_and_start_at(Offset{7})); });
+  expect_log("/d1/orders-0", Offset{7});
+}
+
+TEST_F(ReplacedLogsTest, CorruptEpochDoesNotMakeACommittedTailLookUncommitted) {
+  constexpr std::size_t epoch_last_byte = 15;
+  use_both_alone({1, 2, 2}, {1, 2});
+  const auto segment = disk_.file("/d2/orders-0/00000000000000000001.log");
+  segment->cached[epoch_last_byte] ^= 4U;
+  segment->durable = segment->cached;
+  set_high_watermark("/d1", 1);
+  set_high_watermark("/d2", 2);
+  boot([](LogManager& manager) { EXPECT_TRUE(damage_of(*manager.find(orders)).has_value()); });
+  EXPECT_FALSE(open_error_.has_value());
+}
+
 TEST_F(ReplacedLogsTest, CopyWithLaterSegmentsOnlyDoesNotReplaceBatchesOfALaterEpoch) {
   use_both_alone({}, {1, 5});
   restart_first_copy_at(Offset{7}, 2);
@@ -210,7 +229,7 @@ TEST_F(ReplacedLogsTest, CorruptHeaderDoesNotMakeACopyLookShorter) {
   segment->cached[magic_position] ^= 1U;
   segment->durable = segment->cached;
   boot([](LogManager& manager) { EXPECT_EQ(manager.find(orders)->path(), "/d1/orders-0"); });
-  EXPECT_NE(disk_.directory("/d1/orders-0"), nullptr);
+  EXPECT_FALSE(open_error_.has_value());
 }
 
 TEST_F(ReplacedLogsTest, TornWriteDoesNotPreventTheComparison) {
@@ -270,7 +289,7 @@ TEST_F(ReplacedLogsTest, LongerCopyAwaitsALeaderIfItHoldsABatchOfTheOtherCorrupt
   segment->cached.back() ^= 1U;
   segment->durable = segment->cached;
   set_high_watermark("/d2", 3);
-  expect_unconfirmed_log("/d2", 1, 4);
+  expect_unconfirmed_log("/d2", 1, 4, DamageKind::corrupt_batch);
 }
 
 TEST_F(ReplacedLogsTest, LongerCopySurvivesAPowerCutAtEveryStepOfTheComparison) {

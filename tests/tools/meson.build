@@ -29,6 +29,7 @@ test('generated reference', python, suite: 'unit', timeout: 120, depends: [squal
 test('squall sweep', python, args: [files('sweep_test.py'), squall], suite: ['unit', 'commands'], timeout: 600)
 test('process target', python, args: [files('process_target_test.py'), squall], depends: [squall_broker], suite: 'clients', timeout: 600)
 test('run metrics', python, args: [files('run_metrics_test.py'), squall], depends: [squall_broker], suite: 'clients', timeout: 300)
+test('diverged copies', python, args: [files('diverged_copies_test.py'), squall], suite: 'commands', timeout: 120)
 test('simulated metrics', python, args: [files('simulated_metrics_test.py'), squall], suite: 'commands', timeout: 600)
 test('doctor score', python, args: [files('doctor_score_test.py'), squall], suite: 'clients', timeout: 1800)
 test('squall fuzz', python, args: [files('fuzz_test.py'), squall], suite: ['unit', 'commands'], timeout: 900)

@@ -13,7 +13,7 @@
 
 namespace squall::log {
 
-// The reason in the `log-damaged` event of such a choice. The damage is listed as `end-missing`.
+// The reason in the `log-damaged` event of such a choice. The damage is listed as `end-missing` or `corrupt-batch`.
 inline constexpr std::string_view diverged_copies_reason = "diverged-copies";
 
 // Returns the directory of the copy to keep. Its damage is durable by then, so the caller may set the other copies aside.

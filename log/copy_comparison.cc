@@ -69,6 +69,7 @@ class CopyReader {
     const auto bytes = read_file(dir_.world(), path_ + "/" + std::string{epoch_checkpoint_name});
     if (!bytes) fail(bytes.error());
     const auto epochs = bytes && *bytes ? LeaderEpochs::parse(as_text(**bytes)) : std::nullopt;
+    if (bytes && *bytes && !(*bytes)->empty() && !epochs) return no_epoch;  // a corrupt file proves no batch to be older
     return epochs && epochs->latest() != no_epoch ? std::optional{epochs->latest()} : std::nullopt;
   }
 

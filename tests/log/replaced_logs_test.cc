@@ -198,6 +198,20 @@ TEST_F(ReplacedLogsTest, EmptyCopyThatStartsLaterIsKeptIfBothWereUsedAlone) {
   expect_log("/d1/orders-0", Offset{7});
 }
 
+TEST_F(ReplacedLogsTest, EmptyCopyReplacesOnlyBatchesUpToTheEpochInItsCheckpoint) {
+  for (const auto& [checkpoint, kept] : {std::pair{"0\n1\n2 7\n", "/d1/orders-0"}, std::pair{"0\n1\n1 7\n", "/d2/orders-0"},
+                                         std::pair{"corrupt", "/d2/orders-0"}}) {
+    SCOPED_TRACE(checkpoint);
+    disk_ = {};
+    use_both_alone({}, {1, 2});
+    boot_without({"/d2"},
+                 [&](LogManager& manager) { ASSERT_TRUE(manager.find(orders)->truncate_fully_and_start_at(Offset{7})); });
+    tests::MemoryWorld world{disk_};
+    world.run([&] { ASSERT_TRUE(write_file_atomically(world, "/d1/orders-0/leader-epoch-checkpoint", as_bytes(checkpoint))); });
+    boot([&](LogManager& manager) { EXPECT_EQ(manager.find(orders)->path(), kept); });
+  }
+}
+
 TEST_F(ReplacedLogsTest, CorruptEpochDoesNotMakeACommittedTailLookUncommitted) {
   constexpr std::size_t epoch_last_byte = 15;
   use_both_alone({1, 2, 2}, {1, 2});

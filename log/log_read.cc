@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/reached.h"
 #include "log/log_state.h"
+#include "log/transaction_check.h"
 #include "log/validation.h"
 
 namespace squall::log {
@@ -207,8 +208,10 @@ std::expected<std::vector<AbortedTransaction>, LogError> collect_aborted(LogStat
   std::shared_ptr<Segment> segment = log.segment_of(from);
   if (segment == nullptr && !log.segments.empty()) segment = log.segments.front();
   for (; segment != nullptr; segment = segment_after(log, *segment)) {
-    const auto index = segment->transactions();
-    if (!index) return log.failed(index.error(), "read");
+    const auto index = load_transaction_index(log, segment);
+    // Retention or a truncation may have removed the segment meanwhile. The caller checks that its records are still there.
+    if (!index && log.usable() && log.segment_of(segment->base_offset()) != segment) continue;
+    if (!index) return std::unexpected(index.error());
     if ((*index)->entries().empty()) continue;
     log.used(segment);
     const auto& entries = (*index)->entries();

@@ -75,6 +75,7 @@ struct LogState {
   std::uint32_t cleaning_pauses = 0;  // see CleaningPause
   // The target of a truncation that corruption has prevented: see `finish_truncation`.
   Offset blocked_truncation = no_offset;
+  Instant next_index_rebuild{};  // see `load_transaction_index`
   std::int64_t segment_created_ms = 0;
   std::int64_t segment_jitter_ms = 0;
   std::unique_ptr<Random> jitter;  // from the first draw on

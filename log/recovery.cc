@@ -139,18 +139,33 @@ std::expected<void, LogError> settle_epochs(LogState& log, bool read, RecoveryRe
   return changed ? log.write_epochs() : std::expected<void, LogError>{};
 }
 
+// Most segments have no transaction index. It counts as lost only if the offset index is missing too, as in Kafka.
+runtime::Result<bool> trust_transaction_index(runtime::World& world, Segment& segment) {
+  const auto bytes = read_file(world, segment.path(transaction_index_suffix));
+  if (!bytes) return std::unexpected(bytes.error());
+  if (*bytes && !TransactionIndex::decode(**bytes, segment.base_offset())) return false;
+  if (!*bytes && segment.size() > 0) {
+    const auto offsets = world.open(segment.path(index_suffix), runtime::OpenMode::read);
+    if (!offsets && offsets.error() != runtime::IoError::not_found) return std::unexpected(offsets.error());
+    if (!offsets) return false;
+  }
+  segment.expect_transactions(*bytes ? ByteView{**bytes} : ByteView{});
+  return true;
+}
+
 // Row 13, for segments that were not checked. The base of the first whose index has to be made again.
 std::expected<std::optional<Offset>, LogError> bad_transaction_index(LogState& log, std::size_t checked_from,
                                                                      RecoveryReport& report) {
+  std::optional<Offset> first;
   for (std::size_t i = 0; i < checked_from && i < log.segments.size(); ++i) {
-    const Segment& segment = *log.segments[i];
-    const auto bytes = read_file(log.world, segment.path(transaction_index_suffix));
-    if (!bytes) return log.failed(bytes.error(), "load");
-    if (!*bytes || TransactionIndex::decode(**bytes, segment.base_offset())) continue;
+    Segment& segment = *log.segments[i];
+    const auto is_trusted = trust_transaction_index(log.world, segment);
+    if (!is_trusted) return log.failed(is_trusted.error(), "load");
+    if (*is_trusted || first) continue;
     ignored(log, report, RecoveryCase::transaction_index_rebuilt, transaction_index_suffix);
-    return segment.base_offset();
+    first = segment.base_offset();
   }
-  return std::nullopt;
+  return first;
 }
 
 std::expected<void, LogError> open_segments(LogState& log, const LoadInput& input, RecoveryReport& report) {

@@ -83,6 +83,7 @@ SegmentResult<void> replay_segment(LogState& log, Segment& segment, Offset from,
       if (!batch.control || batch.producer_id <= no_producer) continue;
       const auto marker = read_marker(segment, batch);
       if (!marker) return std::unexpected(marker.error());
+      if (!*marker && segment.has_lost_transactions()) transactions = false;  // it stays lost until the marker is repaired
       if (!*marker) continue;
       const auto completed = log.producers.update(**marker, last_seen_when_loaded((*marker)->timestamp_ms, now_ms));
       if (completed && completed->aborted) {
@@ -135,7 +136,8 @@ SegmentResult<void> replay_producers(LogState& log, std::int64_t now_ms, std::op
   Offset next = log.producers.producers().empty() ? Offset{0} : *from;
   for (std::size_t i = 0; i < segments.size(); ++i) {
     const Offset end = i + 1 < segments.size() ? segments[i + 1]->base_offset() : log.log_end;
-    const bool transactions = transactions_from && segments[i]->base_offset() >= *transactions_from;
+    const bool is_trusted = report != nullptr && segments[i]->expects_transactions();
+    const bool transactions = !is_trusted && transactions_from && segments[i]->base_offset() >= *transactions_from;
     if (end <= *from && !transactions) continue;
     if (auto done = replay_segment(log, *segments[i], *from, next, now_ms, transactions); !done) return done;
   }

@@ -105,7 +105,9 @@ bool install_segment_copy(LogState& log, const ScrubFinding& finding, const std:
   if (old == log.segments.end()) return false;
   if (replaces) {
     log.not_in_use(finding.segment);
+    (*segment)->expect_transactions_of(*finding.segment);
     *old = *segment;
+    ++log.swaps;
     correct_indexes(log, *segment, {});
   } else {
     log.segments.insert(std::next(old), *std::move(segment));
@@ -116,7 +118,7 @@ bool install_segment_copy(LogState& log, const ScrubFinding& finding, const std:
 // Checks the transaction index of a segment whose batches below `end` have been added to `check`.
 void scrub_transaction_index(LogState& log, const std::shared_ptr<Segment>& segment, Offset end, TransactionCheck& check,
                              const ScrubHooks& hooks) {
-  if (!check.has_markers()) return;
+  if (!check.has_markers() && !segment->has_lost_transactions()) return;
   const auto is_stored = [&] { return log.usable() && log.segment_of(segment->base_offset()) == segment; };
   const TransactionIndex* const index = is_stored() ? segment->transactions().value_or(nullptr) : nullptr;
   if (index == nullptr || !is_stored()) {
@@ -125,7 +127,7 @@ void scrub_transaction_index(LogState& log, const std::shared_ptr<Segment>& segm
   }
   const bool agrees = check.compare(*index, end, end_of_segment(log, *segment));
   log.used(segment);
-  if (!agrees) (void)rebuild_transaction_index(log, segment, hooks.on_read);
+  if (!agrees || segment->has_lost_transactions()) (void)rebuild_transaction_index(log, segment, hooks.on_read);
 }
 
 // A lookup stops at a batch whose base offset corruption has raised, and never reaches the later ones.

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <limits>
+#include <mutex>
 #include <utility>
 
 #include "base/assert.h"
+#include "base/crc32c.h"
 #include "base/reached.h"
 #include "log/files.h"
 
@@ -125,6 +127,33 @@ Result<void> Segment::write_index(const Index& index, std::string_view suffix, s
   return sync ? (*file)->sync() : Result<void>{};
 }
 
+// Startup trusts a short file below the recovery point, so a crash must leave the old file or the whole new one.
+Result<void> Segment::replace_transactions_file() {
+  const std::shared_ptr<runtime::Mutex> turn = known_->replacing;
+  const std::lock_guard only_writer{*turn};
+  if (!loaded_ || deleted_) return {};
+  // An entry without offsets is invalid, so startup rebuilds the index.
+  TransactionIndex lost;
+  lost.append({});
+  const TransactionIndex& index = has_lost_transactions_ ? lost : known_->transactions;
+  transactions_written_ = static_cast<std::uint32_t>(index.entries().size());
+  if (index.entries().empty()) return remove_if_exists(world_, path(transaction_index_suffix));
+  ByteBuffer bytes;
+  index.encode(0, bytes);
+  return write_file_atomically(world_, path(transaction_index_suffix), bytes);
+}
+
+void Segment::require_atomic_replacement() {
+  if (known_->replacing == nullptr) known_.change().replacing = std::make_shared<runtime::Mutex>(world_);
+}
+
+Result<void> Segment::write_transactions(const TransactionIndex& index, bool sync) {
+  if (has_lost_transactions_) require_atomic_replacement();
+  if (known_->replacing != nullptr) return replace_transactions_file();
+  if (!index.entries().empty()) return write_index(index, transaction_index_suffix, transactions_written_, sync);
+  return rewrite_ ? remove_if_exists(world_, path(transaction_index_suffix)) : Result<void>{};
+}
+
 Result<void> Segment::write_indexes(bool sync) {
   if (!loaded_ || deleted_) return {};
   // Copies: the segment may grow while a write waits.
@@ -133,13 +162,10 @@ Result<void> Segment::write_indexes(bool sync) {
   const TransactionIndex transactions = known_->transactions;
   const bool was_sealed = sealed_;
   const std::uint64_t shape = shape_;
+  // First, because startup takes an offset index without a transaction index to mean that nothing was aborted.
+  if (auto done = write_transactions(transactions, sync); !done) return done;
   if (auto done = write_index(offsets, index_suffix, offsets_written_, sync); !done) return done;
   if (auto done = write_index(times, time_index_suffix, times_written_, sync); !done) return done;
-  if (!transactions.entries().empty()) {
-    if (auto done = write_index(transactions, transaction_index_suffix, transactions_written_, sync); !done) return done;
-  } else if (rewrite_) {
-    if (auto done = remove_if_exists(world_, path(transaction_index_suffix)); !done) return done;
-  }
   if (shape != shape_) return {};  // truncated meanwhile: the files will be written anew
   rewrite_ = false;
   indexes_durable_ = sync && was_sealed;
@@ -267,14 +293,35 @@ SegmentResult<std::int64_t> Segment::first_timestamp() {
 }
 
 SegmentResult<const TransactionIndex*> Segment::transactions() {
-  if (!loaded_ && !none_aborted_) {
-    const auto bytes = read_file(world_, path(transaction_index_suffix));
-    if (!bytes) return segment_error(bytes.error());
-    none_aborted_ = !*bytes || (*bytes)->empty();
-  }
   if (!loaded_ && none_aborted_) return &known_->transactions;
   if (auto loaded = load_indexes(); !loaded) return std::unexpected(loaded.error());
   return &known_->transactions;
+}
+
+void Segment::expect_transactions(ByteView file) {
+  none_aborted_ = file.empty();
+  transactions_crc_ = crc32c(file);
+}
+
+void Segment::expect_transactions_of(const Segment& other) {
+  none_aborted_ = other.none_aborted_;
+  transactions_crc_ = other.transactions_crc_;
+  if (!other.loaded_ || other.has_lost_transactions_) return;
+  ByteBuffer file;
+  other.known_->transactions.encode(0, file);
+  expect_transactions(file);
+}
+
+void Segment::load_transactions(ByteView file) {
+  auto index = TransactionIndex::decode(file, base_);
+  has_lost_transactions_ = !index || (transactions_crc_ && *transactions_crc_ != crc32c(file));
+  if (has_lost_transactions_) {
+    rewrite_ = true;
+    indexes_durable_ = false;
+    return;
+  }
+  transactions_written_ = static_cast<std::uint32_t>(index->entries().size());
+  known_.change().transactions = std::move(*index);
 }
 
 SegmentResult<IndexBuilder> Segment::rebuilt() {
@@ -308,7 +355,6 @@ SegmentResult<bool> Segment::load_indexes() {
   if (is_replaced_) return std::unexpected(SegmentError{LogError::not_found, runtime::IoError::not_found});
   auto offset_index = *offsets ? OffsetIndex::decode(**offsets, size_) : std::nullopt;
   auto time_index = *times ? TimeIndex::decode(**times) : std::nullopt;
-  auto transaction_index = *transactions ? TransactionIndex::decode(**transactions, base_) : TransactionIndex{};
   // A lost write can leave zeros, which decode as one entry with timestamp 0. Retention would delete the segment at once.
   const bool has_max_timestamp = time_index && !time_index->entries().empty() && time_index->entries().back().timestamp_ms > 0;
   const bool trusted = offset_index && time_index && (size_ == 0 || !sealed_ || has_max_timestamp);
@@ -332,18 +378,15 @@ SegmentResult<bool> Segment::load_indexes() {
     rewrite_ = true;
     indexes_durable_ = false;
   }
-  if (transaction_index) {
-    transactions_written_ = static_cast<std::uint32_t>(transaction_index->entries().size());
-    known_.change().transactions = std::move(*transaction_index);
-  }
+  load_transactions(*transactions ? ByteView{**transactions} : ByteView{});
   loaded_ = true;
   return !trusted;
 }
 
 void Segment::drop_indexes() {
-  if (is_staged_) return;
+  if (is_staged_ || has_lost_transactions_) return;
   if (!loaded_ || !sealed_ || rewrite_ || !indexes_durable_) return;
-  none_aborted_ = known_->transactions.entries().empty();
+  expect_transactions_of(*this);
   known_.reset();
   loaded_ = false;
 }
@@ -352,6 +395,7 @@ void Segment::restart() {
   known_.reset();
   size_ = 0;
   first_known_ = false;
+  has_lost_transactions_ = false;
   loaded_ = true;
   sealed_ = false;
   rewrite_ = true;
@@ -418,8 +462,10 @@ SegmentResult<Offset> Segment::rescan_tail() {
 }
 
 void Segment::adopt_transactions(TransactionIndex index) {
-  if (known_->transactions.entries() == index.entries()) return;
+  if (!std::exchange(has_lost_transactions_, false) && known_->transactions.entries() == index.entries()) return;
   known_.change().transactions = std::move(index);
+  if (sealed_) require_atomic_replacement();
+  ++shape_;  // a write of the old index may be in flight
   rewrite_ = true;
   indexes_durable_ = false;
 }
@@ -430,6 +476,8 @@ std::shared_ptr<Segment> Segment::moved_to(std::shared_ptr<runtime::File> file) 
   moved->offsets_written_ = offsets_written_;
   moved->times_written_ = times_written_;
   moved->transactions_written_ = transactions_written_;
+  moved->expect_transactions_of(*this);
+  moved->has_lost_transactions_ = has_lost_transactions_;
   moved->interval_bytes_ = interval_bytes_;
   moved->first_timestamp_ms_ = first_timestamp_ms_;
   moved->first_known_ = first_known_;

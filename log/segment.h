@@ -20,6 +20,7 @@
 #include "log/batch_scanner.h"
 #include "log/indexes.h"
 #include "log/log_config.h"
+#include "runtime/mutex.h"
 #include "runtime/world.h"
 
 namespace squall::log {
@@ -109,6 +110,14 @@ class Segment {
   // Loads the other indexes only if a transaction was aborted here, which is remembered: a reader asks all segments up to the
   // end.
   SegmentResult<const TransactionIndex*> transactions();
+  // Whether the transaction index file had changed or vanished when it was loaded. `transactions` then lacks its entries until
+  // `adopt_transactions`.
+  [[nodiscard]] bool has_lost_transactions() const { return has_lost_transactions_; }
+  // Remembers the checksum of the transaction index file, for the next load. A missing file is empty.
+  void expect_transactions(ByteView file);
+  [[nodiscard]] bool expects_transactions() const { return transactions_crc_.has_value(); }
+  // Takes that checksum from the segment that this one replaces, whose index files are up to date.
+  void expect_transactions_of(const Segment& other);
 
   // ---- loading, truncating (may wait) ----
   // Reads the index files; rebuilds them from the records if they cannot be trusted. True if they had to be rebuilt.
@@ -153,10 +162,15 @@ class Segment {
     TransactionIndex transactions;
     std::vector<BatchInfo> recent;  // a ring: where the newest batches lie, so that reads at the tail need no file
     std::size_t recent_next = 0;
+    std::shared_ptr<runtime::Mutex> replacing;  // set once `transactions` was lost or rebuilt; held while its file is replaced
   };
 
   template <class Index>
   runtime::Result<void> write_index(const Index& index, std::string_view suffix, std::uint32_t& written, bool sync);
+  runtime::Result<void> write_transactions(const TransactionIndex& index, bool sync);
+  runtime::Result<void> replace_transactions_file();
+  void require_atomic_replacement();
+  void load_transactions(ByteView file);
   void remember(const BatchInfo& batch);
   // As `find`, among those; null: it is not one of them.
   [[nodiscard]] const BatchInfo* find_recent(Offset offset) const;
@@ -176,6 +190,8 @@ class Segment {
   std::int64_t first_timestamp_ms_ = -1;
   std::uint64_t shape_ = 0;  // raised when it shrinks, so that a write of indexes in flight can tell
   std::uint32_t overwrites_ = 0;
+  std::optional<std::uint32_t> transactions_crc_;  // while not loaded: of the transaction index file
+  bool has_lost_transactions_ = false;
   bool first_known_ = false;
   bool loaded_ = false;
   bool none_aborted_ = false;  // while not loaded: the transaction index is empty

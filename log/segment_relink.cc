@@ -131,7 +131,7 @@ class SegmentRelinker {
     const auto exists = [&](std::string_view suffix) {
       return log_.world.open(segment->path(suffix), runtime::OpenMode::read).has_value();
     };
-    if (!(exists(index_suffix) && exists(time_index_suffix)) && segment->load_indexes()) {
+    if (segment->load_indexes() && (!exists(index_suffix) || !exists(time_index_suffix) || segment->has_lost_transactions())) {
       segment->forget_index_files();
       (void)segment->write_indexes(true);
     }

@@ -6,6 +6,7 @@
 #include "log/log_state.h"
 #include "log/producer_snapshot.h"
 #include "log/tiering.h"
+#include "log/transaction_check.h"
 
 namespace squall::log {
 namespace {
@@ -63,11 +64,10 @@ std::expected<std::vector<TransactionIndex::Entry>, LogError> aborted_in(Log& se
   LogState& log = self.state();
   const std::shared_ptr<Segment> segment = log.segment_of(closed.end - 1);
   if (segment == nullptr || segment->file() != closed.file) return std::unexpected(LogError::offset_out_of_range);
-  const auto index = segment->transactions();
-  if (!index) return log.failed(index.error(), "read");
+  const auto index = load_transaction_index(log, segment);
+  if (log.segment_of(closed.end - 1) != segment) return std::unexpected(LogError::offset_out_of_range);  // deleted meanwhile
+  if (!index) return std::unexpected(index.error());
   std::vector<TransactionIndex::Entry> entries = (*index)->entries();
-  // The indexes of a segment that was deleted meanwhile may have looked empty.
-  if (log.segment_of(closed.end - 1) != segment) return std::unexpected(LogError::offset_out_of_range);
   if (!entries.empty()) log.used(segment);
   return entries;
 }

@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "log/cleaner/pass.h"
 #include "log/files.h"
 #include "log/log_state.h"
 #include "log/producer_snapshot.h"
@@ -48,6 +49,14 @@ void replay_transactional(const protocol::RecordBatchView& batch, FirstOffsets& 
   index.append({marker->producer_id, ended.mapped(), marker->offset, last_stable_after(open, marker->offset)});
 }
 
+void report_bad_transaction_index(LogState& log, const Segment& segment, Offset end, std::string_view remedy) {
+  log.world.emit(runtime::EventName::log_damaged, {{"partition", log.name()},
+                                                   {"from", segment.base_offset().value()},
+                                                   {"to", end.value()},
+                                                   {"reason", "bad-transaction-index"},
+                                                   {"remedy", remedy}});
+}
+
 // `index` covers the offsets below `end`. The caller holds `swapping`, and has loaded the segment's indexes.
 IndexRebuild replace_transaction_index(LogState& log, Segment& segment, const TransactionIndex& old, TransactionIndex index,
                                        Offset end) {
@@ -55,15 +64,14 @@ IndexRebuild replace_transaction_index(LogState& log, Segment& segment, const Tr
   for (const TransactionIndex::Entry& entry : old.entries()) {
     if (entry.last_offset >= end && entry.last_offset < present_end) index.append(entry);
   }
-  if (index.entries() == old.entries()) return IndexRebuild::unchanged;
+  const bool was_withheld = segment.has_lost_transactions();
+  if (!was_withheld && index.entries() == old.entries()) return IndexRebuild::unchanged;
+  const std::string_view remedy =
+      was_withheld ? "the broker rebuilds the index, which changed on the disk; no consumer has used the changed file"
+                   : "the broker rebuilds the index; read_committed consumers may have received wrong records";
   segment.adopt_transactions(std::move(index));
   ++log.swaps;
-  log.world.emit(runtime::EventName::log_damaged,
-                 {{"partition", log.name()},
-                  {"from", segment.base_offset().value()},
-                  {"to", end.value()},
-                  {"reason", "bad-transaction-index"},
-                  {"remedy", "the broker rebuilds the index; read_committed consumers may have received wrong records"}});
+  report_bad_transaction_index(log, segment, end, remedy);
   // After a shortage the indexes stay in memory, and the recovery point stays below them.
   if (const auto written = segment.sealed() ? segment.write_indexes(true) : runtime::Result<void>{}; !written) {
     if (written.error() != runtime::IoError::no_space && written.error() != runtime::IoError::too_many_open) {
@@ -77,6 +85,26 @@ IndexRebuild replace_transaction_index(LogState& log, Segment& segment, const Tr
       runtime::EventName::log_repaired,
       {{"partition", log.name()}, {"end", log.log_end.value()}, {"from", segment.base_offset().value()}, {"to", end.value()}});
   return IndexRebuild::replaced;
+}
+
+// Attempts that fail on a corrupt batch take at most a twentieth of the time.
+void rebuild_for_reader(LogState& log, const std::shared_ptr<Segment>& segment) {
+  constexpr Duration pause = std::chrono::seconds{1};
+  const Instant start = log.world.now();
+  const bool is_first_attempt = std::exchange(log.next_index_rebuild, start + pause) == Instant{};
+  const IndexRebuild result = rebuild_transaction_index(log, segment, [&](std::uint64_t /*bytes*/) {
+    log.next_index_rebuild = log.world.now() + pause;  // so that other readers do not repeat the work
+    yield_to_requests(log.world);
+  });
+  if (!segment->has_lost_transactions() || log.segment_of(segment->base_offset()) != segment) {
+    log.next_index_rebuild = {};
+  } else if (result == IndexRebuild::corrupt_batch) {
+    log.next_index_rebuild = log.world.now() + std::max(pause, 20 * (log.world.now() - start));
+    if (!is_first_attempt) return;
+    report_bad_transaction_index(log, *segment, end_of_segment(log, *segment),
+                                 "a corrupt batch prevents the rebuild, so read_committed fetches fail until the scrubber "
+                                 "repairs it; without another replica, restore the segment from a backup");
+  }
 }
 
 }  // namespace
@@ -163,6 +191,18 @@ IndexRebuild rebuild_transaction_index(LogState& log, const std::shared_ptr<Segm
   const IndexRebuild result = replace_transaction_index(log, *segment, **old, std::move(index), end);
   log.used(segment);
   return result;
+}
+
+std::expected<const TransactionIndex*, LogError> load_transaction_index(LogState& log,
+                                                                        const std::shared_ptr<Segment>& segment) {
+  auto index = segment->transactions();
+  if (index && segment->has_lost_transactions() && log.world.now() >= log.next_index_rebuild) {
+    rebuild_for_reader(log, segment);
+    index = segment->transactions();
+  }
+  if (!index) return log.failed(index.error(), "read");
+  if (segment->has_lost_transactions()) return std::unexpected(LogError::storage_error);
+  return *index;
 }
 
 }  // namespace squall::log

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <functional>
 #include <map>
 #include <memory>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "log/indexes.h"
+#include "log/log_error.h"
 #include "protocol/record_batch.h"
 
 namespace squall::log {
@@ -56,6 +58,11 @@ enum class IndexRebuild : std::uint8_t {
 // use. `on_read` may wait, and so may this.
 [[nodiscard]] IndexRebuild rebuild_transaction_index(LogState& log, const std::shared_ptr<Segment>& segment,
                                                      const std::function<void(std::uint64_t bytes)>& on_read);
+
+// The segment's index, for a reader. An index whose file has changed since the start is rebuilt first. Until that succeeds, the
+// result is storage_error, which clients retry; the directory stays online. May wait.
+[[nodiscard]] std::expected<const TransactionIndex*, LogError> load_transaction_index(LogState& log,
+                                                                                      const std::shared_ptr<Segment>& segment);
 
 // The base offset of the next segment, or else the log end.
 [[nodiscard]] Offset end_of_segment(const LogState& log, const Segment& segment);

@@ -102,16 +102,15 @@ void read_records(FetchService& fetch, const FetchPartition& wanted, const Fetch
   pass.answer_at_once = pass.answer_at_once || result->has_later_segment;
   if (!limits.read_committed || read.range.bytes == 0) return;
   auto aborted = log.aborted_transactions(wanted.fetch_offset, result->range_bound);
-  if (aborted && (swaps != log.swap_count() || is_only_remote(log, wanted.fetch_offset))) {
-    // The transaction index is new or deleted, and may lack aborted records that the range still has.
-    pass.bytes -= static_cast<std::int64_t>(std::exchange(read.range, {}).bytes);
-    pass.readable_bytes -= static_cast<std::int64_t>(result->readable_bytes);
-    read_records(fetch, wanted, limits, left, pass, read);
-  } else if (aborted) {
+  // A transaction index that is new or deleted may lack aborted records that the range still has.
+  if (aborted && swaps == log.swap_count() && wanted.fetch_offset >= log.local_log_start_offset()) {
     read.aborted = std::move(*aborted);
-  } else {
-    read.error = error_code_of(aborted.error());
+    return;
   }
+  pass.bytes -= static_cast<std::int64_t>(std::exchange(read.range, {}).bytes);
+  pass.readable_bytes -= static_cast<std::int64_t>(result->readable_bytes);
+  if (aborted) return read_records(fetch, wanted, limits, left, pass, read);
+  read.error = error_code_of(aborted.error());
 }
 
 bool is_held_back(FetchService& fetch, const FetchLimits& limits, PartitionRead& read) {

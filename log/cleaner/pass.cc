@@ -94,6 +94,10 @@ class CleaningPass {
     for (const auto& segment : segments) {
       const auto index = segment->transactions();
       if (!index) return read_failed(index.error());
+      if (segment->has_lost_transactions()) {
+        const auto rebuilt = rebuild_index(segment);
+        return std::unexpected(rebuilt ? CleaningError::interrupted : rebuilt.error());
+      }
       const auto& entries = (*index)->entries();
       if (entries.empty()) continue;
       aborted_.add(entries);
@@ -188,8 +192,13 @@ class CleaningPass {
     const bool agrees = check.compare(**index, result_.end, end_of_segment(log_, *source.segment));
     if (!(*index)->entries().empty()) log_.used(source.segment);
     if (agrees) return {};
+    return rebuild_index(source.segment);
+  }
+
+  // Ends the pass, unless the index was right.
+  CleaningResult<void> rebuild_index(const std::shared_ptr<Segment>& segment) {
     const IndexRebuild rebuild =
-        rebuild_transaction_index(log_, source.segment, [this](std::uint64_t bytes) { (void)options_.io.on_read(bytes); });
+        rebuild_transaction_index(log_, segment, [this](std::uint64_t bytes) { (void)options_.io.on_read(bytes); });
     if (rebuild == IndexRebuild::unchanged) return {};
     return std::unexpected(rebuild == IndexRebuild::corrupt_batch ? CleaningError::corrupt_batch : CleaningError::interrupted);
   }

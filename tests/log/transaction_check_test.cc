@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "log/scrub.h"
+#include "log/segment_relink.h"
 #include "log/verify.h"
 #include "tests/log/cleaner_fixture.h"
 
@@ -24,22 +25,30 @@ class TransactionIndexTest : public CleanerTest {
       log.update_high_watermark(log.log_end_offset());
     });
   }
-  // Runs `test` after each kind of damage that still leaves the file readable.
-  void for_each_damage(const std::function<void()>& test) {
+  static constexpr std::size_t damage_kinds = 7;
+  // Each kind leaves a file that can be parsed, or none.
+  void damage_index(std::size_t kind) {
     constexpr std::size_t second = TransactionIndex::entry_bytes;
     // The last byte of a field, and its new value: producer, first offset (twice), last offset, last stable offset.
     const std::vector<std::pair<std::size_t, std::uint8_t>> changes{
         {second + 9, 9}, {second + 17, 0}, {second + 17, 3}, {second + 25, 99}, {33, 5}};
-    for (std::size_t kind = 0; kind < 2 * (changes.size() + 2); ++kind) {
+    ByteBuffer bytes = disk_.file(index_path())->cached;
+    if (kind < changes.size()) bytes.at(changes[kind].first) = changes[kind].second;
+    if (kind == changes.size()) bytes.resize(second);
+    disk_.file(index_path())->cached = disk_.file(index_path())->durable = bytes;
+    if (kind > changes.size()) disk_.erase(index_path());
+  }
+  void erase_segment_files(std::initializer_list<std::string_view> suffixes) {
+    for (const std::string_view suffix : suffixes) disk_.erase(path(segment_file_name(Offset{3}, suffix)));
+  }
+  // Runs `test` after each kind of damage to a stopped log.
+  void for_each_damage(const std::function<void()>& test) {
+    for (std::size_t kind = 0; kind < 2 * damage_kinds; ++kind) {
       SCOPED_TRACE(kind);
       is_closed_ = kind % 2 == 0;
       create();
       ASSERT_TRUE(verify().empty());
-      ByteBuffer bytes = disk_.file(index_path())->cached;
-      if (kind / 2 < changes.size()) bytes.at(changes[kind / 2].first) = changes[kind / 2].second;
-      if (kind / 2 == changes.size()) bytes.resize(second);
-      disk_.file(index_path())->cached = disk_.file(index_path())->durable = bytes;
-      if (kind / 2 > changes.size()) disk_.erase(index_path());
+      damage_index(kind / 2);
       test();
       EXPECT_TRUE(verify().empty());
       with_table([](Log& log) { EXPECT_EQ(contents(log), "0:a=1"); });
@@ -53,7 +62,7 @@ class TransactionIndexTest : public CleanerTest {
     return report.findings;
   }
 
-  bool is_closed_ = false;
+  bool is_closed_ = true;
 };
 
 TEST_F(TransactionIndexTest, CleanerRebuildsAWrongIndexBeforeItRemovesRecords) {
@@ -76,6 +85,88 @@ TEST_F(TransactionIndexTest, ScrubberRebuildsAWrongIndex) {
       EXPECT_EQ(contents(log), "0:a=1");
     });
   });
+}
+
+TEST_F(TransactionIndexTest, ReadRebuildsAnIndexThatChangedAfterTheStart) {
+  for (std::size_t kind = 0; kind < damage_kinds; ++kind) {
+    SCOPED_TRACE(kind);
+    create();
+    with_table([&](Log& log) {
+      // The checksum comes from the start in the first round, and from the evicted index in the second.
+      for (int round = 0; round < 2; ++round) {
+        damage_index(kind);
+        EXPECT_EQ(contents(log), "0:a=1");
+        log.state().segment_of(Offset{3})->drop_indexes();
+      }
+    });
+    EXPECT_TRUE(verify().empty());
+  }
+}
+
+TEST_F(TransactionIndexTest, ReadFailsWhileALostIndexCannotBeRebuiltAndTheNextStartRebuildsIt) {
+  create();
+  with_table([&](Log& log) {
+    erase_segment_files({transaction_index_suffix});
+    ++log.state().moves_in_progress;
+    const auto aborted = log.aborted_transactions(Offset{0}, Offset{6});
+    --log.state().moves_in_progress;
+    ASSERT_FALSE(aborted.has_value());
+    EXPECT_EQ(aborted.error(), LogError::storage_error);
+    EXPECT_FALSE(log.is_offline());
+  });
+  with_table([](Log& log) { EXPECT_EQ(contents(log), "0:a=1"); });
+}
+
+TEST_F(TransactionIndexTest, IndexStaysLostAcrossARestartUntilItsCorruptMarkerIsRepaired) {
+  create();
+  const auto flip_last_marker = [&] {
+    const auto file = disk_.file(path(segment_file_name(Offset{3}, log_suffix)));
+    file->durable.back() = file->cached.back() ^= 1U;
+  };
+  with_table([&](Log& log) {
+    erase_segment_files({transaction_index_suffix});
+    flip_last_marker();
+    EXPECT_FALSE(log.aborted_transactions(Offset{0}, Offset{6}).has_value());
+  });
+  with_table([&](Log& log) {
+    EXPECT_FALSE(log.aborted_transactions(Offset{0}, Offset{6}).has_value());
+    flip_last_marker();
+    log.state().world.sleep_until(log.state().world.now() + std::chrono::seconds{1});
+    EXPECT_EQ(contents(log), "0:a=1");
+  });
+}
+
+TEST_F(TransactionIndexTest, CleanerEndsItsPassAtALostIndexAndReplacesTheFileAtomically) {
+  create();
+  with_table([&](Log& log) {
+    damage_index(0);
+    const auto old_file = disk_.file(index_path());
+    const ByteBuffer old_bytes = old_file->cached;
+    EXPECT_FALSE(clean());
+    EXPECT_EQ(old_file->cached, old_bytes);
+    EXPECT_NE(disk_.file(index_path())->durable, old_bytes);
+    EXPECT_TRUE(clean());
+    EXPECT_EQ(contents(log), "0:a=1");
+  });
+}
+
+TEST_F(TransactionIndexTest, RelinkedSegmentKeepsItsAbortedTransactions) {
+  create();
+  with_table([&](Log& log) {
+    erase_segment_files({log_suffix, index_suffix, time_index_suffix, transaction_index_suffix});
+    EXPECT_EQ(relink_segments(log).restored, 1);
+  });
+  with_table([](Log& log) { EXPECT_EQ(contents(log), "0:a=1"); });
+}
+
+TEST_F(TransactionIndexTest, StartRebuildsTheIndexIfAllIndexesWereDeleted) {
+  for (const bool is_closed : {true, false}) {
+    is_closed_ = is_closed;
+    create();
+    erase_segment_files({index_suffix, time_index_suffix, transaction_index_suffix});
+    with_table([](Log& log) { EXPECT_EQ(contents(log), "0:a=1"); });
+    EXPECT_TRUE(verify().empty());
+  }
 }
 
 TEST_F(TransactionIndexTest, VerifyReportsAWrongIndexAndItsRemedyWorks) {

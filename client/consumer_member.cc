@@ -120,7 +120,8 @@ std::optional<GroupRequest> ConsumerMember::next_request(Instant now) {
   } else {
     if (as_.generation < 0) as_ = {.generation = 0, .member_id = Uuid::random(random_).to_string()};
     request.as = as_;
-    request.states_all = std::exchange(states_all_, false);
+    request.states_all = stated_all_ = std::exchange(states_all_, false) || (owes_report_ && !target_);
+    if (request.states_all) owes_report_ = false;
     if (request.states_all) request.owned = owned_;
   }
   under_way_ = leaves ? Kind::leave : request.kind;
@@ -146,6 +147,7 @@ void ConsumerMember::answered(Instant now, GroupAnswer answer) {
   // What it has let go since it asked is not in this answer, but it will be in the next.
   if (states_all_) return;
   if (answer.partitions) {
+    owes_report_ = !stated_all_;
     std::ranges::sort(*answer.partitions);
     // The application never took these partitions, so no revocation will report them. The coordinator waits for that report.
     if (target_ && !without(without(*target_, owned_), *answer.partitions).empty()) states_all_ = true;

@@ -56,7 +56,11 @@ class ConsumerMember final : public GroupMember {
   bool may_join_ = false;  // it was polled, and owns nothing any more
   bool lost_ = false;      // what it owns is not its own any more
   bool coordinator_known_ = false;
-  bool states_all_ = true;  // the next heartbeat does
+  bool states_all_ = true;   // the next heartbeat does
+  bool stated_all_ = false;  // the last heartbeat was a full request
+  // The coordinator sent an assignment without knowing what the member owns. It may be waiting for the release of a partition
+  // that it assigned in a response that never arrived.
+  bool owes_report_ = false;
 
   std::vector<TopicPartition> owned_;                  // sorted
   std::int32_t owned_in_ = -1;                         // the last epoch that the application was told of

@@ -133,6 +133,32 @@ TEST_F(ConsumerMemberTest, ReportsItsPartitionsIfOneIsRevokedBeforeTheApplicatio
   EXPECT_FALSE(next());
 }
 
+TEST_F(ConsumerMemberTest, AcknowledgesAnAssignmentOnceTheApplicationHasIt) {
+  begin();
+  settle(bills({0}));
+  now += 5s;
+  EXPECT_FALSE(poll());
+  beat(1, bills({0, 4}));
+  now += 5s;
+  EXPECT_FALSE(beat(1).states_all);
+  ASSERT_TRUE(poll());
+  now += 5s;
+  EXPECT_EQ(beat(1, bills({0, 4})).owned, bills({0, 4}));
+  EXPECT_FALSE(poll());
+  now += 5s;
+  EXPECT_FALSE(beat(1).states_all);
+}
+
+TEST_F(ConsumerMemberTest, ReportsItsPartitionsIfOneIsRevokedThatItNeverReceived) {
+  begin();
+  settle(bills({0}));
+  now += 5s;
+  EXPECT_FALSE(poll());
+  beat(1, bills({0}));
+  now += 5s;
+  EXPECT_EQ(beat(2, bills({0})).owned, bills({0}));
+}
+
 // The coordinator speaks of what the member had when it asked.
 TEST_F(ConsumerMemberTest, AnAnswerThatWasOnItsWayWhilePartitionsWereLetGoIsNotTaken) {
   begin();

@@ -161,11 +161,11 @@ Result<void> Cluster::fetch_metadata(Instant deadline) {
     ask_another();
     return std::unexpected{response.error()};
   }
-  take_over(*response);
+  take_over(*response, (*connection)->endpoint());
   return {};
 }
 
-void Cluster::take_over(const protocol::MetadataResponse& response) {
+void Cluster::take_over(const protocol::MetadataResponse& response, const runtime::Endpoint& source) {
   take_over_nodes(response);
   bool better = !known_;
   bool complete = true;
@@ -174,6 +174,7 @@ void Cluster::take_over(const protocol::MetadataResponse& response) {
     const auto code = static_cast<ErrorCode>(topic.error_code);
     if (const auto wanted = wanted_.find(*topic.name); wanted != wanted_.end()) wanted->second = code;
     if (code == ErrorCode::none) {
+      forget_if_recreated(topic, source);
       better |= take_over_topic(topic);
       // By what is known now: a node that is behind names a leader that is not taken over.
       complete &=
@@ -188,6 +189,27 @@ void Cluster::take_over(const protocol::MetadataResponse& response) {
   ++version_;
   if (better) invalidations_ = 0;
   if (!complete) invalidate();
+}
+
+// Without topic ids, a re-created topic looks like stale metadata, because its epochs start again. The client takes it for a
+// new topic if a partition's own leader keeps reporting an older epoch and no node confirms the known one.
+void Cluster::forget_if_recreated(const protocol::MetadataResponse::MetadataResponseTopic& from,
+                                  const runtime::Endpoint& source) {
+  constexpr int reports_needed = 4;
+  const auto topic = topics_.find(*from.name);
+  if (!from.topic_id.is_zero() || topic == topics_.end()) return;
+  std::vector<PartitionInfo>& partitions = topic->second.partitions;
+  for (const auto& reported : from.partitions) {
+    if (reported.partition_index < 0 || reported.partition_index >= std::ssize(partitions)) continue;
+    PartitionInfo& known = partitions[static_cast<std::size_t>(reported.partition_index)];
+    const LeaderEpoch epoch{reported.leader_epoch};
+    const auto leader = nodes_.find(known.leader);
+    if (epoch == no_epoch || epoch >= known.leader_epoch) {
+      known.older_epoch_reports = 0;
+    } else if (leader != nodes_.end() && leader->second.endpoint == source && ++known.older_epoch_reports >= reports_needed) {
+      return partitions.clear();
+    }
+  }
 }
 
 void Cluster::take_over_nodes(const protocol::MetadataResponse& response) {
@@ -259,6 +281,7 @@ bool Cluster::learn_leader(std::string_view topic, PartitionIndex partition, Nod
   if (epoch <= known.leader_epoch) return false;
   known.leader = leader;
   known.leader_epoch = epoch;
+  known.older_epoch_reports = 0;
   ++version_;
   changed_.notify_all();
   return true;

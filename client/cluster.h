@@ -47,6 +47,7 @@ struct PartitionInfo {
   PartitionIndex index;
   NodeId leader = no_node;  // none while it is being elected
   LeaderEpoch leader_epoch = no_epoch;
+  int older_epoch_reports = 0;  // by `leader`, since any node last confirmed `leader_epoch`
   std::vector<NodeId> replicas;
   std::vector<NodeId> in_sync_replicas;
 };
@@ -127,7 +128,8 @@ class Cluster {
   [[nodiscard]] Link* connected_link();
   [[nodiscard]] std::vector<std::pair<Link*, runtime::Endpoint>> candidates();
   [[nodiscard]] Result<void> fetch_metadata(Instant deadline);
-  void take_over(const protocol::MetadataResponse& response);
+  void take_over(const protocol::MetadataResponse& response, const runtime::Endpoint& source);
+  void forget_if_recreated(const protocol::MetadataResponse::MetadataResponseTopic& from, const runtime::Endpoint& source);
   void take_over_nodes(const protocol::MetadataResponse& response);
   // True if a leader has changed.
   bool take_over_topic(const protocol::MetadataResponse::MetadataResponseTopic& from);

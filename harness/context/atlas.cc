@@ -77,6 +77,9 @@ const PartitionView* Atlas::seen(PartitionId id) {
     }
   }
   if (now) last = std::move(now);
+  for (auto at = unclean_.lower_bound({id, no_node}); last && at != unclean_.end() && at->first.first == id; ++at) {
+    at->second.newest_view = std::max(at->second.newest_view, {last->leader_epoch, last->partition_epoch});
+  }
   return last ? &*last : nullptr;
 }
 
@@ -261,6 +264,7 @@ void Atlas::look(Instant now) {
     if (partition == nullptr || !unclean.served) return false;  // `seen` may have reset it
     // While the controllers are down, the newest image may predate an election, and still list the replica.
     if (checks_.history().partition(replica.first).superseded_at(partition->leader_epoch.value()) != end_of_time) return false;
+    if (std::pair{partition->leader_epoch, partition->partition_epoch} < unclean.newest_view) return false;
     return partition->leader != no_node && partition->leader != replica.second &&
            std::ranges::find(partition->in_sync, replica.second) != partition->in_sync.end();
   });
@@ -338,8 +342,10 @@ void Atlas::harm_replica(PartitionId id, NodeId server, Harm harm, const Survivo
   const bool electable = !gone && partition && (is_in(partition->in_sync) || is_in(partition->eligible));
   const std::int64_t kept = std::max(promise, electable ? std::min(survivor.end, history.end()) : 0);
   const auto [at, fresh] = unclean_.try_emplace({id, server}, Unclean{.floor = kept, .promise = promise, .served = {}});
-  if (!fresh)
-    at->second = {.floor = std::min(at->second.floor, kept), .promise = std::min(at->second.promise, promise), .served = {}};
+  if (fresh && partition) at->second.newest_view = {partition->leader_epoch, partition->partition_epoch};
+  at->second.floor = std::min(at->second.floor, kept);
+  at->second.promise = std::min(at->second.promise, promise);
+  at->second.served.reset();
   if (partition && !damaged_.contains(id) && another_is_clean(id, *partition, server, now)) return;
   history.excuse_deletions(promise);
   excuse(id, electable ? std::max(promise, kept_by_electable(id, *partition, server)) : promise,

@@ -168,9 +168,10 @@ class Atlas {
  private:
   using Replica = std::pair<PartitionId, NodeId>;
   struct Unclean {
-    std::int64_t floor = 0;         // what it kept for certain
-    std::int64_t promise = 0;       // what the flush policy alone guarantees
-    std::optional<Instant> served;  // when it served again; nothing: not yet
+    std::int64_t floor = 0;                                          // what it kept for certain
+    std::int64_t promise = 0;                                        // what the flush policy alone guarantees
+    std::optional<Instant> served;                                   // when it served again; nothing: not yet
+    std::pair<LeaderEpoch, std::int32_t> newest_view{no_epoch, -1};  // the leader and partition epoch, since the harm
   };
 
   struct DamagedLog {

@@ -45,6 +45,22 @@ TEST_F(AtlasRepairTest, CorruptionReturnsWithARestoredSegment) {
   EXPECT_EQ(atlas.repairable_corruption().size(), 1U);
 }
 
+TEST_F(AtlasRepairTest, ViewThatWentBackIsNoProofOfCatchingUp) {
+  PartitionHistory& history = checks.history().partition(id);
+  history.note(0, 0, history.next_sequence(0), Slot::acknowledged);
+  atlas.struck(Harm::unsynced, NodeId{1}, at(2));
+  atlas.recovered(NodeId{1}, at(3));
+  const PartitionView old = *view.view;
+  view.view = PartitionView{.replicas = old.replicas, .in_sync = {NodeId{1}}, .leader_epoch = LeaderEpoch{5}};
+  atlas.look(at(4));
+  view.view = old;
+  view.view->leader = NodeId{3};
+  atlas.look(at(5));
+  ASSERT_EQ(history.end(), 1);
+  atlas.leads(id, NodeId{1}, at(6), true);
+  EXPECT_EQ(history.end(), 0);
+}
+
 TEST_F(AtlasRepairTest, ElectionAsTheOnlyIsrMemberIsNoRepair) {
   restart_after_loss(NodeId{1});
   view.view->in_sync = {NodeId{1}};

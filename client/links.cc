@@ -48,6 +48,8 @@ LinkResult<typename Request::Response> ask(Cluster& cluster, const Request& requ
       return *std::move(response);
     }
     const Error error = response ? refused_with(protocol::error_from_wire(code_of(*response))) : response.error();
+    if (error.failure == Failure::unsupported)
+      return rejection(protocol::to_wire(ErrorCode::unsupported_version), std::nullopt);
     if (connection) (*connection)->close();
     cluster.ask_another();
     const bool may_pass = is_retriable(error) || (error.failure == Failure::closed && !cluster.closed());

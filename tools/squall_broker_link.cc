@@ -28,6 +28,8 @@ using Links = std::vector<LinkDescription>;
 
 // For undoing an action after the command's own time limit has passed.
 constexpr Duration undo_timeout = std::chrono::seconds{10};
+// A coordinator can report its first pass before its own metadata has the new mirrors.
+constexpr Duration new_mirror_wait = std::chrono::seconds{1};
 
 std::optional<std::string> usage_error(const LinkArguments& arguments) {
   const std::string& action = arguments.action;
@@ -120,9 +122,10 @@ Json json_of(const LinkDescription& link) {
 }
 
 void print_link(const LinkDescription& link) {
-  fmt::print("link {}: {}, health {}, source cluster {}, coordinator {}\n", printable(link.name), name_of(link.state),
-             printable(link.health), link.source_cluster_id.empty() ? "unknown" : printable(link.source_cluster_id),
-             link.coordinator.value());
+  const bool is_idle = link.state == protocol::LinkState::paused || link.state == protocol::LinkState::stopped;
+  const std::string health = is_idle && link.health == "unknown" ? "" : fmt::format(", health {}", printable(link.health));
+  fmt::print("link {}: {}{}, source cluster {}, coordinator {}\n", printable(link.name), name_of(link.state), health,
+             link.source_cluster_id.empty() ? "unknown" : printable(link.source_cluster_id), link.coordinator.value());
   if (!link.error.empty()) fmt::print("  error: {}\n", printable(link.error));
   for (const auto& [key, value] : link.settings) fmt::print("  {}={}\n", printable(key), printable(value.value_or("[hidden]")));
   if (link.mirrors.empty()) return fmt::print("  no mirror topics\n");
@@ -184,6 +187,11 @@ std::optional<std::string> cutover_error(const LinkArguments& arguments, const L
 }
 
 void warn_of_unmirrored_topics(const LinkDescription& link) {
+  if (link.mirrors.empty() && link.health == "ok") {
+    fmt::print(stderr,
+               "squall-broker: warning: the link selects no topic of the source yet; a pattern is a regular expression that "
+               "must match the whole name, such as 'orders.*'\n");
+  }
   for (const client::MirrorDescription& mirror : link.mirrors) {
     if (mirror.state) continue;
     fmt::print(stderr, "squall-broker: warning: topic '{}' is not mirrored: {}\n", printable(mirror.topic),
@@ -280,6 +288,11 @@ std::optional<std::string> connection_error(runtime::World& world, const client:
   return error;
 }
 
+bool lacks_links(client::LinkAdmin& links, Instant deadline) {
+  const auto names = links.list(deadline);
+  return !names && names.error().code == protocol::ErrorCode::unsupported_version;
+}
+
 std::expected<Links, broker::StartError> connect_and_run(runtime::World& world, const LinkArguments& arguments,
                                                          client::ClusterOptions options, const broker::ClientConfig& config,
                                                          const client::LinkSettings& settings) {
@@ -299,12 +312,27 @@ std::expected<Links, broker::StartError> connect_and_run(runtime::World& world, 
   const auto fail = [&](const std::string& why) {
     return broker::cannot_start(ExitCode::check_failed, fmt::format("link {}: {}", action, why));
   };
+  if (!result && result.error().kind == LinkError::Kind::rejected && lacks_links(links, deadline)) {
+    return fail(
+        fmt::format("the cluster at {} does not support cluster linking; --bootstrap-server must name the destination, a "
+                    "Squall cluster in KRaft mode",
+                    arguments.bootstrap_server));
+  }
   if (!result) return fail(result.error().message);
   for (LinkDescription& link : *result) {
+    if ((action == "create" || action == "alter") && link.mirrors.empty() && link.health == "ok") {
+      world.sleep_until(runtime::deadline_in(world, new_mirror_wait));
+      link = links.describe(link.name, deadline).value_or(link);
+    }
     add_named_topics(link);
     const bool is_cutover = action == "promote" || action == "failover";
     if (const auto error = is_cutover ? cutover_error(arguments, link) : std::nullopt) return fail(*error);
     if (action == "create" || action == "alter" || (is_cutover && arguments.topics.empty())) warn_of_unmirrored_topics(link);
+    if (action == "failover" && std::ranges::count(link.mirrors, std::optional{protocol::MirrorState::failed_over},
+                                                   &client::MirrorDescription::state) > 0) {
+      fmt::print(stderr,
+                 "squall-broker: warning: failed-over topics lack any records and group offsets that were not yet mirrored\n");
+    }
   }
   return *std::move(result);
 }

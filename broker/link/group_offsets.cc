@@ -141,7 +141,7 @@ LinkOutcome<runtime::Endpoint> find_coordinator(ClusterReader& cluster, const st
 
 // The commit has no generation, so the coordinator rejects it if the group has members. It has no leader epoch either: a
 // consumer ignores metadata with an epoch below its committed one, and the source's may be ahead of the mirror's.
-LinkOutcome<void> commit(const GroupSync& sync, const std::string& group, const Offsets& offsets) {
+LinkOutcome<void> commit(const GroupSync& sync, const std::string& group, const Offsets& offsets, const Offsets& stored) {
   const auto coordinator = find_coordinator(sync.destination, group);
   if (!coordinator) return std::unexpected(coordinator.error());
   if (const auto connected = sync.destination.connect(*coordinator); !connected) return std::unexpected(connected.error());
@@ -162,6 +162,12 @@ LinkOutcome<void> commit(const GroupSync& sync, const std::string& group, const 
     for (const auto& partition : topic.partitions) {
       if (partition.error_code == protocol::to_wire(ErrorCode::unknown_member_id)) {
         reached<"link: a group is active on the destination">();
+        // A group that has moved to the mirror may be ahead of the source, and needs no copy.
+        const client::TopicPartition name{.topic = topic.name, .partition = PartitionIndex{partition.partition_index}};
+        const auto own = stored.find(name);
+        if (own == stored.end() || (offsets.contains(name) && own->second.offset < offsets.at(name).offset)) {
+          sync.on_blocked(topic.name, group);
+        }
       } else if (partition.error_code != 0) {
         return std::unexpected(sync.destination.about(*coordinator, group_error(group, partition.error_code)));
       }
@@ -205,7 +211,7 @@ LinkOutcome<void> copy_group_offsets(const GroupSync& sync) {
       if (const auto now = stored.find(name); now == stored.end() || now->second != committed) changed.emplace(name, committed);
     }
     if (changed.empty()) continue;
-    if (auto done = link_groups::commit(sync, group, changed); !done) wanted.fail(std::move(done.error()));
+    if (auto done = link_groups::commit(sync, group, changed, stored); !done) wanted.fail(std::move(done.error()));
   }
   if (wanted.error) return std::unexpected(*wanted.error);
   return {};

@@ -21,6 +21,8 @@ struct GroupSync {
   bool require_stable = false;
   // Asked before each commit: whether the topic is still a mirror. Never waits.
   std::function<bool(const std::string& topic)> is_mirrored;
+  // Called if a group's members on the destination keep an offset there missing, or below the source's.
+  std::function<void(const std::string& topic, const std::string& group)> on_blocked;
 };
 
 // May wait. Skips groups that have members on the destination. Copies all that it can, and returns the first error.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/quote.h"
 #include "base/reached.h"
 #include "broker/link/group_offsets.h"
 #include "broker/link/source.h"
@@ -273,7 +274,7 @@ void LinkCoordinator::measure_lag(Pass& pass) {
   }
 }
 
-LinkOutcome<void> LinkCoordinator::copy_offsets(const Pass& pass) {
+LinkOutcome<void> LinkCoordinator::copy_offsets(Pass& pass) {
   std::map<client::TopicPartition, std::int64_t> mirrored = pass.mirror_ends.found;
   const auto is_mirrored = [&](const std::string& topic) {
     const auto known = pass.mirrors.find(topic);
@@ -281,12 +282,18 @@ LinkOutcome<void> LinkCoordinator::copy_offsets(const Pass& pass) {
            raft::find_mirror(*metadata_.image(), topic) == known->second;
   };
   std::erase_if(mirrored, [&](const auto& entry) { return !is_mirrored(entry.first.topic); });
+  const auto on_blocked = [&](const std::string& topic, const std::string& group) {
+    pass.note(topic, fmt::format("the offsets of group '{}' are not copied, because it has members on the destination; stop "
+                                 "them to get the source's offsets, or add the group to groups.exclude.pattern to keep its own",
+                                 quote(group)));
+  };
   const auto copied = copy_group_offsets({.source = *source_,
                                           .destination = destination_,
                                           .groups = groups_,
                                           .mirrored = mirrored,
                                           .require_stable = pass.is_draining,
-                                          .is_mirrored = is_mirrored});
+                                          .is_mirrored = is_mirrored,
+                                          .on_blocked = on_blocked});
   // No broker lists the groups of an offline partition.
   const auto stored = source_->topics().find(link_passes::offsets_topic);
   if (copied && pass.is_draining && stored != source_->topics().end() &&

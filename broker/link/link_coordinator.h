@@ -72,7 +72,7 @@ class LinkCoordinator {
   void create_mirror(Pass& pass, const std::string& topic, const raft::ConfigValues& settings);
   void update_mirror(Pass& pass, const std::string& topic, std::string_view action, raft::ConfigValues fields);
   void measure_lag(Pass& pass);
-  [[nodiscard]] LinkOutcome<void> copy_offsets(const Pass& pass);
+  [[nodiscard]] LinkOutcome<void> copy_offsets(Pass& pass);
   [[nodiscard]] bool has_caught_up(const Pass& pass, const std::string& topic);
   [[nodiscard]] LinkOutcome<void> finish_drain(Pass& pass, const std::optional<raft::ConfigValues>& before);
   [[nodiscard]] LinkOutcome<void> report(std::string_view action, const raft::ConfigValues& fields);

@@ -33,7 +33,11 @@ std::string explain_source_error(const client::ClusterOptions& options, const cl
   const auto& security = options.connection.security;
   std::string reason = security ? security->explain(error) : error.to_string();
   if (client::is_authentication_failure(error)) return fmt::format("authentication failed: {}; check the credentials", reason);
-  if (error.detail == client::tls_handshake_failed) return fmt::format("{}; check security.protocol and ssl.*", reason);
+  if (error.detail == client::tls_handshake_failed) {
+    return fmt::format("{}{} security.protocol and ssl.*", reason, reason.ends_with('?') ? " Check" : "; check");
+  }
+  if (error.failure == client::Failure::unsupported)
+    return fmt::format("{}; the address may be a controller's listener, or the broker too old", reason);
   using enum runtime::IoError;
   const bool is_dial_error = std::ranges::any_of(std::array{connection_refused, unreachable, name_not_resolved},
                                                  [&](runtime::IoError one) { return error.detail == runtime::to_string(one); });

@@ -148,6 +148,27 @@ class PlainTest(TwoClusters):
         self.source.commit("with-a-later-name", "orders", 2)
         eventually(lambda: self.mirror.committed("with-a-later-name", "orders"), {0: 2})
 
+    def test_promotion_waits_for_an_active_group_unless_it_is_ahead_or_excluded(self):
+        self.link("--topic", "orders")
+        for group, offset in (("ahead", 4), ("behind", 1), ("new", None)):
+            self.mirror.commit(group if offset else "other", "orders", offset or 0)
+            joined = self.mirror.call("JoinGroup", 3, group_id=group, session_timeout_ms=300_000, rebalance_timeout_ms=300_000,
+                                      protocol_type="test", protocols=[{"name": "test", "metadata": b""}])
+            self.assertEqual(joined["error_code"], 0)
+            self.source.commit(group, "orders", 3)
+        for group, excluded in (("behind", "behind"), ("new", "behind|new")):
+            eventually(lambda group=group: f"group '{group}'" in (self.links.mirrors("dr", "reason")["orders"] or ""), True)
+            self.assert_fails(self.links.run("promote", "dr", "--timeout-ms", "3000"), 1, f"group '{group}'", "members on the destination")
+            self.links("alter", "dr", "--set", f"groups.exclude.pattern={excluded}")
+        self.links("promote", "dr")
+        self.assertEqual(self.mirror.committed("ahead", "orders"), {0: 4})
+
+    def test_commands_warn_of_an_empty_selection_and_of_the_cost_of_a_failover(self):
+        self.assertIn("selects no topic", self.links.run("create", "dr", "--source", self.east.address, "--pattern", "or*").stderr)
+        self.assertEqual(self.links.run("alter", "dr", "--pattern", "or.*").stderr, "")
+        eventually(lambda: self.links.mirrors("dr"), {"orders": "active"})
+        self.assert_fails(self.links.run("failover", "dr"), 0, "were not yet mirrored")
+
     def test_ordinary_requests_cannot_change_a_mirror(self):
         self.link("--topic", "orders")
         self.assertEqual(self.mirror.produce("orders", batch()), POLICY_VIOLATION)

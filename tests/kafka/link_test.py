@@ -68,6 +68,8 @@ class LinkTest(unittest.TestCase):
         written = send(clients.producer(self.east.address, {"compression.type": "zstd"}), numbered("zstd"))
         links = Links(self.west.address)
         links("create", "dr", "--source", self.east.address, "--topic", "orders")
+        for swapped in (["list"], ["create", "dr", "--source", self.west.address, "--topic", "orders"]):
+            self.assertIn("--bootstrap-server must name the destination", Links(self.east.address).run(*swapped).stderr)
 
         # A restart raises Kafka's leader epochs above those of a new topic.
         self.east.stop()

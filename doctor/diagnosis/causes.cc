@@ -121,6 +121,10 @@ std::string_view needs_upload_lag(const ClusterView& view) {
   return view.cluster.software == "kafka" ? "no upload lag by partition" : "";
 }
 
+std::string_view needs_remote_reads(const ClusterView& view) {
+  return view.cluster.software == "kafka" ? "no count of failed remote reads" : "";
+}
+
 using enum Component;
 constexpr std::array cause_table{
     Cause{"reassignment-starvation", find_starving_reassignments, Origin::overload, replication, true,
@@ -142,6 +146,7 @@ constexpr std::array cause_table{
     Cause{"rebalance-storm", find_rebalance_storms, Origin::client, consumers, true, needs_rebalances},
     Cause{"retry-storm", find_retry_storms, Origin::client, producers, true, needs_clients},
     Cause{"hot-key", find_hot_keys, Origin::client, producers, true, needs_offsets},
+    Cause{"remote-read-errors", find_remote_read_errors, Origin::lag, consumers, true, needs_remote_reads},
     Cause{"slow-partition", find_slow_partitions, Origin::lag, consumers, true, needs_commits},
     Cause{"slow-consumer", find_slow_consumers, Origin::lag, consumers, true, needs_commits},
     Cause{"upload-lag", find_upload_lag, Origin::lag, replication, true, needs_upload_lag},

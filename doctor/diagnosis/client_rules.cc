@@ -249,7 +249,7 @@ Candidates find_hanging_transactions(const ClusterView& view) {
                     .evidence = {{.text = fmt::format("It has been open for at least {}.", duration_text(age)),
                                   .metric = "squall_partition_open_transaction_age_seconds",
                                   .value = age},
-                                 {.text = fmt::format("{} records wait after the last stable offset.", number_text(blocked)),
+                                 {.text = fmt::format("Records after the last stable offset: {}.", number_text(blocked)),
                                   .metric = "squall_partition_last_stable_offset_lag_records",
                                   .value = blocked}},
                     .remedy = fmt::format(
@@ -259,6 +259,11 @@ Candidates find_hanging_transactions(const ClusterView& view) {
                         shell_quoted(key.first), key.second),
                     .since_ms = age < time.window().seconds() ? std::optional{time.window().to_ms - std::llround(age * 1000)}
                                                               : std::nullopt};
+    if (is_mirror_topic(view, key.first)) {
+      finding.remedy =
+          "This topic is a mirror, so the transaction must end at the source. Check the link with `squall-broker link list`, "
+          "then the producer at the source. A failover aborts the transaction.";
+    }
     found.push_back({.finding = std::move(finding), .strength = is_internal_topic(key.first) ? 0 : age, .topics = {key.first}});
   }
   return found;

@@ -1,8 +1,9 @@
-// Causes in the copies outside the cluster: uploads to object storage, and mirrors of another cluster.
+// Causes in the copies outside the cluster: segments in object storage, and mirrors of another cluster.
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <set>
+#include <span>
 
 #include "doctor/diagnosis/partition_counts.h"
 #include "doctor/diagnosis/rules.h"
@@ -29,11 +30,29 @@ bool has_only_grown(const Timeline& time, const Signal& lag, double seconds) {
   return time.window().seconds() >= seconds && lag.min(points) > 0 && lag.changes().min(points) >= 0;
 }
 
-std::optional<Finding> stopped_mirrors(const ClusterView& view, std::string_view link) {
+std::set<std::string_view> mirrors_in_state(const ClusterView& view, std::string_view link, std::string_view state) {
   std::set<std::string_view> topics;
-  for (const Series* one : view.metrics.select(mirror_state_metric, {{"link", link}, {"state", "failed"}})) {
+  for (const Series* one : view.metrics.select(mirror_state_metric, {{"link", link}, {"state", state}})) {
     if (view.time.level(*one).latest() == 1) topics.insert(one->label("topic"));
   }
+  return topics;
+}
+
+std::optional<Finding> paused_mirrors(const ClusterView& view, std::string_view link) {
+  const std::set<std::string_view> topics = mirrors_in_state(view, link, "paused");
+  if (topics.empty()) return std::nullopt;
+  const auto count = static_cast<double>(topics.size());
+  return Finding{.severity = Severity::warning,
+                 .summary = fmt::format("Link {} has paused {}. A failover would lose all records since the pause.", link,
+                                        *topics.begin()),
+                 .evidence = {{.text = fmt::format("Mirror topics in the state paused: {}.", number_text(count)),
+                               .metric = mirror_state_metric,
+                               .value = count}},
+                 .remedy = "Run `squall-broker link resume` when the pause is no longer needed."};
+}
+
+std::optional<Finding> stopped_mirrors(const ClusterView& view, std::string_view link) {
+  const std::set<std::string_view> topics = mirrors_in_state(view, link, "failed");
   if (topics.empty()) return std::nullopt;
   const auto count = static_cast<double>(topics.size());
   return Finding{.severity = Severity::critical,
@@ -47,17 +66,24 @@ std::optional<Finding> stopped_mirrors(const ClusterView& view, std::string_view
 }
 
 std::optional<Finding> silent_source(const ClusterView& view, std::string_view link) {
-  const Signal ages = view.time.max(view.metrics.select(mirror_age_metric, {{"link", link}}));
-  const double age = ages.latest();
-  if (!(age >= mirror_silence_seconds_max)) return std::nullopt;
+  double age = 0;
+  std::string stalest;
+  for (const auto& [key, series] : by_partition(view.metrics.select(mirror_age_metric, {{"link", link}}))) {
+    if (const double latest = view.time.max(series).latest(); latest > age) {
+      age = latest;
+      stalest = partition_name(key);
+    }
+  }
+  if (age < mirror_silence_seconds_max) return std::nullopt;
   const Window window = view.time.window();
   return Finding{.severity = age >= mirror_silence_seconds_critical ? Severity::critical : Severity::warning,
                  .summary = fmt::format("Link {} cannot fetch from its source.", link),
-                 .evidence = {{.text = fmt::format("A partition's last successful fetch was {} ago.", duration_text(age)),
+                 .evidence = {{.text = fmt::format("The last successful fetch of {} was {} ago.", stalest, duration_text(age)),
                                .metric = mirror_age_metric,
                                .value = age}},
                  .remedy =
-                     "`squall-broker link list` gives the error. Check the source, the network between the clusters and the "
+                     "`squall-broker link list` gives the error. Check that the source is up and still has the topic, then the "
+                     "network between the clusters and the "
                      "link's credentials. If the source is lost, fail over.",
                  .since_ms = age < window.seconds() ? std::optional{window.to_ms - std::llround(age * 1000)} : std::nullopt};
 }
@@ -138,13 +164,39 @@ Candidates find_upload_lag(const ClusterView& view) {
                                "__remote_log_metadata is writable.",
         .since_ms = time.onset(lag, or_zero(lag.median(time.earlier())) + 1)};
     if (errors > 0) {
-      finding.evidence.push_back({.text = fmt::format("{} uploads have failed recently.", number_text(errors)),
+      finding.evidence.push_back({.text = fmt::format("Recently failed uploads: {}.", number_text(errors)),
                                   .metric = upload_errors_metric,
                                   .value = errors});
     }
     found.push_back({.finding = std::move(finding), .strength = bytes});
   }
   return found;
+}
+
+// A single failure is retried, so errors must occur in three sampling intervals.
+Candidates find_remote_read_errors(const ClusterView& view) {
+  constexpr const char* metric = "squall_broker_remote_fetch_errors_total";
+  const Signal errors = view.time.growth(view.metrics.select(metric));
+  const auto recent = std::span{errors.values}.last(view.time.recent().size());
+  if (std::ranges::count_if(recent, [](double count) { return count > 0; }) < 3) return {};
+  const double total = errors.sum(view.time.recent());
+  Finding finding{.subject = "cluster",
+                  .severity = Severity::warning,
+                  .summary = "Reads from object storage keep failing, so consumers of old records may stall.",
+                  .evidence = {{.text = fmt::format("Recently failed remote reads: {}.", number_text(total)),
+                                .metric = metric,
+                                .value = total}},
+                  .remedy =
+                      "The brokers' logs name the object and the error. Check the store and the credentials, and restore a "
+                      "missing or corrupt object from a backup.",
+                  .since_ms = view.time.onset(errors, 1)};
+  return {{.finding = std::move(finding), .strength = total}};
+}
+
+bool is_mirror_topic(const ClusterView& view, std::string_view topic) {
+  return std::ranges::any_of(view.metrics.select(mirror_state_metric, {{"topic", topic}}), [&](const Series* one) {
+    return one->label("state") != "promoted" && one->label("state") != "failed_over" && view.time.level(*one).latest() == 1;
+  });
 }
 
 Candidates find_link_lag(const ClusterView& view) {
@@ -157,6 +209,7 @@ Candidates find_link_lag(const ClusterView& view) {
     std::optional<Finding> finding = stopped_mirrors(view, link);
     if (!finding) finding = silent_source(view, link);
     if (!finding && view.time.all().size() >= 3) finding = lagging_mirrors(view, link);
+    if (!finding) finding = paused_mirrors(view, link);
     if (!finding) continue;
     finding->subject = fmt::format("link:{}", link);
     const double strength = finding->severity == Severity::critical ? 1 : 0;

@@ -46,8 +46,11 @@ using Candidates = std::vector<Candidate>;
 [[nodiscard]] Candidates find_write_outage(const ClusterView& view);
 [[nodiscard]] Candidates find_hanging_transactions(const ClusterView& view);
 // remote_copy_rules.cc
+[[nodiscard]] Candidates find_remote_read_errors(const ClusterView& view);
 [[nodiscard]] Candidates find_upload_lag(const ClusterView& view);
 [[nodiscard]] Candidates find_link_lag(const ClusterView& view);
+// Whether a link keeps the topic read-only.
+[[nodiscard]] bool is_mirror_topic(const ClusterView& view, std::string_view topic);
 // layout_rules.cc
 [[nodiscard]] Candidates find_leader_skew(const ClusterView& view);
 [[nodiscard]] Candidates find_over_partitioning(const ClusterView& view);

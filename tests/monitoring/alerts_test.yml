@@ -261,3 +261,17 @@ tests:
       - {series: 'squall_mirror_topic_state{link="b",topic="t",state="paused"}', values: 1x1}
     promql_expr_test:
       - {expr: *firing, eval_time: 15s, exp_samples: [{labels: '{alertname="SquallMirrorFailed",link="a",topic="t"}', value: 1}]}
+
+  - interval: 15s
+    input_series:
+      - {series: 'squall_broker_remote_fetch_errors_total{instance="a"}', values: 0+1x24}
+      - {series: 'squall_broker_remote_fetch_errors_total{instance="b"}', values: 0+1x8 8x16}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 6m, exp_samples: [{labels: '{alertname="SquallRemoteReadsFailing",instance="a"}', value: 1}]}
+
+  - interval: 1m
+    input_series:
+      - {series: 'squall_mirror_topic_state{link="a",topic="t",state="paused"}', values: 1x61}
+      - {series: 'squall_mirror_topic_state{link="b",topic="t",state="paused"}', values: _x30 1x31}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 61m, exp_samples: [{labels: '{alertname="SquallMirrorPaused",link="a"}', value: 1}]}

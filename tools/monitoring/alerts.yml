@@ -145,6 +145,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot upload segments to object storage."
           description: Its disks fill until it can. The broker's log has the store's error.
+      - alert: SquallRemoteReadsFailing
+        expr: increase(squall_broker_remote_fetch_errors_total[2m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read segments from object storage."
+          description: Consumers of old records may stall. The broker's log names the object and the error.
+      - alert: SquallMirrorPaused
+        expr: max by (link) (squall_mirror_topic_state{state="paused"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Link {{ $labels.link }} has had a paused mirror for an hour."
+          description: A failover would lose all records since the pause. Run squall-broker link resume.
       - alert: SquallMirrorStalled
         expr: max by (link) (squall_mirror_partition_last_fetch_age_seconds) > 60
         for: 1m

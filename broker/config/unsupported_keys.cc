@@ -136,7 +136,7 @@ constexpr IgnoredKeys ignored_key_table[] = {
 
 constexpr auto ignored_key_prefixes = std::to_array<std::pair<std::string_view, std::string_view>>({
     {"listener.name.", "only TLS and SASL settings can be per-listener settings"},
-    {"rlmm.config.", built_in_tiering},
+    {"rlmm.config.", "the built-in remote log metadata manager has no such setting; check the spelling"},
     {"zookeeper.ssl.", "TLS to ZooKeeper is not supported"},
     {"password.encoder.", removed_in_kafka_4},
 });

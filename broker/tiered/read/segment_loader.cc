@@ -19,9 +19,10 @@ RemoteFailure download_failure(const std::string& key, const RemoteSegment& segm
   const bool is_corrupt = error.kind == StoreErrorKind::corrupt;
   std::string detail = error.message;
   if (is_corrupt || error.kind == StoreErrorKind::not_found) {
-    detail +=
-        fmt::format("; if the object is lost, restore it from a backup, or skip its records with DeleteRecords up to offset {}",
-                    segment.end_offset);
+    detail += fmt::format(
+        "; if this persists, restore it from a backup, or move its consumers to offset {0}; DeleteRecords up to offset {0} "
+        "also skips it, but deletes all earlier records of the partition",
+        segment.end_offset);
   }
   return {.code = is_corrupt ? protocol::ErrorCode::corrupt_message : protocol::ErrorCode::kafka_storage_error,
           .object = key,

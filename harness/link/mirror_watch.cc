@@ -136,7 +136,8 @@ CommittedLog::Comparison MirrorWatch::compare_replica(MirroredPartition& partiti
   check.require(status.log_start <= partition.source_start || run_.plan.has_retention(status.topic),
                 "{} starts at offset {}, but the source has deleted only the records below {}", name, status.log_start,
                 partition.source_start);
-  partition.mirror_end = std::max(partition.mirror_end, status.high_watermark);
+  // A leader that skips to the source's log start raises its high watermark without its followers, and commits nothing.
+  if (status.high_watermark > status.log_start) partition.mirror_end = std::max(partition.mirror_end, status.high_watermark);
   if (!partition.own_from && partition.source.end_of(found.last) > partition.source.end_of(partition.mirrored)) {
     partition.mirrored = found.last;
   }

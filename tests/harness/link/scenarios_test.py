@@ -118,6 +118,10 @@ run = { duration = "5s", heal = "60s" }
             with self.subTest(error=error):
                 self.assertIn(error, self.run_text(tables, code=2))
 
+    def test_offsets_that_only_a_former_leader_skipped_are_not_expected_after_a_failover(self):
+        text = (pathlib.Path(__file__).parent / "skip_before_failover.toml").read_text()
+        self.assertIn("mirror-skipped", self.run_text(text, "--verbose", base=""))
+
     def test_a_real_target_rejects_a_link(self):
         self.assertIn("link: this target cannot run a second cluster", self.run_text("[link]\n", "--target", "squall", code=2))
 

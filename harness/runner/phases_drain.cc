@@ -92,10 +92,12 @@ void drain_groups(ActiveRun& run) {
   const Tally& tally = run.context.checks.tally();
   const auto has_read = [&] { return tally.records_read > 0 || tally.records_acked == 0; };
   const auto is_done = [&] { return run.groups.drained() && has_read(); };
+  // A backlog in a slow object store can take a download for each batch.
+  const bool has_slow_polls = run.context.plan.store || polls_wait_for_followers(run.context.plan);
   for (bool continues = true; continues;) {
     const std::int64_t before = group_progress(run.context);
     const bool done = run.driver.run_until("groups catch up", run.context.now() + stop_limit, is_done);
-    continues = !done && !run.stopped() && polls_wait_for_followers(run.context.plan) && group_progress(run.context) > before;
+    continues = !done && !run.stopped() && has_slow_polls && group_progress(run.context) > before;
   }
   if (!run.stopped()) run.groups.judge_end();
 }

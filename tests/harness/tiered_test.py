@@ -39,6 +39,16 @@ class Tiered(unittest.TestCase):
                 with self.subTest(scenario=path.stem, seed=seed):
                     self.squall("run", str(path), "--seed", str(seed), "--brief")
 
+    def test_a_group_gets_time_to_read_from_a_slow_store_unless_it_stalls(self):
+        def with_group(fetch):
+            tables = '[store]\nlatency = "600ms"\n[cluster.config]\n"squall.remote.block.bytes" = 1\n"squall.remote.cache.bytes" = 1'
+            workloads = f'"50/s", stop = "4s" }}, {{ consume = "orders", group = "g", start = "59s", {fetch} }}'
+            return scenario(tables).replace('"4s"', '"60s"').replace('"20/s" }', workloads)
+
+        self.run_text(with_group("max_bytes = 1"), "--brief")
+        stalled = with_group('max_bytes = 1, min_bytes = 100000, max_wait = "200s", request_timeout = "250s"').replace('bytes" = 0', 'bytes" = -2')
+        self.assertIn("delivered_at_least_once", self.run_text(stalled, "--brief", code=1))
+
     def test_reports_show_upload_lag_and_store_use(self):
         text = scenario('[store]\n[[fault]]\nat = "0s"\nstore_outage = { mode = "refuse", for = "3s" }')
         result = json.loads(self.run_text(text, "--json", "--verify"))

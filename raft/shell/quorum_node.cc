@@ -132,8 +132,10 @@ void QuorumNode::State::add_records(QuorumAnswer& answer, const FetchResponse& f
   } else if (reports_corruption(range.error()) && fetch.records_from < core.high_watermark()) {
     log.suspect_corruption();
   } else {
-    fail(range.error());
+    return fail(range.error());
   }
+  // The replica would repeat its Fetch without backoff until the repair.
+  if (answer.bytes.bytes == 0) world.sleep_until(world.now() + options.quorum.retry_backoff);
 }
 
 std::optional<Offset> QuorumNode::propose(LeaderEpoch epoch, ByteBuffer batch, std::int32_t count, IfDamaged if_damaged) {

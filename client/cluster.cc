@@ -392,8 +392,12 @@ Result<std::shared_ptr<Connection>> Cluster::any_connection(Instant deadline) {
 }
 
 Result<std::shared_ptr<Connection>> Cluster::controller_connection(Instant deadline) {
-  if (nodes_.contains(controller_)) return connection_to(controller_, deadline);
-  return any_connection(deadline);
+  const NodeId controller = controller_;
+  if (!nodes_.contains(controller)) return any_connection(deadline);
+  auto connection = connection_to(controller, deadline);
+  // The attempt has left no time to refresh the metadata, so every later call would try the same node.
+  if (!connection && world_.now() >= deadline && controller_ == controller) controller_ = no_node;
+  return connection;
 }
 
 }  // namespace squall::client

@@ -190,5 +190,17 @@ TEST_F(AdminTest, GivesUpWhenNobodyCanBeReached) {
   });
 }
 
+TEST_F(AdminTest, UsesAnotherNodeAfterTheControllerTookAWholeCallToTimeOut) {
+  cluster.controller = 1;
+  run([&](runtime::World& world) {
+    ClusterOptions only_first = options();
+    only_first.bootstrap.resize(1);
+    Admin admin{world, only_first};
+    brokers[1]->pause();
+    EXPECT_FALSE(admin.list_topics(world.now() + 1s).has_value());
+    EXPECT_TRUE(admin.list_topics(world.now() + 1s).has_value());
+  });
+}
+
 }  // namespace
 }  // namespace squall::client

@@ -168,19 +168,21 @@ class RealCluster(Case):
         return exchange_records
 
     def start_link(self, cluster):
-        """One mirror is active. The other has failed, because its source topic was created again."""
+        """One mirror is active and one is paused. The third has failed, because its source topic was created again."""
         (self.folder / "source").mkdir()
         source = Cluster(self.folder / "source", controllers=1, brokers=1)
         self.addCleanup(source.kill)
         admin = AdminClient({"bootstrap.servers": source.start().bootstrap, "log_level": 0})
-        for created in admin.create_topics([NewTopic("kept", 1, 1), NewTopic("replaced", 1, 1)]).values():
+        for created in admin.create_topics([NewTopic("kept", 1, 1), NewTopic("idle", 1, 1), NewTopic("replaced", 1, 1)]).values():
             created.result(60)
         links = Links(cluster.bootstrap)
-        links("create", "dr", "--source", source.bootstrap, "--pattern", ".*", "--set", "sync.interval.ms=100")
-        eventually(lambda: links.mirrors("dr"), {"kept": "active", "replaced": "active"})
+        links("create", "dr", "--source", source.bootstrap, "--pattern", ".*", "--set", "sync.interval.ms=100",
+              "--set", "replication.factor=3")  # the test stops a broker
+        eventually(lambda: links.mirrors("dr"), {"kept": "active", "idle": "active", "replaced": "active"})
+        links("pause", "dr", "--topic", "idle")
         admin.delete_topics(["replaced"])["replaced"].result(60)
         admin.create_topics([NewTopic("replaced", 1, 1)])["replaced"].result(60)
-        eventually(lambda: links.mirrors("dr"), {"kept": "active", "replaced": "failed"})
+        eventually(lambda: links.mirrors("dr"), {"kept": "active", "idle": "paused", "replaced": "failed"})
 
     def lint(self, server, address):
         """The findings of `promtool check metrics`."""

@@ -17,6 +17,7 @@ FIXTURES = Path(__file__).resolve().parent / "fixtures"
 # A KRaft node reads the file flushed-offset at startup, and a voter with peers syncs it after each metadata flush.
 # The file quorum-state has one more key, and a new log is soon listed in the recovery point checkpoint.
 # Produce requests are pipelined, and large jobs run on a thread pool. A partition's state znode has one more key.
+# A segment's transaction index is written before its other indexes, and is not read again after startup if it is empty.
 CHANGES = {
     "own/failed.toml@1#b2371be9": {"end": 22, "findings": -18},
     "own/inconclusive.toml@1#e4917a86": {"end": 149},
@@ -24,7 +25,7 @@ CHANGES = {
     "dense/dedicated_controllers@1#e66d50ae": {"end": 2250, "counts": {"batches_acked": 152}},
     "dense/ensemble@1#427c6240": {"end": 4},
     "dense/group@1#c38e2994": {"end": 1342},
-    "dense/one_node@1#3feb40c5": {"end": 86},
+    "dense/one_node@1#3feb40c5": {"end": 84},
     "dense/three_nodes@1#3d686361": {"end": 1301},
     "dense/zookeeper_mode@1#d69d0073": {"end": 663, "faults": 505},
 }

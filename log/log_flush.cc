@@ -181,7 +181,7 @@ std::expected<void, LogError> close_cleanly(LogState& log) {
   if (auto flushed = log.flush_until(log.log_end); !flushed) return flushed;
   log.active().seal();
   for (const auto& segment : log.segments) {
-    if (segment->indexes_durable()) continue;
+    if (segment->indexes_durable() && !segment->has_lost_transactions()) continue;
     if (auto written = segment->write_indexes(true); !written) return log.failed(written.error(), "flush index");
   }
   // Without a snapshot, the next start replays the producers and finds the corrupt batch.

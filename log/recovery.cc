@@ -139,17 +139,35 @@ std::expected<void, LogError> settle_epochs(LogState& log, bool read, RecoveryRe
   return changed ? log.write_epochs() : std::expected<void, LogError>{};
 }
 
-// Most segments have no transaction index. It counts as lost only if the offset index is missing too, as in Kafka.
-runtime::Result<bool> trust_transaction_index(runtime::World& world, Segment& segment) {
+// Most segments have no transaction index. It can count as lost only if the offset index is missing too, as in Kafka.
+runtime::Result<bool> may_lack_transaction_index(runtime::World& world, const Segment& segment) {
+  if (segment.size() == 0) return false;
+  const auto offsets = world.open(segment.path(index_suffix), runtime::OpenMode::read);
+  if (offsets) return false;
+  if (offsets.error() != runtime::IoError::not_found) return std::unexpected(offsets.error());
+  BatchScanner scanner{*segment.file(), 0, segment.size()};
+  for (BatchInfo batch;;) {
+    const auto more = scanner.next(batch);
+    if (!more && more.error().code == LogError::storage_error) return std::unexpected(more.error().io);
+    if (more && !*more) return false;
+    if (!more || (batch.control && batch.producer_id > no_producer)) return true;
+  }
+}
+
+// False if the file is implausible. A lost index is rebuilt at its first use instead, which leaves the producer state alone.
+runtime::Result<bool> register_transaction_index(runtime::World& world, Segment& segment) {
   const auto bytes = read_file(world, segment.path(transaction_index_suffix));
   if (!bytes) return std::unexpected(bytes.error());
-  if (*bytes && !TransactionIndex::decode(**bytes, segment.base_offset())) return false;
-  if (!*bytes && segment.size() > 0) {
-    const auto offsets = world.open(segment.path(index_suffix), runtime::OpenMode::read);
-    if (!offsets && offsets.error() != runtime::IoError::not_found) return std::unexpected(offsets.error());
-    if (!offsets) return false;
+  const auto is_lost = *bytes ? runtime::Result<bool>{std::ranges::equal(**bytes, lost_transaction_index())}
+                              : may_lack_transaction_index(world, segment);
+  if (!is_lost) return std::unexpected(is_lost.error());
+  if (*is_lost) {
+    segment.lose_transactions();
+    return true;
   }
-  segment.expect_transactions(*bytes ? ByteView{**bytes} : ByteView{});
+  const ByteView file = *bytes ? ByteView{**bytes} : ByteView{};
+  if (!TransactionIndex::decode(file, segment.base_offset())) return false;
+  segment.expect_transactions(file);
   return true;
 }
 
@@ -159,9 +177,9 @@ std::expected<std::optional<Offset>, LogError> bad_transaction_index(LogState& l
   std::optional<Offset> first;
   for (std::size_t i = 0; i < checked_from && i < log.segments.size(); ++i) {
     Segment& segment = *log.segments[i];
-    const auto is_trusted = trust_transaction_index(log.world, segment);
-    if (!is_trusted) return log.failed(is_trusted.error(), "load");
-    if (*is_trusted || first) continue;
+    const auto is_registered = register_transaction_index(log.world, segment);
+    if (!is_registered) return log.failed(is_registered.error(), "load");
+    if (*is_registered || first) continue;
     ignored(log, report, RecoveryCase::transaction_index_rebuilt, transaction_index_suffix);
     first = segment.base_offset();
   }

@@ -27,8 +27,8 @@
 //   11 no chain of batches below the recovery point       the log is quarantined: it refuses everything, nothing is
 //                                                         deleted, and `log-quarantined` tells where and why
 //   12 offset or time index missing, short, implausible   rebuilt from the records (of a sealed segment: when first used)
-//   13 transaction index implausible, or missing          rebuilt by replaying the producers
-//      together with the offset index
+//   13 transaction index implausible                      rebuilt by replaying the producers; if it is missing together
+//                                                         with the offset index: when first used
 //   14 a producer snapshot is corrupt                     removed; an older one is used
 //   15 a producer snapshot lies above the log end         removed
 //   16 no usable producer snapshot                        the producers are replayed from the first segment

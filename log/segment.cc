@@ -20,6 +20,14 @@ constexpr std::size_t recent_kept = 64;
 constexpr std::int64_t offset_span_max = std::numeric_limits<std::int32_t>::max();
 }  // namespace
 
+ByteBuffer lost_transaction_index() {
+  TransactionIndex index;
+  index.append({});
+  ByteBuffer bytes;
+  index.encode(0, bytes);
+  return bytes;
+}
+
 void IndexBuilder::add(const BatchInfo& batch, Offset base, std::int32_t interval_bytes) {
   const std::int64_t relative = batch.last_offset - base;
   if (batch.max_timestamp_ms > max_timestamp_ms) {
@@ -132,10 +140,8 @@ Result<void> Segment::replace_transactions_file() {
   const std::shared_ptr<runtime::Mutex> turn = known_->replacing;
   const std::lock_guard only_writer{*turn};
   if (!loaded_ || deleted_) return {};
-  // An entry without offsets is invalid, so startup rebuilds the index.
-  TransactionIndex lost;
-  lost.append({});
-  const TransactionIndex& index = has_lost_transactions_ ? lost : known_->transactions;
+  if (has_lost_transactions_) return write_file_atomically(world_, path(transaction_index_suffix), lost_transaction_index());
+  const TransactionIndex& index = known_->transactions;
   transactions_written_ = static_cast<std::uint32_t>(index.entries().size());
   if (index.entries().empty()) return remove_if_exists(world_, path(transaction_index_suffix));
   ByteBuffer bytes;
@@ -148,7 +154,7 @@ void Segment::require_atomic_replacement() {
 }
 
 Result<void> Segment::write_transactions(const TransactionIndex& index, bool sync) {
-  if (has_lost_transactions_) require_atomic_replacement();
+  if (has_lost_transactions_ || (rewrite_ && sealed_ && transactions_written_ > 0)) require_atomic_replacement();
   if (known_->replacing != nullptr) return replace_transactions_file();
   if (!index.entries().empty()) return write_index(index, transaction_index_suffix, transactions_written_, sync);
   return rewrite_ ? remove_if_exists(world_, path(transaction_index_suffix)) : Result<void>{};
@@ -303,6 +309,11 @@ void Segment::expect_transactions(ByteView file) {
   transactions_crc_ = crc32c(file);
 }
 
+void Segment::lose_transactions() {
+  expect_transactions(lost_transaction_index());
+  has_lost_transactions_ = loaded_;
+}
+
 void Segment::expect_transactions_of(const Segment& other) {
   none_aborted_ = other.none_aborted_;
   transactions_crc_ = other.transactions_crc_;
@@ -315,11 +326,8 @@ void Segment::expect_transactions_of(const Segment& other) {
 void Segment::load_transactions(ByteView file) {
   auto index = TransactionIndex::decode(file, base_);
   has_lost_transactions_ = !index || (transactions_crc_ && *transactions_crc_ != crc32c(file));
-  if (has_lost_transactions_) {
-    rewrite_ = true;
-    indexes_durable_ = false;
-    return;
-  }
+  // The indexes still count as durable. A lower recovery point would let recovery truncate at a corrupt, flushed batch.
+  if (has_lost_transactions_) return;
   transactions_written_ = static_cast<std::uint32_t>(index->entries().size());
   known_.change().transactions = std::move(*index);
 }

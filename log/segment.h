@@ -38,6 +38,9 @@ struct IndexBuilder {
   void finish() { (void)times.maybe_append(max_timestamp_ms, max_timestamp_offset); }
 };
 
+// The file that stands for a lost transaction index: one entry without offsets, which is invalid.
+[[nodiscard]] ByteBuffer lost_transaction_index();
+
 class Segment {
  public:
   // `dir` is its log's, which outlives it. A new one; an abandoned file of that name is emptied. The name is not durable before
@@ -113,6 +116,8 @@ class Segment {
   // Whether the transaction index file had changed or vanished when it was loaded. `transactions` then lacks its entries until
   // `adopt_transactions`.
   [[nodiscard]] bool has_lost_transactions() const { return has_lost_transactions_; }
+  // Startup has found the file missing, or marked as lost.
+  void lose_transactions();
   // Remembers the checksum of the transaction index file, for the next load. A missing file is empty.
   void expect_transactions(ByteView file);
   [[nodiscard]] bool expects_transactions() const { return transactions_crc_.has_value(); }

@@ -103,7 +103,7 @@ TEST_F(TransactionIndexTest, ReadRebuildsAnIndexThatChangedAfterTheStart) {
   }
 }
 
-TEST_F(TransactionIndexTest, ReadFailsWhileALostIndexCannotBeRebuiltAndTheNextStartRebuildsIt) {
+TEST_F(TransactionIndexTest, ReadFailsWhileALostIndexCannotBeRebuiltAndTheNextRunRebuildsIt) {
   create();
   with_table([&](Log& log) {
     erase_segment_files({transaction_index_suffix});
@@ -113,6 +113,7 @@ TEST_F(TransactionIndexTest, ReadFailsWhileALostIndexCannotBeRebuiltAndTheNextSt
     ASSERT_FALSE(aborted.has_value());
     EXPECT_EQ(aborted.error(), LogError::storage_error);
     EXPECT_FALSE(log.is_offline());
+    EXPECT_EQ(log.state().durable_point(), Offset{6});
   });
   with_table([](Log& log) { EXPECT_EQ(contents(log), "0:a=1"); });
 }
@@ -159,7 +160,7 @@ TEST_F(TransactionIndexTest, RelinkedSegmentKeepsItsAbortedTransactions) {
   with_table([](Log& log) { EXPECT_EQ(contents(log), "0:a=1"); });
 }
 
-TEST_F(TransactionIndexTest, StartRebuildsTheIndexIfAllIndexesWereDeleted) {
+TEST_F(TransactionIndexTest, IndexIsRebuiltIfAllIndexesOfAStoppedLogWereDeleted) {
   for (const bool is_closed : {true, false}) {
     is_closed_ = is_closed;
     create();

@@ -139,7 +139,18 @@ std::expected<void, LogError> settle_epochs(LogState& log, bool read, RecoveryRe
   return changed ? log.write_epochs() : std::expected<void, LogError>{};
 }
 
-// Most segments have no transaction index. It can count as lost only if the offset index is missing too, as in Kafka.
+runtime::Result<bool> is_intact_commit_marker(const Segment& segment, const BatchInfo& batch) {
+  constexpr std::uint64_t marker_bytes_max = 1024;
+  if (batch.bytes > marker_bytes_max) return false;
+  ByteBuffer bytes(batch.bytes);
+  const auto read = runtime::pread_full(*segment.file(), bytes, batch.position);
+  if (!read) return std::unexpected(read.error());
+  const protocol::RecordBatchView view{bytes};
+  const auto marker = *read == bytes.size() && view.validate() ? marker_of(view) : std::nullopt;
+  return marker && marker->commit;
+}
+
+// Most segments have no transaction index. It can count as lost only if the offset index is missing too.
 runtime::Result<bool> may_lack_transaction_index(runtime::World& world, const Segment& segment) {
   if (segment.size() == 0) return false;
   const auto offsets = world.open(segment.path(index_suffix), runtime::OpenMode::read);
@@ -150,7 +161,11 @@ runtime::Result<bool> may_lack_transaction_index(runtime::World& world, const Se
     const auto more = scanner.next(batch);
     if (!more && more.error().code == LogError::storage_error) return std::unexpected(more.error().io);
     if (more && !*more) return false;
-    if (!more || (batch.control && batch.producer_id > no_producer)) return true;
+    if (!more) return true;
+    if (!batch.control || batch.producer_id <= no_producer) continue;
+    const auto commits = is_intact_commit_marker(segment, batch);
+    if (!commits) return std::unexpected(commits.error());
+    if (!*commits) return true;
   }
 }
 

@@ -314,6 +314,8 @@ void Segment::lose_transactions() {
   has_lost_transactions_ = loaded_;
 }
 
+bool Segment::lacked_transactions_at_start() const { return transactions_crc_ == crc32c(lost_transaction_index()); }
+
 void Segment::expect_transactions_of(const Segment& other) {
   none_aborted_ = other.none_aborted_;
   transactions_crc_ = other.transactions_crc_;

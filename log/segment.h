@@ -118,6 +118,7 @@ class Segment {
   [[nodiscard]] bool has_lost_transactions() const { return has_lost_transactions_; }
   // Startup has found the file missing, or marked as lost.
   void lose_transactions();
+  [[nodiscard]] bool lacked_transactions_at_start() const;
   // Remembers the checksum of the transaction index file, for the next load. A missing file is empty.
   void expect_transactions(ByteView file);
   [[nodiscard]] bool expects_transactions() const { return transactions_crc_.has_value(); }

@@ -66,12 +66,14 @@ IndexRebuild replace_transaction_index(LogState& log, Segment& segment, const Tr
   }
   const bool was_withheld = segment.has_lost_transactions();
   if (!was_withheld && index.entries() == old.entries()) return IndexRebuild::unchanged;
+  // A power cut can remove the unsynced indexes of a segment without aborted transactions. Nothing is lost then.
+  const bool is_damage = !(was_withheld && segment.lacked_transactions_at_start() && index.entries().empty());
   const std::string_view remedy =
       was_withheld ? "the broker rebuilds the index, which changed on the disk; no consumer has used the changed file"
                    : "the broker rebuilds the index; read_committed consumers may have received wrong records";
   segment.adopt_transactions(std::move(index));
   ++log.swaps;
-  report_bad_transaction_index(log, segment, end, remedy);
+  if (is_damage) report_bad_transaction_index(log, segment, end, remedy);
   // After a shortage the indexes stay in memory, and the recovery point stays below them.
   if (const auto written = segment.sealed() ? segment.write_indexes(true) : runtime::Result<void>{}; !written) {
     if (written.error() != runtime::IoError::no_space && written.error() != runtime::IoError::too_many_open) {
@@ -81,6 +83,7 @@ IndexRebuild replace_transaction_index(LogState& log, Segment& segment, const Tr
   } else if (const auto synced = log.world.sync_dir(log.path); !synced) {
     log.names_dirty = true;
   }
+  if (!is_damage) return IndexRebuild::replaced;
   log.world.emit(
       runtime::EventName::log_repaired,
       {{"partition", log.name()}, {"end", log.log_end.value()}, {"from", segment.base_offset().value()}, {"to", end.value()}});

@@ -170,6 +170,26 @@ TEST_F(TransactionIndexTest, IndexIsRebuiltIfAllIndexesOfAStoppedLogWereDeleted)
   }
 }
 
+TEST_F(TransactionIndexTest, MissingIndexesOfASegmentWithoutAbortedRecordsAreNoDamage) {
+  for (const bool has_empty_abort : {false, true}) {
+    disk_ = {};
+    with_table([&](Log& log) {
+      put(log, "a=1", by(7, 0));
+      ASSERT_TRUE(append_marker(log, ProducerId{7}, true).has_value());
+      if (has_empty_abort) {
+        ASSERT_TRUE(append_marker(log, ProducerId{7}, false).has_value());
+      }
+      close_segment(log);
+    });
+    disk_.erase(path(segment_file_name(Offset{0}, index_suffix)));
+    with_table([&](Log& log) {
+      EXPECT_EQ(contents(log), "0:a=1");
+      EXPECT_EQ(log.swap_count(), has_empty_abort ? 1U : 0U) << "only an abort marker calls for a rebuild";
+      EXPECT_EQ(world_->count(runtime::EventName::log_damaged), 0U);
+    });
+  }
+}
+
 TEST_F(TransactionIndexTest, VerifyReportsAWrongIndexAndItsRemedyWorks) {
   for_each_damage([&] {
     const std::vector<VerifyFinding> findings = verify();

@@ -40,7 +40,7 @@ class CleaningPass {
   CleaningPass& operator=(CleaningPass&&) = delete;
 
   PassResult run() {
-    auto done = collect_aborted();
+    auto done = plan_.age_error ? CleaningResult<void>{read_failed(*plan_.age_error)} : collect_aborted();
     if (done) done = build_map();
     if (done) done = check_transaction_indexes();
     if (done) done = clean_groups();

@@ -23,11 +23,12 @@ std::vector<SourceSegment> stable_segments(const LogState& log) {
 }
 
 // A segment that cannot be read counts as old here, so that the pass reports it.
-bool is_within_min_lag(LogState& log, const std::shared_ptr<Segment>& segment, const LogConfig& config, std::int64_t now_ms) {
-  if (config.min_compaction_lag_ms == 0) return false;
-  const std::int64_t newest_ms = segment->max_timestamp().value_or(-1);
+bool is_within_min_lag(LogState& log, const std::shared_ptr<Segment>& segment, CleaningPlan& plan, std::int64_t now_ms) {
+  if (plan.config->min_compaction_lag_ms == 0) return false;
+  const auto newest_ms = segment->max_timestamp();
   log.used(segment);
-  return newest_ms >= 0 && now_ms - newest_ms < config.min_compaction_lag_ms;
+  if (!newest_ms) plan.age_error = newest_ms.error();
+  return newest_ms && *newest_ms >= 0 && now_ms - *newest_ms < plan.config->min_compaction_lag_ms;
 }
 
 bool is_past_max_lag(Segment& segment, const LogConfig& config, std::int64_t now_ms) {
@@ -60,7 +61,7 @@ std::optional<CleaningPlan> plan_cleaning(LogState& log) {
   std::size_t count = 0;
   for (const auto& [segment, end] : plan.sources) {
     if (end > plan.first_dirty) {
-      if (is_within_min_lag(log, segment, *plan.config, now_ms)) break;
+      if (is_within_min_lag(log, segment, plan, now_ms)) break;
       is_overdue = is_overdue || is_past_max_lag(*segment, *plan.config, now_ms);
       dirty_bytes += segment->size();
     }

@@ -23,6 +23,7 @@ struct CleaningPlan {
   std::int64_t dirty_ratio_ppm = 0;
   std::uint64_t truncations = 0;  // of the log, when the sources were chosen
   LogConfigRef config;
+  std::optional<SegmentError> age_error = std::nullopt;  // a source may be within the minimum lag, so the pass must fail
 };
 
 // Whether the log is compacted, intact, and neither paused nor being moved.

@@ -191,6 +191,25 @@ TEST_F(CleanerTest, WaitsForTheDirtyRatioAndTheMinimumLag) {
   });
 }
 
+TEST_F(CleanerTest, KeepsYoungRecordsIfTheirTimeIndexCannotBeOpened) {
+  config_.min_compaction_lag_ms = 100'000;
+  with_table([&](Log& log) {
+    put(log, "a=1 a=2");
+    close_segment(log);
+  });
+  with_table([&](Log& log) {
+    log.state().segments.front()->drop_indexes();
+    int calls = 0;
+    world_->fault = [&](std::string_view, const std::string& file) {
+      return file.ends_with(".timeindex") && ++calls == 1 ? std::optional{runtime::IoError::too_many_open} : std::nullopt;
+    };
+    EXPECT_FALSE(clean());
+    world_->fault = nullptr;
+    EXPECT_GT(calls, 0);
+    EXPECT_EQ(contents(log), "0:a=1 1:a=2");
+  });
+}
+
 TEST_F(CleanerTest, MaximumLagRollsAndCleansAnIdleLog) {
   config_.min_cleanable_dirty_ratio_ppm = one_in_ppm;
   config_.max_compaction_lag_ms = 500;

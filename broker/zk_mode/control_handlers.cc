@@ -22,9 +22,10 @@ Disposition take_from_controller(RequestContext& context, ZooKeeperPlane& plane)
   Request request;
   if (!context.decode_body(request)) return Disposition::close;
   context.slot.release();
-  const auto response = plane.znodes().take(request);
-  context.metrics.error(response.error_code);
-  return context.answer(response);
+  const auto response = plane.znodes().take(request, context.connection.id);
+  if (!response) return Disposition::close;
+  context.metrics.error(response->error_code);
+  return context.answer(*response);
 }
 
 template <class Request>

@@ -1,6 +1,5 @@
 // What the active controller says: admitted by its epoch, and by the life of this broker that it means; then a new image.
 #include <algorithm>
-#include <mutex>
 #include <utility>
 
 #include "broker/zk_mode/znode_plane.h"
@@ -118,7 +117,6 @@ void ZnodePlane::publish(raft::Records records, bool complete) {
 }
 
 protocol::UpdateMetadataResponse ZnodePlane::take(const protocol::UpdateMetadataRequest& request) {
-  const std::lock_guard turn{turn_};
   setup_.world.charge(runtime::Cost::told_partition, partitions_told(request));
   const ErrorCode error = admit(request);
   if (error == ErrorCode::none) publish(records_of(*image_, request, setup_.config.node_id), request.type == full_update);
@@ -126,7 +124,6 @@ protocol::UpdateMetadataResponse ZnodePlane::take(const protocol::UpdateMetadata
 }
 
 protocol::LeaderAndIsrResponse ZnodePlane::take(const protocol::LeaderAndIsrRequest& request) {
-  const std::lock_guard turn{turn_};
   setup_.world.charge(runtime::Cost::told_partition, partitions_told(request));
   protocol::LeaderAndIsrResponse response;
   const ErrorCode error = admit(request);
@@ -153,7 +150,6 @@ protocol::LeaderAndIsrResponse ZnodePlane::take(const protocol::LeaderAndIsrRequ
 
 // A follower that is to stop because its broker shuts down goes on until it does: it is no longer in the ISR.
 protocol::StopReplicaResponse ZnodePlane::take(const protocol::StopReplicaRequest& request) {
-  const std::lock_guard turn{turn_};
   setup_.world.charge(runtime::Cost::told_partition, partitions_told(request));
   protocol::StopReplicaResponse response;
   const ErrorCode error = admit(request);

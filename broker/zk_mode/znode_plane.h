@@ -7,6 +7,7 @@
 
 #include <expected>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -71,9 +72,15 @@ class ZnodePlane {
   [[nodiscard]] bool still_leads(const Partition& partition, LeaderEpoch epoch, Instant deadline);
 
   // ---- what the active controller says; all may wait, and take turns ----
-  [[nodiscard]] protocol::LeaderAndIsrResponse take(const protocol::LeaderAndIsrRequest& request);
-  [[nodiscard]] protocol::UpdateMetadataResponse take(const protocol::UpdateMetadataRequest& request);
-  [[nodiscard]] protocol::StopReplicaResponse take(const protocol::StopReplicaRequest& request);
+  // Returns nothing if the controller has used a newer connection. It has then sent this request again, and maybe later ones.
+  template <class Request>
+  [[nodiscard]] std::optional<typename Request::Response> take(const Request& request, std::int64_t connection) {
+    const std::scoped_lock turn{turn_};
+    if (request.controller_epoch == controller_epoch_.value() && connection < control_connection_) return std::nullopt;
+    auto response = take(request);
+    if (response.error_code == protocol::to_wire(protocol::ErrorCode::none)) control_connection_ = connection;
+    return response;
+  }
   // What other brokers ask this one, as the controller.
   template <class Request>
   [[nodiscard]] ControllerResult<typename Request::Response> decide(const Request& request, Instant deadline) {
@@ -111,6 +118,10 @@ class ZnodePlane {
   // May wait.
   template <class Request>
   [[nodiscard]] protocol::ErrorCode admit(const Request& request);
+  // The caller holds `turn_`.
+  [[nodiscard]] protocol::LeaderAndIsrResponse take(const protocol::LeaderAndIsrRequest& request);
+  [[nodiscard]] protocol::UpdateMetadataResponse take(const protocol::UpdateMetadataRequest& request);
+  [[nodiscard]] protocol::StopReplicaResponse take(const protocol::StopReplicaRequest& request);
   void add_configs(raft::Records& records);
   void look_at_configs() {
     configs_changed_ = true;
@@ -143,6 +154,7 @@ class ZnodePlane {
   bool configs_changed_ = false;                     // there may be notes that were not read
   zookeeper::ControllerEpoch controller_epoch_{-1};  // the newest that was heard of
   bool led_by_quorum_ = false;                       // as of that epoch
+  std::int64_t control_connection_ = 0;              // the connection id of the last accepted request
   Image image_;
   Random random_;
   std::shared_ptr<client::Connection> connection_;  // to the controller, if that is another broker

@@ -1,14 +1,16 @@
-// A leader in ZooKeeper mode does not know the epochs of other brokers, so it accepts a fetch of an earlier incarnation.
+// Delayed requests in ZooKeeper mode.
 #include <string>
 
 #include "client/connection.h"
 #include "protocol/messages/fetch.h"
+#include "protocol/messages/leader_and_isr.h"
 #include "raft/metadata/metadata_image.h"
 #include "tests/broker/zk_mode/znode_cluster.h"
 
 namespace squall::broker {
 namespace {
 
+// A leader does not know the epochs of other brokers, so it accepts a fetch of an earlier incarnation.
 // The controller rejects every AlterPartition that has the stale epoch, and the follower's own session has no news to report.
 TEST(ZookeeperMode, IsrOfAnIdlePartitionExpandsAfterAStaleFetch) {
   ZnodeCluster cluster{1, 3};
@@ -39,6 +41,28 @@ TEST(ZookeeperMode, IsrOfAnIdlePartitionExpandsAfterAStaleFetch) {
   absent.restart();
   cluster.run_until([&] { return topic()->partitions[0].in_sync_replicas.size() == 3; }, "the ISR expands", 10s);
   EXPECT_THAT(cluster.wrongs, testing::IsEmpty());
+}
+
+TEST(ZookeeperMode, ControlRequestOnAReplacedConnectionIsDropped) {
+  ZnodeCluster cluster{1, 1};
+  cluster.wait_until_started();
+  cluster.talk([](runtime::World& world) {
+    const auto older = client::Connection::open(world, {.host = "b0", .port = 9092}, {});
+    const auto newer = client::Connection::open(world, {.host = "b0", .port = 9092}, {});
+    ASSERT_TRUE(older && newer);
+    protocol::LeaderAndIsrRequest request;
+    request.controller_epoch = 1'000;
+    EXPECT_EQ((*newer)->call(request).value().error_code, 0);
+    ++request.controller_epoch;
+    EXPECT_EQ((*older)->call(request).value().error_code, 0) << "another controller may have connected earlier";
+    EXPECT_EQ((*newer)->call(request).value().error_code, 0);
+    auto& topic = request.topic_states.emplace_back();
+    topic.topic_name = "deleted";
+    topic.topic_id = Uuid{1, 2};
+    topic.partition_states.emplace_back().replicas = {0};
+    EXPECT_FALSE((*older)->call(request));
+  });
+  EXPECT_EQ(cluster.process(0)->image()->find("deleted"), nullptr);
 }
 
 }  // namespace

@@ -77,6 +77,17 @@ SegmentResult<LocalExpiry> find_local_expiry(Log& self, std::size_t at_least) {
   }
 }
 
+// After a failed sync, only a new write makes cached bytes durable. Writing them in place needs no space and is safe in a
+// crash.
+std::expected<void, LogError> rewrite_snapshot(LogState& log, Offset at, ByteView bytes) {
+  const auto file = log.world.open(log.path + "/" + segment_file_name(at, snapshot_suffix), runtime::OpenMode::create);
+  if (!file) return log.failed(file.error(), "snapshot");
+  auto done = runtime::pwrite_all(**file, bytes, 0);
+  if (done) done = (*file)->sync();
+  if (!done) return log.failed(done.error(), "snapshot");
+  return {};
+}
+
 // A crash can lose the snapshot of a roll, and recovery cannot replay the segments that are about to be deleted.
 std::expected<void, LogError> ensure_snapshot(Log& self, Offset at) {
   LogState& log = self.state();
@@ -84,7 +95,13 @@ std::expected<void, LogError> ensure_snapshot(Log& self, Offset at) {
   if (auto synced = log.sync_snapshots_below(at); !synced) return synced;
   const auto stored = read_file(log.world, log.path + "/" + segment_file_name(at, snapshot_suffix));
   if (!stored) return log.failed(stored.error(), "snapshot");
-  if (log.snapshots_pending > 0 || (*stored && decode_producer_snapshot(**stored))) return {};
+  if (*stored && decode_producer_snapshot(**stored)) {
+    // An earlier process may have left the snapshot only in the page cache.
+    const std::shared_ptr<Segment> next = log.segment_of(at);
+    const bool may_predate_process = next != nullptr && next->had_index_files();
+    return may_predate_process ? rewrite_snapshot(log, at, **stored) : std::expected<void, LogError>{};
+  }
+  if (log.snapshots_pending > 0) return {};
   const auto snapshot = producer_snapshot_at(self, at);
   if (!snapshot) return std::unexpected(snapshot.error());
   if (auto written = log.write_snapshot(at, *snapshot); !written) return written;

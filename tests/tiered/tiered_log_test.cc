@@ -156,6 +156,18 @@ TEST_F(TieredLog, MissingProducerSnapshotIsRebuilt) {
   });
 }
 
+TEST_F(TieredLog, LocalRetentionRewritesASnapshotWhoseSyncFailedInAnEarlierProcess) {
+  with_log([&](Log& log) { fill(log); });
+  const auto snapshot = disk_.file(path("00000000000000000006.snapshot"));
+  ASSERT_FALSE(snapshot->cached.empty());
+  snapshot->durable.clear();
+  snapshot->lose();
+  with_log([&](Log& log) {
+    ASSERT_TRUE(delete_below(log, 6));
+    EXPECT_EQ(snapshot->durable, snapshot->cached);
+  });
+}
+
 TEST_F(TieredLog, TruncationBelowTheLocalStartEmptiesTheLogAtItsStart) {
   with_log([&](Log& log) {
     fill(log);

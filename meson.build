@@ -19,7 +19,7 @@ add_project_arguments('-fno-omit-frame-pointer', language: 'cpp')
 if get_option('b_sanitize').contains('undefined')
   add_project_arguments('-fno-sanitize=null,alignment,object-size,vptr', language: 'cpp')
 endif
-# Most of a sanitizer build is code generation. These options keep every check and save a third of the compile time.
+# Most of a sanitizer build is code generation. These options keep every check and shorten it.
 if get_option('b_sanitize') == 'address,undefined' and cpp.get_id() == 'clang'
   add_project_arguments('-fsanitize-address-outline-instrumentation', '-fno-sanitize-recover=all', '-mllvm=-fast-isel', language: 'cpp')
 endif

@@ -157,9 +157,9 @@ void BrokerNode::stop() {
   if (!status_.request_stop()) return;
   if (status_.is_starting()) control_->abort_start();
   status_.wait_until_start_ended();
-  tls_.stop();
   const Duration grace = config_.milliseconds("squall.shutdown.grace.ms");
   if (broker_server_ == nullptr) {
+    tls_.stop();
     status_.begin_stop();
     monitor_.stop();
     control_->stop(grace);
@@ -170,6 +170,7 @@ void BrokerNode::stop() {
   if (status_.has_started() && !status_.failure() && config_.boolean("controlled.shutdown.enable")) {
     control_->controlled_shutdown(grace);
   }
+  tls_.stop();  // the listeners accept connections during the controlled shutdown
   status_.begin_stop();
   control_->begin_stop();
   // Fetches no longer wait, so clients would spin on an open connection while a coordinator finishes a slow write.

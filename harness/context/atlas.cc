@@ -265,6 +265,7 @@ void Atlas::look(Instant now) {
     // While the controllers are down, the newest image may predate an election, and still list the replica.
     if (checks_.history().partition(replica.first).superseded_at(partition->leader_epoch.value()) != end_of_time) return false;
     if (std::pair{partition->leader_epoch, partition->partition_epoch} < unclean.newest_view) return false;
+    if (unclean.harmed_in >= 0 && partition->partition_epoch == unclean.harmed_in) return false;  // the ISR is unchanged
     return partition->leader != no_node && partition->leader != replica.second &&
            std::ranges::find(partition->in_sync, replica.second) != partition->in_sync.end();
   });
@@ -343,6 +344,7 @@ void Atlas::harm_replica(PartitionId id, NodeId server, Harm harm, const Survivo
   const std::int64_t kept = std::max(promise, electable ? std::min(survivor.end, history.end()) : 0);
   const auto [at, fresh] = unclean_.try_emplace({id, server}, Unclean{.floor = kept, .promise = promise, .served = {}});
   if (fresh && partition) at->second.newest_view = {partition->leader_epoch, partition->partition_epoch};
+  if (partition) at->second.harmed_in = partition->partition_epoch;
   at->second.floor = std::min(at->second.floor, kept);
   at->second.promise = std::min(at->second.promise, promise);
   at->second.served.reset();

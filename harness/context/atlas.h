@@ -154,6 +154,8 @@ class Atlas {
   [[nodiscard]] bool expects_repair(PartitionId id) const { return was_damaged_.contains(id) && !damaged_.contains(id); }
   // The corrupt batches of such partitions that are still on a disk.
   [[nodiscard]] std::vector<std::pair<NodeId, StoredDamage>> repairable_corruption() const;
+  // Whether a broker may still serve a corrupt batch from an open file that a fault has removed.
+  [[nodiscard]] bool may_have_corruption_in_removed_file() const;
   // Empty unless the scrubber runs often and fast enough to finish a pass within a scenario.
   [[nodiscard]] std::optional<Duration> scrub_interval() const;
   // How often the server's disks were wiped.
@@ -172,6 +174,7 @@ class Atlas {
     std::int64_t promise = 0;                                        // what the flush policy alone guarantees
     std::optional<Instant> served;                                   // when it served again; nothing: not yet
     std::pair<LeaderEpoch, std::int32_t> newest_view{no_epoch, -1};  // the leader and partition epoch, since the harm
+    std::int32_t harmed_in = -1;                                     // the partition epoch at the latest harm, if known
   };
 
   struct DamagedLog {

@@ -169,6 +169,16 @@ std::vector<std::pair<NodeId, StoredDamage>> Atlas::repairable_corruption() cons
   return found;
 }
 
+bool Atlas::may_have_corruption_in_removed_file() const {
+  return std::ranges::any_of(damaged_logs_, [&](const DamagedLog& corrupt) {
+    if (corrupt.damage.kind == StoredDamage::Kind::removed || !corrupt.partition || corrupt.is_on_disk()) return false;
+    return std::ranges::any_of(damaged_logs_, [&](const DamagedLog& log) {
+      return log.damage.kind == StoredDamage::Kind::removed && log.is_on_disk() && log.server == corrupt.server &&
+             log.partition == corrupt.partition;
+    });
+  });
+}
+
 void Atlas::give_up_repair(const DamagedLog& log, std::string_view reason) {
   beyond_repair_.insert(log.damage.log);
   lost_partitions_.insert(*log.partition);

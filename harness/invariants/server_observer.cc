@@ -123,7 +123,7 @@ bool ServerObserver::resume_tracking(const broker::Partition& partition) {
   StoredLog files{machine_.disk(log.path()), log.path()};
   if (monitor.is_compacted() || log.config().cleanup_compact) files.allow_gaps();
   if (files.load(log.local_log_start_offset(), end).end != end || !files.is_durable(log.recovery_point())) return false;
-  track(partition, end);
+  track(partition, end).unobserved_end = end;
   if (partition.core().leader() != nullptr) monitor.leads(leader_view_of(id_, partition), log.high_watermark());
   return true;
 }
@@ -336,6 +336,7 @@ void ServerObserver::log_event(const runtime::ProductEvent& event) {
     replica->monitor.truncated(id_, std::move(left));
     check_remote_part(*replica, start_max);
     cleaner_.truncating(replica->files.path(), offset);
+    replica->unobserved_end = std::min(replica->unobserved_end, offset);
     check_epoch_cache(*replica);
     check_producers(*replica);
   } else if (!replica->is_truncating) {
@@ -466,7 +467,7 @@ void ServerObserver::check_metadata(Replica& replica) {
 // The replica vouches for the records below `end`.
 void ServerObserver::check_flush_policy(Replica& replica, Offset end) {
   if (replica.flush_messages != replica.partition.log().config().flush_messages) replica.flush_messages = log::unlimited;
-  if (replica.flush_messages > end.value() || replica.is_truncating) return;
+  if (replica.flush_messages > end.value() || end <= replica.unobserved_end || replica.is_truncating) return;
   claims_.flushed(replica.files, end - (replica.flush_messages - 1), "flush.messages");
 }
 

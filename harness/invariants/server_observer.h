@@ -70,6 +70,7 @@ class ServerObserver final : public broker::NodeObserver {
     PartitionMonitor& monitor;
     StoredLog files;
     std::int64_t flush_messages;  // unlimited once it has changed, because earlier appends followed another policy
+    Offset unobserved_end{0};     // earlier records were appended during a repair, under an unknown flush policy
     FlushTimerMonitor flush_timer;
     bool is_truncating = false;
     broker::PartitionEpoch partition_epoch = broker::no_partition_epoch;  // the highest that it has had

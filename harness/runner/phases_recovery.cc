@@ -96,6 +96,10 @@ std::optional<std::string> unrepaired_batch(RunContext& context) {
 void await_repairs(ActiveRun& run) {
   RunContext& context = run.context;
   const auto interval = context.atlas.scrub_interval();
+  if (!run.stopped() && interval && context.atlas.may_have_corruption_in_removed_file()) {
+    run.driver.run_until("scrubbing", context.now() + 2 * *interval,
+                         [&] { return !context.atlas.may_have_corruption_in_removed_file(); });
+  }
   if (run.stopped() || !interval || !unrepaired_batch(context)) return;
   const Instant limit = context.now() + context.scenario.run.heal + 2 * *interval;
   run.driver.run_until("scrubbing", limit, [&] { return !unrepaired_batch(context); });

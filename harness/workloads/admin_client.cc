@@ -47,11 +47,14 @@ class AdminClient {
     }
     // What is still there must be what was acknowledged.
     if (run_.plan.is_cluster()) wait_for_the_news();
-    for (int attempt = 0; attempt < 20 && !describe(); ++attempt) pause(std::chrono::milliseconds{250});
+    for (int attempt = 0; attempt < 20 && !describe(Listing::at_end); ++attempt) pause(std::chrono::milliseconds{250});
     admin_.close();
   }
 
  private:
+  // A listing that is requested during the run may be stale, however late its response arrives.
+  enum class Listing : std::uint8_t { during_run, at_end };
+
   struct Owned {
     std::string name;
     std::int32_t partitions = 1;
@@ -73,7 +76,7 @@ class AdminClient {
       case AdminOperation::add_partitions: return grow();
       case AdminOperation::delete_records: return delete_records();
       case AdminOperation::alter_config: return alter();
-      case AdminOperation::describe: static_cast<void>(describe()); return;
+      case AdminOperation::describe: static_cast<void>(describe(Listing::during_run)); return;
       case AdminOperation::list_offsets: return list_offsets();
       case AdminOperation::reassign: return reassign();
       case AdminOperation::elect_leader: return elect_leader();
@@ -467,7 +470,7 @@ class AdminClient {
   }
 
   // Compares what the cluster lists with what was acknowledged. False if it did not answer.
-  [[nodiscard]] bool describe() {
+  [[nodiscard]] bool describe(Listing listing) {
     const Instant sent = run_.now();
     const bool were_current = are_brokers_current();
     const auto listed = admin_.list_topics(deadline());
@@ -475,7 +478,7 @@ class AdminClient {
       failed();
       return false;
     }
-    if (run_.plan.is_cluster() && run_.sending) {
+    if (run_.plan.is_cluster() && listing == Listing::during_run) {
       compare_propagated(*listed, sent, were_current);
       succeeded();
       return true;

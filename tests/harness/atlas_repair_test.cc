@@ -41,7 +41,9 @@ TEST_F(AtlasRepairTest, CorruptionReturnsWithARestoredSegment) {
   is_on_disk = false;
   lose_file_of(NodeId{3});
   EXPECT_TRUE(atlas.repairable_corruption().empty());
+  EXPECT_TRUE(atlas.may_have_corruption_in_removed_file());
   is_on_disk = true;
+  EXPECT_FALSE(atlas.may_have_corruption_in_removed_file());
   EXPECT_EQ(atlas.repairable_corruption().size(), 1U);
 }
 
@@ -58,6 +60,19 @@ TEST_F(AtlasRepairTest, ViewThatWentBackIsNoProofOfCatchingUp) {
   atlas.look(at(5));
   ASSERT_EQ(history.end(), 1);
   atlas.leads(id, NodeId{1}, at(6), true);
+  EXPECT_EQ(history.end(), 0);
+}
+
+TEST_F(AtlasRepairTest, ViewFromBeforeAPowerCutIsNoProofOfCatchingUp) {
+  PartitionHistory& history = checks.history().partition(id);
+  history.note(0, 0, history.next_sequence(0), Slot::acknowledged);
+  view.view = PartitionView{
+      .leader = NodeId{1}, .replicas = {NodeId{1}, NodeId{3}}, .in_sync = {NodeId{1}, NodeId{3}}, .partition_epoch = 0};
+  atlas.struck(Harm::unsynced, NodeId{3}, at(2));
+  atlas.recovered(NodeId{3}, at(3));
+  atlas.look(at(4));
+  ASSERT_EQ(history.end(), 1);
+  atlas.leads(id, NodeId{3}, at(5), true);
   EXPECT_EQ(history.end(), 0);
 }
 

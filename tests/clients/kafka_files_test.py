@@ -185,7 +185,9 @@ class KafkaFiles(BrokerTest):
         for partition in ("orders-0", METADATA):
             self.assertEqual({path.suffix for path in (node.log_dir / partition).glob("0" * 20 + ".*")}, {".log", ".index", ".timeindex"})
         node.kill()
-        self.assertEqual(kcat(node.start(), "-C", "-q", "-e", "-t", "orders", "-o", "s@1"), b"first\n")
+        # The election follows the start. kcat waits for a leader when it fetches, but not when it looks up a timestamp.
+        self.assertEqual(kcat(node.start(), "-C", "-q", "-e", "-t", "orders", "-o", "beginning"), b"first\n")
+        self.assertEqual(kcat(node, "-C", "-q", "-e", "-t", "orders", "-o", "s@1"), b"first\n")
 
 
 if __name__ == "__main__":

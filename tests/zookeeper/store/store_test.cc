@@ -336,7 +336,9 @@ TEST_F(DamagedStore, AnOlderSnapshotAndItsLogStandInForABrokenOne) {
     for (std::uint32_t counter = 1; counter <= 6; ++counter) {
       const Entry one = entry(1, counter);
       ASSERT_TRUE(store.append({&one, 1}));
-      if (counter % 2 == 0) ASSERT_TRUE(store.take_snapshot(state_at(one.zxid), 3));
+      if (counter % 2 == 0) {
+        ASSERT_TRUE(store.take_snapshot(state_at(one.zxid), 3));
+      }
     }
   });
   flip("/data/snapshot.0000000100000006", 60);

@@ -478,7 +478,7 @@ class AdminClient {
       failed();
       return false;
     }
-    if (run_.plan.is_cluster() && listing == Listing::during_run) {
+    if (run_.plan.is_cluster() && (run_.sending || listing == Listing::during_run)) {
       compare_propagated(*listed, sent, were_current);
       succeeded();
       return true;

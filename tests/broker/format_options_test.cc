@@ -144,7 +144,8 @@ TEST(FirstFeatures, AreThoseThatKafkaBeginsWith) {
     options.release = release;
     options.features = std::move(features);
     std::map<std::string, int> levels;
-    for (const protocol::MetadataRecord& record : format_records(config_of(controller), options, false).value()) {
+    const auto records = format_records(config_of(controller), options, false);
+    for (const protocol::MetadataRecord& record : records.value()) {
       const auto* const feature = std::get_if<protocol::FeatureLevelRecord>(&record);
       if (feature != nullptr) levels[feature->name] = feature->feature_level;
     }

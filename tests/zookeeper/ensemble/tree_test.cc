@@ -164,7 +164,8 @@ TEST(Tree, StaysWholeUnderRandomRequests) {
   copy.check_invariants();
   ASSERT_EQ(copy.size(), replica.tree().size());
   EXPECT_EQ(copy.sessions().size(), replica.tree().sessions().size());
-  for (const auto& znode : replica.tree().image()->znodes) {
+  const auto image = replica.tree().image();
+  for (const auto& znode : image->znodes) {
     const Znode* found = copy.find(znode->path);
     ASSERT_NE(found, nullptr);
     EXPECT_EQ(found->stat, znode->stat);

@@ -3,6 +3,7 @@
 #include "log/scrub.h"
 #include "log/segment_relink.h"
 #include "log/verify.h"
+#include "runtime/events.h"
 #include "tests/log/cleaner_fixture.h"
 
 namespace squall::log {

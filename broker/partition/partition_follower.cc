@@ -40,6 +40,8 @@ std::optional<FetchTag> Partition::fetch_answered(FetchAnswered answer, MutableB
     answer.own_epoch_end = {own.epoch, own.end_offset};
   }
   FollowerEffects effects = core_.follower()->step(world_.now(), answer);
+  // The high watermark of an earlier leader must not complete a repair.
+  if (effects.late) return std::nullopt;
   if (const std::optional<LogOrder> order = effects.order; order && order->kind == LogOrderKind::append) {
     const auto appended = append_fetched(records, order->tag.leader_epoch);
     effects = order_ended(*order, appended);
@@ -90,7 +92,7 @@ std::optional<FetchTag> Partition::carry_out(FollowerEffects effects, MutableByt
     if (effects.high_watermark) (void)log_->update_high_watermark(*effects.high_watermark);
     if (effects.log_start) (void)log_->advance_log_start(*effects.log_start);
     if (effects.high_watermark || effects.log_start) watchers_.notify();
-    if (observer_ != nullptr && !effects.order) observer_->fetch_applied(*this);
+    if (observer_ != nullptr && !effects.order && !effects.late) observer_->fetch_applied(*this);
     if (!effects.order) return effects.find_leader_ends;
     const LogOrder order = *effects.order;
     effects = obey(order, records);

@@ -93,6 +93,33 @@ TEST(ReplicaRepair, ReplicaThatLostOnlyUncommittedRecordsLeadsRightAfterItRejoin
   EXPECT_THAT(cluster.wrongs, testing::IsEmpty());
 }
 
+TEST(ReplicaRepair, ResponseOfAnEarlierLeaderEpochDoesNotCompleteARepair) {
+  RepairCluster cluster{{{"log.flush.offset.checkpoint.interval.ms", "1000"}}, {{"flush.messages", "1"}}};
+  sim::Node& damaged = cluster.host(cluster.first);
+  cluster.produce("orders", 5);
+  cluster.simulation.run_for(2s);
+  damaged.crash();
+  (void)damaged.disk("/data").lose("/data/orders-0");
+  cluster.run_until([&] { return cluster.isr_size() == 2; }, "another replica leads");
+  damaged.restart();
+  const auto is_following = [&] {
+    return cluster.replica(cluster.first) != nullptr && cluster.replica(cluster.first)->position();
+  };
+  for (int step = 0; step < 1'000'000 && !is_following(); ++step) cluster.simulation.run_for(10us);
+  ASSERT_TRUE(is_following());
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast): the test acts as the fetcher
+  auto& replica = const_cast<Partition&>(*cluster.replica(cluster.first));
+  ASSERT_TRUE(log::damage_of(replica.log()).has_value());
+
+  FetchAnswered late;
+  late.tag = {.leader_epoch = replica.leader_epoch() - 1, .fetch_offset = Offset{0}};
+  late.high_watermark = Offset{0};
+  EXPECT_FALSE(replica.fetch_answered(late, {}).has_value());
+  EXPECT_TRUE(log::damage_of(replica.log()).has_value());
+  cluster.run_until([&] { return cluster.isr_size() == 3; }, "the replica rejoins");
+  EXPECT_EQ(replica.log().log_end_offset(), Offset{5});
+}
+
 TEST(ReplicaRepair, FollowerFetchesFromItsNewEndAfterTruncatingACorruptLog) {
   RepairCluster cluster{{{"squall.log.scrub.interval.ms", "40000"}}, {}};
   cluster.diverge_with_corrupt_batch();

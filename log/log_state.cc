@@ -49,7 +49,7 @@ Offset LogState::durable_point() const {
   Offset point = recovery_point;
   for (auto segment = segments.rbegin(); segment != segments.rend(); ++segment) {
     if (segment == segments.rbegin()) continue;  // the active one is always checked
-    if (!(*segment)->indexes_durable()) point = std::min(point, (*segment)->base_offset());
+    if ((*segment)->has_unsynced_indexes()) point = std::min(point, (*segment)->base_offset());
   }
   return point;
 }

@@ -72,7 +72,7 @@ Result<std::shared_ptr<Segment>> Segment::open(runtime::World& world, const std:
   if (!size) return std::unexpected(size.error());
   auto segment = std::make_shared<Segment>(world, dir, base, std::move(*file), *size);
   segment->sealed_ = true;
-  segment->indexes_durable_ = true;
+  segment->index_files_ = IndexFiles::durable;
   segment->had_index_files_ = true;
   return segment;
 }
@@ -113,7 +113,7 @@ void Segment::seal() {
   SQUALL_ASSERT(!sealed_, "a segment is sealed once");
   known_.change().built.finish();
   sealed_ = true;
-  indexes_durable_ = false;
+  index_files_ = IndexFiles::unsynced;
 }
 
 template <class Index>
@@ -174,7 +174,7 @@ Result<void> Segment::write_indexes(bool sync) {
   if (auto done = write_index(times, time_index_suffix, times_written_, sync); !done) return done;
   if (shape != shape_) return {};  // truncated meanwhile: the files will be written anew
   rewrite_ = false;
-  indexes_durable_ = sync && was_sealed;
+  index_files_ = sync && was_sealed ? IndexFiles::durable : IndexFiles::unsynced;
   return {};
 }
 
@@ -277,7 +277,7 @@ SegmentResult<void> Segment::correct_max_timestamp(ByteView repaired) {
   rewrite_ = true;
   ++shape_;  // a write of the old indexes may be in flight
   // Indexes that were not durable keep the checkpointed recovery point below them, so a crash rebuilds them.
-  if (!std::exchange(indexes_durable_, false)) return {};
+  if (std::exchange(index_files_, IndexFiles::unsynced) == IndexFiles::unsynced) return {};
   if (auto written = write_indexes(true); !written) return segment_error(written.error());
   return {};
 }
@@ -386,7 +386,7 @@ SegmentResult<bool> Segment::load_indexes() {
     if (loaded_) return false;
     known_.change().built = std::move(*builder);
     rewrite_ = true;
-    indexes_durable_ = false;
+    if (indexes_durable()) index_files_ = IndexFiles::unusable;
   }
   load_transactions(*transactions ? ByteView{**transactions} : ByteView{});
   loaded_ = true;
@@ -395,7 +395,7 @@ SegmentResult<bool> Segment::load_indexes() {
 
 void Segment::drop_indexes() {
   if (is_staged_ || has_lost_transactions_) return;
-  if (!loaded_ || !sealed_ || rewrite_ || !indexes_durable_) return;
+  if (!loaded_ || !sealed_ || rewrite_ || !indexes_durable()) return;
   expect_transactions_of(*this);
   known_.reset();
   loaded_ = false;
@@ -409,7 +409,7 @@ void Segment::restart() {
   loaded_ = true;
   sealed_ = false;
   rewrite_ = true;
-  indexes_durable_ = false;
+  index_files_ = IndexFiles::unsynced;
   ++shape_;
 }
 
@@ -421,7 +421,7 @@ SegmentResult<void> Segment::truncate_to(std::uint64_t position, Offset end) {
   had_index_files_ = had_index_files_ || sealed_;
   sealed_ = false;
   rewrite_ = true;
-  indexes_durable_ = false;
+  index_files_ = IndexFiles::unsynced;
   if (position == 0) first_known_ = false;
   Known& known = known_.change();
   known.recent.clear();
@@ -477,7 +477,7 @@ void Segment::adopt_transactions(TransactionIndex index) {
   if (sealed_) require_atomic_replacement();
   ++shape_;  // a write of the old index may be in flight
   rewrite_ = true;
-  indexes_durable_ = false;
+  index_files_ = IndexFiles::unsynced;
 }
 
 std::shared_ptr<Segment> Segment::moved_to(std::shared_ptr<runtime::File> file) {
@@ -494,7 +494,7 @@ std::shared_ptr<Segment> Segment::moved_to(std::shared_ptr<runtime::File> file) 
   moved->loaded_ = loaded_;
   moved->sealed_ = sealed_;
   moved->rewrite_ = rewrite_;
-  moved->indexes_durable_ = indexes_durable_;
+  moved->index_files_ = index_files_;
   moved->had_index_files_ = had_index_files_;
   moved->is_max_timestamp_suspect_ = is_max_timestamp_suspect_;
   deleted_ = true;
@@ -514,7 +514,8 @@ void Segment::set_cleaned(IndexBuilder built, TransactionIndex transactions, std
   known_.change().built = std::move(built);
   known_.change().transactions = std::move(transactions);
   interval_bytes_ = interval_bytes;
-  loaded_ = sealed_ = indexes_durable_ = is_staged_ = true;
+  loaded_ = sealed_ = is_staged_ = true;
+  index_files_ = IndexFiles::durable;
 }
 
 SegmentResult<Offset> Segment::end_offset_before(std::uint64_t position) {

@@ -75,13 +75,15 @@ class Segment {
   runtime::Result<void> sync_records() { return file_->sync(); }
   // Writes what the index files lack. With `sync`, makes them durable.
   runtime::Result<void> write_indexes(bool sync);
-  [[nodiscard]] bool indexes_durable() const { return indexes_durable_; }
+  [[nodiscard]] bool indexes_durable() const { return index_files_ == IndexFiles::durable; }
+  // Whether a crash could leave index files that look valid but are not. Recovery must then check the segment.
+  [[nodiscard]] bool has_unsynced_indexes() const { return index_files_ == IndexFiles::unsynced; }
   // Whether index files may have been written before the segment last grew or shrank.
   [[nodiscard]] bool had_index_files() const { return had_index_files_; }
   // The index files may be gone, so `write_indexes` writes them whole. The indexes are loaded.
   void forget_index_files() {
     rewrite_ = true;
-    indexes_durable_ = false;
+    index_files_ = IndexFiles::unsynced;
   }
 
   // ---- looking (may wait) ----
@@ -162,6 +164,12 @@ class Segment {
   SegmentResult<Offset> end_offset_before(std::uint64_t position);
 
  private:
+  enum class IndexFiles : std::uint8_t {
+    unsynced,
+    unusable,  // they were durable, but the offset or time index is missing or invalid, so every load rebuilds both
+    durable,
+  };
+
   // Of its batches; most segments of a large cluster are empty.
   struct Known {
     IndexBuilder built;
@@ -203,7 +211,7 @@ class Segment {
   bool none_aborted_ = false;  // while not loaded: the transaction index is empty
   bool sealed_ = false;
   bool rewrite_ = false;  // the index files hold more than, or other than, what was written here
-  bool indexes_durable_ = false;
+  IndexFiles index_files_ = IndexFiles::unsynced;
   bool had_index_files_ = false;
   bool is_max_timestamp_suspect_ = false;  // until a scan of all headers succeeds
   bool is_staged_ = false;

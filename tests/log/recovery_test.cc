@@ -244,6 +244,17 @@ TEST_F(RecoveryTest, Row12IndexRebuilt) {
   });
 }
 
+// With a lower checkpoint, the next start would take a corrupt flushed batch for a torn write, and truncate the log there.
+TEST_F(RecoveryTest, RebuiltIndexKeepsTheCheckpointedRecoveryPoint) {
+  make_log();
+  disk_.erase(path("00000000000000000000.index"));
+  load(clean_, [&](Log& log) {
+    expect_all(log);
+    ASSERT_FALSE(log.state().segments.front()->indexes_durable());
+    EXPECT_EQ(log.state().durable_point(), log.log_end_offset());
+  });
+}
+
 // A failed sync can save the size of a file without its bytes.
 TEST_F(RecoveryTest, TimeIndexOfZerosIsRebuilt) {
   make_log();

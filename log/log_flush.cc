@@ -45,6 +45,16 @@ bool needs_index_sync(Segment& segment) {
   return index && !(*index)->entries().empty();
 }
 
+// If the active segment is empty, this replaces the snapshot of its roll. The earlier segments may be only in remote storage,
+// so a failed write must leave the old file. The caller syncs the directory.
+std::expected<void, LogError> write_final_snapshot(LogState& log, ByteView bytes) {
+  if (log.log_end == Offset{0} || log.log_end > log.active().base_offset()) return log.write_snapshot(log.log_end, bytes);
+  const auto written =
+      write_file_for_sync_dir(log.world, log.path + "/" + segment_file_name(log.log_end, snapshot_suffix), bytes);
+  if (!written) return log.failed(written.error(), "snapshot");
+  return {};
+}
+
 // Syncs every segment that reaches above the recovery point.
 std::expected<void, LogError> flush_round(LogState& log) {
   FlushRound round{log};
@@ -187,7 +197,7 @@ std::expected<void, LogError> close_cleanly(LogState& log) {
   // Without a snapshot, the next start replays the producers and finds the corrupt batch.
   if (!log.needs_replay) {
     const ByteBuffer snapshot = encode_producer_snapshot(log.producers.producers());
-    if (auto written = log.write_snapshot(log.log_end, snapshot); !written) return written;
+    if (auto written = write_final_snapshot(log, snapshot); !written) return written;
   }
   log.names_dirty = true;
   return sync_names(log);

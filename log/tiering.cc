@@ -77,8 +77,8 @@ SegmentResult<LocalExpiry> find_local_expiry(Log& self, std::size_t at_least) {
   }
 }
 
-// After a failed sync, only a new write makes cached bytes durable. Writing them in place needs no space and is safe in a
-// crash.
+// After a failed sync, only a new write makes cached bytes durable. Writing the same bytes in place is safe in a crash,
+// and needs no space unless the file system is copy-on-write.
 std::expected<void, LogError> rewrite_snapshot(LogState& log, Offset at, ByteView bytes) {
   const auto file = log.world.open(log.path + "/" + segment_file_name(at, snapshot_suffix), runtime::OpenMode::create);
   if (!file) return log.failed(file.error(), "snapshot");

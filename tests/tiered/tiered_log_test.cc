@@ -188,6 +188,23 @@ TEST_F(TieredLog, PowerCutInLocalRetentionKeepsTheLogStartEpochsAndProducers) {
                  });
 }
 
+TEST_F(TieredLog, CrashInAShutdownKeepsTheProducersOfALogWithoutLocalRecords) {
+  for (std::uint64_t cut = 1, ended = 0; ended == 0; ++cut) {
+    SCOPED_TRACE(cut);
+    disk_ = {};
+    with_log([&](Log& log) {
+      fill(log);
+      ASSERT_TRUE(log.restart_after_remote(Offset{0}, Offset{20}, {{LeaderEpoch{1}, Offset{0}}},
+                                           encode_producer_snapshot(log.producers().producers())));
+    });
+    ended = boot([](LogManager&) {}, End::clean, cut, [&](tests::MemoryWorld& world) { world.cut_after = cut; }) ? 1 : 0;
+    with_log([&](Log& log) {
+      EXPECT_EQ(starts(log), pair_of(0, 20));
+      EXPECT_NE(log.producers().find(ProducerId{5}), nullptr);
+    });
+  }
+}
+
 TEST_F(TieredLog, PowerCutInATruncationOfRemoteRecordsNeverRaisesTheLogStart) {
   cut_everywhere([](Log& log) { (void)(delete_below(log, 6) && log.truncate_to(Offset{5})); },
                  [](Log& log, bool ended) {

@@ -4,6 +4,7 @@
 #include <array>
 #include <map>
 #include <set>
+#include <span>
 #include <utility>
 
 #include "client/admin.h"
@@ -46,7 +47,7 @@ class AdminClient {
       do_one(plan_.operations[random_.below(plan_.operations.size())]);
     }
     // What is still there must be what was acknowledged.
-    if (run_.plan.is_cluster()) wait_for_the_news();
+    if (may_list_stale_topics()) wait_for_the_news();
     for (int attempt = 0; attempt < 20 && !describe(Listing::at_end); ++attempt) pause(std::chrono::milliseconds{250});
     admin_.close();
   }
@@ -70,6 +71,7 @@ class AdminClient {
 
   void do_one(AdminOperation operation) {
     forwards_before_ = unanswered_forwards();
+    started_ = world_.now();
     switch (operation) {
       case AdminOperation::create_topic: return create();
       case AdminOperation::delete_topic: return remove();
@@ -97,7 +99,16 @@ class AdminClient {
 
   [[nodiscard]] Instant deadline() const { return world_.now() + plan_.request_timeout; }
   void pause(Duration duration) { world_.sleep_until(world_.now() + duration); }
-  void succeeded() { ++run_.checks.tally().operations; }
+  void succeeded() {
+    ++run_.checks.tally().operations;
+    // The margin covers rounding and clock drift.
+    if (world_.now() - started_ >= plan_.request_timeout * 9 / 10) unpublished_end_ = run_.metadata_written();
+  }
+  // A single node publishes a committed change before it responds, unless it fails or the request times out first.
+  [[nodiscard]] bool may_list_stale_topics() const {
+    return run_.plan.is_cluster() || !run_.servers.front().serving ||
+           (unpublished_end_ && run_.view().metadata_end() < *unpublished_end_);
+  }
   void failed() { ++run_.checks.tally().client_errors; }
 
   void create() {
@@ -312,9 +323,22 @@ class AdminClient {
     return candidates[random_.below(candidates.size())];
   }
 
+  [[nodiscard]] bool has_removed_replica_before(const PartitionHistory& history, std::span<const NodeId> assigned,
+                                                Offset start) const {
+    return std::ranges::any_of(run_.servers, [&](const ServerNode& server) {
+      const ServerInspector* process = run_.inspect(server);
+      if (process == nullptr || std::ranges::count(assigned, server.plan->id) > 0) return false;
+      return std::ranges::any_of(process->replicas(), [&](const ReplicaStatus& replica) {
+        return replica.topic == history.topic() && replica.partition == history.partition() && replica.log_start < start;
+      });
+    });
+  }
+
   // As in Kafka, DeleteRecords does not wait for a fenced replica, which may later serve the deleted records.
+  // Nor does it wait for a broker that has not yet learned that its replica was reassigned.
   [[nodiscard]] bool has_replica_before(const PartitionHistory& history, Offset start) const {
     const auto partition = run_.view().partition(history.topic(), history.partition());
+    if (partition && has_removed_replica_before(history, partition->replicas, start)) return true;
     if (partition && partition->replicas.size() == 1) return false;
     if (run_.inspector == nullptr) {
       return !partition || partition->in_sync.size() < partition->replicas.size() ||
@@ -472,13 +496,14 @@ class AdminClient {
   // Compares what the cluster lists with what was acknowledged. False if it did not answer.
   [[nodiscard]] bool describe(Listing listing) {
     const Instant sent = run_.now();
+    const bool may_be_stale = may_list_stale_topics();
     const bool were_current = are_brokers_current();
     const auto listed = admin_.list_topics(deadline());
     if (!listed) {
       failed();
       return false;
     }
-    if (run_.plan.is_cluster() && (run_.sending || listing == Listing::during_run)) {
+    if ((may_be_stale || may_list_stale_topics()) && (run_.sending || listing == Listing::during_run)) {
       compare_propagated(*listed, sent, were_current);
       succeeded();
       return true;
@@ -533,8 +558,10 @@ class AdminClient {
   std::vector<std::string> unknown_;
   std::set<std::pair<std::string, TopicChange>> unanswered_;
   std::uint64_t made_ = 0;
-  std::uint64_t forwards_before_ = 0;  // `unanswered_forwards` when the current operation started
-  std::int32_t width_ = 0;             // partitions of the declared topic, once it was widened
+  std::uint64_t forwards_before_ = 0;      // `unanswered_forwards` when the current operation started
+  std::int32_t width_ = 0;                 // partitions of the declared topic, once it was widened
+  Instant started_{};                      // of the current operation
+  std::optional<Offset> unpublished_end_;  // the metadata log's end after the last success that took its whole timeout
   client::Admin admin_;
   std::optional<ConformanceClient> conformance_;
   std::optional<conformance::AccessClient> access_;

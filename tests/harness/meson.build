@@ -5,7 +5,16 @@ test('scenarios', executable('scenarios_test',
   env: {'SQUALL_SCENARIOS': meson.project_source_root() / 'scenarios'}, suite: 'unit', timeout: 900, priority: 1)
 test('tiered scenarios', python, args: [files('tiered_test.py'), squall], depends: squall_broker, suite: 'clients', timeout: 600)
 test('corrupt metadata header', squall, args: ['run', files('corrupt_metadata_header.toml'), '--brief'], suite: 'commands')
-foreach name : ['early_listing', 'flush_policy_during_repair', 'key_store_during_shutdown', 'late_listing']
+foreach name : [
+  'early_listing',
+  'flush_policy_during_repair',
+  'group_records_lost',
+  'key_store_during_shutdown',
+  'late_listing',
+  'late_response_during_truncation',
+  'listing_of_failed_node',
+  'reassigned_leader_serves_deleted',
+]
   test(name, squall, args: ['run', files('regressions' / name + '.toml'), '--brief'], suite: 'commands')
 endforeach
 subdir('application')

@@ -109,9 +109,10 @@ void final_read_committed(ActiveRun& run) {
   RunContext& context = run.context;
   if (!context.plan.has_transactions()) return;
   const Duration limit = transaction_limit(context);
+  const Duration remote_reads = context.plan.store ? 20 * limit : Duration{};
   // The audit gets half of the time, so that each partition can still be read after a permitted hang.
   const bool finished = run.driver.run_control_task(
-      "final read_committed", 2 * limit,
+      "final read_committed", 2 * limit + remote_reads,
       [&context, limit](runtime::World& world, Instant) { audit_transactions(context, world, world.now() + limit); });
   if (run.stopped()) return;
   TransactionChecks& checks = context.checks.transactions();

@@ -134,8 +134,17 @@ class TransactionAudit {
     ReadPositions positions;
     std::optional<Offset> start;
     std::int64_t records_end = -1;
-    const Instant limit = std::max(deadline_, world_->now() + 5 * timeout);
+    Instant limit = std::max(deadline_, world_->now() + 5 * timeout);
+    std::optional<Offset> furthest;
+    Instant progressed_at = world_->now();
     while (!start || consumer_.position(partition) < end) {
+      // With a slow store and small blocks, each batch takes several round trips. Only a stall counts towards the deadlines.
+      if (run_->plan.store && consumer_.position(partition) > furthest) {
+        furthest = consumer_.position(partition);
+        const Duration taken = world_->now() - std::exchange(progressed_at, world_->now());
+        limit += taken;
+        deadline_ += taken;
+      }
       if (world_->now() >= limit) {
         checks_->hanging().expect(checks_->may_hang(), run_->now(), [&] {
           return fmt::format("a read_committed consumer does not reach offset {} of {}/{} after the heal", end->value(),

@@ -14,6 +14,7 @@ foreach name : [
   'late_response_during_truncation',
   'listing_of_failed_node',
   'reassigned_leader_serves_deleted',
+  'slow_read_committed',
 ]
   test(name, squall, args: ['run', files('regressions' / name + '.toml'), '--brief'], suite: 'commands')
 endforeach

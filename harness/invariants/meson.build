@@ -16,6 +16,7 @@ harness_sources += files(
   'remote_copies.cc',
   'retention_rules.cc',
   'server_observer.cc',
+  'server_observer_replica.cc',
   'server_observer_tiers.cc',
   'storage_claims.cc',
   'stored_log.cc',

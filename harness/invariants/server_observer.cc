@@ -6,7 +6,6 @@
 #include "broker/broker.h"
 #include "broker/config/tiered_settings.h"
 #include "broker/partition/partition.h"
-#include "harness/invariants/producer_state_rules.h"
 #include "harness/invariants/tier_monitor.h"
 #include "log/checkpoint_text.h"
 #include "log/damage.h"
@@ -98,8 +97,11 @@ bool ServerObserver::is_observed_after_corruption(const broker::Partition& parti
   if (!damage.has_occurred()) return true;
   Damaged& known = damaged_[directory];
   // A fault and its repair may both have happened since the last call.
-  if (damage.is_unrepaired || damage.faults != known.faults) known = {.faults = damage.faults, .is_observed = false};
+  if (std::exchange(known.faults, damage.faults) != damage.faults || damage.is_unrepaired) known.is_observed = false;
   if (known.is_observed) return true;
+  const Replica* const tracked = find_tracked(partition);
+  known.flush_messages_max = std::max(tracked != nullptr ? tracked->flush_messages : known.flush_messages_max,
+                                      partition.log().config().flush_messages);
   stop_tracking(partition);
   cleaner_.forget(partition.log().path());
   recovered_logs_.erase(partition.log().path());
@@ -123,7 +125,8 @@ bool ServerObserver::resume_tracking(const broker::Partition& partition) {
   StoredLog files{machine_.disk(log.path()), log.path()};
   if (monitor.is_compacted() || log.config().cleanup_compact) files.allow_gaps();
   if (files.load(log.local_log_start_offset(), end).end != end || !files.is_durable(log.recovery_point())) return false;
-  track(partition, end).unobserved_end = end;
+  Replica& replica = track(partition, end);
+  if (damaged_[log::directory_name(partition.name())].flush_messages_max > replica.flush_messages) replica.unobserved_end = end;
   if (partition.core().leader() != nullptr) monitor.leads(leader_view_of(id_, partition), log.high_watermark());
   return true;
 }
@@ -399,53 +402,6 @@ void ServerObserver::note_committed(Replica& replica, Offset end) {
                                     .batch_at = [&](Offset offset) { return replica.files.batch_at(offset); }});
 }
 
-void ServerObserver::check_epoch_cache(Replica& replica) {
-  // A truncation drops the epochs before the records. The cache is checked when it completes.
-  if (replica.is_truncating) return;
-  const log::Log& cache = replica.partition.log();
-  const LogShape& log = replica.monitor.log(id_);
-  const Offset start = std::max(log.start, cache.log_start_offset());
-  for (std::size_t i = 0; i < log.runs.size(); ++i) {
-    const Offset first = std::max(log.runs[i].base, start);
-    const Offset last = (i + 1 < log.runs.size() ? log.runs[i + 1].base : log.end) - 1;
-    const LeaderEpoch epoch = log.runs[i].epoch;
-    if (first > last || epoch == no_epoch) continue;
-    cluster_.checks.divergence->require(
-        cache.epoch_at(first) == epoch && cache.epoch_at(last) == epoch,
-        "{} has records of epoch {} from {} to {} in {}, but its leader-epoch cache has the epochs {} and {} there",
-        machine_.name(), epoch, first, last, replica.files.path(), cache.epoch_at(first), cache.epoch_at(last));
-  }
-}
-
-// The state is rebuilt from a snapshot and the later batches when a log is loaded or truncated.
-void ServerObserver::check_producers(const Replica& replica) const {
-  const log::Log& log = replica.partition.log();
-  const auto is_compacted_away = [&](Offset offset) {
-    return replica.monitor.is_compacted() && offset < log.log_end_offset() && replica.files.lacks_original_at(offset);
-  };
-  LastBatches last = replica.files.last_batches();
-  Offset start = log.local_log_start_offset();
-  if (cluster_.tiers != nullptr && log.log_start_offset() < start) {
-    start = std::max(log.log_start_offset(), cluster_.tiers->add_remote_producers(tiered_view(replica), last));
-  }
-  check_producer_state(*cluster_.checks.producer_state,
-                       {machine_.name(), log.path(), start, std::move(last), producers_may_expire(), is_compacted_away},
-                       log.producers());
-}
-
-void ServerObserver::check_position(const Replica& replica) const {
-  const broker::Partition& partition = replica.partition;
-  const auto position = partition.position();
-  const LogShape& log = replica.monitor.log(id_);
-  if (!position) return;
-  cluster_.checks.divergence->require(
-      position->tag.leader_epoch == partition.leader_epoch() && position->tag.fetch_offset == log.end &&
-          position->last_fetched_epoch >= log.whole().epoch,
-      "{} fetches {} in leader epoch {} from offset {} after epoch {}, but follows epoch {} and its log ends at {} in epoch {}",
-      machine_.name(), replica.files.path(), position->tag.leader_epoch, position->tag.fetch_offset,
-      position->last_fetched_epoch, partition.leader_epoch(), log.end, log.whole().epoch);
-}
-
 // A broker publishes an image after its replicas have applied it.
 void ServerObserver::check_metadata(Replica& replica) {
   const broker::PartitionEpoch epoch = replica.partition.core().partition_epoch();
@@ -462,13 +418,6 @@ void ServerObserver::check_metadata(Replica& replica) {
   check.require(epoch.value() >= published->partition_epoch,
                 "{} acts on partition epoch {} of {}, but its metadata image has partition epoch {}", machine_.name(), epoch,
                 replica.files.path(), published->partition_epoch);
-}
-
-// The replica vouches for the records below `end`.
-void ServerObserver::check_flush_policy(Replica& replica, Offset end) {
-  if (replica.flush_messages != replica.partition.log().config().flush_messages) replica.flush_messages = log::unlimited;
-  if (replica.flush_messages > end.value() || end <= replica.unobserved_end || replica.is_truncating) return;
-  claims_.flushed(replica.files, end - (replica.flush_messages - 1), "flush.messages");
 }
 
 // ---- decisions ----

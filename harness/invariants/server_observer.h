@@ -70,7 +70,7 @@ class ServerObserver final : public broker::NodeObserver {
     PartitionMonitor& monitor;
     StoredLog files;
     std::int64_t flush_messages;  // unlimited once it has changed, because earlier appends followed another policy
-    Offset unobserved_end{0};     // earlier records were appended during a repair, under an unknown flush policy
+    Offset unobserved_end{0};     // earlier records were appended before a repair ended, under a higher flush.messages
     FlushTimerMonitor flush_timer;
     bool is_truncating = false;
     broker::PartitionEpoch partition_epoch = broker::no_partition_epoch;  // the highest that it has had
@@ -80,6 +80,7 @@ class ServerObserver final : public broker::NodeObserver {
   struct Damaged {
     int faults = 0;
     bool is_observed = true;
+    std::int64_t flush_messages_max = 0;  // the highest setting under which the replica may have appended
   };
   enum class Resume : bool { no, if_repaired };
 

@@ -28,6 +28,7 @@
 #include "broker/storage/format.h"
 #include "broker/storage/repair_metadata.h"
 #include "broker/storage/verify.h"
+#include "broker/tiered/store/s3_files.h"
 #include "runtime/linux/linux_world.h"
 #include "runtime/task.h"
 #include "tools/squall_broker_link.h"
@@ -365,9 +366,13 @@ int check_config(const ConfigSource& source) {
   for (const std::string& error : report.errors) code = complain(ExitCode::bad_usage, error);
   if (code != 0) return code;
   const BrokerConfig config = squall::broker::parse_broker_config(source).value().config;
-  if (!config.any_protocol(squall::runtime::uses_tls)) return 0;
+  const bool uses_tls = config.any_protocol(squall::runtime::uses_tls);
+  if (!uses_tls && config.object_store == nullptr) return 0;
   squall::runtime::LinuxWorld world{{.seed = std::nullopt, .least_level = squall::runtime::EventLevel::off}};
   world.run([&] {
+    // These are warnings, because a broker starts without its store.
+    if (config.object_store != nullptr) print_warnings(squall::broker::check_s3_files(world, *config.object_store));
+    if (!uses_tls) return;
     squall::broker::NodeTls tls{world, config};
     if (const auto loaded = tls.load(); !loaded) code = complain(ExitCode::bad_usage, loaded.error());
   });

@@ -104,6 +104,17 @@ class SquallBrokerTest(unittest.TestCase):
         self.assertIn("not 'many'", done.stderr)
         self.assertFalse(pathlib.Path(self.folder.name, "one").exists())
 
+    def test_check_config_warns_of_unusable_s3_files(self):
+        check = ("--config", str(self.config), "--check-config", "--override", "remote.log.storage.system.enable=true",
+                 "rsm.config.storage.s3.bucket.name=history", "rsm.config.storage.s3.endpoint.url=https://127.0.0.1:9000",
+                 "rsm.config.storage.aws.credentials.file=keys", "rsm.config.storage.s3.ca.file=ca.pem")
+        done = self.run_it(*check)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stderr, r"warning: no credentials in \S*/keys: .*\n.*warning: cannot use the CA file \S*/ca.pem: ")
+        pathlib.Path(self.folder.name, "keys").write_text("[default]\naws_access_key_id = a\naws_secret_access_key = b\n")
+        pathlib.Path(self.folder.name, "ca.pem").write_text("-----BEGIN CERTIFICATE-----\n")
+        self.assertEqual(self.run_it(*check).stderr, "")
+
     def test_check_config_reports_all_errors_and_warnings(self):
         self.config.write_text("log.segment.bytes=1GB\nmin.insync.replicas=0\nlog.retention.hour=1\nretention.ms=5\n"
                                "log.cleaner.enable=false\nzookeeper.set.acl=true\nauthorizer.class.name=Acls\n")

@@ -4,6 +4,7 @@ broker_sources += files(
   'object_store.cc',
   's3_client.cc',
   's3_errors.cc',
+  's3_files.cc',
   's3_store.cc',
   's3_upload.cc',
   's3_xml.cc',

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/reached.h"
+#include "broker/tiered/store/s3_files.h"
 #include "broker/tiered/store/store_io.h"
 #include "runtime/job.h"
 #include "runtime/world.h"
@@ -128,17 +129,12 @@ runtime::HttpRequest S3Client::signed_request(const S3Request& request, const Aw
 
 // Like the credentials, the file is read once a minute, and a failure keeps its earlier content.
 StoreResult<void> S3Client::load_certificates() {
-  const std::string& path = settings_.s3.ca_file;
-  if (path.empty() || !settings_.s3.endpoint.starts_with("https:")) return {};
   if (!certificates_.empty() && world_.now() < certificates_expire_at_) return {};
-  const auto text = read_store_setting_file(world_, path);
-  if (text && text->contains("-----BEGIN ")) certificates_ = *text;
+  const auto text = read_s3_ca_file(world_, settings_);
+  if (text) certificates_ = *text;
   certificates_expire_at_ = world_.now() + std::chrono::minutes{1};
-  if (!certificates_.empty()) return {};
-  return std::unexpected(
-      StoreError{.kind = StoreErrorKind::rejected,
-                 .message = fmt::format("cannot use the CA file {}: {}; correct {}storage.s3.ca.file or AWS_CA_BUNDLE", path,
-                                        text ? "it has no PEM certificate" : text.error(), settings_.property_prefix)});
+  if (text || !certificates_.empty()) return {};
+  return std::unexpected(text.error());
 }
 
 }  // namespace squall::broker

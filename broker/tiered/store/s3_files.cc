@@ -1,0 +1,30 @@
+#include "broker/tiered/store/s3_files.h"
+
+#include <fmt/format.h>
+
+#include "broker/tiered/store/aws_credentials.h"
+#include "broker/tiered/store/store_io.h"
+#include "broker/tiered/store/store_settings.h"
+
+namespace squall::broker {
+
+StoreResult<std::string> read_s3_ca_file(runtime::World& world, const StoreSettings& settings) {
+  const std::string& path = settings.s3.ca_file;
+  if (path.empty() || !settings.s3.endpoint.starts_with("https:")) return std::string{};
+  const auto text = read_store_setting_file(world, path);
+  if (text && text->contains("-----BEGIN ")) return *text;
+  return std::unexpected(
+      StoreError{.kind = StoreErrorKind::rejected,
+                 .message = fmt::format("cannot use the CA file {}: {}; correct {}storage.s3.ca.file or AWS_CA_BUNDLE", path,
+                                        text ? "it has no PEM certificate" : text.error(), settings.property_prefix)});
+}
+
+std::vector<std::string> check_s3_files(runtime::World& world, const StoreSettings& settings) {
+  std::vector<std::string> problems;
+  if (settings.backend != StoreBackend::s3) return problems;
+  if (const auto found = AwsCredentialsProvider{world, settings}.get(); !found) problems.push_back(found.error().message);
+  if (const auto read = read_s3_ca_file(world, settings); !read) problems.push_back(read.error().message);
+  return problems;
+}
+
+}  // namespace squall::broker

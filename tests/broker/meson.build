@@ -33,7 +33,7 @@ test('migration', executable('migration_test',
   files('../zookeeper/controller/znode_tree.cc', 'zk_mode/migration/migration_test.cc', 'zk_mode/migration/quorum_model.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [migration, gtest, gmock]), suite: 'unit')
 test('zookeeper_mode', executable('zookeeper_mode_test',
-  files('zk_mode/metadata_updates_test.cc', 'zk_mode/replica_repair_test.cc', 'zk_mode/stale_fetch_test.cc',
+  files('zk_mode/metadata_updates_test.cc', 'zk_mode/replica_repair_test.cc', 'zk_mode/late_request_test.cc',
         'zk_mode/znode_cluster.cc', 'zk_mode/zookeeper_mode_test.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [broker, client, sim, zookeeper, gtest, gmock]), suite: 'unit',
   timeout: 600)

@@ -11,7 +11,7 @@
 namespace squall::broker {
 namespace {
 
-// The members that have an assignment or a target, but no subscription.
+// The members that have an assignment or a target, but no metadata record.
 std::vector<std::string> members_without_metadata(const ConsumerGroup& group) {
   const auto none = ConsumerMember::no_metadata();
   std::vector<std::string> ids;
@@ -30,7 +30,7 @@ std::int32_t highest_epoch_in(const ConsumerGroup& group) {
   return highest;
 }
 
-// A member that has reached the group epoch would ignore another target for that epoch.
+// Once the epoch's targets are computed, every member has one. Until then, no member reaches that epoch.
 bool lacks_target_records(const ConsumerGroup& group) {
   const bool is_assigned = group.epoch == group.assignment_epoch;
   return std::ranges::any_of(group.members, [&](const auto& member) {
@@ -38,14 +38,28 @@ bool lacks_target_records(const ConsumerGroup& group) {
   });
 }
 
+// A member that has lost all its records may never return, and has no session that could expire.
+bool has_unassigned_partitions(const ConsumerGroup& group, const GroupTopics& topics) {
+  std::size_t subscribed = 0;
+  for (const std::string& name : group.subscriptions()) {
+    if (const auto topic = topics.find(name)) subscribed += static_cast<std::size_t>(topic->partitions);
+  }
+  std::size_t assigned = 0;
+  for (const auto& [id, target] : group.targets) assigned += target.size();
+  return assigned < subscribed;
+}
+
 }  // namespace
 
-void GroupCoordinator::repair_consumer_group(Group& group) {
-  SQUALL_ASSERT(group.consumer.has_value(), "a classic group has only one record");
+void GroupCoordinator::repair_consumer_group(const GroupMoment& at, Group& group) {
+  SQUALL_ASSERT(group.consumer.has_value(), "only a KIP-848 group is repaired");
   ConsumerGroup& consumer = *group.consumer;
   const std::vector<std::string> unknown = members_without_metadata(consumer);
   const std::int32_t highest = highest_epoch_in(consumer);
-  if (group.recorded && highest == consumer.epoch && unknown.empty() && !lacks_target_records(consumer)) return;
+  const bool lacks_a_member = has_current_targets(at, consumer) && has_unassigned_partitions(consumer, *at.topics);
+  if (group.recorded && highest == consumer.epoch && unknown.empty() && !lacks_target_records(consumer) && !lacks_a_member) {
+    return;
+  }
   // These members rejoin after UNKNOWN_MEMBER_ID. The next heartbeat computes all targets.
   for (const std::string& id : unknown) erase_consumer(group, id);
   consumer.epoch = highest;

@@ -168,6 +168,10 @@ void GroupCoordinator::write_current(Group& group, const std::string& id, const 
   (void)write(protocol::ConsumerGroupCurrentMemberAssignmentKey{group.id, id}, 0, record);
 }
 
+bool GroupCoordinator::has_current_targets(const GroupMoment& at, const ConsumerGroup& consumer) {
+  return consumer.epoch == consumer.assignment_epoch && consumer.metadata_hash == hash_of(*at.topics, consumer.subscriptions());
+}
+
 void GroupCoordinator::note_settled(Group& group) {
   ConsumerGroup& consumer = *group.consumer;
   if (!consumer.settling || !consumer.is_settled()) return;

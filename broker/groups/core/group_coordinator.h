@@ -199,7 +199,8 @@ class GroupCoordinator {
   void erase_consumer(Group& group, const std::string& id);
   void erase_consumer_group(Group& group);
   void expire_consumers(const GroupMoment& at, Group& group);
-  void repair_consumer_group(Group& group);
+  [[nodiscard]] static bool has_current_targets(const GroupMoment& at, const ConsumerGroup& consumer);
+  void repair_consumer_group(const GroupMoment& at, Group& group);
   void resume_consumers(const GroupMoment& at, Group& group);
 
   // ---- consumer_target.cc ----

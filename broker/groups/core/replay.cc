@@ -116,7 +116,7 @@ GroupEffects GroupCoordinator::loaded(const GroupMoment& at) {
     Group& group = *find(id);
     group.written = position_;
     for (auto& [name, member] : group.classic.members) renew_session(at, group, member);
-    if (group.consumer) repair_consumer_group(group);
+    if (group.consumer) repair_consumer_group(at, group);
     if (group.consumer) resume_consumers(at, group);
     if (group.classic.members.size() > config_.max_size) prepare_rebalance(at, group, "group-too-large");
     forget_if_idle(id);

@@ -65,8 +65,17 @@ TEST_F(ConsumerRepair, GroupAssignsEveryPartitionAfterLosingAnySetOfKeys) {
     const std::size_t repaired = log.size();
     restart();
     EXPECT_EQ(log.size(), repaired) << "the repair is in the log";
+    const auto repaired_log = log;
     exchange_heartbeats();
     expect_balanced();
+
+    // A member that the coordinator does not know need not return.
+    log = repaired_log;
+    restart();
+    clients = {{"a", clients_before.at("a")}};
+    (void)heed(beat("b", leaving_epoch));
+    exchange_heartbeats();
+    EXPECT_EQ(clients["a"].owned.size(), 12U);
   }
 }
 

@@ -45,10 +45,10 @@ bool needs_index_sync(Segment& segment) {
   return index && !(*index)->entries().empty();
 }
 
-// If the active segment is empty, this replaces the snapshot of its roll. The earlier segments may be only in remote storage,
+// If the active segment is empty, this replaces the snapshot written at the last roll. Recovery cannot replay remote segments,
 // so a failed write must leave the old file. The caller syncs the directory.
 std::expected<void, LogError> write_final_snapshot(LogState& log, ByteView bytes) {
-  if (log.log_end == Offset{0} || log.log_end > log.active().base_offset()) return log.write_snapshot(log.log_end, bytes);
+  if (log.remote_start == no_offset || log.log_end > log.active().base_offset()) return log.write_snapshot(log.log_end, bytes);
   const auto written =
       write_file_for_sync_dir(log.world, log.path + "/" + segment_file_name(log.log_end, snapshot_suffix), bytes);
   if (!written) return log.failed(written.error(), "snapshot");

@@ -160,6 +160,15 @@ Result<void> Segment::write_transactions(const TransactionIndex& index, bool syn
   return rewrite_ ? remove_if_exists(world_, path(transaction_index_suffix)) : Result<void>{};
 }
 
+// Below the recovery point, a load would trust a partly written file, and so find too low a maximum timestamp.
+Result<void> Segment::write_times(const TimeIndex& index, bool sync) {
+  if (index_files_ != IndexFiles::unusable || deleted_) return write_index(index, time_index_suffix, times_written_, sync);
+  ByteBuffer bytes;
+  index.encode(0, bytes);
+  times_written_ = static_cast<std::uint32_t>(index.entries().size());
+  return write_file_for_sync_dir(world_, path(time_index_suffix), bytes);
+}
+
 Result<void> Segment::write_indexes(bool sync) {
   if (!loaded_ || deleted_) return {};
   // Copies: the segment may grow while a write waits.
@@ -171,7 +180,7 @@ Result<void> Segment::write_indexes(bool sync) {
   // First, because startup takes an offset index without a transaction index to mean that nothing was aborted.
   if (auto done = write_transactions(transactions, sync); !done) return done;
   if (auto done = write_index(offsets, index_suffix, offsets_written_, sync); !done) return done;
-  if (auto done = write_index(times, time_index_suffix, times_written_, sync); !done) return done;
+  if (auto done = write_times(times, sync); !done) return done;
   if (shape != shape_) return {};  // truncated meanwhile: the files will be written anew
   rewrite_ = false;
   index_files_ = sync && was_sealed ? IndexFiles::durable : IndexFiles::unsynced;

@@ -183,6 +183,7 @@ class Segment {
   runtime::Result<void> write_index(const Index& index, std::string_view suffix, std::uint32_t& written, bool sync);
   runtime::Result<void> write_transactions(const TransactionIndex& index, bool sync);
   runtime::Result<void> replace_transactions_file();
+  runtime::Result<void> write_times(const TimeIndex& index, bool sync);
   void require_atomic_replacement();
   void load_transactions(ByteView file);
   void remember(const BatchInfo& batch);

@@ -252,6 +252,11 @@ TEST_F(RecoveryTest, RebuiltIndexKeepsTheCheckpointedRecoveryPoint) {
     expect_all(log);
     ASSERT_FALSE(log.state().segments.front()->indexes_durable());
     EXPECT_EQ(log.state().durable_point(), log.log_end_offset());
+    const auto old_times = disk_.file(path("00000000000000000000.timeindex"));
+    ASSERT_TRUE(log.state().segments.front()->write_indexes(true));
+    const auto new_times = disk_.file(path("00000000000000000000.timeindex"));
+    EXPECT_NE(new_times, old_times) << "recovery would not check a file that is rewritten in place";
+    EXPECT_EQ(new_times->durable, old_times->durable);
   });
 }
 

@@ -101,8 +101,8 @@ class AdminClient {
   void pause(Duration duration) { world_.sleep_until(world_.now() + duration); }
   void succeeded() {
     ++run_.checks.tally().operations;
-    // The margin covers rounding and clock drift.
-    if (world_.now() - started_ >= plan_.request_timeout * 9 / 10) unpublished_end_ = run_.metadata_written();
+    const bool nearly_timed_out = world_.now() - started_ >= plan_.request_timeout * 9 / 10;  // the clocks may drift
+    if (nearly_timed_out) unpublished_end_ = std::max(unpublished_end_, run_.metadata_written());
   }
   // A single node publishes a committed change before it responds, unless it fails or the request times out first.
   [[nodiscard]] bool may_list_stale_topics() const {
@@ -328,6 +328,8 @@ class AdminClient {
     return std::ranges::any_of(run_.servers, [&](const ServerNode& server) {
       const ServerInspector* process = run_.inspect(server);
       if (process == nullptr || std::ranges::count(assigned, server.plan->id) > 0) return false;
+      const auto known = process->partition(history.topic(), history.partition());
+      if (!known || std::ranges::count(known->replicas, server.plan->id) == 0) return false;
       return std::ranges::any_of(process->replicas(), [&](const ReplicaStatus& replica) {
         return replica.topic == history.topic() && replica.partition == history.partition() && replica.log_start < start;
       });
@@ -561,7 +563,7 @@ class AdminClient {
   std::uint64_t forwards_before_ = 0;      // `unanswered_forwards` when the current operation started
   std::int32_t width_ = 0;                 // partitions of the declared topic, once it was widened
   Instant started_{};                      // of the current operation
-  std::optional<Offset> unpublished_end_;  // the metadata log's end after the last success that took its whole timeout
+  std::optional<Offset> unpublished_end_;  // the metadata log's end after the last success that nearly timed out
   client::Admin admin_;
   std::optional<ConformanceClient> conformance_;
   std::optional<conformance::AccessClient> access_;

@@ -27,7 +27,7 @@ struct CoordinatorWatch::Shared {
   MemberProgress progress;
   // By partition and leader epoch: the log offset up to which responses have acknowledged records.
   std::map<broker::ReplicaKey, std::map<LeaderEpoch, Acknowledged>> acknowledged{};
-  // Groups and client ids of the classic members that a consumer group has evicted.
+  // Groups and client ids of the classic members that a consumer group has evicted, or admitted after an eviction.
   std::set<std::pair<std::string, std::string>> evicted_classic_members{};
 };
 
@@ -233,6 +233,10 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
 
   void classic_member_evicted(const std::string& group, const std::string& client_id) override {
     run_.checks.groups().released->evicted(group, client_id);
+    process_.shared.evicted_classic_members.emplace(group, client_id);
+  }
+
+  void classic_owner_rejoined(const std::string& group, const std::string& client_id) override {
     process_.shared.evicted_classic_members.emplace(group, client_id);
   }
 

@@ -7,6 +7,7 @@ test('tiered scenarios', python, args: [files('tiered_test.py'), squall], depend
 test('corrupt metadata header', squall, args: ['run', files('corrupt_metadata_header.toml'), '--brief'], suite: 'commands')
 foreach name : [
   'early_listing',
+  'evicted_before_upgrade',
   'flush_policy_during_repair',
   'group_records_lost',
   'key_store_during_shutdown',

@@ -32,6 +32,8 @@ class AuditHost {
   virtual void group_deleted(const std::string& group) = 0;
   // A consumer group evicted a member that uses the classic protocol.
   virtual void classic_member_evicted(const std::string& /*group*/, const std::string& /*client_id*/) {}
+  // A consumer group added a classic member that still claims partitions. It may have been evicted before the group's upgrade.
+  virtual void classic_owner_rejoined(const std::string& /*group*/, const std::string& /*client_id*/) {}
   // A consumer group accepted a classic member's commit for a partition that the member neither has nor is revoking.
   virtual void classic_member_committed_unowned(const std::string& /*group*/, const std::string& /*client_id*/,
                                                 const CommitKey& /*key*/, std::int32_t /*generation*/,

@@ -198,6 +198,9 @@ void ConsumerAudit::follow_epoch(const AuditStep& step, bool members_changed, bo
 void ConsumerAudit::follow_caller(const AuditStep& step, const Caller& caller) {
   const LoggedMember& member = *step.log.find(caller.id);
   check_reconciliation(step, caller);
+  if (member.is_classic() && caller.before == nullptr && caller.reported && !caller.reported->empty()) {
+    step.host.classic_owner_rejoined(step.group_id, member.metadata.client_id);
+  }
   if (caller.replaces) timers_.erase(caller.id);
   Timers& timers = renew(step, caller.id, member);
   if (member.revoking.empty() || member.is_classic()) {

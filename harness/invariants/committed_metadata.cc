@@ -70,18 +70,6 @@ raft::VoterSetPtr CommittedMetadata::voters_at(Offset end) const {
   return nullptr;
 }
 
-std::optional<std::size_t> CommittedMetadata::min_in_sync(std::string_view topic) const {
-  for (const raft::ConfigValues* values :
-       {&image().config_of(raft::ConfigResource::topic, topic), &image().config_of(raft::ConfigResource::broker, "")}) {
-    const auto found = values->find("min.insync.replicas");
-    if (found == values->end()) continue;
-    const auto number = config_text::parse_integer(found->second);
-    if (!number || *number < 0) return std::nullopt;
-    return static_cast<std::size_t>(*number);
-  }
-  return std::nullopt;
-}
-
 // ---- commits ----
 
 bool CommittedMetadata::commit(ByteView bytes) {

@@ -33,8 +33,6 @@ class CommittedMetadata {
   // Whether ELR has been enabled ever since the first partition existed.
   [[nodiscard]] bool always_had_elr() const { return always_had_elr_; }
   [[nodiscard]] bool has_unregistered_broker() const { return has_unregistered_broker_; }
-  // Nothing if the controllers' static configuration decides.
-  [[nodiscard]] std::optional<std::size_t> min_in_sync(std::string_view topic) const;
 
   // The next batch of the log is committed. False if it cannot be replayed.
   bool commit(ByteView batch);

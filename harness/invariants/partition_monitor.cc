@@ -1,7 +1,6 @@
 #include "harness/invariants/partition_monitor.h"
 
 #include <algorithm>
-#include <limits>
 
 namespace squall::scenarios {
 
@@ -29,8 +28,6 @@ void PartitionMonitor::restart_from(LeaderEpoch epoch) {
   tracked_from_ = std::max(tracked_from_, epoch);
   committed_ = {no_epoch, Offset{0}};
 }
-
-void PartitionMonitor::stop_tracking_commits() { restart_from(LeaderEpoch{std::numeric_limits<std::int32_t>::max()}); }
 
 void PartitionMonitor::require_prefix(NodeId node, std::string_view role, LogPrefix prefix, bool may_have_lost_it) {
   const Replica& member = replica(node);

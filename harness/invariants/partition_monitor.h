@@ -45,9 +45,6 @@ class PartitionMonitor {
   // ---- the controller ----
   // The controller has committed `state`, with an unclean election if `unclean`.
   void committed(const raft::PartitionImage& state, bool unclean);
-  [[nodiscard]] bool has_eligible_replicas() const { return !state_.eligible_leader_replicas().empty(); }
-  // The leader commits under a lower min.insync.replicas than the controller has, so the ELR guarantees nothing.
-  void stop_tracking_commits();
 
   // ---- logs ----
   // The reference is valid until a method is called for a new replica.

@@ -458,11 +458,6 @@ void ServerObserver::high_watermark_advanced(const broker::Partition& partition)
   if (replica == nullptr) return;
   check_metadata(*replica);
   const LeaderView leader = leader_view_of(id_, partition);
-  if (replica->monitor.has_eligible_replicas()) {
-    // The leader may not have applied an increase of min.insync.replicas yet.
-    const std::size_t wanted = cluster_.metadata.min_in_sync(partition.name().topic).value_or(0);
-    if (static_cast<std::size_t>(partition.min_in_sync()) < wanted) replica->monitor.stop_tracking_commits();
-  }
   replica->monitor.high_watermark_advanced(leader, partition.high_watermark());
   note_committed(*replica, partition.high_watermark());
   check_flush_policy(*replica, partition.high_watermark());

@@ -121,6 +121,17 @@ void keep_eligible_of_leaderless(const Target& target, Records& records) {
   });
 }
 
+void bump_partition_epochs(const TopicImage& topic, Records& records) {
+  for (std::size_t index = 0; index < topic.partitions.size(); ++index) {
+    const PartitionImage& partition = topic.partitions[index];
+    if (partition.leader == no_node || partition.replicas.size() == 1) continue;
+    protocol::PartitionChangeRecord record;
+    record.topic_id = topic.id;
+    record.partition_id = static_cast<std::int32_t>(index);
+    records.emplace_back(std::move(record));
+  }
+}
+
 // Leaders counted on the old minimum when they let replicas into the ELR.
 void clear_eligible(const Target& target, Records& records) {
   if (!elr_enabled(target.context.image) && !any_eligible(target.context.image)) return;
@@ -132,6 +143,9 @@ void clear_eligible(const Target& target, Records& records) {
   }
   records.emplace_back(std::move(record));
   keep_eligible_of_leaderless(target, records);
+  if (!elr_enabled(target.context.image)) return;
+  if (target.resource == ConfigResource::broker) return bump_all_partition_epochs(target.context.image, records);
+  bump_partition_epochs(*target.context.image.find(target.name), records);
 }
 
 Verdict alter_one(const Target& target, const Alteration& change, Records& records) {
@@ -243,6 +257,10 @@ Verdict alter_resource(const DecisionContext& context, const Alterations& resour
 }
 
 }  // namespace
+
+void bump_all_partition_epochs(const MetadataImage& image, Records& records) {
+  for (const auto& [name, topic] : image.topics) bump_partition_epochs(*topic, records);
+}
 
 std::string unsupported_resource_message(std::int8_t resource_type) {
   constexpr std::int8_t broker_logger = 8;

@@ -13,6 +13,10 @@ namespace squall::raft {
 [[nodiscard]] Decision<protocol::IncrementalAlterConfigsResponse> decide_alter_configs(
     const DecisionContext& context, const protocol::IncrementalAlterConfigsRequest& request);
 
+// Makes AlterPartition fail until a leader has replayed `records`. A leader with an older, lower `min.insync.replicas` could
+// otherwise shrink its ISR and keep committing, while the controller puts the removed replica in the ELR.
+void bump_all_partition_epochs(const MetadataImage& image, Records& records);
+
 // The error message for a resource type that has no settings here. It names a feature that Squall lacks.
 [[nodiscard]] std::string unsupported_resource_message(std::int8_t resource_type);
 

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/quote.h"
+#include "raft/controller/configs.h"
 #include "raft/metadata/record_version.h"
 
 namespace squall::raft {
@@ -160,6 +161,7 @@ FeaturesDecision decide_update_features(const DecisionContext& context, const pr
     decision.records.emplace_back(level_record(update.feature, update.max_version_level));
     if (update.feature == elr_version_feature && update.max_version_level > 0) {
       pin_min_in_sync_replicas(context.image, context.schema, decision.records);
+      bump_all_partition_epochs(context.image, decision.records);
     }
   }
   if (request.validate_only) {

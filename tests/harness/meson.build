@@ -14,6 +14,7 @@ foreach name : [
   'late_listing',
   'late_response_during_truncation',
   'listing_of_failed_node',
+  'min_isr_raised_on_stale_leader',
   'reassigned_leader_serves_deleted',
   'slow_read_committed',
 ]

@@ -368,9 +368,10 @@ class AdminClient {
     const client::TopicPartition partition{history.topic(), PartitionIndex{history.partition()}};
     const Instant sent = run_.now();
     const auto led = run_.view().partition(history.topic(), history.partition());
-    // Whether only the leader of this epoch serves consumers.
+    // Whether only the leader of this epoch serves clients. A broker that is two epochs behind may yet lead the one between.
     const bool has_one_source = led && led->leader != no_node && !run_.plan.may_read_from_followers() &&
-                                !run_.view().has_deposed_leader(history.topic(), history.partition());
+                                !run_.view().has_deposed_leader(history.topic(), history.partition()) &&
+                                !run_.view().has_replica_before(history.topic(), history.partition(), led->leader_epoch - 1);
     const auto start = admin_.delete_records(partition, Offset{before}, deadline());
     if (start) {
       // A higher low watermark comes from another deletion, which may not be durable yet.

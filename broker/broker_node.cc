@@ -189,6 +189,7 @@ void BrokerNode::stop() {
   transactions_.stop_markers();
   replication_.stop();
   control_->stop(grace);
+  links_.cancel_reports();
   if (acl_loader_) (void)acl_loader_.join();  // it ends with the metadata loader
   controller_server_->stop(runtime::deadline_in(world_, grace));
   storage_.shutdown(clean_shutdown_epoch());

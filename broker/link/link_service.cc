@@ -87,6 +87,12 @@ void LinkService::stop() {
   }
 }
 
+void LinkService::cancel_reports() {
+  for (const auto& [link, worker] : workers_) {
+    if (worker.is_reporting) world_.cancel(worker.fiber);
+  }
+}
+
 void LinkService::coordinate(const std::string& link, Worker& worker) {
   const auto report = [&](const protocol::IncrementalAlterConfigsRequest& request) {
     worker.is_reporting = true;

@@ -37,8 +37,10 @@ class LinkService {
 
   // Called with each image before it is published. Never waits.
   void follow(const MetadataImage& image);
-  // Never waits. A coordinator that waits for the controller ends when the controller channel stops.
+  // Never waits. A coordinator that waits for the controller continues until `cancel_reports`.
   void stop();
+  // Never waits. Call it after the controller channel has stopped, which does not end a connect that gets no response.
+  void cancel_reports();
 
   // Nothing if there is no such link. Only the link's coordinator adds its health and lag.
   [[nodiscard]] std::optional<std::vector<LinkEntry>> describe(const MetadataImage& image, const std::string& link) const;

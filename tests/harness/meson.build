@@ -14,6 +14,7 @@ foreach name : [
   'key_store_during_shutdown',
   'late_listing',
   'late_response_during_truncation',
+  'link_report_during_shutdown',
   'listing_of_failed_node',
   'min_isr_raised_on_stale_leader',
   'reassigned_leader_serves_deleted',

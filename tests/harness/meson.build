@@ -11,6 +11,7 @@ foreach name : [
   'evicted_before_upgrade',
   'flush_policy_during_repair',
   'group_records_lost',
+  'group_replicas_differ',
   'key_store_during_shutdown',
   'late_listing',
   'late_response_during_truncation',

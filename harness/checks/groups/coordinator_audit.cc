@@ -97,7 +97,11 @@ CoordinatorAudit::Groups::value_type* CoordinatorAudit::apply(std::optional<Byte
 void CoordinatorAudit::replay(std::int64_t offset, std::optional<ByteView> key, std::optional<ByteView> value,
                               const std::optional<broker::RecordTransaction>& transaction) {
   end_offset_ = offset;
-  if (auto* const entry = apply(key, value, transaction)) entry->second.change = {};
+  auto* const entry = apply(key, value, transaction);
+  if (entry == nullptr) return;
+  // After an unclean election, the coordinator that ended the group may not have had all of this replica's records.
+  if (entry->second.change.ends_consumer_group) entry->second.log.clear_consumer_group();
+  entry->second.change = {};
 }
 
 void CoordinatorAudit::log_ends_at(std::int64_t offset, const std::function<bool(std::int64_t)>& has_record_from) {

@@ -71,6 +71,15 @@ void apply_offset_record(LoggedGroup& group, const CommitKey& key, const protoco
 
 }  // namespace
 
+void LoggedGroup::clear_consumer_group() {
+  epoch.reset();
+  assignment_epoch = 0;
+  members.clear();
+  targets.clear();
+  regexes.clear();
+  owner_counts.clear();
+}
+
 void LoggedGroup::apply(const protocol::GroupKey& key, const protocol::GroupValue* value, LogChange& change) {
   change.membership = change.membership || !std::holds_alternative<protocol::OffsetCommitKey>(key);
   const Overloaded apply_record{
@@ -80,11 +89,13 @@ void LoggedGroup::apply(const protocol::GroupKey& key, const protocol::GroupValu
       [&](const protocol::GroupMetadataKey&) {
         const auto* const record = std::get_if<protocol::GroupMetadataValue>(value);
         change.group_tombstone = change.group_tombstone || record == nullptr;
+        change.ends_consumer_group = record != nullptr;
         classic = record == nullptr ? std::nullopt : std::optional{*record};
       },
       [&](const protocol::ConsumerGroupMetadataKey&) {
         const auto* const record = std::get_if<protocol::ConsumerGroupMetadataValue>(value);
         change.group_tombstone = change.group_tombstone || record == nullptr;
+        change.ends_consumer_group = record == nullptr;
         epoch = record == nullptr ? std::nullopt : std::optional{record->epoch};
       },
       [&](const protocol::ConsumerGroupTargetAssignmentMetadataKey&) {

@@ -52,6 +52,7 @@ struct LogChange {
   bool regexes = false;
   bool targets = false;
   bool group_tombstone = false;
+  bool ends_consumer_group = false;                                                // its tombstone, or a classic group's record
   std::map<std::string, std::optional<LoggedMember>, std::less<>> members_before;  // of the members that changed
   std::size_t offsets_written = 0;
   std::size_t pending_written = 0;
@@ -84,6 +85,8 @@ struct LoggedGroup {
 
   // A null `value` is a tombstone.
   void apply(const protocol::GroupKey& key, const protocol::GroupValue* value, LogChange& change);
+
+  void clear_consumer_group();
 
   // Both this and `apply` expect `end_offset` to be just after the record.
   void apply_pending(std::int64_t producer, const CommitKey& key, const protocol::OffsetCommitValue& value, LogChange& change);

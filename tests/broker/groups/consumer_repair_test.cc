@@ -61,6 +61,7 @@ TEST_F(ConsumerRepair, GroupAssignsEveryPartitionAfterLosingAnySetOfKeys) {
     log = whole_log;
     clients = clients_before;
     std::erase_if(log, [&](const GroupRecord& record) { return (key_bits.at(std::string{as_text(record.key)}) & lost) != 0; });
+    const auto kept = std::ssize(log);
     restart();
     const std::size_t repaired = log.size();
     restart();
@@ -76,6 +77,14 @@ TEST_F(ConsumerRepair, GroupAssignsEveryPartitionAfterLosingAnySetOfKeys) {
     (void)heed(beat("b", leaving_epoch));
     exchange_heartbeats();
     EXPECT_EQ(clients["a"].owned.size(), 12U);
+
+    // The next coordinator's replica has lost nothing.
+    log.erase(log.begin(), log.begin() + kept);
+    log.insert(log.begin(), whole_log.begin(), whole_log.end());
+    restart();
+    clients["b"] = clients_before.at("b");
+    exchange_heartbeats();
+    expect_balanced();
   }
 }
 

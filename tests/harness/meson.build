@@ -23,6 +23,8 @@ foreach name : [
 ]
   test(name, squall, args: ['run', files('regressions' / name + '.toml'), '--brief'], suite: 'commands')
 endforeach
+test('stale group records are erased', squall,
+  args: ['run', files('regressions/group_replicas_differ.toml'), '--seed', '440', '--brief'], suite: 'commands')
 subdir('application')
 subdir('language')
 subdir('faults')

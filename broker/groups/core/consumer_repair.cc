@@ -3,7 +3,10 @@
 // The cleaner removes a record once a later one has its key. If an unclean election then loses the later record, the log has
 // neither of them. Another replica may still have the earlier record, followed by those of a coordinator that never saw it.
 #include <algorithm>
+#include <ranges>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/groups/core/group_coordinator.h"
@@ -22,12 +25,28 @@ bool is_superseded(const ConsumerGroup& group, const ConsumerMember& member) {
                              [&](const GroupPartition& partition) { return is_lost(group.owners, partition); });
 }
 
-// The members that are superseded or have no metadata record.
+// A downgrade needs an assignor that every classic member supports.
+bool classic_members_agree(const ConsumerGroup& group) {
+  std::optional<std::set<std::string_view>> shared;
+  for (const auto& [id, member] : group.members) {
+    const auto& classic = member.metadata.classic_member_metadata;
+    if (!classic) continue;
+    std::set<std::string_view> names;
+    for (const auto& supported : classic->supported_protocols) {
+      if (!shared || shared->contains(supported.name)) names.insert(supported.name);
+    }
+    shared = std::move(names);
+  }
+  return !shared || !shared->empty();
+}
+
+// The members that are superseded, have no metadata record, or share no assignor with the other classic members.
 std::vector<std::string> invalid_members(const ConsumerGroup& group) {
   const auto none = ConsumerMember::no_metadata();
+  const bool can_downgrade = classic_members_agree(group);
   std::vector<std::string> ids;
   for (const auto& [id, member] : group.members) {
-    if (member.metadata == none || is_superseded(group, member)) ids.push_back(id);
+    if (member.metadata == none || is_superseded(group, member) || (member.is_classic() && !can_downgrade)) ids.push_back(id);
   }
   for (const auto& [id, target] : group.targets) {
     if (!group.members.contains(id)) ids.push_back(id);
@@ -63,10 +82,42 @@ bool assigns_each_partition_once(const ConsumerGroup& group, const GroupTopics& 
 
 }  // namespace
 
+void GroupCoordinator::discard_classic_group(Group& group) {
+  if (!std::exchange(group.recorded, false)) return;
+  const protocol::GroupKey key = protocol::GroupMetadataKey{group.id};
+  stale_keys_.emplace(as_text(encoded_key(key)), key);
+  group.classic = ClassicGroup{};
+}
+
+void GroupCoordinator::discard_consumer_group(Group& group) {
+  if (!group.consumer) return;
+  const ConsumerGroup& consumer = *group.consumer;
+  const auto note = [&](const protocol::GroupKey& key) { stale_keys_.emplace(as_text(encoded_key(key)), key); };
+  for (const auto& [id, member] : consumer.members) {
+    note(protocol::ConsumerGroupCurrentMemberAssignmentKey{group.id, id});
+    note(protocol::ConsumerGroupMemberMetadataKey{group.id, id});
+  }
+  for (const auto& [id, target] : consumer.targets) note(protocol::ConsumerGroupTargetAssignmentMemberKey{group.id, id});
+  for (const auto& [regex, topics] : consumer.regexes) note(protocol::ConsumerGroupRegularExpressionKey{group.id, regex});
+  if (consumer.assignment_epoch != 0) note(protocol::ConsumerGroupTargetAssignmentMetadataKey{group.id});
+  if (std::exchange(group.recorded, false)) note(protocol::ConsumerGroupMetadataKey{group.id});
+  group.consumer.reset();
+}
+
+// Without tombstones, these records would load again once the cleaner has removed the record that ended their group.
+void GroupCoordinator::erase_stale_keys() {
+  const auto stale = std::exchange(stale_keys_, {});
+  // Descending record types erase the assignments, then the members and then the group, as a deletion does.
+  for (const auto& [bytes, key] : stale | std::views::reverse) {
+    const auto* const epoch_key = std::get_if<protocol::ConsumerGroupMetadataKey>(&key);
+    // The repair of a later consumer group overwrites this record.
+    if (epoch_key != nullptr && group_named(epoch_key->group_id).consumer) continue;
+    erase(key);
+  }
+}
+
 void GroupCoordinator::repair_consumer_group(const GroupMoment& at, Group& group) {
   SQUALL_ASSERT(group.consumer.has_value(), "only a KIP-848 group is repaired");
-  // The coordinator that wrote the consumer group did not know of the classic one. This also clears `recorded`.
-  if (group.classic.protocol_type) erase(protocol::GroupMetadataKey{group.id});
   ConsumerGroup& consumer = *group.consumer;
   const std::vector<std::string> invalid = invalid_members(consumer);
   const std::int32_t highest = highest_epoch_in(consumer);

@@ -68,7 +68,10 @@ void GroupCoordinator::replay_consumer(const protocol::GroupKey& key, const prot
   if (id == nullptr) return;
   if (value == nullptr && (find(*id) == nullptr || !find(*id)->consumer)) return;
   Group& held = group_named(*id);
-  if (!held.consumer) held.consumer.emplace();
+  if (!held.consumer) {
+    discard_classic_group(held);
+    held.consumer.emplace();
+  }
   ConsumerGroup& group = *held.consumer;
   const auto as = [&]<class Value>(std::type_identity<Value>) {
     return value == nullptr ? nullptr : std::get_if<Value>(value);
@@ -78,7 +81,7 @@ void GroupCoordinator::replay_consumer(const protocol::GroupKey& key, const prot
           [&](const protocol::ConsumerGroupMetadataKey&) {
             const auto* const epoch = as(std::type_identity<protocol::ConsumerGroupMetadataValue>{});
             held.recorded = epoch != nullptr;
-            if (epoch == nullptr) return held.consumer.reset();
+            if (epoch == nullptr) return discard_consumer_group(held);
             group.epoch = epoch->epoch;
             group.metadata_hash = epoch->metadata_hash;
           },

@@ -8,14 +8,6 @@
 namespace squall::broker {
 namespace {
 
-ByteBuffer encoded_key(const protocol::GroupKey& key) {
-  ByteBuffer bytes;
-  protocol::Writer writer{bytes};
-  const bool done = protocol::encode_record_key(writer, key).has_value();
-  SQUALL_ASSERT(done, "names that came in a request can be written");
-  return bytes;
-}
-
 std::string_view group_of(const protocol::GroupKey& key) {
   return std::visit(
       [](const auto& one) -> std::string_view {
@@ -50,6 +42,14 @@ void GroupCoordinator::forget_if_idle(std::string_view id) {
   if (group.recorded || !group.offsets.empty() || !group.pending_offsets.empty() || !idle) return;
   alarms_.erase({group.alarm, group.id});
   groups_.erase(at);
+}
+
+ByteBuffer GroupCoordinator::encoded_key(const protocol::GroupKey& key) {
+  ByteBuffer bytes;
+  protocol::Writer writer{bytes};
+  const bool done = protocol::encode_record_key(writer, key).has_value();
+  SQUALL_ASSERT(done, "names that came in a request can be written");
+  return bytes;
 }
 
 bool GroupCoordinator::encode(const protocol::GroupKey& key, std::int16_t version, const protocol::GroupValue& value) {

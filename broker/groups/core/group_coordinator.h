@@ -153,6 +153,7 @@ class GroupCoordinator {
   // Only adds the record to the effects.
   bool encode(const protocol::GroupKey& key, std::int16_t version, const protocol::GroupValue& value);
   void erase(const protocol::GroupKey& key);
+  [[nodiscard]] static ByteBuffer encoded_key(const protocol::GroupKey& key);
   void note_written(const protocol::GroupKey& key);
   void reply(GroupRequestId request, GroupPosition after, GroupAnswer answer);
   void arm(Group& group, Instant at);
@@ -200,7 +201,6 @@ class GroupCoordinator {
   void erase_consumer_group(Group& group);
   void expire_consumers(const GroupMoment& at, Group& group);
   [[nodiscard]] static bool has_current_targets(const GroupMoment& at, const ConsumerGroup& consumer);
-  void repair_consumer_group(const GroupMoment& at, Group& group);
   void resume_consumers(const GroupMoment& at, Group& group);
 
   // ---- consumer_target.cc ----
@@ -258,13 +258,21 @@ class GroupCoordinator {
   void replay_group(const std::string& id, const protocol::GroupMetadataValue& value);
   void replay_offset(const protocol::OffsetCommitKey& key, const protocol::OffsetCommitValue* value);
 
+  // ---- consumer_repair.cc ----
+  // These drop a group's state of one protocol, and note its remaining records in `stale_keys_`.
+  void discard_classic_group(Group& group);
+  void discard_consumer_group(Group& group);
+  void erase_stale_keys();
+  void repair_consumer_group(const GroupMoment& at, Group& group);
+
   // ---- consumer_replay.cc ----
   void replay_consumer(const protocol::GroupKey& key, const protocol::GroupValue* value);
 
   GroupConfig config_;
   Random random_;
   std::map<std::string, Group, std::less<>> groups_;
-  std::set<std::pair<Instant, std::string>> alarms_;               // of each group that has one, no later than its deadline
+  std::map<std::string, protocol::GroupKey> stale_keys_;  // by encoded key: discarded records that have no tombstone yet
+  std::set<std::pair<Instant, std::string>> alarms_;      // of each group that has one, no later than its deadline
   std::map<ProducerId, std::set<std::string>> open_transactions_;  // the groups that may have pending offsets of a producer
   Instant offsets_check_ = end_of_time;
   GroupPosition position_ = 0;

@@ -18,7 +18,7 @@ void GroupCoordinator::replay(const protocol::GroupKey& key, const protocol::Gro
                    if (value != nullptr) {
                      if (const auto* record = std::get_if<protocol::GroupMetadataValue>(value))
                        replay_group(group.group, *record);
-                   } else if (Group* const held = find(group.group)) {
+                   } else if (Group* const held = find(group.group); held != nullptr && !held->consumer) {
                      held->classic = ClassicGroup{};
                      held->recorded = false;
                    }
@@ -26,13 +26,14 @@ void GroupCoordinator::replay(const protocol::GroupKey& key, const protocol::Gro
                  [&](const auto&) { replay_consumer(key, value); },
              },
              key);
+  if (!stale_keys_.empty()) stale_keys_.erase(std::string{as_text(encoded_key(key))});
 }
 
 void GroupCoordinator::replay_group(const std::string& id, const protocol::GroupMetadataValue& value) {
   Group& group = group_named(id);
   ClassicGroup& classic = group.classic;
+  discard_consumer_group(group);
   group.recorded = true;
-  group.consumer.reset();
   classic.state = value.members.empty() ? ClassicState::empty : ClassicState::stable;
   classic.generation = value.generation;
   classic.assigned = true;
@@ -107,6 +108,7 @@ void GroupCoordinator::replay_offset(const protocol::OffsetCommitKey& key, const
 GroupEffects GroupCoordinator::loaded(const GroupMoment& at) {
   offsets_check_ = at.now + config_.offsets_retention_check_interval;
   ++position_;
+  erase_stale_keys();
   std::vector<std::string> ids;
   for (auto& [id, group] : groups_) {
     group.activity = {};

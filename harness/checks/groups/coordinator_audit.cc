@@ -101,6 +101,7 @@ void CoordinatorAudit::replay(std::int64_t offset, std::optional<ByteView> key, 
   if (entry == nullptr) return;
   // After an unclean election, the coordinator that ended the group may not have had all of this replica's records.
   if (entry->second.change.ends_consumer_group) entry->second.log.clear_consumer_group();
+  if (entry->second.change.ends_classic_group) entry->second.log.classic.reset();
   entry->second.change = {};
 }
 
@@ -130,8 +131,16 @@ AuditStep CoordinatorAudit::view(const broker::GroupStep& step, const Groups::va
 void CoordinatorAudit::stepped(const broker::GroupStep& step) {
   if (const auto* const request = std::get_if<broker::GroupStep::Request>(&step.input)) return audit_request(step, *request);
   if (const auto* const marker = std::get_if<broker::GroupStep::Marker>(&step.input)) return audit_marker(step, *marker);
-  for (const broker::GroupRecord& record : step.effects.records) apply(record.key, record.value, step.effects.transaction);
   const bool is_load = std::holds_alternative<broker::GroupStep::Loaded>(step.input);
+  std::vector<std::pair<Group*, std::optional<protocol::GroupMetadataValue>>> classic_before;
+  for (auto& [id, group] : groups_) {
+    if (is_load && !group.log.is_consumer_group()) classic_before.emplace_back(&group, group.log.classic);
+  }
+  for (const broker::GroupRecord& record : step.effects.records) apply(record.key, record.value, step.effects.transaction);
+  // Tombstones of stale records do not change or delete the group.
+  for (const auto& [group, before] : classic_before) {
+    if (group->log.classic == before) group->change.membership = group->change.group_tombstone = false;
+  }
   const bool checks_retention = std::holds_alternative<broker::GroupStep::Tick>(step.input) && retention_check_ <= step.at.now;
   if (is_load || checks_retention) retention_check_ = step.at.now + config_.offsets_retention_check_interval;
   for (auto& entry : groups_) {

@@ -82,6 +82,8 @@ void LoggedGroup::clear_consumer_group() {
 
 void LoggedGroup::apply(const protocol::GroupKey& key, const protocol::GroupValue* value, LogChange& change) {
   change.membership = change.membership || !std::holds_alternative<protocol::OffsetCommitKey>(key);
+  change.ends_classic_group = value != nullptr && !std::holds_alternative<protocol::OffsetCommitKey>(key) &&
+                              !std::holds_alternative<protocol::GroupMetadataKey>(key);
   const Overloaded apply_record{
       [&](const protocol::OffsetCommitKey& one) {
         apply_offset_record(*this, {one.topic, one.partition}, std::get_if<protocol::OffsetCommitValue>(value), change);

@@ -52,6 +52,7 @@ struct LogChange {
   bool regexes = false;
   bool targets = false;
   bool group_tombstone = false;
+  bool ends_classic_group = false;                                                 // a consumer group's record
   bool ends_consumer_group = false;                                                // its tombstone, or a classic group's record
   std::map<std::string, std::optional<LoggedMember>, std::less<>> members_before;  // of the members that changed
   std::size_t offsets_written = 0;

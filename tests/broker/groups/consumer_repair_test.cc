@@ -1,5 +1,6 @@
 // A coordinator loads a consumer group from a log that has lost all records of some keys.
 #include <map>
+#include <set>
 #include <string>
 
 #include "tests/broker/groups/consumer_fixture.h"
@@ -86,6 +87,108 @@ TEST_F(ConsumerRepair, GroupAssignsEveryPartitionAfterLosingAnySetOfKeys) {
     exchange_heartbeats();
     expect_balanced();
   }
+}
+
+// Each test joins the logs of two coordinators, the second of which started without the records of the first.
+struct DivergedGroup : ConsumerFixture {
+  void lose_log() {
+    lost = std::exchange(log, {});
+    restart();
+  }
+
+  void load_both_logs() {
+    log.insert(log.begin(), lost.begin(), lost.end());
+    restart();
+  }
+
+  // The number of records that remain after the cleaner has removed the tombstones.
+  [[nodiscard]] std::size_t live_keys() const {
+    std::set<std::string_view> keys;
+    for (const GroupRecord& record : log) {
+      keys.erase(as_text(record.key));
+      if (record.value) keys.insert(as_text(record.key));
+    }
+    return keys.size();
+  }
+
+  GroupRequestId join_classic(const std::string& assignor) {
+    Joining member;
+    member.instance = assignor;
+    member.protocols = {assignor};
+    return join(member);
+  }
+
+  void form_classic_group() {
+    const GroupRequestId request = join_classic("range");
+    pass(4s);
+    const auto* const response = joined(request);
+    ASSERT_NE(response, nullptr);
+    ASSERT_NE(synced(sync(response->member_id, response->generation_id, {}, "range")), nullptr);
+    ASSERT_EQ(live_keys(), 1U);
+  }
+
+  void create_and_delete_consumer_group() {
+    (void)heed(joining("b"));
+    (void)heed(beat("b", leaving_epoch));
+    (void)ask(DeleteGroup{"billing"});
+    ASSERT_EQ(live_keys(), 0U);
+  }
+
+  std::vector<GroupRecord> lost;
+};
+
+TEST_F(DivergedGroup, DeletionAlsoErasesAnUnknownMember) {
+  (void)heed(joining("a"));
+  lose_log();
+  create_and_delete_consumer_group();
+  load_both_logs();
+  EXPECT_EQ(core->size(), 0U);
+  EXPECT_EQ(live_keys(), 0U);
+  const std::size_t repaired = log.size();
+  restart();
+  EXPECT_EQ(log.size(), repaired);
+}
+
+TEST_F(DivergedGroup, DeletionAlsoErasesAnUnknownClassicGroup) {
+  form_classic_group();
+  lose_log();
+  create_and_delete_consumer_group();
+  load_both_logs();
+  EXPECT_EQ(core->size(), 0U);
+  EXPECT_EQ(live_keys(), 0U);
+}
+
+TEST_F(DivergedGroup, ClassicGroupReplacesAnUnknownConsumerGroup) {
+  (void)heed(joining("a"));
+  lose_log();
+  form_classic_group();
+  load_both_logs();
+  EXPECT_EQ(live_keys(), 1U);
+  restart();
+  EXPECT_EQ(core->groups().at("billing").classic.members.size(), 1U);
+}
+
+TEST_F(DivergedGroup, ConsumerGroupReplacesAnUnknownClassicGroup) {
+  form_classic_group();
+  lose_log();
+  (void)heed(joining("a"));
+  const std::size_t consumer_keys = live_keys();
+  load_both_logs();
+  EXPECT_EQ(live_keys(), consumer_keys);
+  restart();
+  EXPECT_EQ(heed(beat("a", 1)).member_epoch, 1);
+}
+
+TEST_F(DivergedGroup, ClassicMembersWithoutACommonAssignorAreRemoved) {
+  (void)heed(joining("a"));
+  ASSERT_EQ(join_error(join_classic("range")), ErrorCode::none);
+  lose_log();
+  (void)heed(joining("a"));
+  ASSERT_EQ(join_error(join_classic("cooperative-sticky")), ErrorCode::none);
+  load_both_logs();
+  EXPECT_EQ(described_consumers().members.size(), 1U);
+  EXPECT_EQ(error(heed(beat("a", leaving_epoch))), ErrorCode::none);
+  EXPECT_EQ(described_consumers().group_state, "Empty");
 }
 
 }  // namespace

@@ -39,8 +39,21 @@ std::vector<LoggedBatch> CleanerObserver::read(sim::Disk& disk, const std::strin
 
 void CleanerObserver::compare(const CleanedLog& log, const std::vector<LoggedBatch>& after, const std::string& path,
                               std::string_view actor) {
-  const std::optional<std::string> violation = find_invalid_cleaning(log.before, after, log.limits);
+  Removals& removals = removals_[path];
+  if (removals.directory != log.directory) removals = {.directory = log.directory};
+  const std::optional<std::string> violation = find_invalid_cleaning(log.before, after, log.limits, removals.batches);
   check_.require(!violation, "{} of {} on {} {}", actor, path, node_, violation.value_or(""));
+  for (const LoggedBatch& batch : log.before) {
+    if (batch.producer == no_producer || batch.end > log.limits.log_end) continue;
+    const LoggedBatch* const kept = find_logged_batch(after, batch.base);
+    if (kept != nullptr && kept->producer == batch.producer) continue;
+    removals.batches[batch.base] = {.base = batch.base,
+                                    .end = batch.end,
+                                    .leader_epoch = batch.leader_epoch,
+                                    .kind = batch.kind,
+                                    .producer = batch.producer,
+                                    .producer_epoch = batch.producer_epoch};
+  }
 }
 
 void CleanerObserver::swap_begins(sim::Disk& disk, const std::string& path, const CleaningLimits& limits) {
@@ -58,17 +71,20 @@ void CleanerObserver::swap_ends(sim::Disk& disk, const std::string& path, std::s
 }
 
 void CleanerObserver::truncating(const std::string& path, Offset end) {
+  if (const auto removals = removals_.find(path); removals != removals_.end()) {
+    std::erase_if(removals->second.batches, [&](const auto& entry) { return entry.first >= end; });
+  }
   const auto found = logs_.find(path);
   if (found != logs_.end()) found->second.limits.log_end = std::min(found->second.limits.log_end, end);
 }
 
 // Recovery may complete the last swap or undo it. Earlier swaps were durable when it began.
 void CleanerObserver::loaded(sim::Disk& disk, const std::string& path, Offset start, Offset end) {
+  truncating(path, end);
   CleanedLog* const log = find(disk, path);
   if (log == nullptr) return;
   log->segments.clear();
   log->limits.log_start = std::max(log->limits.log_start, start);
-  log->limits.log_end = std::min(log->limits.log_end, end);
   compare(*log, read(disk, path, *log, {}), path, "the recovery");
   logs_.erase(path);
 }

@@ -48,6 +48,11 @@ class CleanerObserver {
     Offset active_base{0};
   };
 
+  struct Removals {
+    std::uint64_t directory = 0;
+    RemovedBatches batches{};
+  };
+
   [[nodiscard]] CleanedLog* find(sim::Disk& disk, const std::string& path);
   // The batches of the segments, with the file `swap` counted as one of them.
   static std::vector<LoggedBatch> read(sim::Disk& disk, const std::string& path, CleanedLog& log, std::string_view swap);
@@ -56,6 +61,7 @@ class CleanerObserver {
   Invariant& check_;
   std::string_view node_;
   std::map<std::string, CleanedLog> logs_;
+  std::map<std::string, Removals> removals_;  // kept across restarts
 };
 
 }  // namespace squall::scenarios

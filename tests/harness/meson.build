@@ -13,6 +13,7 @@ foreach name : [
   'group_records_lost',
   'group_replicas_differ',
   'key_store_during_shutdown',
+  'last_batch_already_cleaned',
   'late_listing',
   'late_response_during_truncation',
   'link_report_during_shutdown',

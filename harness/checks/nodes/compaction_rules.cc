@@ -11,21 +11,25 @@ namespace {
 
 using Violation = std::optional<std::string>;
 
+bool replaces_producer_state(const LoggedBatch& later, const LoggedBatch& earlier) {
+  return !later.is_control() || later.producer_epoch > earlier.producer_epoch || earlier.is_control();
+}
+
 class CleaningAudit {
  public:
-  CleaningAudit(std::span<const LoggedBatch> before, std::span<const LoggedBatch> after, const CleaningLimits& limits)
+  CleaningAudit(std::span<const LoggedBatch> before, std::span<const LoggedBatch> after, const CleaningLimits& limits,
+                const RemovedBatches& removed)
       : before_{before},
         after_{after},
         limits_{limits},
+        removed_{removed},
         table_before_{before, limits.high_watermark},
         // A marker that was appended during the swap must not bring later records into the comparison.
         table_after_{after, table_before_.stable_end()} {
     for (const LoggedBatch& batch : before) {
       if (batch.producer == no_producer) continue;
       const LoggedBatch*& last = producer_state_[batch.producer];
-      if (last == nullptr || !batch.is_control() || batch.producer_epoch > last->producer_epoch || last->is_control()) {
-        last = &batch;
-      }
+      if (last == nullptr || replaces_producer_state(batch, *last)) last = &batch;
     }
   }
 
@@ -60,7 +64,13 @@ class CleaningAudit {
   // A follower that starts from this log learns a producer's epoch and sequence from its last batch.
   [[nodiscard]] bool holds_producer_state(const LoggedBatch& batch) const {
     const auto last = producer_state_.find(batch.producer);
-    return !limits_.producers_may_expire && last != producer_state_.end() && last->second == &batch;
+    if (limits_.producers_may_expire || last == producer_state_.end() || last->second != &batch) return false;
+    // After a truncation, the producer's last batch may be one that is already removed. Its state is then only in a snapshot.
+    return std::ranges::none_of(removed_, [&](const auto& entry) {
+      const LoggedBatch& gone = entry.second;
+      if (gone.producer != batch.producer || gone.base == batch.base) return false;
+      return gone.base > batch.base ? replaces_producer_state(gone, batch) : !replaces_producer_state(batch, gone);
+    });
   }
 
   [[nodiscard]] Violation check_kept(const LoggedBatch& batch) const {
@@ -128,6 +138,7 @@ class CleaningAudit {
   std::span<const LoggedBatch> before_;
   std::span<const LoggedBatch> after_;
   const CleaningLimits& limits_;
+  const RemovedBatches& removed_;
   LoggedTable table_before_;
   LoggedTable table_after_;
   std::map<ProducerId, const LoggedBatch*> producer_state_;
@@ -187,8 +198,8 @@ void compare_compacted_pair(const CompactedReplica& holder, const CompactedRepli
 }  // namespace
 
 std::optional<std::string> find_invalid_cleaning(std::span<const LoggedBatch> before, std::span<const LoggedBatch> after,
-                                                 const CleaningLimits& limits) {
-  return CleaningAudit{before, after, limits}.run();
+                                                 const CleaningLimits& limits, const RemovedBatches& removed) {
+  return CleaningAudit{before, after, limits, removed}.run();
 }
 
 std::optional<std::string> find_uncleaned(std::span<const LoggedBatch> log, Offset start, Offset end, bool horizons_pass) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -24,10 +25,13 @@ struct CleaningLimits {
   bool producers_may_expire = false;
 };
 
+// The headers of the producers' batches that earlier swaps removed from a replica, by base offset.
+using RemovedBatches = std::map<Offset, LoggedBatch>;
+
 // Compares a replica before and after a swap. Returns the first violation, as in "removes offset 7, which ...".
 [[nodiscard]] std::optional<std::string> find_invalid_cleaning(std::span<const LoggedBatch> before,
-                                                               std::span<const LoggedBatch> after,
-                                                               const CleaningLimits& limits);
+                                                               std::span<const LoggedBatch> after, const CleaningLimits& limits,
+                                                               const RemovedBatches& removed = {});
 
 // Describes a record from `start` up to `end` that a complete cleaning would have removed, as in "the aborted record at offset
 // 7". Tombstones and markers count only if `horizons_pass`.

@@ -175,6 +175,16 @@ TEST_F(CompactionRules, MarkerOutlivesItsDataAndTheLastBatchOfAProducerStays) {
   EXPECT_EQ(clean({data, abort}, {abort}), std::nullopt);
 }
 
+TEST_F(CompactionRules, BatchHoldsNoProducerStateIfALaterOneWasRemoved) {
+  const LoggedBatch abort = transactional_at(3, "abort");
+  const auto clean_after_removing = [&](const LoggedBatch& removed) {
+    return find_invalid_cleaning(Batches{transactional_at(1, "k"), abort}, Batches{abort}, limits, {{removed.base, removed}});
+  };
+  EXPECT_EQ(clean_after_removing(transactional_at(2, "k")), std::nullopt);
+  EXPECT_THAT(clean_after_removing(transactional_at(0, "k")), Optional(HasSubstr("state of producer 7")));
+  EXPECT_THAT(clean_after_removing(transactional_at(4, "abort")), Optional(HasSubstr("state of producer 7")));
+}
+
 TEST_F(CompactionRules, CompleteCleaningLeavesNoObsoleteRecord) {
   const auto uncleaned = [](const Batches& log, bool horizons_pass) {
     return find_uncleaned(log, Offset{0}, Offset{10}, horizons_pass).value_or("nothing");

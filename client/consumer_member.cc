@@ -121,8 +121,16 @@ std::optional<GroupRequest> ConsumerMember::next_request(Instant now) {
     if (as_.generation < 0) as_ = {.generation = 0, .member_id = Uuid::random(random_).to_string()};
     request.as = as_;
     request.states_all = stated_all_ = std::exchange(states_all_, false) || (owes_report_ && !target_);
-    if (request.states_all) owes_report_ = false;
-    if (request.states_all) request.owned = owned_;
+    if (request.states_all) {
+      owes_report_ = false;
+      request.owned = owned_;
+      // The coordinator may reassign a partition that this report omits, so only its response can add one. A revocation
+      // proceeds.
+      if (target_ && *target_ != owned_ && without(owned_, *target_).empty()) {
+        target_.reset();
+        dropped_target_ = true;
+      }
+    }
   }
   under_way_ = leaves ? Kind::leave : request.kind;
   tag_ = request.tag;
@@ -148,6 +156,7 @@ void ConsumerMember::answered(Instant now, GroupAnswer answer) {
   if (states_all_) return;
   if (answer.partitions) {
     owes_report_ = !stated_all_;
+    dropped_target_ = false;
     std::ranges::sort(*answer.partitions);
     // The application never took these partitions, so no revocation will report them. The coordinator waits for that report.
     if (target_ && !without(without(*target_, owned_), *answer.partitions).empty()) states_all_ = true;

@@ -35,7 +35,9 @@ class ConsumerMember final : public GroupMember {
   // In epoch 0 it has asked to join.
   [[nodiscard]] const Membership& membership() const override { return as_; }
   [[nodiscard]] const std::vector<TopicPartition>& owned() const override { return owned_; }
-  [[nodiscard]] bool is_settled() const override { return has_joined() && !states_all_ && !target_ && !change_; }
+  [[nodiscard]] bool is_settled() const override {
+    return has_joined() && !states_all_ && !target_ && !dropped_target_ && !change_;
+  }
   [[nodiscard]] std::optional<protocol::ErrorCode> failure() const override { return failure_; }
   [[nodiscard]] bool wants_poll() const override;
 
@@ -61,6 +63,7 @@ class ConsumerMember final : public GroupMember {
   // The coordinator sent an assignment without knowing what the member owns. It may be waiting for the release of a partition
   // that it assigned in a response that never arrived.
   bool owes_report_ = false;
+  bool dropped_target_ = false;  // until a response names the assignment again
 
   std::vector<TopicPartition> owned_;                  // sorted
   std::int32_t owned_in_ = -1;                         // the last epoch that the application was told of

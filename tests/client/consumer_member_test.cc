@@ -99,6 +99,23 @@ TEST_F(ConsumerMemberTest, SendsHeartbeatsAsOftenAsTheCoordinatorWants) {
   EXPECT_FALSE(poll()) << "nothing is new";
 }
 
+TEST_F(ConsumerMemberTest, DoesNotTakeAPartitionThatItHasReportedAsNotOwned) {
+  begin();
+  settle(bills({2}));
+  now += 5s;
+  beat(2, bills({0, 1, 2}));
+  member->commit_answered(now, member->membership(), ErrorCode::stale_member_epoch);
+  const auto report = next();
+  ASSERT_TRUE(report && report->states_all);
+  EXPECT_EQ(report->owned, bills({2}));
+  EXPECT_FALSE(poll());
+  EXPECT_FALSE(member->is_settled());
+  member->answered(now, {.tag = report->tag, .as = report->as, .partitions = bills({1, 2}), .heartbeat_interval = 5s});
+  const auto change = poll();
+  ASSERT_TRUE(change);
+  EXPECT_EQ(change->partitions, bills({1}));
+}
+
 TEST_F(ConsumerMemberTest, SaysAtOnceThatItHasLetGoAndGoesOnWithTheRest) {
   begin();
   settle(bills({0, 1, 2}));

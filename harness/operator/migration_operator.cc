@@ -128,7 +128,8 @@ bool MigrationOperator::restart_in(ServerNode& server, MetadataMode mode) {
   return wait_until([&] {
     if (server.runs_in == mode) return server.serving && is_in_sync(server);
     // A broker that starts in ZooKeeper mode after the quorum has taken over rejects that controller, and never serves.
-    const bool is_stuck = server.runs_in == MetadataMode::znodes && mirrored_ && run_.target.has_process(server.node);
+    // The quorum may in turn wait for that broker, and may have crashed before it reported its claim.
+    const bool is_stuck = server.runs_in == MetadataMode::znodes && run_.target.has_process(server.node);
     if (server.serving || is_stuck) run_.target.request_stop(server.node);  // the supervisor starts it again
     return false;
   });

@@ -6,6 +6,7 @@ test('scenarios', executable('scenarios_test',
 test('tiered scenarios', python, args: [files('tiered_test.py'), squall], depends: squall_broker, suite: 'clients', timeout: 600)
 test('corrupt metadata header', squall, args: ['run', files('corrupt_metadata_header.toml'), '--brief'], suite: 'commands')
 foreach name : [
+  'broker_starts_after_claim',
   'deletion_by_late_leader',
   'early_listing',
   'evicted_before_upgrade',

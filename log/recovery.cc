@@ -264,7 +264,8 @@ std::expected<std::size_t, LogError> load_segments(LogState& log, const LoadInpu
   if (!input.recovery_point) report.note(RecoveryCase::recovery_point_missing);
   const Offset recovery_point = input.recovery_point.value_or(Offset{0});
   const std::size_t first = first_unflushed(log, recovery_point);
-  if (auto checked = check_segments(log, first, recovery_point, report); !checked) return std::unexpected(checked.error());
+  const auto checked = check_segments(log, first, input.log_start.value_or(Offset{0}), recovery_point, report);
+  if (!checked) return std::unexpected(checked.error());
   return first;
 }
 

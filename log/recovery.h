@@ -128,7 +128,8 @@ std::expected<void, LogError> remove_files_durably(LogState& log, std::span<cons
 // Rows 1 to 4. Returns the base offsets of the segments that are there, rising.
 std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, RecoveryReport& report);
 // Rows 8 to 11, over segments[first...]. Fills the leader epochs that the checkpoint lacks.
-std::expected<void, LogError> check_segments(LogState& log, std::size_t first, Offset recovery_point, RecoveryReport& report);
+std::expected<void, LogError> check_segments(LogState& log, std::size_t first, Offset log_start, Offset recovery_point,
+                                             RecoveryReport& report);
 
 // Sets the producers to what they are at the log end: the newest usable snapshot and a replay of what follows. With
 // `transactions_from`, only snapshots at or below it are used, and the transaction indexes of the segments from there on are

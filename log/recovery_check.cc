@@ -278,7 +278,8 @@ std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, Recov
   return bases;
 }
 
-std::expected<void, LogError> check_segments(LogState& log, std::size_t first, Offset recovery_point, RecoveryReport& report) {
+std::expected<void, LogError> check_segments(LogState& log, std::size_t first, Offset log_start, Offset recovery_point,
+                                             RecoveryReport& report) {
   const bool epochs_known = !log.epochs.entries().empty();
   Offset next = log.segments[first]->base_offset();
   // The cleaner may have removed the batch that ended at the recovery point.
@@ -289,7 +290,8 @@ std::expected<void, LogError> check_segments(LogState& log, std::size_t first, O
     const bool gap = i > first && segment.base_offset() != next;
     // Kafka's cleaner leaves gaps between segments. Above the cleaned section, a gap is a lost write.
     const bool may_have_gaps = segment.base_offset() > next && segment.base_offset() <= log.dir->cleaned_end(log.partition);
-    if (gap && !may_have_gaps && next >= recovery_point) {
+    // A power cut can restore a deleted segment, so the previous one may end below the log start.
+    if (gap && !may_have_gaps && std::max(next, log_start) >= recovery_point) {
       reached<"log: a start finds a segment missing">();
       report.note(RecoveryCase::missing_segment);
       keep = i;

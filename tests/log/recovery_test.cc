@@ -189,6 +189,17 @@ TEST_F(RecoveryTest, Row9MissingSegment) {
   EXPECT_TRUE(report.has(RecoveryCase::missing_segment));
 }
 
+TEST_F(RecoveryTest, Row9MissingSegmentAfterOneBelowTheLogStart) {
+  make_log();
+  disk_.erase(path(second_log));
+  const auto report =
+      load({.clean = false, .recovery_point = Offset{8}, .log_start = Offset{8}, .high_watermark = Offset{8}}, [](Log& log) {
+        EXPECT_EQ(log.log_start_offset(), Offset{8});
+        EXPECT_EQ(log.log_end_offset(), Offset{8});
+      });
+  EXPECT_TRUE(report.has(RecoveryCase::missing_segment));
+}
+
 TEST_F(RecoveryTest, Row9TheCleanedSectionMayHaveGaps) {
   make_log();
   disk_.erase(path(second_log));

@@ -39,6 +39,7 @@ void MigrationOperator::event(const runtime::ProductEvent& event) {
   const ServerNode* const server = run_.server_at(event.node);
   if (event.name == runtime::EventName::controller_elected && server != nullptr && server->plan->is_controller) {
     undrained_ = server;
+    has_elected_ = true;
   }
   if (event.name != runtime::EventName::controller_phase) return;
   if (event.text("phase") == "drained" && server == undrained_) undrained_ = nullptr;
@@ -129,7 +130,7 @@ bool MigrationOperator::restart_in(ServerNode& server, MetadataMode mode) {
     if (server.runs_in == mode) return server.serving && is_in_sync(server);
     // A broker that starts in ZooKeeper mode after the quorum has taken over rejects that controller, and never serves.
     // The quorum may in turn wait for that broker, and may have crashed before it reported its claim.
-    const bool is_stuck = server.runs_in == MetadataMode::znodes && run_.target.has_process(server.node);
+    const bool is_stuck = server.runs_in == MetadataMode::znodes && has_elected_ && run_.target.has_process(server.node);
     if (server.serving || is_stuck) run_.target.request_stop(server.node);  // the supervisor starts it again
     return false;
   });

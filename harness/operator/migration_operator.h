@@ -41,6 +41,7 @@ class MigrationOperator {
   RunContext& run_;
   MigrationPlan plan_;
   std::string step_ = "not started";
+  bool has_elected_ = false;               // the quorum has had an active controller
   bool mirrored_ = false;                  // the quorum has taken over, and the znodes say what its log says
   const ServerNode* undrained_ = nullptr;  // the last active controller, until it reports that ZooKeeper has all its changes
   bool turned_back_ = false;

@@ -25,12 +25,12 @@ bool is_superseded(const ConsumerGroup& group, const ConsumerMember& member) {
                              [&](const GroupPartition& partition) { return is_lost(group.owners, partition); });
 }
 
-// A downgrade needs an assignor that every classic member supports.
+// A downgrade needs an assignor that every remaining classic member supports.
 bool classic_members_agree(const ConsumerGroup& group) {
   std::optional<std::set<std::string_view>> shared;
   for (const auto& [id, member] : group.members) {
     const auto& classic = member.metadata.classic_member_metadata;
-    if (!classic) continue;
+    if (!classic || is_superseded(group, member)) continue;
     std::set<std::string_view> names;
     for (const auto& supported : classic->supported_protocols) {
       if (!shared || shared->contains(supported.name)) names.insert(supported.name);
@@ -40,7 +40,7 @@ bool classic_members_agree(const ConsumerGroup& group) {
   return !shared || !shared->empty();
 }
 
-// The members that are superseded, have no metadata record, or share no assignor with the other classic members.
+// The members that are superseded or have no metadata record, and all classic members if they share no assignor.
 std::vector<std::string> invalid_members(const ConsumerGroup& group) {
   const auto none = ConsumerMember::no_metadata();
   const bool can_downgrade = classic_members_agree(group);
@@ -99,7 +99,7 @@ void GroupCoordinator::discard_consumer_group(Group& group) {
   }
   for (const auto& [id, target] : consumer.targets) note(protocol::ConsumerGroupTargetAssignmentMemberKey{group.id, id});
   for (const auto& [regex, topics] : consumer.regexes) note(protocol::ConsumerGroupRegularExpressionKey{group.id, regex});
-  if (consumer.assignment_epoch != 0) note(protocol::ConsumerGroupTargetAssignmentMetadataKey{group.id});
+  if (group.recorded || consumer.assignment_epoch != 0) note(protocol::ConsumerGroupTargetAssignmentMetadataKey{group.id});
   if (std::exchange(group.recorded, false)) note(protocol::ConsumerGroupMetadataKey{group.id});
   group.consumer.reset();
 }

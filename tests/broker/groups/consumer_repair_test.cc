@@ -179,6 +179,19 @@ TEST_F(DivergedGroup, ConsumerGroupReplacesAnUnknownClassicGroup) {
   EXPECT_EQ(heed(beat("a", 1)).member_epoch, 1);
 }
 
+TEST_F(DivergedGroup, SupersededMemberDoesNotRemoveItsSuccessor) {
+  (void)heed(joining("a"));
+  ASSERT_EQ(join_error(join_classic("range")), ErrorCode::none);
+  lose_log();
+  (void)heed(joining("a"));
+  Joining successor;
+  successor.instance = "range";
+  successor.protocols = {"cooperative-sticky"};
+  ASSERT_EQ(join_error(join(successor)), ErrorCode::none);
+  load_both_logs();
+  EXPECT_EQ(described_consumers().members.size(), 2U);
+}
+
 TEST_F(DivergedGroup, ClassicMembersWithoutACommonAssignorAreRemoved) {
   (void)heed(joining("a"));
   ASSERT_EQ(join_error(join_classic("range")), ErrorCode::none);

@@ -104,9 +104,9 @@ class AdminClient {
     const bool nearly_timed_out = world_.now() - started_ >= plan_.request_timeout * 9 / 10;  // the clocks may drift
     if (nearly_timed_out) unpublished_end_ = std::max(unpublished_end_, run_.metadata_written());
   }
-  // A single node publishes a committed change before it responds, unless it fails or the request times out first.
+  // A single KRaft node publishes a committed change before it responds, unless it fails or the request times out first.
   [[nodiscard]] bool may_list_stale_topics() const {
-    return run_.plan.is_cluster() || !run_.servers.front().serving ||
+    return run_.plan.is_cluster() || run_.plan.ensemble > 0 || !run_.servers.front().serving ||
            (unpublished_end_ && run_.view().metadata_end() < *unpublished_end_);
   }
   void failed() { ++run_.checks.tally().client_errors; }
@@ -246,6 +246,9 @@ class AdminClient {
     const Instant begun = run_.now();
     const auto outcomes = admin_.delete_topics(names, deadline());
     tell(name, TopicChange::remove, outcomes, begun);
+    // In ZooKeeper mode, the topic may be stored but not yet announced. A listing without it then proves no deletion.
+    const bool is_deleted = outcomes && outcomes->size() == 1 && outcomes->front().done();
+    if (run_.plan.ensemble > 0 && !is_deleted) may_grow_late_.insert(name);
     if (!took_effect(outcomes, protocol::ErrorCode::unknown_topic_or_partition)) {
       unknown_.push_back(name);
       return failed();

@@ -7,6 +7,7 @@ test('tiered scenarios', python, args: [files('tiered_test.py'), squall], depend
 test('corrupt metadata header', squall, args: ['run', files('corrupt_metadata_header.toml'), '--brief'], suite: 'commands')
 foreach name : [
   'broker_starts_after_claim',
+  'deletion_before_announcement',
   'deletion_by_late_leader',
   'early_listing',
   'evicted_before_upgrade',
@@ -18,6 +19,7 @@ foreach name : [
   'late_listing',
   'late_response_during_truncation',
   'link_report_during_shutdown',
+  'listing_before_announcement',
   'listing_of_failed_node',
   'min_isr_raised_on_stale_leader',
   'reassigned_leader_serves_deleted',

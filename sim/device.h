@@ -21,6 +21,8 @@ class Device {
   // Forgets the queue and the stall, not the limits.
   void reset() { free_at_ = stalled_until_ = flush_start_ = flush_end_ = Instant{}; }
   [[nodiscard]] Instant stalled_until() const { return stalled_until_; }
+  // When the requests that are queued now have had their turns.
+  [[nodiscard]] Instant busy_until() const { return free_at_ > flush_end_ ? free_at_ : flush_end_; }
   void set_slowness(std::uint64_t percent) { percent_ = percent; }
   // 0: the profile's.
   void limit(std::uint64_t iops, std::uint64_t bytes_per_second);

@@ -173,6 +173,12 @@ void FaultScheduler::inject_on_requests(const FaultSpec& spec, Random& random, I
 }
 
 void FaultScheduler::add_injected(AppliedFault fault, Injected& into) {
+  if (fault.busy_until) {
+    fault.undo = [this, undo = std::move(fault.undo), busy_until = fault.busy_until] {
+      undo();
+      if (const Instant until = busy_until(); until > run_.now()) run_.atlas.slowed(run_.now(), until);
+    };
+  }
   if (fault.undo) {
     // It runs once: when the fault's time is over, or when it is healed earlier.
     fault.cancel = [undo = std::make_shared<std::function<void()>>(std::exchange(fault.undo, nullptr))] {

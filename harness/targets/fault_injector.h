@@ -31,6 +31,8 @@ struct AppliedFault {
   std::function<bool()> is_over{};  // set if the fault can end by itself before its time
   // Set if the damage comes later. Registers a listener that gets each place, or nothing for one outside the logs.
   std::function<void(std::function<void(std::optional<StoredDamage>)>)> watch_damage{};
+  // Set if the fault slows a disk: the end of its queue, in which slowed requests stay after `undo`.
+  std::function<Instant()> busy_until{};
 };
 
 // The requests that a request-level fault may count.

@@ -11,6 +11,7 @@ foreach name : [
   'deletion_by_late_leader',
   'early_listing',
   'evicted_before_upgrade',
+  'flush_after_slowed_requests',
   'flush_policy_during_repair',
   'group_records_lost',
   'group_replicas_differ',

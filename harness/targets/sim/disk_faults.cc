@@ -52,6 +52,7 @@ AppliedFault slow_disk(const StruckDisk& struck) {
                                      show(strike.lasts));
     strike.undo = [&disk] { disk.limit(0, 0); };
   }
+  if (strike.undo) strike.busy_until = [&disk] { return disk.device().busy_until(); };
   return strike;
 }
 

@@ -28,7 +28,7 @@ foreach name : [
 ]
   test(name, squall, args: ['run', files('regressions' / name + '.toml'), '--brief'], suite: 'commands')
 endforeach
-test('stale group records are erased', squall,
+test('group audit accepts tombstones of stale records', squall,
   args: ['run', files('regressions/group_replicas_differ.toml'), '--seed', '440', '--brief'], suite: 'commands')
 subdir('application')
 subdir('language')

@@ -79,7 +79,7 @@ std::optional<std::uint64_t> write_segment_copy(LogState& log, const std::string
   return (*file)->sync() ? std::optional{size} : std::nullopt;
 }
 
-// After a shortage, the corrected indexes stay in memory and the recovery point stays below them.
+// After a shortage, the corrected indexes stay in memory.
 void correct_indexes(LogState& log, const std::shared_ptr<Segment>& segment, ByteView repaired) {
   const auto done = segment->correct_max_timestamp(repaired);
   if (!done && done.error().io != runtime::IoError::no_space && done.error().io != runtime::IoError::too_many_open)

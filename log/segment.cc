@@ -163,9 +163,13 @@ Result<void> Segment::write_transactions(const TransactionIndex& index, bool syn
 // Below the recovery point, a load would trust a partly written file, and so find too low a maximum timestamp.
 Result<void> Segment::write_times(const TimeIndex& index, bool sync) {
   if (index_files_ != IndexFiles::unusable || deleted_) return write_index(index, time_index_suffix, times_written_, sync);
+  require_atomic_replacement();
+  const std::shared_ptr<runtime::Mutex> turn = known_->replacing;
+  const std::lock_guard only_writer{*turn};  // a flush and a repair share the temporary file
+  if (!loaded_ || deleted_) return {};
   ByteBuffer bytes;
-  index.encode(0, bytes);
-  times_written_ = static_cast<std::uint32_t>(index.entries().size());
+  known_->built.times.encode(0, bytes);  // a repair may have outdated `index`
+  times_written_ = static_cast<std::uint32_t>(known_->built.times.entries().size());
   return write_file_for_sync_dir(world_, path(time_index_suffix), bytes);
 }
 
@@ -286,12 +290,17 @@ SegmentResult<void> Segment::correct_max_timestamp(ByteView repaired) {
   rewrite_ = true;
   ++shape_;  // a write of the old indexes may be in flight
   // Indexes that were not durable keep the checkpointed recovery point below them, so a crash rebuilds them.
-  if (std::exchange(index_files_, IndexFiles::unsynced) == IndexFiles::unsynced) return {};
+  if (has_unsynced_indexes() || deleted_) return {};
+  // The wrong file goes first, which needs no space. Until the new one is complete, a start rebuilds the indexes.
+  forget_index_files();
+  if (auto removed = remove_if_exists(world_, path(time_index_suffix)); !removed) return segment_error(removed.error());
+  if (auto synced = world_.sync_dir(dir_); !synced) return segment_error(synced.error());
   if (auto written = write_indexes(true); !written) return segment_error(written.error());
   return {};
 }
 
 SegmentResult<std::int64_t> Segment::max_timestamp() {
+  if (!loaded_ && max_timestamp_ms_) return *max_timestamp_ms_;
   if (auto loaded = load_indexes(); !loaded) return std::unexpected(loaded.error());
   return known_->built.max_timestamp_ms;
 }
@@ -406,6 +415,7 @@ void Segment::drop_indexes() {
   if (is_staged_ || has_lost_transactions_) return;
   if (!loaded_ || !sealed_ || rewrite_ || !indexes_durable()) return;
   expect_transactions_of(*this);
+  max_timestamp_ms_ = known_->built.max_timestamp_ms;
   known_.reset();
   loaded_ = false;
 }
@@ -499,6 +509,7 @@ std::shared_ptr<Segment> Segment::moved_to(std::shared_ptr<runtime::File> file) 
   moved->has_lost_transactions_ = has_lost_transactions_;
   moved->interval_bytes_ = interval_bytes_;
   moved->first_timestamp_ms_ = first_timestamp_ms_;
+  moved->max_timestamp_ms_ = max_timestamp_ms_;
   moved->first_known_ = first_known_;
   moved->loaded_ = loaded_;
   moved->sealed_ = sealed_;

@@ -83,7 +83,7 @@ class Segment {
   // The index files may be gone, so `write_indexes` writes them whole. The indexes are loaded.
   void forget_index_files() {
     rewrite_ = true;
-    index_files_ = IndexFiles::unsynced;
+    index_files_ = sealed_ && !has_unsynced_indexes() ? IndexFiles::unusable : IndexFiles::unsynced;
   }
 
   // ---- looking (may wait) ----
@@ -108,7 +108,7 @@ class Segment {
   // Rebuilds the indexes if they have taken their largest timestamp from a corrupt header that `repaired` has replaced.
   // Empty bytes stand for the whole file. The caller keeps writers out, and calls again after each repair of the segment.
   SegmentResult<void> correct_max_timestamp(ByteView repaired);
-  // The largest timestamp; -1 if there is none.
+  // The largest timestamp; -1 if there is none. It outlasts `drop_indexes`, because callers ask every segment of a log.
   SegmentResult<std::int64_t> max_timestamp();
   // The largest timestamp of the first batch, from which segment.ms counts.
   SegmentResult<std::int64_t> first_timestamp();
@@ -132,6 +132,7 @@ class Segment {
   SegmentResult<bool> load_indexes();
   // Frees what can be read again.
   void drop_indexes();
+  [[nodiscard]] bool has_indexes_loaded() const { return loaded_; }
   // Forgets everything: size 0, indexes empty; `note` then tells of every batch. Nobody reads it yet.
   void restart();
   // Removes all from the batch that begins at `position` on, durably. It is active afterwards.
@@ -176,7 +177,7 @@ class Segment {
     TransactionIndex transactions;
     std::vector<BatchInfo> recent;  // a ring: where the newest batches lie, so that reads at the tail need no file
     std::size_t recent_next = 0;
-    std::shared_ptr<runtime::Mutex> replacing;  // set once `transactions` was lost or rebuilt; held while its file is replaced
+    std::shared_ptr<runtime::Mutex> replacing;  // set once an index was lost or rebuilt; held while its file is replaced
   };
 
   template <class Index>
@@ -203,7 +204,8 @@ class Segment {
   std::uint32_t transactions_written_ = 0;
   std::int32_t interval_bytes_ = 4096;
   std::int64_t first_timestamp_ms_ = -1;
-  std::uint64_t shape_ = 0;  // raised when it shrinks, so that a write of indexes in flight can tell
+  std::optional<std::int64_t> max_timestamp_ms_;  // while not loaded: of the dropped indexes
+  std::uint64_t shape_ = 0;                       // raised when it shrinks, so that a write of indexes in flight can tell
   std::uint32_t overwrites_ = 0;
   std::optional<std::uint32_t> transactions_crc_;  // while not loaded: of the transaction index file
   bool has_lost_transactions_ = false;

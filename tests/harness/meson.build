@@ -7,6 +7,7 @@ test('tiered scenarios', python, args: [files('tiered_test.py'), squall], depend
 test('corrupt metadata header', squall, args: ['run', files('corrupt_metadata_header.toml'), '--brief'], suite: 'commands')
 foreach name : [
   'broker_starts_after_claim',
+  'cleaner-with-many-dirty-segments',
   'deletion_before_announcement',
   'deletion_by_late_leader',
   'early_listing',

@@ -310,6 +310,18 @@ TEST_F(CorruptTimestampTest, IndexIsCorrectedOnceTheSegmentsOtherCorruptionIsRep
   });
 }
 
+// Below a lower recovery point, a start would take a corrupt batch for a torn write and truncate the log there.
+TEST_F(CorruptTimestampTest, RepairOnAFullDiskKeepsTheRecoveryPoint) {
+  expect_repair_to_correct_the_index(0xff, [&](Log& log, const ByteBuffer& intact) {
+    world_->fault = [](std::string_view call, const std::string& file) {
+      return call == "pwritev" && file.contains(time_index_suffix) ? std::optional{runtime::IoError::no_space} : std::nullopt;
+    };
+    overwrite(log, intact);
+    EXPECT_FALSE(log.state().segments.front()->indexes_durable());
+    EXPECT_EQ(log.state().durable_point(), Offset{4});
+  });
+}
+
 TEST_F(CorruptTimestampTest, RestoredSegmentGetsACorrectIndex) {
   expect_repair_to_correct_the_index(0xff, [](Log& log, const ByteBuffer& intact) {
     const std::vector<ScrubFinding> findings = scrub(log);

@@ -96,6 +96,31 @@ TEST_F(RollTest, ARollWritesASnapshotAndFlushesTheOldSegment) {
 }
 
 // The oracle is the list of all batches. Random sizes, timestamps, index intervals, segments; tail and cold reads.
+TEST_F(RollTest, RepeatedTimestampSearchReadsNoIndexFile) {
+  with_log([](Log& log) {
+    for (std::int64_t second = 1; second <= 20; ++second) {
+      ASSERT_TRUE(append(log, {.timestamp_ms = second * 1000}).has_value());
+      ASSERT_TRUE(log.roll().has_value());
+    }
+  });
+  with_log([&](Log& log) {
+    const auto search = [&] {
+      EXPECT_EQ(log.offset_for_timestamp(10'000, Offset{20}).value().value_or(TimestampOffset{}).offset, Offset{9});
+      EXPECT_EQ(log.offset_of_max_timestamp().value().value_or(TimestampOffset{}).offset, Offset{19});
+    };
+    for (int round = 0; round < 3; ++round) search();
+    int index_calls = 0;
+    world_->fault = [&](std::string_view, const std::string& file) -> std::optional<runtime::IoError> {
+      if (file.ends_with("index")) ++index_calls;
+      return std::nullopt;
+    };
+    search();
+    world_->fault = nullptr;
+    EXPECT_EQ(index_calls, 0);
+    EXPECT_LE(log.state().indexes_in_memory->size(), 4U);
+  });
+}
+
 TEST_F(RollTest, EveryOffsetAndTimestampIsFoundAsAScanWouldFindIt) {
   Random random{5};
   for (int run = 0; run < 12; ++run) {

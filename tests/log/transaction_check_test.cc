@@ -161,6 +161,27 @@ TEST_F(TransactionIndexTest, RelinkedSegmentKeepsItsAbortedTransactions) {
   with_table([](Log& log) { EXPECT_EQ(contents(log), "0:a=1"); });
 }
 
+TEST_F(TransactionIndexTest, RelinkWithoutSpaceForAnIndexKeepsTheRecoveryPoint) {
+  create();
+  with_table(
+      [&](Log& log) {
+        erase_segment_files({log_suffix, index_suffix, time_index_suffix, transaction_index_suffix});
+        int writes = 0;
+        world_->fault = [&](std::string_view call, const std::string& file) -> std::optional<runtime::IoError> {
+          if (call != "pwritev" || !file.contains(time_index_suffix)) return std::nullopt;
+          ++writes;
+          EXPECT_TRUE(file.ends_with(temporary_suffix)) << "a start would trust a partly written time index";
+          return runtime::IoError::no_space;
+        };
+        EXPECT_EQ(relink_segments(log).restored, 1);
+        world_->fault = nullptr;
+        EXPECT_EQ(writes, 1);
+        EXPECT_EQ(log.state().durable_point(), log.log_end_offset());
+      },
+      End::crash);
+  with_table([](Log& log) { EXPECT_EQ(contents(log), "0:a=1"); });
+}
+
 TEST_F(TransactionIndexTest, IndexIsRebuiltIfAllIndexesOfAStoppedLogWereDeleted) {
   for (const bool is_closed : {true, false}) {
     is_closed_ = is_closed;

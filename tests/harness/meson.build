@@ -24,6 +24,7 @@ foreach name : [
   'listing_before_announcement',
   'listing_of_failed_node',
   'min_isr_raised_on_stale_leader',
+  'power-cut-after-a-repeated-format',
   'reassigned_leader_serves_deleted',
   'slow_read_committed',
 ]

@@ -131,8 +131,8 @@ std::expected<std::optional<TimestampOffset>, LogError> find_timestamp_offset(Lo
     log.used(segment);
     if (*newest < timestamp_ms) continue;
     const auto first = segment->find_timestamp(timestamp_ms, log.log_start);
-    if (!first) return log.failed(first.error(), "read");
     log.used(segment);
+    if (!first) return log.failed(first.error(), "read");
     if (!*first) continue;
     BatchScanner scanner{*segment->file(), (*first)->position, segment->size()};
     BatchInfo batch;
@@ -196,8 +196,8 @@ std::expected<std::optional<TimestampOffset>, LogError> find_max_timestamp(LogSt
   }
   if (best == nullptr) return std::nullopt;
   const auto batch = best->find_timestamp(newest, log.log_start);
-  if (!batch) return log.failed(batch.error(), "read");
   log.used(best);
+  if (!batch) return log.failed(batch.error(), "read");
   if (!*batch) return std::nullopt;
   const auto found =
       find_record(log, *best, **batch, [&](const protocol::RecordView& record) { return record.timestamp_ms >= newest; });

@@ -79,7 +79,7 @@ std::unexpected<LogError> LogState::failed(const SegmentError& error, std::strin
 void LogState::on_failure() { flushed.notify_all(); }
 
 void LogState::used(const std::shared_ptr<Segment>& segment) {
-  if (!segment->sealed() || segment->is_replaced() || !segment->has_indexes_loaded()) return;
+  if (!segment->sealed() || segment->is_deleted() || !segment->has_indexes_loaded()) return;
   not_in_use(segment);
   auto& in_memory = indexes_in_memory.change();
   in_memory.push_back(segment);

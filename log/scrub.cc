@@ -79,8 +79,10 @@ std::optional<std::uint64_t> write_segment_copy(LogState& log, const std::string
   return (*file)->sync() ? std::optional{size} : std::nullopt;
 }
 
-// After a shortage, the corrected indexes stay in memory.
+// After ENOSPC or EMFILE, the corrected indexes stay in memory.
 void correct_indexes(LogState& log, const std::shared_ptr<Segment>& segment, ByteView repaired) {
+  const std::lock_guard no_swap{log.swapping};  // a cleaned segment would take the names of the index files
+  if (segment->is_deleted()) return;
   const auto done = segment->correct_max_timestamp(repaired);
   if (!done && done.error().io != runtime::IoError::no_space && done.error().io != runtime::IoError::too_many_open)
     (void)log.failed(done.error(), "repair");

@@ -290,13 +290,21 @@ SegmentResult<void> Segment::correct_max_timestamp(ByteView repaired) {
   rewrite_ = true;
   ++shape_;  // a write of the old indexes may be in flight
   // Indexes that were not durable keep the checkpointed recovery point below them, so a crash rebuilds them.
-  if (has_unsynced_indexes() || deleted_) return {};
-  // The wrong file goes first, which needs no space. Until the new one is complete, a start rebuilds the indexes.
+  if (has_unsynced_indexes()) return {};
+  // Remove the stale time index first, which needs no space. Until the new one is complete, a start rebuilds the indexes.
   forget_index_files();
-  if (auto removed = remove_if_exists(world_, path(time_index_suffix)); !removed) return segment_error(removed.error());
-  if (auto synced = world_.sync_dir(dir_); !synced) return segment_error(synced.error());
-  if (auto written = write_indexes(true); !written) return segment_error(written.error());
+  auto done = remove_index_file(time_index_suffix);
+  if (done) done = write_indexes(true);
+  if (done) done = world_.sync_dir(dir_);
+  if (!done) return segment_error(done.error());
   return {};
+}
+
+Result<void> Segment::remove_index_file(std::string_view suffix) {
+  auto done = remove_if_exists(world_, path(suffix));
+  if (done) done = world_.sync_dir(dir_);
+  if (!done) index_files_ = IndexFiles::unsynced;
+  return done;
 }
 
 SegmentResult<std::int64_t> Segment::max_timestamp() {

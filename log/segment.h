@@ -85,6 +85,8 @@ class Segment {
     rewrite_ = true;
     index_files_ = sealed_ && !has_unsynced_indexes() ? IndexFiles::unusable : IndexFiles::unsynced;
   }
+  // Durably, after `forget_index_files`. If it fails, the indexes count as unsynced.
+  runtime::Result<void> remove_index_file(std::string_view suffix);
 
   // ---- looking (may wait) ----
   // The first batch whose last offset is at or above `offset`; nothing if there is none below size().
@@ -160,6 +162,7 @@ class Segment {
   void set_installed() { is_staged_ = false; }
   // A cleaned segment has taken its place and its file names. Its indexes can no longer be loaded.
   void set_replaced() { is_replaced_ = deleted_ = true; }
+  [[nodiscard]] bool is_deleted() const { return deleted_; }
   [[nodiscard]] bool is_replaced() const { return is_replaced_; }
   // The offset after the last batch below `position`, where a batch begins or the file ends. May wait.
   SegmentResult<Offset> end_offset_before(std::uint64_t position);
@@ -204,7 +207,7 @@ class Segment {
   std::uint32_t transactions_written_ = 0;
   std::int32_t interval_bytes_ = 4096;
   std::int64_t first_timestamp_ms_ = -1;
-  std::optional<std::int64_t> max_timestamp_ms_;  // while not loaded: of the dropped indexes
+  std::optional<std::int64_t> max_timestamp_ms_;  // saved by `drop_indexes`
   std::uint64_t shape_ = 0;                       // raised when it shrinks, so that a write of indexes in flight can tell
   std::uint32_t overwrites_ = 0;
   std::optional<std::uint32_t> transactions_crc_;  // while not loaded: of the transaction index file

@@ -133,6 +133,10 @@ class SegmentRelinker {
     };
     if (segment->load_indexes() && (!exists(index_suffix) || !exists(time_index_suffix) || segment->has_lost_transactions())) {
       segment->forget_index_files();
+      // A start notices a missing transaction index only if the offset index is missing too.
+      if (segment->remove_index_file(index_suffix) && segment->has_lost_transactions()) {
+        (void)segment->remove_index_file(transaction_index_suffix);
+      }
       (void)segment->write_indexes(true);
     }
     segment->drop_indexes();

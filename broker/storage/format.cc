@@ -57,7 +57,7 @@ std::expected<bool, StartError> check_dir(runtime::World& world, const BrokerCon
                     fmt::format("{}: belongs to node {} of cluster {}; choose another directory, or delete it to start over",
                                 properties_path(dir), theirs.node_id, theirs.cluster_id));
     }
-    // A format that was killed may not have synced the file's name. A node can start without any but the metadata directory.
+    // A format that was killed may not have synced the directory entry. Only the metadata directory is required to start.
     if (const auto synced = world.sync_dir(dir); !synced && dir == config.metadata_log_dir) {
       return failed(ExitCode::storage_failed, fmt::format("{}: cannot be synced: {}; check the disk and try again", dir,
                                                           runtime::to_string(synced.error())));

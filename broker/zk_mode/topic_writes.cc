@@ -78,7 +78,7 @@ ErrorCode write_topic(FencedZnodes& znodes, const std::string& name, const NewTo
     }
     if (error_at(made->response, 1) != ZnodeError::node_exists) return error_of(made->response.error());
     const auto there = znodes.call(zookeeper::GetDataRequest{.path = create.path}, deadline);
-    // Without the bytes, the topic may be this request's own, so the outcome is unknown.
+    // If the read-back fails, the topic may be this request's own, so the outcome is unknown.
     if (!there) return ErrorCode::request_timed_out;
     return there->response.data == create.data ? ErrorCode::none : ErrorCode::topic_already_exists;
   }

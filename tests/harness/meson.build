@@ -7,7 +7,7 @@ test('tiered scenarios', python, args: [files('tiered_test.py'), squall], depend
 test('corrupt metadata header', squall, args: ['run', files('corrupt_metadata_header.toml'), '--brief'], suite: 'commands')
 foreach name : [
   'broker_starts_after_claim',
-  'cleaner-with-many-dirty-segments',
+  'cleaner_with_many_dirty_segments',
   'deletion_before_announcement',
   'deletion_by_late_leader',
   'early_listing',
@@ -24,7 +24,7 @@ foreach name : [
   'listing_before_announcement',
   'listing_of_failed_node',
   'min_isr_raised_on_stale_leader',
-  'power-cut-after-a-repeated-format',
+  'power_cut_after_a_repeated_format',
   'reassigned_leader_serves_deleted',
   'slow_read_committed',
 ]

@@ -317,6 +317,7 @@ TEST_F(CorruptTimestampTest, RepairOnAFullDiskKeepsTheRecoveryPoint) {
       return call == "pwritev" && file.contains(time_index_suffix) ? std::optional{runtime::IoError::no_space} : std::nullopt;
     };
     overwrite(log, intact);
+    world_->fault = nullptr;
     EXPECT_FALSE(log.state().segments.front()->indexes_durable());
     EXPECT_EQ(log.state().durable_point(), Offset{4});
   });

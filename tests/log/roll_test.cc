@@ -95,7 +95,6 @@ TEST_F(RollTest, ARollWritesASnapshotAndFlushesTheOldSegment) {
   });
 }
 
-// The oracle is the list of all batches. Random sizes, timestamps, index intervals, segments; tail and cold reads.
 TEST_F(RollTest, RepeatedTimestampSearchReadsNoIndexFile) {
   with_log([](Log& log) {
     for (std::int64_t second = 1; second <= 20; ++second) {
@@ -117,10 +116,12 @@ TEST_F(RollTest, RepeatedTimestampSearchReadsNoIndexFile) {
     search();
     world_->fault = nullptr;
     EXPECT_EQ(index_calls, 0);
-    EXPECT_LE(log.state().indexes_in_memory->size(), 4U);
+    for (std::int64_t second = 1; second <= 20; ++second) ASSERT_TRUE(log.offset_for_timestamp(second * 1000, Offset{20}));
+    EXPECT_EQ(std::ranges::count_if(log.state().segments, &Segment::has_indexes_loaded), 5) << "four, and the active one";
   });
 }
 
+// The oracle is the list of all batches. Random sizes, timestamps, index intervals, segments; tail and cold reads.
 TEST_F(RollTest, EveryOffsetAndTimestampIsFoundAsAScanWouldFindIt) {
   Random random{5};
   for (int run = 0; run < 12; ++run) {

@@ -182,6 +182,22 @@ TEST_F(TransactionIndexTest, RelinkWithoutSpaceForAnIndexKeepsTheRecoveryPoint) 
   with_table([](Log& log) { EXPECT_EQ(contents(log), "0:a=1"); });
 }
 
+TEST_F(TransactionIndexTest, RelinkWithoutSpaceForTheTransactionIndexKeepsAbortedRecordsHidden) {
+  create();
+  with_table(
+      [&](Log& log) {
+        log.state().segments.front()->drop_indexes();
+        erase_segment_files({log_suffix, transaction_index_suffix});
+        world_->fault = [](std::string_view call, const std::string& file) {
+          const bool fails = call == "pwritev" && file.contains(transaction_index_suffix);
+          return fails ? std::optional{runtime::IoError::no_space} : std::nullopt;
+        };
+        EXPECT_EQ(relink_segments(log).restored, 1);
+      },
+      End::crash);
+  with_table([](Log& log) { EXPECT_EQ(contents(log), "0:a=1"); });
+}
+
 TEST_F(TransactionIndexTest, IndexIsRebuiltIfAllIndexesOfAStoppedLogWereDeleted) {
   for (const bool is_closed : {true, false}) {
     is_closed_ = is_closed;

@@ -24,6 +24,7 @@ struct StoredDamage {
   Offset batch_start = no_offset;
   bool is_in_epoch = false;         // a batch's leader epoch is corrupt
   bool is_outside_batches = false;  // a lost write has hit a file that may have no checksum
+  bool fits_gap = false;            // a corrupt base offset still lies between those of the adjacent batches
 };
 
 }  // namespace squall::scenarios

@@ -81,6 +81,21 @@ ByteSpan field_span(std::string_view field, std::uint64_t batch_bytes) {
   return {field == "records" ? magic_field.to : 0, batch_bytes};
 }
 
+// Whether a changed base offset leaves the batch in order. `intact` has the offsets before the change.
+bool fits_offset_gap(const StoredFile& file, const LocatedBatch& intact) {
+  const std::vector<LocatedBatch> batches = locate_batches(file.disk->peek(file.path).value_or(ByteBuffer{}));
+  const auto begins = [](const LocatedBatch& batch) { return batch.bytes.from; };
+  const auto moved = std::ranges::find(batches, intact.bytes.from, begins);
+  if (moved == batches.end() || moved->start == intact.start) return false;
+  if (moved->start > intact.start) {
+    const auto next = std::ranges::find(batches, intact.bytes.to, begins);
+    return next != batches.end() && moved->end <= next->start;
+  }
+  if (intact.bytes.from == 0) return log::segment_file_name(moved->start, log::log_suffix) >= last_component(file.path);
+  const auto previous = std::ranges::find(batches, intact.bytes.from, [](const LocatedBatch& batch) { return batch.bytes.to; });
+  return previous != batches.end() && previous->end <= moved->start;
+}
+
 // Call right after the flip of the byte `at`.
 StoredDamage describe_flip(const StoredFile& file, const LocatedBatch& batch, std::uint64_t at) {
   const auto lies_in = [&](ByteSpan field) { return at - batch.bytes.from >= field.from && at - batch.bytes.from < field.to; };
@@ -96,7 +111,8 @@ StoredDamage describe_flip(const StoredFile& file, const LocatedBatch& batch, st
           .batch_end = is_snapshot ? no_offset : batch.end,
           .is_on_disk = [stored, corrupt = stored()] { return stored() == corrupt; },
           .batch_start = batch.start,
-          .is_in_epoch = !is_snapshot && lies_in(leader_epoch_field)};
+          .is_in_epoch = !is_snapshot && lies_in(leader_epoch_field),
+          .fits_gap = misleads && fits_offset_gap(file, batch)};
 }
 
 // Tells whether a segment still has bytes that are no intact batch. Only a change of those bytes makes it parse the file again.

@@ -6,6 +6,7 @@ test('scenarios', executable('scenarios_test',
 test('tiered scenarios', python, args: [files('tiered_test.py'), squall], depends: squall_broker, suite: 'clients', timeout: 600)
 test('corrupt metadata header', squall, args: ['run', files('corrupt_metadata_header.toml'), '--brief'], suite: 'commands')
 foreach name : [
+  'base_offset_moved_within_a_gap',
   'broker_starts_after_claim',
   'cleaner_with_many_dirty_segments',
   'deletion_before_announcement',
@@ -26,6 +27,7 @@ foreach name : [
   'min_isr_raised_on_stale_leader',
   'power_cut_after_a_repeated_format',
   'reassigned_leader_serves_deleted',
+  'remote_cleanup_with_one_busy_worker',
   'slow_read_committed',
 ]
   test(name, squall, args: ['run', files('regressions' / name + '.toml'), '--brief'], suite: 'commands')

@@ -45,10 +45,11 @@ void PartitionTaskQueue::add(const RemotePartitionId& id) {
 }
 
 void PartitionTaskQueue::wake(const RemotePartitionId& id) {
-  Entry& entry = entries_[id];
+  add(id);
+  Entry& entry = entries_.at(id);
   if (entry.is_running) {
     entry.is_woken = true;
-  } else if (entry.failures == 0) {
+  } else if (entry.failures == 0 && entry.due > world_.now()) {
     schedule(id, entry, world_.now());
   }
 }

@@ -36,6 +36,7 @@ class PartitionTaskQueue {
   // A partition that is not in the queue is due at once.
   void add(const RemotePartitionId& id);
   // Makes it due at once, or when its running task has ended. Does not shorten a back-off.
+  // A task that is due already keeps its place, or repeated calls could starve it.
   void wake(const RemotePartitionId& id);
 
  private:

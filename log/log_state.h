@@ -52,7 +52,7 @@ struct LogState {
 
   // ---- taking turns ----
   runtime::Mutex writing;      // append, roll, truncate, retention: whoever changes what the log holds
-  runtime::Mutex swapping;     // the cleaner's swap, which does not take `writing`; truncation and retention take it second
+  runtime::Mutex swapping;     // the cleaner's swap, which does not take `writing`; a holder of both takes it second
   runtime::Condition flushed;  // a flush has ended, well or not
   runtime::Gate background;    // fibers that finish sealed segments are inside
   bool flushing = false;

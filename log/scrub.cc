@@ -81,7 +81,7 @@ std::optional<std::uint64_t> write_segment_copy(LogState& log, const std::string
 
 // After ENOSPC or EMFILE, the corrected indexes stay in memory.
 void correct_indexes(LogState& log, const std::shared_ptr<Segment>& segment, ByteView repaired) {
-  const std::lock_guard no_swap{log.swapping};  // a cleaned segment would take the names of the index files
+  const std::lock_guard no_swap{log.swapping};  // a cleaned segment would replace the index files
   if (segment->is_deleted()) return;
   const auto done = segment->correct_max_timestamp(repaired);
   if (!done && done.error().io != runtime::IoError::no_space && done.error().io != runtime::IoError::too_many_open)

@@ -85,7 +85,7 @@ class Segment {
     rewrite_ = true;
     index_files_ = sealed_ && !has_unsynced_indexes() ? IndexFiles::unusable : IndexFiles::unsynced;
   }
-  // Durably, after `forget_index_files`. If it fails, the indexes count as unsynced.
+  // Removes the file and syncs the directory. Call `forget_index_files` first. If it fails, the indexes count as unsynced.
   runtime::Result<void> remove_index_file(std::string_view suffix);
 
   // ---- looking (may wait) ----

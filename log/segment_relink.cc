@@ -106,9 +106,11 @@ class SegmentRelinker {
     if (!is_current() || !log_.flush_until(log_.log_end) || !wait_until_idle()) return false;
     const std::lock_guard no_swap{log_.swapping};
     if (!extend_copy() || !is_current()) return false;
+    write_missing_indexes();
+    if (!is_current()) return false;
     if (link_of(log_.world, *segment_) == SegmentLink::replaced && !log_.world.rename(path_, path_ + ".replaced")) return false;
     if (!log_.world.rename(temporary_path(), path_)) return false;
-    write_missing_indexes(adopt_copy());
+    adopt_copy()->drop_indexes();
     const auto synced = log_.world.sync_dir(log_.path);
     if (!synced) (void)log_.failed(synced.error(), "repair");
     return synced.has_value();
@@ -125,21 +127,29 @@ class SegmentRelinker {
     return moved;
   }
 
-  // After a failure the indexes stay in memory, and a start rebuilds them.
-  void write_missing_indexes(const std::shared_ptr<Segment>& segment) {
-    if (!segment->sealed()) return segment->forget_index_files();
+  // The indexes are loaded.
+  [[nodiscard]] bool lacks_index_file() const {
     const auto exists = [&](std::string_view suffix) {
-      return log_.world.open(segment->path(suffix), runtime::OpenMode::read).has_value();
+      return log_.world.open(segment_->path(suffix), runtime::OpenMode::read).has_value();
     };
-    if (segment->load_indexes() && (!exists(index_suffix) || !exists(time_index_suffix) || segment->has_lost_transactions())) {
-      segment->forget_index_files();
-      // A start notices a missing transaction index only if the offset index is missing too.
-      if (segment->remove_index_file(index_suffix) && segment->has_lost_transactions()) {
-        (void)segment->remove_index_file(transaction_index_suffix);
-      }
-      (void)segment->write_indexes(true);
+    const auto aborted = segment_->transactions();
+    const bool has_aborted = aborted && !(*aborted)->entries().empty();
+    return segment_->has_lost_transactions() || (has_aborted && !exists(transaction_index_suffix)) || !exists(index_suffix) ||
+           !exists(time_index_suffix);
+  }
+
+  // This precedes the rename, or a crash could leave a segment that seems to have no aborted transaction.
+  // After a failure the indexes stay in memory, and a start rebuilds them.
+  void write_missing_indexes() {
+    if (!segment_->sealed()) return segment_->forget_index_files();
+    // A reader may evict the indexes during the check.
+    if (!segment_->load_indexes() || !lacks_index_file() || !segment_->load_indexes()) return;
+    segment_->forget_index_files();
+    if (segment_->write_indexes(true)) return;
+    // A start notices a missing transaction index only if the offset index is missing too.
+    if (segment_->remove_index_file(index_suffix) && segment_->has_lost_transactions()) {
+      (void)segment_->remove_index_file(transaction_index_suffix);
     }
-    segment->drop_indexes();
   }
 
   LogState& log_;

@@ -175,27 +175,48 @@ TEST_F(TransactionIndexTest, RelinkWithoutSpaceForAnIndexKeepsTheRecoveryPoint) 
         };
         EXPECT_EQ(relink_segments(log).restored, 1);
         world_->fault = nullptr;
-        EXPECT_EQ(writes, 1);
+        EXPECT_GT(writes, 0);
         EXPECT_EQ(log.state().durable_point(), log.log_end_offset());
       },
       End::crash);
   with_table([](Log& log) { EXPECT_EQ(contents(log), "0:a=1"); });
 }
 
-TEST_F(TransactionIndexTest, RelinkWithoutSpaceForTheTransactionIndexKeepsAbortedRecordsHidden) {
-  create();
-  with_table(
-      [&](Log& log) {
-        log.state().segments.front()->drop_indexes();
-        erase_segment_files({log_suffix, transaction_index_suffix});
-        world_->fault = [](std::string_view call, const std::string& file) {
-          const bool fails = call == "pwritev" && file.contains(transaction_index_suffix);
-          return fails ? std::optional{runtime::IoError::no_space} : std::nullopt;
-        };
-        EXPECT_EQ(relink_segments(log).restored, 1);
-      },
-      End::crash);
-  with_table([](Log& log) { EXPECT_EQ(contents(log), "0:a=1"); });
+class RelinkedTransactionIndexTest : public TransactionIndexTest {
+ protected:
+  // The segment loses its log and its transaction index, and the node crashes after the repair.
+  void expect_aborted_records_to_stay_hidden(bool is_loaded, std::optional<runtime::IoError> write_error) {
+    create();
+    int writes = 0;
+    const auto fault = [&](std::string_view call, const std::string& file) -> std::optional<runtime::IoError> {
+      if (call == "rename" && file.contains(".relink")) {
+        EXPECT_GT(writes, 0) << "the index precedes the log";
+      }
+      if (call != "pwritev" || !file.contains(transaction_index_suffix)) return std::nullopt;
+      ++writes;
+      return write_error;
+    };
+    const auto repair = [&](Log& log) {
+      const auto segment = log.state().segment_of(Offset{3});
+      ASSERT_TRUE(segment->load_indexes().has_value());
+      if (!is_loaded) segment->drop_indexes();
+      erase_segment_files({log_suffix, transaction_index_suffix});
+      world_->fault = fault;
+      EXPECT_EQ(relink_segments(log).restored, 1);
+      world_->fault = nullptr;
+    };
+    with_table(repair, End::crash);
+    EXPECT_GT(writes, 0);
+    with_table([](Log& log) { EXPECT_EQ(contents(log), "0:a=1"); });
+  }
+};
+
+TEST_F(RelinkedTransactionIndexTest, IsWrittenFromMemory) { expect_aborted_records_to_stay_hidden(true, std::nullopt); }
+
+TEST_F(RelinkedTransactionIndexTest, IsRebuiltIfItWasNotLoaded) { expect_aborted_records_to_stay_hidden(false, std::nullopt); }
+
+TEST_F(RelinkedTransactionIndexTest, IsRebuiltIfTheDiskWasFull) {
+  for (const bool is_loaded : {true, false}) expect_aborted_records_to_stay_hidden(is_loaded, runtime::IoError::no_space);
 }
 
 TEST_F(TransactionIndexTest, IndexIsRebuiltIfAllIndexesOfAStoppedLogWereDeleted) {

@@ -163,8 +163,9 @@ bool Atlas::is_unrepaired(NodeId server, std::string_view log) const {
 std::vector<std::pair<NodeId, StoredDamage>> Atlas::repairable_corruption() const {
   std::vector<std::pair<NodeId, StoredDamage>> found;
   for (const DamagedLog& log : damaged_logs_) {
-    // Such a log is valid, so its broker cannot find the corruption.
-    if (log.damage.fits_gap && compacted_ends_.contains(log.damage.log)) continue;
+    // A batch that has moved within a compaction gap leaves a valid log, so the broker cannot find the corruption.
+    const auto compacted = compacted_ends_.find(log.damage.log);
+    if (log.damage.fits_gap && compacted != compacted_ends_.end() && log.damage.batch_start < compacted->second) continue;
     const bool is_corrupt = log.damage.kind != StoredDamage::Kind::removed && log.is_on_disk() && !is_compacted_elsewhere(log);
     if (is_corrupt && log.partition && !damaged_.contains(*log.partition)) found.emplace_back(log.server, log.damage);
   }

@@ -7,6 +7,7 @@
 #include "base/plural.h"
 #include "harness/targets/sim/simulated_faults.h"
 #include "log/files.h"
+#include "log/leader_epochs.h"
 #include "log/topic_partition.h"
 #include "protocol/record_batch.h"
 #include "raft/metadata/metadata_topic.h"
@@ -81,12 +82,20 @@ ByteSpan field_span(std::string_view field, std::uint64_t batch_bytes) {
   return {field == "records" ? magic_field.to : 0, batch_bytes};
 }
 
-// Whether a changed base offset leaves the batch in order. `intact` has the offsets before the change.
+bool is_in_one_epoch(const StoredFile& file, Offset first, Offset second) {
+  const auto bytes =
+      file.disk->peek(log::parent_of(file.path) + "/" + std::string{log::epoch_checkpoint_name}).value_or(ByteBuffer{});
+  const auto epochs = log::LeaderEpochs::parse(as_text(bytes));
+  return !epochs || epochs->at(first) == epochs->at(second);
+}
+
+// Whether a changed base offset leaves the batch in order and in its epoch. `intact` has the offsets before the change.
 bool fits_offset_gap(const StoredFile& file, const LocatedBatch& intact) {
   const std::vector<LocatedBatch> batches = locate_batches(file.disk->peek(file.path).value_or(ByteBuffer{}));
   const auto begins = [](const LocatedBatch& batch) { return batch.bytes.from; };
   const auto moved = std::ranges::find(batches, intact.bytes.from, begins);
-  if (moved == batches.end() || moved->start == intact.start) return false;
+  if (moved == batches.end() || moved->start == intact.start || !is_in_one_epoch(file, intact.start, moved->start))
+    return false;
   if (moved->start > intact.start) {
     const auto next = std::ranges::find(batches, intact.bytes.to, begins);
     return next != batches.end() && moved->end <= next->start;

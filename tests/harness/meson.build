@@ -24,6 +24,7 @@ foreach name : [
   'link_report_during_shutdown',
   'listing_before_announcement',
   'listing_of_failed_node',
+  'lost_active_segment_and_crash_in_its_roll',
   'min_isr_raised_on_stale_leader',
   'power_cut_after_a_repeated_format',
   'reassigned_leader_serves_deleted',

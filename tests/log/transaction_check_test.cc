@@ -175,7 +175,7 @@ TEST_F(TransactionIndexTest, RelinkWithoutSpaceForAnIndexKeepsTheRecoveryPoint) 
         };
         EXPECT_EQ(relink_segments(log).restored, 1);
         world_->fault = nullptr;
-        EXPECT_GT(writes, 0);
+        EXPECT_EQ(writes, 1);
         EXPECT_EQ(log.state().durable_point(), log.log_end_offset());
       },
       End::crash);

@@ -32,6 +32,23 @@ bool is_only_isr_member(const raft::PartitionImage& state, NodeId broker) {
   return state.in_sync_replicas.size() == 1 && state.in_sync_replicas.contains(broker);
 }
 
+// The controller keeps the last leader in the ELR if its clean-shutdown marker is from its last run (KIP-966).
+bool is_older_copy(const log::LogManager& logs, const log::Log& log, const raft::PartitionImage& state, NodeId broker) {
+  const bool has_marker = logs.was_clean_shutdown() && logs.previous_broker_epoch() >= 0;
+  return has_marker && state.leader == no_node && state.last_known_leaders().contains(broker) &&
+         !state.eligible_leader_replicas().contains(broker) && state.replicas.size() > 1 && !has_last_leader_epoch(log, state);
+}
+
+void list_older_copy(log::Log& log) {
+  const Offset end = log.log_end_offset();
+  log::list_damage(
+      log,
+      {.kind = log::DamageKind::end_missing, .from = end, .to = end, .last_epoch = log.latest_epoch(), .may_end_later = true});
+  log::report_damage(log,
+                     "the log directory is from before this broker's last run, as after a restore from a backup; "
+                     "start the other replicas, and the broker copies their newer records");
+}
+
 // Only a log without other damage gets `end_missing`, so the return of its directory may clear that kind.
 log::Damage damage_of_absent_directory(const log::Log& log) {
   log::Damage damage{.kind = log::DamageKind::directory_missing, .from = log.log_end_offset(), .to = log::unknown_end};
@@ -111,6 +128,8 @@ void ReplicaPlacements::check_replica(raft::PartitionKey key, const log::TopicPa
   const auto damage = found == nullptr ? std::nullopt : log::damage_of(*found);
   const bool was_listed = found != nullptr && found->directory_id() == replica.listed_in;
 
+  if (found != nullptr && !damage && newly_missing_.empty() && is_older_copy(logs, *found, state, setup_.config.node_id))
+    return list_older_copy(*found);
   if (logs.is_online(replica.directory)) {
     if (!damage || damage->kind != log::DamageKind::end_missing) return;
     // Either the directory is back and has no other copy, or the start has kept the right one of two copies.

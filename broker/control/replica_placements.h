@@ -1,7 +1,8 @@
 // Compares the logs that a start has found with the directories in which the cluster places them (KIP-858).
 //
 //   The replica's directory   The broker has            Result
-//   is online                 anything                  trusted: the directory vouches for its own logs
+//   is online                 a restored older log      listed as `end-missing`, if it would be elected
+//   is online                 anything else             trusted: the directory vouches for its own logs
 //   is missing                no log                    an empty log, listed as `directory-missing`
 //   is offline                no log                    the replica is offline
 //   is missing or offline     a log of the last epoch   trusted: it was moved

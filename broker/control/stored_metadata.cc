@@ -71,6 +71,12 @@ raft::MetadataLogResult<void> replay_snapshot_and_log(const std::string& dir, ra
 std::expected<raft::Records, StartError> load_bootstrap_records(runtime::World& world, const BrokerConfig& config,
                                                                 raft::MetadataLog& log) {
   auto from_file = raft::read_bootstrap_records(world, config.metadata_log_dir);
+  if (!from_file && log.log_end() > Offset{0} && !raft::reports_disk_failure(from_file.error())) {
+    return cannot_start(
+        ExitCode::corrupt_metadata,
+        fmt::format("{}/{}: the file is corrupt; restore it from a backup, or delete it if the cluster has run before",
+                    config.metadata_log_dir, raft::bootstrap_file_name));
+  }
   if (!from_file) return stored_metadata_error(from_file.error());
   raft::Records records = std::move(*from_file).value_or(raft::Records{});
   if (const auto snapshots = log.snapshots();

@@ -3,6 +3,7 @@
 
 import base64
 import itertools
+import shutil
 import struct
 import subprocess
 import unittest
@@ -140,6 +141,34 @@ class UnmountedDisk(WireTest):
         self.assertIn(b"kept", response["responses"][0]["partitions"][0]["records"])
 
 
+class RestoredDirectory(WireTest):
+    def test_the_last_leader_copies_the_newer_records_of_its_follower(self):
+        timers = {"broker_session_timeout_ms": 3000, "broker_heartbeat_interval_ms": 100}
+        self.start(roles="controller", **timers)
+        follower, leader = (self.start(node_id, "broker", **timers) for node_id in (3, 2))
+        self.create("orders", replicas=(2, 3))
+        self.wait_for(lambda: self.produce("orders", batch([record(0, b"older")])) == [])
+        segment, backup = follower.log_dir / "orders-0" / f"{0:020}.log", self.directory / "backup"
+
+        def restart(between):
+            follower.stop()
+            leader.stop()
+            between()
+            leader.start()
+            self.wait_for(lambda: "node-started" in leader.output())
+            follower.start()
+            self.call = self.connect(leader.port)
+            self.wait_for(lambda: len(self.describe("orders")["partitions"][0]["isr_nodes"]) == 2)
+        restart(lambda: shutil.copytree(leader.log_dir, backup))
+        self.assertNotIn("log-damaged", leader.output())
+        self.assertEqual(self.produce("orders", batch([record(0, b"newer")])), [])
+        self.wait_for(lambda: segment.exists() and b"newer" in segment.read_bytes())
+        restart(lambda: (shutil.rmtree(leader.log_dir), backup.rename(leader.log_dir)))
+        self.assertIn("as after a restore from a backup", leader.output())
+        response = self.call("Fetch", 12, max_wait_ms=0, topics=[{"topic": "orders", "partitions": [{"partition_max_bytes": 1 << 20}]}])
+        self.assertIn(b"newer", response["responses"][0]["partitions"][0]["records"])
+
+
 class UnreportedMove(WireTest):
     def test_a_replica_in_an_offline_directory_does_not_lead_although_the_controller_missed_its_move(self):
         timers = {"broker_session_timeout_ms": 1000, "broker_heartbeat_interval_ms": 100}
@@ -173,6 +202,18 @@ class UnreportedMove(WireTest):
 
 
 class Files(WireTest):
+    def test_the_remedy_for_a_corrupt_bootstrap_checkpoint_works(self):
+        node = self.start()
+        node.stop()
+        checkpoint = node.log_dir / "bootstrap.checkpoint"
+        checkpoint.write_bytes(bytes(checkpoint.stat().st_size))
+        result = subprocess.run([PROGRAM, "--config", node.write_properties()], capture_output=True, text=True, timeout=60, check=False)
+        self.assertEqual(result.returncode, 5)
+        self.assertIn("delete it", result.stderr)
+        checkpoint.unlink()
+        node.start()
+        self.wait_for(lambda: "node-started" in node.output())
+
     def test_the_reserve_shrinks_and_goes_with_its_setting(self):
         node = self.start()
         reserve = node.log_dir / ".squall_reserve"

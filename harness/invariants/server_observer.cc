@@ -248,6 +248,8 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
     case EventName::log_recovered: return log_recovered(event);
     case EventName::log_damaged: return log_damaged(event);
     case EventName::log_repaired:
+      // The read error that led to the repair may have been an earlier process's.
+      if (Replica* const replica = find_by_name(event.text("partition").value_or(""))) replica->files.expect_copies();
       unread_logs_.erase(std::string{event.text("partition").value_or("")});
       outdated_logs_.erase(std::string{event.text("partition").value_or("")});
       return;

@@ -149,6 +149,12 @@ std::expected<std::shared_ptr<log::Log>, StartError> open_log(const ControlPlane
   }
   auto opened = state.storage.metadata_logs().create_log(name, metadata_topic_id, log::PartitionAge::known,
                                                          state.config.metadata_log_dir);
+  // A log whose directory failed during the load looks empty.
+  if (opened && (*opened)->is_offline() && !(*opened)->quarantined()) {
+    return cannot_start(ExitCode::storage_failed,
+                        fmt::format("{}: the directory of the metadata log has failed; check the disk and restart the node",
+                                    state.config.metadata_log_dir));
+  }
   if (!opened) {
     return cannot_start(ExitCode::storage_failed,
                         fmt::format("{}: cannot open the metadata log: {}; check the disk and restart the node",

@@ -75,6 +75,28 @@ TEST_F(NodeStartTest, FailedReadOfTheBootstrapRecordsIsAStorageFailure) {
   EXPECT_TRUE(start_error->message.contains("bootstrap.checkpoint: cannot")) << start_error->message;
 }
 
+TEST_F(NodeStartTest, NoDiskErrorDuringRecoveryIsReportedAsLostMetadata) {
+  const ConfigValues two_directories{{"log.dirs", "/data,/other"}};
+  start(two_directories);
+  talk([](Caller& caller) {
+    protocol::CreateTopicsRequest request;
+    auto& topic = request.topics.emplace_back();
+    topic.name = "orders";
+    topic.num_partitions = 4;
+    topic.replication_factor = 1;
+    EXPECT_TRUE(caller.ask<protocol::CreateTopicsResponse>(request, 7));
+  });
+  for (const auto operation : {sim::DiskOperation::read, sim::DiskOperation::sync}) {
+    (void)broker_node->crash();
+    (void)broker_node->disk().fail({.operation = operation, .path_prefix = "/data/__cluster_metadata-0/0"});
+    start(two_directories);
+    const StartError error = start_error.value_or(StartError{.code = ExitCode::corrupt_metadata, .message = "it started"});
+    EXPECT_EQ(error.code, ExitCode::storage_failed) << error.message;
+    broker_node->disk().heal();
+    start_error.reset();
+  }
+}
+
 TEST_F(NodeStartTest, AStopEndsAStartThatWaitsForItsQuorum) {
   std::optional<StartError> why;
   broker_node->start("broker", [&](runtime::World& world) {

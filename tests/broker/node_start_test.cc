@@ -5,6 +5,7 @@
 #include "log/directory/checkpoint_text.h"
 #include "log/directory/log_dir.h"
 #include "log/files.h"
+#include "protocol/messages/create_topics.h"
 #include "protocol/messages/describe_quorum.h"
 #include "runtime/deadline.h"
 #include "runtime/task.h"

@@ -45,7 +45,10 @@ std::expected<void, StartError> KRaftPlane::register_broker() {
   member_.open_lifecycle();
   BrokerLifecycle& lifecycle = *member_.lifecycle();
   lifecycle.start();
-  if (!lifecycle.wait_until_registered(end_of_time)) return status.start_aborted();
+  if (!lifecycle.wait_until_registered(end_of_time)) {
+    placements_.note_interrupted_start();
+    return status.start_aborted();
+  }
   if (!lifecycle.wait_until_caught_up(end_of_time)) return status.start_aborted();
   const ImageRef registered = image();
   placements_.check(*registered, read_placement_file(setup_.world, setup_.config.metadata_log_dir));

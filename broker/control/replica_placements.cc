@@ -12,6 +12,7 @@
 #include "log/damage/damage.h"
 #include "log/damage/repair.h"
 #include "log/directory/lost_dirs.h"
+#include "log/files.h"
 #include "log/move/diverged_copies.h"
 
 namespace squall::broker {
@@ -30,6 +31,16 @@ bool has_last_leader_epoch(const log::Log& log, const raft::PartitionImage& stat
 
 bool is_only_isr_member(const raft::PartitionImage& state, NodeId broker) {
   return state.in_sync_replicas.size() == 1 && state.in_sync_replicas.contains(broker);
+}
+
+std::string interrupted_start_path(const ControlPlaneSetup& setup) {
+  return setup.config.metadata_log_dir + "/interrupted-start";
+}
+
+// Whether the controller may have registered a start that changed no log, and kept the clean-shutdown marker.
+bool had_interrupted_start(const ControlPlaneSetup& setup) {
+  const auto epoch = log::read_file(setup.world, interrupted_start_path(setup)).value_or(std::nullopt);
+  return epoch && as_text(*epoch) == std::to_string(setup.storage.logs().previous_broker_epoch());
 }
 
 // The controller keeps the last leader in the ELR if its clean-shutdown marker is from its last run (KIP-966).
@@ -72,6 +83,12 @@ std::map<Uuid, std::string> missing_directories(const PlacementRecord& record, c
                   [&](const auto& one) { return one.first == dir.directory_id || (!dir.online && one.second == dir.path); });
   }
   return missing;
+}
+
+void ReplicaPlacements::note_interrupted_start() const {
+  const std::int64_t epoch = setup_.storage.logs().previous_broker_epoch();
+  if (epoch >= 0)
+    (void)log::write_file_atomically(setup_.world, interrupted_start_path(setup_), as_bytes(std::to_string(epoch)));
 }
 
 void ReplicaPlacements::check(const raft::MetadataImage& image, PlacementRecord stored) {
@@ -128,7 +145,8 @@ void ReplicaPlacements::check_replica(raft::PartitionKey key, const log::TopicPa
   const auto damage = found == nullptr ? std::nullopt : log::damage_of(*found);
   const bool was_listed = found != nullptr && found->directory_id() == replica.listed_in;
 
-  if (found != nullptr && !damage && newly_missing_.empty() && is_older_copy(logs, *found, state, setup_.config.node_id))
+  if (found != nullptr && !damage && newly_missing_.empty() && is_older_copy(logs, *found, state, setup_.config.node_id) &&
+      !had_interrupted_start(setup_))
     return list_older_copy(*found);
   if (logs.is_online(replica.directory)) {
     if (!damage || damage->kind != log::DamageKind::end_missing) return;

@@ -35,6 +35,8 @@ class ReplicaPlacements {
 
   ReplicaPlacements(const ControlPlaneSetup& setup, Store store) : setup_{setup}, store_{std::move(store)} {}
 
+  // Call if the broker stops before it gets the response to its registration.
+  void note_interrupted_start() const;
   // Call once, before the partitions are loaded from `image`.
   void check(const raft::MetadataImage& image, PlacementRecord stored);
   // Call before `image` is applied, if the metadata has no directories. An offline directory may hold older copies of new logs.

@@ -426,6 +426,7 @@ Result<void> Connection::finish_frame(const Frame& frame, ResponseHandler* handl
 Result<void> Connection::call_encoded(std::int16_t api_key, std::int16_t version, ByteView request, ResponseBody& response,
                                       Instant deadline) {
   if (broken()) return std::unexpected{failure()};
+  if (deadline == end_of_time) deadline = answer_deadline();
   Waiter waiter{*this, response};
   Frame frame{.buffer = &outgoing()};
   {

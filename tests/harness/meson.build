@@ -9,6 +9,7 @@ foreach name : [
   'base_offset_moved_within_a_gap',
   'broker_starts_after_claim',
   'cleaner_with_many_dirty_segments',
+  'compaction_poll_to_a_dead_peer',
   'deletion_before_announcement',
   'deletion_by_late_leader',
   'early_listing',

@@ -2,6 +2,7 @@
 
 #include "broker/control/controller_watch.h"
 #include "broker/control/lifecycle.h"
+#include "broker/control/stored_metadata.h"
 #include "raft/controller/controller.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/controller_node.h"
@@ -45,13 +46,13 @@ std::expected<void, StartError> KRaftPlane::register_broker() {
   member_.open_lifecycle();
   BrokerLifecycle& lifecycle = *member_.lifecycle();
   lifecycle.start();
-  if (!lifecycle.wait_until_registered(end_of_time)) {
-    placements_.note_interrupted_start();
-    return status.start_aborted();
-  }
+  if (!lifecycle.wait_until_registered(end_of_time)) return status.start_aborted();
   if (!lifecycle.wait_until_caught_up(end_of_time)) return status.start_aborted();
   const ImageRef registered = image();
-  placements_.check(*registered, read_placement_file(setup_.world, setup_.config.metadata_log_dir));
+  placements_.check(*registered, read_placement_file(setup_.world, setup_.config.metadata_log_dir), [this] {
+    return has_served_between(member_.quorum().log(), setup_.config.node_id, setup_.storage.logs().previous_broker_epoch(),
+                              member_.broker_epoch());
+  });
   setup_.host.load_partitions(UnassignedLogs::set_aside);
   if (!setup_.partitions.is_loaded()) return status.start_aborted();
   member_.directories().start();

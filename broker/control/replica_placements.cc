@@ -12,7 +12,6 @@
 #include "log/damage/damage.h"
 #include "log/damage/repair.h"
 #include "log/directory/lost_dirs.h"
-#include "log/files.h"
 #include "log/move/diverged_copies.h"
 
 namespace squall::broker {
@@ -33,21 +32,10 @@ bool is_only_isr_member(const raft::PartitionImage& state, NodeId broker) {
   return state.in_sync_replicas.size() == 1 && state.in_sync_replicas.contains(broker);
 }
 
-std::string interrupted_start_path(const ControlPlaneSetup& setup) {
-  return setup.config.metadata_log_dir + "/interrupted-start";
-}
-
-// Whether the controller may have registered a start that changed no log, and kept the clean-shutdown marker.
-bool had_interrupted_start(const ControlPlaneSetup& setup) {
-  const auto epoch = log::read_file(setup.world, interrupted_start_path(setup)).value_or(std::nullopt);
-  return epoch && as_text(*epoch) == std::to_string(setup.storage.logs().previous_broker_epoch());
-}
-
-// The controller keeps the last leader in the ELR if its clean-shutdown marker is from its last run (KIP-966).
-bool is_older_copy(const log::LogManager& logs, const log::Log& log, const raft::PartitionImage& state, NodeId broker) {
-  const bool has_marker = logs.was_clean_shutdown() && logs.previous_broker_epoch() >= 0;
-  return has_marker && state.leader == no_node && state.last_known_leaders().contains(broker) &&
-         !state.eligible_leader_replicas().contains(broker) && state.replicas.size() > 1 && !has_last_leader_epoch(log, state);
+// The controller will elect this replica, although it may count its shutdown as unclean.
+bool is_last_leader(const raft::PartitionImage& state, NodeId broker) {
+  return state.leader == no_node && state.replicas.size() > 1 && !state.eligible_leader_replicas().contains(broker) &&
+         (state.last_known_leaders().contains(broker) || is_only_isr_member(state, broker));
 }
 
 void list_older_copy(log::Log& log) {
@@ -85,13 +73,8 @@ std::map<Uuid, std::string> missing_directories(const PlacementRecord& record, c
   return missing;
 }
 
-void ReplicaPlacements::note_interrupted_start() const {
-  const std::int64_t epoch = setup_.storage.logs().previous_broker_epoch();
-  if (epoch >= 0)
-    (void)log::write_file_atomically(setup_.world, interrupted_start_path(setup_), as_bytes(std::to_string(epoch)));
-}
-
-void ReplicaPlacements::check(const raft::MetadataImage& image, PlacementRecord stored) {
+void ReplicaPlacements::check(const raft::MetadataImage& image, PlacementRecord stored,
+                              const std::function<bool()>& is_older_copy) {
   SQUALL_ASSERT(!setup_.partitions.is_loaded(), "no replica has a role before its placement is checked");
   const log::LogManager& logs = setup_.storage.logs();
   const NodeId self = setup_.config.node_id;
@@ -105,6 +88,7 @@ void ReplicaPlacements::check(const raft::MetadataImage& image, PlacementRecord 
     marked_.insert(id);
     log::mark_lost_directory(setup_.world, logs, id);
   }
+  std::vector<std::shared_ptr<log::Log>> next_leaders;
   const bool was_clean = logs.was_clean_shutdown() && newly_missing_.empty();
   for (const auto& [name, topic] : image.topics) {
     for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
@@ -112,9 +96,14 @@ void ReplicaPlacements::check(const raft::MetadataImage& image, PlacementRecord 
       if (!state.replicas.contains(self)) continue;
       const raft::PartitionKey key{topic->id, static_cast<std::int32_t>(i)};
       check_replica(key, {name, PartitionIndex{key.partition}}, state);
+      const auto copy = was_clean && is_last_leader(state, self) ? logs.find({name, PartitionIndex{key.partition}}) : nullptr;
+      if (copy != nullptr && copy->topic_id() == key.topic && !log::damage_of(*copy)) next_leaders.push_back(copy);
       if (!was_clean && state.replicas.size() > 1 && is_only_isr_member(state, self) && state.leader_epoch > LeaderEpoch{0})
         last_in_sync_.insert(key);
     }
+  }
+  if (!next_leaders.empty() && is_older_copy && is_older_copy()) {
+    for (const auto& copy : next_leaders) list_older_copy(*copy);
   }
   // The next start would take a copy in `listed_in` without stored damage for a repaired one.
   for (auto& [key, replica] : record_.replicas) {
@@ -145,9 +134,6 @@ void ReplicaPlacements::check_replica(raft::PartitionKey key, const log::TopicPa
   const auto damage = found == nullptr ? std::nullopt : log::damage_of(*found);
   const bool was_listed = found != nullptr && found->directory_id() == replica.listed_in;
 
-  if (found != nullptr && !damage && newly_missing_.empty() && is_older_copy(logs, *found, state, setup_.config.node_id) &&
-      !had_interrupted_start(setup_))
-    return list_older_copy(*found);
   if (logs.is_online(replica.directory)) {
     if (!damage || damage->kind != log::DamageKind::end_missing) return;
     // Either the directory is back and has no other copy, or the start has kept the right one of two copies.

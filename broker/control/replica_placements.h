@@ -35,10 +35,9 @@ class ReplicaPlacements {
 
   ReplicaPlacements(const ControlPlaneSetup& setup, Store store) : setup_{setup}, store_{std::move(store)} {}
 
-  // Call if the broker stops before it gets the response to its registration.
-  void note_interrupted_start() const;
-  // Call once, before the partitions are loaded from `image`.
-  void check(const raft::MetadataImage& image, PlacementRecord stored);
+  // Call once, before the partitions are loaded from `image`. `is_older_copy`: the broker has served since its clean-shutdown
+  // marker.
+  void check(const raft::MetadataImage& image, PlacementRecord stored, const std::function<bool()>& is_older_copy = nullptr);
   // Call before `image` is applied, if the metadata has no directories. An offline directory may hold older copies of new logs.
   void note_new_replicas(const raft::MetadataImage& image, const std::string& topic);
   // Call after `image` is applied. Records completed repairs, and reports replicas that lead after an unclean shutdown.

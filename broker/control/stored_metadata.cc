@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -107,6 +108,23 @@ std::expected<std::shared_ptr<const raft::MetadataImage>, StartError> replay_sto
     return cannot_start(ExitCode::not_admitted, fmt::format("{}: {}", dir, *why));
   if (!replayed) return stored_metadata_error(replayed.error());
   return image;
+}
+
+// A registration alone proves nothing: a start that is stopped before the response keeps the earlier marker.
+bool has_served_between(raft::MetadataLog& log, NodeId broker, std::int64_t earlier_epoch, std::int64_t epoch) {
+  const auto is_proof = [&](const protocol::MetadataRecord& record) {
+    const auto* const change = std::get_if<protocol::BrokerRegistrationChangeRecord>(&record);
+    return change != nullptr && change->broker_id == broker.value() && change->broker_epoch > earlier_epoch &&
+           change->broker_epoch < epoch && change->fenced != 0;
+  };
+  for (Offset next{earlier_epoch}; earlier_epoch >= 0 && next < Offset{epoch};) {
+    const auto batches = log.read_records(std::max(next, log.log_start()), log.log_end(), std::uint64_t{1} << 20U);
+    if (!batches || batches->empty()) break;
+    if (std::ranges::any_of(*batches, [&](const auto& batch) { return std::ranges::any_of(batch.records, is_proof); }))
+      return true;
+    next = batches->back().end;
+  }
+  return false;
 }
 
 }  // namespace squall::broker

@@ -26,4 +26,7 @@ namespace squall::broker {
 [[nodiscard]] std::expected<std::shared_ptr<const raft::MetadataImage>, StartError> replay_stored_metadata(
     const BrokerConfig& config, raft::MetadataLog& log, const raft::Records& bootstrap);
 
+// May wait. Whether the log shows that the broker served in a broker epoch between these two, which are offsets in it.
+[[nodiscard]] bool has_served_between(raft::MetadataLog& log, NodeId broker, std::int64_t earlier_epoch, std::int64_t epoch);
+
 }  // namespace squall::broker

@@ -1,8 +1,8 @@
 // The tables of configuration keys: what a node reads from `server.properties`, and what a topic may override.
 //
 // Names, types, units, defaults and ranges are Kafka's (4.4). One row is all there is to a key: the parser, DescribeConfigs,
-// the help text and docs/reference/configuration.md are made from it. Keys of Kafka that Squall accepts without effect say so
-// in `doc`.
+// the help text and docs/reference/configuration.md are made from it. Keys of Kafka that Squall accepts without effect are
+// marked with `no_effect`.
 #pragma once
 
 #include <array>
@@ -39,7 +39,13 @@ struct ConfigKey {
   std::int64_t max = std::numeric_limits<std::int64_t>::max();
   std::string_view choices;  // of strings and lists: the words allowed, with commas between; empty: any
   std::string_view doc;
+  bool has_effect = true;
 };
+
+[[nodiscard]] constexpr ConfigKey no_effect(ConfigKey key) {
+  key.has_effect = false;
+  return key;
+}
 
 // A broker key that gives a topic key its default: the first of a topic key's synonyms that is set wins, else the last one's
 // default, times `multiplier`.
